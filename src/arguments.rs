@@ -1,5 +1,7 @@
 //! What can be typed: subcommands, options, and the help that teaches them.
 
+mod studies;
+
 use clap::builder::styling::{AnsiColor, Styles};
 use clap::builder::{OsStringValueParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum, ValueHint};
@@ -10,6 +12,7 @@ use sim_eks::prices::SavingsPlans;
 use sim_eks::quantity::parse_duration;
 use sim_kernel::SimDuration;
 use std::path::PathBuf;
+pub use studies::{Availability, Benchmark, Calibrate, Merge, Sharing, Size, Sweep};
 
 const STYLES: Styles = Styles::styled()
     .header(AnsiColor::Green.on_default().bold())
@@ -139,6 +142,62 @@ const ADVISE_HELP: &str = concat!(
 most objectives first, then what improves them most for each dollar of a month. Changes that do not help are named."
 );
 
+const SWEEP_HELP: &str = concat!(
+    heading!("Examples:"),
+    "  ekssim sweep az-failure nodes=3..12
+  ekssim sweep az-failure nodes=4..8 network.nat=Single,HighlyAvailable
+  ekssim sweep scale-out-10x cluster_autoscaler.scan_interval=10s..60s:10s --measure nodes.peak
+
+",
+    heading!("Values:"),
+    "  A..B with both ends, A..B:STEP, or a list: a,b,c. What --set can set can be varied. Of several paths each combination is run; \
+the workloads stay as they are where only the cluster changes."
+);
+
+const BENCHMARK_HELP: &str = concat!(
+    heading!("Examples:"),
+    "  ekssim benchmark                                     the architectures that are built in
+  ekssim benchmark today.yaml tomorrow.yaml -f manifests/
+  ekssim benchmark today.yaml three-zones karpenter --format markdown
+
+",
+    heading!("Built in:"),
+    "  two-zones, three-zones, single-nat, private, karpenter, auto-mode, fargate.
+  Each question is a scenario: `ekssim run suite-1/zone-lost`."
+);
+
+const AVAILABILITY_HELP: &str = concat!(
+    heading!("Examples:"),
+    "  ekssim availability -f cluster.yaml -f manifests/
+  ekssim availability -f shop.toml --keep 99.99% --rollouts 50 --rate zone-lost=0.2
+
+",
+    heading!("Incidents:"),
+    "  zone-lost, two-zones-lost, zone-cut-off, no-new-nodes, node-lost, rollout. Each is a scenario: `ekssim run incidents/zone-lost`."
+);
+
+const CALIBRATE_HELP: &str = concat!(
+    heading!("Example:"),
+    "  ekssim calibrate az-failure -f shop.toml workload.recovery=7m30s
+
+",
+    heading!("Answer:"),
+    "  Parameters whose defaults are measured elsewhere or inferred, and the value of each that alone would give what was \
+measured. Nothing is changed: take over a --set where you know it to be true."
+);
+
+const SIZE_HELP: &str = concat!(
+    heading!("Examples:"),
+    "  ekssim size az-failure -f cluster.yaml -f manifests/ --nodes 6..12 --types m6i.large,m6i.xlarge
+  ekssim size az-failure -f shop.toml --traffic-grows 4x
+  ekssim size az-failure -f shop.toml network.nat=Single,HighlyAvailable
+
+",
+    heading!("Answer:"),
+    "  The cheapest candidate that meets every objective of the scenario, and those on both sides of it. It is the right one \
+in at least 95 of 100 cases; a candidate that is too close to call is named."
+);
+
 /// Simulates an Amazon EKS cluster: what a lost zone or a slow etcd does to latency and availability
 ///
 /// A scenario and an eksctl file go in, a report comes out; there is no need of an AWS account. The same input and
@@ -195,6 +254,23 @@ pub enum Command {
     /// Try one change at a time to a scenario, and rank what helps by what it costs
     #[command(after_help = ADVISE_HELP)]
     Advise(Advise),
+    /// Find the cheapest configuration that meets every objective: how many nodes, of which type
+    #[command(after_help = SIZE_HELP)]
+    Size(Size),
+    /// Run a scenario with a range of values of one thing or several, and name where it tips over
+    #[command(after_help = SWEEP_HELP)]
+    Sweep(Sweep),
+    /// Ask several architectures the twelve questions of a fixed suite, side by side
+    #[command(after_help = BENCHMARK_HELP)]
+    Benchmark(Benchmark),
+    /// Work out how much of a year a cluster loses, the chance to keep an objective, and what costs most of it
+    #[command(after_help = AVAILABILITY_HELP)]
+    Availability(Availability),
+    /// Compare what a drill has measured with the model, and name uncertain parameters that would explain the difference
+    #[command(after_help = CALIBRATE_HELP)]
+    Calibrate(Calibrate),
+    /// Put the shards of a study together, which --shard has run: the result is that of one process
+    Merge(Merge),
     /// Compare stored results, or a scenario with alternatives to it: what differs, and what that changes
     #[command(after_help = COMPARE_HELP)]
     Compare(Compare),
@@ -358,9 +434,9 @@ pub struct Run {
     #[arg(long, value_name = "PERCENT", conflicts_with = "replications", value_parser = precision)]
     pub precision: Option<f64>,
 
-    /// Threads to spread replications over; the result does not depend on it [default: one for each core]
-    #[arg(long, value_name = "N", value_parser = threads)]
-    pub threads: Option<usize>,
+    /// How it is carried out.
+    #[command(flatten)]
+    pub sharing: Sharing,
 
     /// Directory for the files [default: ekssim-out/SCENARIO-SEED, and a sign of what is set in another way]
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
@@ -608,6 +684,18 @@ pub struct Asked {
     /// Number of runs of each alternative [default: what the scenario says]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub replications: Option<u32>,
+
+    /// What to print
+    #[arg(long, value_name = "FORMAT", default_value = "text")]
+    pub format: Format,
+
+    /// Directory for the files: a page with a control for what was varied, the table, result.json
+    #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
+    pub out: Option<PathBuf>,
+
+    /// How it is carried out.
+    #[command(flatten)]
+    pub sharing: Sharing,
 }
 
 impl Asked {

@@ -1,13 +1,20 @@
 #![doc = include_str!("../docs/library.md")]
 
 mod looks;
+mod shard;
+mod store;
+pub mod studies;
+mod trial;
 
 pub use looks::Runs;
 pub use reports::Document;
-use sim_eks::{Plan, Run};
-use sim_study::{Decision, Findings, Judged, Look, Replicated, Replications, StudyError};
+pub use shard::{Shard, Work};
+use sim_eks::Plan;
+use sim_study::StudyError;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+pub use store::{Header, Store, StoreError};
+use trial::{Among, Column};
 
 /// How a plan is run.
 #[derive(Clone, Copy)]
@@ -23,6 +30,8 @@ pub struct Study<'a> {
     pub progress: &'a (dyn Fn(u32, u32) + Sync),
     /// Raise it to end the study within a hundredth of a run.
     pub stop: &'a AtomicBool,
+    /// Runs that are finished, and a place for new ones; `None` if they are not worth it.
+    pub finished: Option<&'a Store>,
 }
 
 /// What nobody raises.
@@ -31,16 +40,20 @@ static NEVER: AtomicBool = AtomicBool::new(false);
 impl Default for Study<'_> {
     fn default() -> Self {
         let runs = Runs::UntilDecided { limit: None };
-        Study { seed: 1, runs, threads: None, progress: &|_, _| {}, stop: &NEVER }
+        Study { seed: 1, runs, threads: None, progress: &|_, _| {}, stop: &NEVER, finished: None }
     }
 }
 
 impl Study<'_> {
     /// The threads that a study of a plan uses.
     pub fn threads_for(&self, plan: &Arc<Plan>) -> usize {
-        let cores = || std::thread::available_parallelism().map_or(1, usize::from);
         let first = self.runs.looks(plan).iter().next().map_or(1, |look| look.runs);
-        self.threads.unwrap_or_else(cores).min(first as usize)
+        self.cores().min(first as usize)
+    }
+
+    /// The threads that it may use.
+    pub(crate) fn cores(&self) -> usize {
+        self.threads.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, usize::from))
     }
 }
 
@@ -52,12 +65,14 @@ impl Study<'_> {
 pub fn study(plan: Plan, study: &Study<'_>) -> Result<Document, StudyError> {
     let variants: Vec<Arc<Plan>> = plan.variants.iter().map(|variant| Arc::new(plan.variant(variant))).collect();
     let plan = Arc::new(plan);
-    let mut columns: Vec<Column<'_>> =
-        std::iter::once(&plan).chain(&variants).map(|plan| Column::new(plan, study.seed)).collect();
+    let plans = || std::iter::once(&plan).chain(&variants);
+    let finished: Vec<_> = plans().map(|plan| study.finished.map(|store| store.of(plan, study.seed))).collect();
+    let columns = plans().zip(&finished).map(|(plan, finished)| Column::new(plan, study.seed, finished.as_ref()));
+    let mut columns: Vec<Column<'_>> = columns.collect();
     let mut before = 0;
     for look in study.runs.looks(&plan).iter() {
         run_to(&mut columns, before, look.runs, study, study.threads_for(&plan))?;
-        columns.iter_mut().for_each(|column| column.judge(&plan, look));
+        columns.iter_mut().for_each(|column| column.judge(&plan, look, Among::ALONE));
         before = look.runs;
         if columns.iter().all(|column| column.is_enough(study.runs)) {
             break;
@@ -75,13 +90,6 @@ pub fn study(plan: Plan, study: &Study<'_>) -> Result<Document, StudyError> {
     Ok(document)
 }
 
-/// The plan or one of its variants: its runs, and what they say of each objective.
-struct Column<'a> {
-    runs: Replicated<'a, Run>,
-    findings: Option<Findings>,
-    decisions: Vec<Decision>,
-}
-
 /// Brings all columns from `before` runs to `runs`.
 fn run_to(
     columns: &mut [Column<'_>],
@@ -96,40 +104,7 @@ fn run_to(
         let progress = |done: u32, _| {
             (study.progress)(done_before.saturating_add(done - before), runs.saturating_mul(all));
         };
-        column.runs.run_to(Replications { count: runs, threads }, &progress, study.stop)?;
+        column.run_to(runs, study, threads, &progress)?;
     }
     Ok(())
-}
-
-impl<'a> Column<'a> {
-    fn new(plan: &'a Arc<Plan>, seed: u64) -> Self {
-        Column { runs: Replicated::new(plan, seed), findings: None, decisions: Vec::new() }
-    }
-
-    /// Judges the objectives of the plan, those that are decided already too: they get the newest figures.
-    fn judge(&mut self, plan: &Plan, look: Look) {
-        let findings = self.runs.findings();
-        let now = plan.objectives.iter().map(|objective| Decision::at(look, objective, &findings));
-        self.decisions = match std::mem::take(&mut self.decisions) {
-            none if none.is_empty() => now.collect(),
-            earlier => earlier.into_iter().zip(now).map(|(earlier, now)| earlier.then(now)).collect(),
-        };
-        self.findings = Some(findings);
-    }
-
-    /// Whether no more runs are needed.
-    fn is_enough(&self, runs: Runs) -> bool {
-        match (runs, &self.findings) {
-            (Runs::UntilPrecise { share, .. }, Some(findings)) => {
-                self.decisions.iter().all(|decision| findings.is_precise(&decision.objective.measure, share))
-            }
-            _ => self.decisions.iter().all(|decision| decision.outcome != Judged::Open),
-        }
-    }
-
-    fn finish(self) -> sim_study::Study<sim_eks::Record> {
-        let mut study = self.runs.finish();
-        study.findings.decisions = self.decisions;
-        study
-    }
 }

@@ -1,9 +1,9 @@
 //! The files of a run, and what is printed when they are in place.
 
-use crate::arguments::Format;
+use crate::arguments::{Asked, Format};
 use crate::exit::{Ended, Failure};
 use crate::terminal;
-use reports::{Document, Style, WriteError, Writing};
+use reports::{Answer, Document, Style, WriteError, Writing};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -59,4 +59,17 @@ pub fn print(document: &Document, format: Format, files: Option<(&PathBuf, &Vec<
     terminal::print(&text)?;
     let missed = reports::verdict(document).missed;
     Ok(if missed { Ended::ObjectiveMissed } else { Ended::Fine })
+}
+
+/// Prints what a study of several plans answers.
+///
+/// # Errors
+/// If stdout cannot be written.
+pub fn tell(answer: &Answer, asked: &Asked) -> Result<(), Failure> {
+    terminal::print(&match asked.format {
+        Format::Json => answer.to_json(concat!("ekssim ", env!("CARGO_PKG_VERSION"))),
+        Format::Text => {
+            answer.to_text(Style { colour: terminal::stdout_has_color(), width: terminal::width_up_to(160) })
+        }
+    })
 }

@@ -1,5 +1,7 @@
 //! Words as a shell reads them, for command lines that people copy.
 
+use std::sync::OnceLock;
+
 /// Joins words to a command line that a POSIX shell splits into the same words.
 pub fn line<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
     words.into_iter().map(word).collect::<Vec<_>>().join(" ")
@@ -9,6 +11,47 @@ pub fn line<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
 pub fn typed() -> String {
     let words: Vec<String> = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
     line(words.iter().map(String::as_str))
+}
+
+/// The words of a command that is carried out for another process: `ekssim merge` finishes what shards began.
+static IN_THE_NAME_OF: OnceLock<Vec<String>> = OnceLock::new();
+
+/// Options that say how a study is carried out, where its result goes and how it is printed: they change nothing in it. Each
+/// has a value.
+const HOW: [&str; 5] = ["--shard", "--out", "--threads", "--format", "--color"];
+/// Such options without a value.
+const QUIET: [&str; 2] = ["--quiet", "-q"];
+
+/// From now on the command line is this one.
+pub fn speak_for(words: Vec<String>) {
+    let _ = IN_THE_NAME_OF.set(words);
+}
+
+/// The arguments that decide what a study finds.
+pub fn arguments() -> Vec<String> {
+    let typed = || std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
+    without(&IN_THE_NAME_OF.get().cloned().unwrap_or_else(typed), &HOW, &QUIET)
+}
+
+/// The command line that gives the same result again, whatever the place of the program.
+pub fn again() -> String {
+    line(std::iter::once("ekssim").chain(arguments().iter().map(String::as_str)))
+}
+
+/// Words without some options, `--out DIR` and `--out=DIR` alike.
+fn without(words: &[String], with_value: &[&str], alone: &[&str]) -> Vec<String> {
+    let (mut kept, mut is_value) = (Vec::new(), false);
+    for word in words {
+        if std::mem::take(&mut is_value) {
+            continue;
+        }
+        let name = word.split('=').next().unwrap_or(word);
+        is_value = with_value.contains(&word.as_str());
+        if !with_value.contains(&name) && !alone.contains(&name) {
+            kept.push(word.clone());
+        }
+    }
+    kept
 }
 
 fn word(word: &str) -> String {
@@ -28,5 +71,11 @@ mod tests {
     fn words_survive_a_shell() {
         let words = ["ekssim", "--set", "a.b=uniform(1s, 2s)", "it's", ""];
         assert_eq!(line(words), r"ekssim --set 'a.b=uniform(1s, 2s)' 'it'\''s' ''");
+    }
+
+    #[test]
+    fn how_a_study_is_carried_out_is_left_out() {
+        let words = ["size", "--out", "a", "b.toml", "--shard=3/4", "-q", "--nodes", "1..3"].map(str::to_owned);
+        assert_eq!(without(&words, &HOW, &QUIET), ["size", "b.toml", "--nodes", "1..3"]);
     }
 }

@@ -5,7 +5,9 @@
 //! all or nothing. [`verdict`] says whether the plan's objectives were kept. Nothing here runs a model, reads a clock
 //! or prints.
 
+mod answer;
 pub mod chart;
+mod choices;
 mod cost;
 mod creation;
 mod document;
@@ -23,11 +25,14 @@ mod variants;
 mod verdict;
 mod write;
 
+pub use answer::{Answer, Cell, Column, Row, Sentence};
+pub use choices::{choices, columns, row};
 pub use creation::{Created, creation_json, creation_text};
 pub use document::{Document, ReadError, VariantFindings};
 pub use html::html;
+pub use numbers::{show as show_value, show_estimate};
 pub use paths::{PathsAt, network_line, paths_json, paths_table};
-pub use terminal::{Style, choices, comparison, terminal, where_the_files_are};
+pub use terminal::{Style, comparison, terminal, where_the_files_are};
 pub use text::harmless;
 pub use verdict::{Judged, Judgement, Verdict, judge_all, verdict};
 pub use write::{WriteError, Writing, check_place, write_all};

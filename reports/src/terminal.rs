@@ -1,10 +1,8 @@
 //! The terminal summary: one screen that answers the question.
 
 mod answer;
-mod choices;
 
 pub(crate) use answer::why_in;
-pub use choices::choices;
 
 use crate::numbers::{NONE, never_in, no_interval, probability, show_estimate};
 use crate::places;
@@ -61,7 +59,7 @@ const OBJECTIVES: usize = 6;
 
 /// The summary of a document: verdict, figures, cases, turning points, and what was assumed. Lines end with `\n`.
 pub fn terminal(document: &Document, style: Style) -> String {
-    let mut screen = Screen { style: Style { width: style.width.max(60), ..style }, text: String::new() };
+    let mut screen = Screen::new(style);
     screen.title(document);
     screen.answer(document);
     screen.head(document);
@@ -88,7 +86,7 @@ pub fn terminal(document: &Document, style: Style) -> String {
 ///
 /// `document` is the first of them, the others are its variants; `differences` says for each of these how its plan differs.
 pub fn comparison(document: &Document, differences: &[Vec<String>], style: Style) -> String {
-    let mut screen = Screen { style: Style { width: style.width.max(60), ..style }, text: String::new() };
+    let mut screen = Screen::new(style);
     let names = variants::names(document);
     for (name, differences) in names[1..].iter().zip(differences) {
         let what = match differences.as_slice() {
@@ -105,7 +103,7 @@ pub fn comparison(document: &Document, differences: &[Vec<String>], style: Style
 }
 
 /// The first lines of a text; the last one says if there are more.
-fn first_lines(text: &str, width: usize, most: usize) -> Vec<String> {
+pub(crate) fn first_lines(text: &str, width: usize, most: usize) -> Vec<String> {
     let mut lines = wrap(text, width);
     if lines.len() > most {
         lines.truncate(most);
@@ -129,20 +127,25 @@ pub fn where_the_files_are(out: &Path, written: &[PathBuf]) -> String {
     format!("Files: {}: {}\n", harmless(&out.to_string_lossy()), named.join(", "))
 }
 
-struct Screen {
-    style: Style,
-    text: String,
+/// What is written so far, and how it may look.
+pub(crate) struct Screen {
+    pub style: Style,
+    pub text: String,
 }
 
 impl Screen {
+    pub fn new(style: Style) -> Screen {
+        Screen { style: Style { width: style.width.max(60), ..style }, text: String::new() }
+    }
+
     /// A line of one tone, cut to the screen.
-    fn line(&mut self, tone: Tone, text: &str) {
+    pub fn line(&mut self, tone: Tone, text: &str) {
         let shown = tone.paint(&cut(text, self.style.width), self.style.colour);
         self.text.push_str(&shown);
         self.text.push('\n');
     }
 
-    fn blank(&mut self) {
+    pub fn blank(&mut self) {
         self.text.push('\n');
     }
 
@@ -428,7 +431,7 @@ impl Screen {
         cost.into_iter().chain(wrap(&line, self.style.width)).collect()
     }
 
-    fn table(&mut self, table: &Table) {
+    pub fn table(&mut self, table: &Table) {
         for line in table.lines(self.style) {
             self.text.push_str(&line);
             self.blank();
@@ -498,7 +501,7 @@ fn common_words(texts: &[String]) -> String {
     ends.take_while(shared).last().map_or_else(String::new, |end| first[..end].to_owned())
 }
 
-fn tone_of(outcome: Judged) -> Tone {
+pub(crate) fn tone_of(outcome: Judged) -> Tone {
     match outcome {
         Judged::Met => Tone::Good,
         Judged::Missed => Tone::Bad,

@@ -144,7 +144,7 @@ fn change(difference: &Estimate) -> Change {
 }
 
 /// `+3.2 s ±0.4`, `-0.11 % ±0.02`.
-fn show_difference(difference: &Estimate) -> String {
+pub(crate) fn show_difference(difference: &Estimate) -> String {
     let Some(mean) = difference.mean else { return String::new() };
     let sign = if mean < 0.0 { "−" } else { "+" };
     // A run that did not end its wait makes the difference a bound.

@@ -15,6 +15,7 @@ mod workloads;
 
 use crate::eksctl;
 use crate::environment::{Variables, filled_in};
+use crate::library::Architecture;
 use crate::problem::{InputError, InputErrors};
 use crate::scenario::tree::{self, Item, Line};
 use crate::scenario::{given, told};
@@ -102,6 +103,24 @@ pub fn import(filenames: &Filenames<'_>) -> Result<Imported, InputErrors> {
     let mut told = Told::default();
     let mut take = |file, piece| reading.take(file, piece);
     let files = files::read(filenames.paths, filenames.recursive, &mut told, &mut take)?;
+    reading.told.join(told);
+    reading.finish(files, filenames.variables)
+}
+
+/// Puts what people have into one of the architectures that the program brings along.
+///
+/// # Errors
+/// All that cannot be read, each with its file and line.
+pub fn import_into(architecture: &Architecture, filenames: &Filenames<'_>) -> Result<Imported, InputErrors> {
+    let mut reading = Reading::default();
+    let mut told = Told::default();
+    let mut take = |file, piece| reading.take(file, piece);
+    let mut files = match filenames.paths {
+        [] => Vec::new(),
+        paths => files::read(paths, filenames.recursive, &mut told, &mut take)?,
+    };
+    files.push(PathBuf::from(format!("{}.toml", architecture.name)));
+    reading.take(files.len() as u32, Piece::Scenario(architecture.text.to_owned()));
     reading.told.join(told);
     reading.finish(files, filenames.variables)
 }

@@ -16,11 +16,12 @@ pub mod scenario;
 mod schema;
 mod show;
 pub mod source;
+mod written;
 mod yaml;
 
 pub use explain::explain;
-pub use import::{Filenames, Imported, import};
-pub use library::{BuiltIn, library};
+pub use import::{Filenames, Imported, import, import_into};
+pub use library::{ARCHITECTURES, Architecture, BuiltIn, library, suite};
 pub use problem::{InputError, InputErrors};
 pub use reference::{Page, reference};
 pub use scenario::{
@@ -29,3 +30,4 @@ pub use scenario::{
 };
 pub use schema::schema;
 pub use show::show;
+pub use written::{Written, size_of_group};

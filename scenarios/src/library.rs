@@ -1,5 +1,9 @@
 //! The scenarios that the program brings along.
 
+mod studies;
+
+pub use studies::{ARCHITECTURES, Architecture};
+
 /// A built-in scenario.
 #[derive(Clone, Copy, Debug)]
 pub struct BuiltIn {
@@ -269,5 +273,11 @@ pub fn library() -> &'static [BuiltIn] {
 
 /// Looks up a built-in scenario by its exact name.
 pub fn built_in(name: &str) -> Option<&'static BuiltIn> {
-    LIBRARY.iter().find(|built_in| built_in.name == name)
+    let of_studies = studies::SUITE_1.iter().chain(studies::INCIDENTS);
+    LIBRARY.iter().chain(of_studies).find(|built_in| built_in.name == name)
+}
+
+/// The questions of the benchmark, suite 1.
+pub fn suite() -> &'static [BuiltIn] {
+    studies::SUITE_1
 }

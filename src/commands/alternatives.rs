@@ -1,16 +1,14 @@
 //! `ekssim compare SCENARIO --try PATH=VALUE`: a scenario as it is, and with one thing changed in each alternative.
 
-use super::run::failure;
-use super::show::load;
-use crate::arguments::{Compare, Question};
+use super::asker::Asker;
+use super::studying::carry_out;
+use crate::arguments::Compare;
 use crate::exit::{Ended, Failure};
-use crate::progress::Progress;
-use crate::signals::Signals;
-use crate::terminal;
-use ekssim::{Runs, Study, study};
-use reports::{Document, Style, choices};
+use ekssim::{Runs, study};
+use reports::{Answer, choices};
 use sim_eks::Plan;
 use sim_eks::plan::Variant;
+use std::sync::Arc;
 
 /// Runs a scenario, what is tried in it, and other scenarios with the same draws, and shows what each comes to.
 ///
@@ -24,22 +22,30 @@ pub(super) fn alternatives(arguments: &Compare) -> Result<Ended, Failure> {
         return Err(Failure::Usage(format!("{first}: {problem}")));
     }
     let base = question(&first);
-    let mut plan = load(&base)?;
+    let asker = Asker::new(&base)?;
+    let mut plan = asker.with(&[])?;
     let mut others = Vec::new();
     for tried in &arguments.tries {
-        let sets = base.sets.iter().chain([tried]).cloned().collect();
-        others.push((tried.clone(), load(&Question { sets, ..base.clone() })?));
+        others.push((tried.clone(), asker.variation(&plan, std::slice::from_ref(tried))?));
     }
     for other in &arguments.others {
-        let name = other.to_string_lossy();
-        others.push((name.clone().into_owned(), load(&question(&name))?));
+        let name = other.to_string_lossy().into_owned();
+        let plan = asker.ask(&name, &[])?;
+        others.push((name, plan));
     }
     put_beside(&mut plan, others)?;
-    let document = run(plan, arguments.asked.seed, arguments.asked.replications)?;
-    let style = Style { colour: terminal::stdout_has_color(), width: terminal::width_up_to(160) };
-    let order: Vec<usize> = (0..document.variants.len()).collect();
-    terminal::print(&choices(&document, &order, style))?;
-    Ok(Ended::Fine)
+    let plans = plans(&plan);
+    carry_out(&arguments.asked, Runs::UntilDecided { limit: None }, &plans, |settings| {
+        let document = study(plan, settings)?;
+        let order: Vec<usize> = (0..document.variants.len()).collect();
+        Ok(Answer { study: "compare".to_owned(), ..choices(&document, &order) })
+    })
+}
+
+/// A plan and its variants, each as it is run.
+pub(super) fn plans(plan: &Plan) -> Vec<Arc<Plan>> {
+    let variants = plan.variants.iter().map(|variant| Arc::new(plan.variant(variant)));
+    std::iter::once(Arc::new(plan.clone())).chain(variants).collect()
 }
 
 /// Makes other plans the variants of one.
@@ -56,14 +62,4 @@ pub(super) fn put_beside(plan: &mut Plan, others: Vec<(String, Plan)>) -> Result
         plan.variants.push(Variant { name, plan: other });
     }
     Ok(())
-}
-
-/// Runs a plan and its variants.
-pub(super) fn run(plan: Plan, seed: u64, replications: Option<u32>) -> Result<Document, Failure> {
-    let signals = Signals::listen()?;
-    let count = replications.unwrap_or(plan.replications);
-    let progress = Progress::new(false);
-    let report = |done, of| progress.done(done, of);
-    let settings = Study { seed, runs: Runs::Exactly(count), threads: None, progress: &report, stop: &signals.stop };
-    study(plan, &settings).map_err(|error| failure(&error, &signals))
 }

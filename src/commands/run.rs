@@ -1,13 +1,15 @@
 //! `ekssim run SCENARIO`: plan, study, document, files, summary.
 
+use super::merge::merged;
 use super::show::load;
+use super::studying::{run_shard, shard_of};
 use crate::arguments::{Checking, Run, Switch, Timer};
 use crate::exit::{Ended, Failure};
 use crate::progress::Progress;
 use crate::run_log::{RunLog, Stopwatch};
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
-use ekssim::{Runs, Study, study};
+use ekssim::{Runs, Shard, Study, Work, study};
 use reports::{Document, Writing};
 use sim_eks::Plan;
 use sim_eks::plan::Modes;
@@ -34,6 +36,9 @@ pub fn run(arguments: &Run) -> Result<Ended, Failure> {
         && arguments.max_replications.is_none()
         && arguments.precision.is_none();
     plan.replications = arguments.replications.unwrap_or(plan.replications);
+    if let Some(shard) = shard_of(&arguments.sharing) {
+        return shard_of_run(shard, arguments, plan, &signals);
+    }
     let out = arguments.out.clone().unwrap_or_else(|| default_out(&plan, arguments, is_as_written));
     output::check(&out)?;
     let before = output::standing(&out);
@@ -98,16 +103,29 @@ fn document(arguments: &Run, plan: Plan, signals: &Signals) -> Result<(Document,
     let progress = Progress::new(arguments.quiet);
     let report = |done, of| progress.done(done, of);
     let (seed, runs, stop) = (arguments.seed, runs(arguments), &*signals.stop);
-    let settings = Study { seed, runs, threads: arguments.threads, progress: &report, stop };
+    let threads = arguments.sharing.threads;
+    let settings = Study { seed, runs, threads, progress: &report, stop, finished: merged() };
     let threads = settings.threads_for(&Arc::new(plan.clone()));
     let document = study(plan, &settings).map_err(|error| failure(&error, signals))?;
     Ok((document, threads))
+}
+
+/// Runs a part of what the plan and its variants need.
+fn shard_of_run(shard: Shard, arguments: &Run, plan: Plan, signals: &Signals) -> Result<Ended, Failure> {
+    let progress = Progress::new(arguments.quiet);
+    let report = |done, of| progress.done(done, of);
+    let (seed, runs, stop, threads) = (arguments.seed, runs(arguments), &*signals.stop, arguments.sharing.threads);
+    let settings = Study { seed, runs, threads, progress: &report, stop, finished: None };
+    let variants = plan.variants.iter().map(|variant| Arc::new(plan.variant(variant))).collect::<Vec<_>>();
+    let plans: Vec<Arc<Plan>> = std::iter::once(Arc::new(plan)).chain(variants).collect();
+    run_shard(shard, &Work::of(&plans, &settings), &settings, arguments.out.as_deref(), signals)
 }
 
 /// How the program ends after a study that did not.
 pub(super) fn failure(error: &StudyError, signals: &Signals) -> Failure {
     match error {
         StudyError::Interrupted => signals.failure().unwrap_or(Failure::System(error.to_string())),
+        StudyError::NotFinished { .. } => Failure::Usage(error.to_string()),
         StudyError::Contradiction { .. } | StudyError::Stuck { .. } => Failure::Mistake(error.to_string()),
         _ => Failure::System(error.to_string()),
     }

@@ -9,5 +9,6 @@ mod inputs;
 mod network;
 mod paths;
 mod reasons;
+mod studies;
 mod support;
 mod verdicts;

@@ -371,6 +371,22 @@ impl Plan {
         ten * tens
     }
 
+    /// The same plan with another zone struck, for each other zone of the cluster; none if no step strikes a zone, or several
+    /// zones are struck. With the name of the zone.
+    pub fn elsewhere(&self) -> Vec<(String, Plan)> {
+        let mut struck: Vec<ZoneId> = self.steps.iter().filter_map(|step| step.change.zone()).collect();
+        struck.dedup();
+        let [struck] = struck[..] else { return Vec::new() };
+        let zones = self.cluster.zones.iter().enumerate().filter(|(at, zone)| zone.in_cluster && *at != struck.index());
+        let in_zone = |(at, zone): (usize, &Zone)| {
+            let mut plan = Plan { variants: Vec::new(), ..self.clone() };
+            let other = ZoneId(at as u8);
+            plan.steps.iter_mut().for_each(|step| step.change = step.change.clone().exchanged(struck, other));
+            (zone.name.clone(), plan)
+        };
+        zones.map(in_zone).collect()
+    }
+
     /// The hash of everything that decides the results: two plans with the same hash give the same records. In which file and
     /// line something stands decides nothing.
     pub fn hash(&self) -> Digest {

@@ -25,12 +25,13 @@ mod sample;
 mod stratified;
 mod student;
 mod verdict;
+pub mod years;
 
 pub use binomial::{quantile_ranks, share};
 pub use findings::{Band, CaseFindings, Estimate, Findings, RunRow};
 pub use model::{Better, Case, Measure, Outcome, Series, Subject, Unit};
 pub use objective::{Bound, Objective};
 pub use paired::{paired, paired_among};
-pub use replicate::{Replicated, Replications, Study, StudyError, replicate};
+pub use replicate::{Finished, Replicated, Replications, Study, StudyError, replicate, run_some};
 pub use stratified::{Mean, Point};
 pub use verdict::{Decision, Judged, Look, Looks};

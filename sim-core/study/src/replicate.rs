@@ -47,6 +47,14 @@ pub enum StudyError {
     /// The stop flag was raised.
     #[error("interrupted")]
     Interrupted,
+    /// What had to be finished is not.
+    #[error("replication {replication}: {what}")]
+    NotFinished {
+        /// The first replication that is missing.
+        replication: u32,
+        /// Why.
+        what: String,
+    },
     /// The machine gives no threads.
     #[error("no threads to run on: {0}")]
     Threads(String),
@@ -83,18 +91,36 @@ pub fn replicate<S: Subject>(
     Ok(replicated.finish())
 }
 
+/// Runs of one plan that were carried out before, or by another process, and a place for new ones.
+pub trait Finished<R>: Sync {
+    /// The record of a replication; `None` if it has to be run.
+    ///
+    /// # Errors
+    /// Why it cannot be had although it has to be there.
+    fn find(&self, replication: u32) -> Result<Option<R>, String>;
+
+    /// Is told of a replication that was just run.
+    fn keep(&self, replication: u32, record: &R);
+}
+
 /// The replications of one plan so far. More can be added: the result is that of as many at once.
 pub struct Replicated<'a, S: Subject> {
     plan: &'a S::Plan,
     seed: u64,
     done: u32,
     fold: Fold<S::Record>,
+    finished: Option<&'a dyn Finished<S::Record>>,
 }
 
 impl<'a, S: Subject> Replicated<'a, S> {
     /// None yet.
     pub fn new(plan: &'a S::Plan, seed: u64) -> Self {
-        Replicated { plan, seed, done: 0, fold: Fold::new() }
+        Replicated { plan, seed, done: 0, fold: Fold::new(), finished: None }
+    }
+
+    /// The same, but what is finished is not run again.
+    pub fn beside(self, finished: Option<&'a dyn Finished<S::Record>>) -> Self {
+        Replicated { finished, ..self }
     }
 
     /// Adds replications until there are `replications.count`, as [`replicate`] does.
@@ -110,8 +136,9 @@ impl<'a, S: Subject> Replicated<'a, S> {
         let pool = rayon::ThreadPoolBuilder::new().num_threads(replications.threads).build();
         let pool = pool.map_err(|error| StudyError::Threads(error.to_string()))?;
         let done = AtomicU32::new(self.done);
+        let (of, finished) = ((self.plan, self.seed), self.finished);
         let run = |replication: u32| {
-            let record = run_one::<S>(self.plan, self.seed, replication, stop)?;
+            let record = recorded::<S>(of, replication, finished, stop)?;
             progress(done.fetch_add(1, Ordering::Relaxed) + 1, replications.count);
             Ok(record)
         };
@@ -137,6 +164,45 @@ impl<'a, S: Subject> Replicated<'a, S> {
     pub fn finish(mut self) -> Study<S::Record> {
         Study { findings: self.fold.findings(), records: self.fold.into_records() }
     }
+}
+
+/// The record of a replication, from before or from now.
+fn recorded<S: Subject>(
+    (plan, seed): (&S::Plan, u64),
+    replication: u32,
+    finished: Option<&dyn Finished<S::Record>>,
+    stop: &AtomicBool,
+) -> Result<S::Record, StudyError> {
+    let found = finished.map_or(Ok(None), |finished| finished.find(replication));
+    match found.map_err(|what| StudyError::NotFinished { replication, what })? {
+        Some(record) => Ok(record),
+        None => run_one::<S>(plan, seed, replication, stop)
+            .inspect(|record| finished.into_iter().for_each(|finished| finished.keep(replication, record))),
+    }
+}
+
+/// Runs some replications of a plan for `finished` to keep, those that it does not have yet. `progress` is told of each.
+///
+/// # Errors
+/// Those of [`replicate`]. What was run before stays with `finished`.
+pub fn run_some<S: Subject>(
+    (plan, seed): (&S::Plan, u64),
+    replications: &[u32],
+    threads: usize,
+    finished: &dyn Finished<S::Record>,
+    progress: &(dyn Fn() + Sync),
+    stop: &AtomicBool,
+) -> Result<(), StudyError> {
+    let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build();
+    let pool = pool.map_err(|error| StudyError::Threads(error.to_string()))?;
+    let run = |replication: &u32| {
+        recorded::<S>((plan, seed), *replication, Some(finished), stop)?;
+        progress();
+        Ok(())
+    };
+    let ended: Vec<Result<(), StudyError>> =
+        pool.install(|| replications.par_iter().with_max_len(1).map(run).collect());
+    ended.into_iter().collect()
 }
 
 fn run_one<S: Subject>(

@@ -117,6 +117,22 @@ impl Decision {
         }
     }
 
+    /// The same for one of several plans of which the best is wanted. Whoever looks at many finds one that seems to meet by
+    /// chance: so MET has its part of the 5 % among `met` plans, MISSED among `missed`.
+    pub fn among(look: Look, objective: &Objective, findings: &Findings, met: u32, missed: u32) -> Decision {
+        let shared_by = |plans: u32| {
+            let of = look.of.saturating_mul(plans.max(1));
+            Decision { looks: look.of, ..Decision::at(Look { of, ..look }, objective, findings) }
+        };
+        let surely = shared_by(met);
+        let refused = shared_by(missed);
+        match (surely.outcome, refused.outcome) {
+            (Judged::Open, Judged::Missed) => refused,
+            (Judged::Missed, Judged::Open) => refused,
+            _ => surely,
+        }
+    }
+
     /// This decision after a later look: what was decided stays so, and has the newer figures unless these say otherwise.
     pub fn then(self, later: Decision) -> Decision {
         let is_decided = matches!(self.outcome, Judged::Met | Judged::Missed);

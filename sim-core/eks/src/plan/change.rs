@@ -401,6 +401,34 @@ impl Change {
         }
     }
 
+    /// The same in another zone: what it does to `a` it does to `b`, and the other way round.
+    pub fn exchanged(mut self, a: ZoneId, b: ZoneId) -> Change {
+        let zone = match &mut self {
+            Change::ZonePowerLoss { zone, .. }
+            | Change::NodeLoss { zone, .. }
+            | Change::ZoneImpairment { zone, .. }
+            | Change::ZoneCut { zone, .. }
+            | Change::ZonalShift { zone, .. }
+            | Change::ShiftCluster { zone, .. }
+            | Change::InterfaceLoss { zone, .. }
+            | Change::OutOfService { zone, .. } => Some(zone),
+            Change::ApiServerLoss { zone, .. }
+            | Change::ApiServerCrash { zone }
+            | Change::ApiServerTermination { zone }
+            | Change::EtcdMemberLoss { zone, .. }
+            | Change::NatLoss { zone, .. }
+            | Change::CapacityShortage { zone, .. }
+            | Change::SpotReclaim { zone, .. } => zone.as_mut(),
+            _ => None,
+        };
+        match zone {
+            Some(zone) if *zone == a => *zone = b,
+            Some(zone) if *zone == b => *zone = a,
+            _ => {}
+        }
+        self
+    }
+
     /// Whether it breaks something, rather than being somebody's will.
     pub fn is_fault(&self) -> bool {
         match self {

@@ -1,0 +1,92 @@
+//! Where users' own files say how many nodes a group has, and of which type: what to change there when another size is wanted.
+
+use crate::library::built_in;
+use crate::scenario::tree::{self, Item};
+use crate::scenario::{Extras, Request};
+use crate::source;
+use crate::yaml::{Node, documents};
+use std::path::{Path, PathBuf};
+
+/// A value in a user's file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Written {
+    /// The file.
+    pub file: PathBuf,
+    /// The line, from 1.
+    pub line: usize,
+    /// The key as the file has it: `desired`, `desiredCapacity`.
+    pub key: String,
+    /// Its value.
+    pub value: String,
+}
+
+/// Keys of the size and the type of a group, in scenarios and in eksctl files.
+const SIZE: [&str; 2] = ["desired", "desiredCapacity"];
+const TYPE: [&str; 2] = ["instance_type", "instanceType"];
+/// Largest file that is looked into, in MiB; it was read before.
+const MIB_MAX: u64 = 4;
+
+impl Written {
+    /// What the value has to be for so many nodes of a type; `None` if it is that already.
+    pub fn changed_to(&self, nodes: u32, instance_type: &str) -> Option<String> {
+        let wanted = if SIZE.contains(&self.key.as_str()) { nodes.to_string() } else { instance_type.to_owned() };
+        (wanted != self.value).then_some(wanted)
+    }
+}
+
+/// Where the size and the type of a node group stand; nothing where no file of the user's has them.
+pub fn size_of_group(request: &Request<'_>, extras: Extras<'_>, group: &str) -> Vec<Written> {
+    let imported = extras.imported;
+    if let Some(file) = imported.and_then(|imported| imported.cluster_file()) {
+        return in_eksctl(&file.path, &file.text, group);
+    }
+    if let Some(path) = request.cluster {
+        return source::read(path, MIB_MAX, "an eksctl file")
+            .map_or_else(|_| Vec::new(), |text| in_eksctl(path, &text, group));
+    }
+    if let Some(imported) = imported.filter(|imported| imported.has_cluster()) {
+        let file = |number: u32| imported.files().get((number as usize).checked_sub(1)?).cloned();
+        return in_scenario(imported.tables(), file, group);
+    }
+    let path = Path::new(request.scenario);
+    let own = built_in(request.scenario).is_none().then(|| source::read(path, MIB_MAX, "a scenario").ok()).flatten();
+    let tree = own.and_then(|text| tree::parse(&text).ok());
+    tree.map_or_else(Vec::new, |tree| in_scenario(&tree, |_| Some(path.to_owned()), group))
+}
+
+fn in_scenario(tables: &Item, file: impl Fn(u32) -> Option<PathBuf>, group: &str) -> Vec<Written> {
+    let groups = tables.get("cluster").and_then(|cluster| cluster.list("node_groups")).unwrap_or_default();
+    let Some(found) = groups.iter().find(|found| found.text("name") == Some(group)) else { return Vec::new() };
+    let told =
+        found.entries().iter().filter(|entry| SIZE.contains(&entry.key.as_str()) || TYPE.contains(&entry.key.as_str()));
+    let written = |entry: &tree::Entry| {
+        let value = match &entry.item.node {
+            tree::Node::Integer(value) | tree::Node::Text(value) => value.clone(),
+            _ => return None,
+        };
+        // What a cluster was recognised from stands in no single line.
+        let line = Some(entry.line.number as usize).filter(|line| *line > 0)?;
+        Some(Written { file: file(entry.line.file)?, line, key: entry.key.clone(), value })
+    };
+    told.filter_map(written).collect()
+}
+
+fn in_eksctl(path: &Path, text: &str, group: &str) -> Vec<Written> {
+    let Ok(documents) = documents(path, text) else { return Vec::new() };
+    let lists = ["managedNodeGroups", "nodeGroups"];
+    let of_document = |root: &Node| -> Vec<Written> {
+        let groups = lists.iter().filter_map(|list| root.get(list)).flat_map(|list| list.node.items());
+        let is_meant = |node: &Node| node.get("name").and_then(|name| name.node.text()) == Some(group);
+        let Some((_, found)) = groups.into_iter().find(|(_, node)| is_meant(node)) else { return Vec::new() };
+        let keys = [SIZE[1], TYPE[1]];
+        let told = keys.iter().filter_map(|key| found.get(key));
+        let written = told.map(|entry| Written {
+            file: path.to_owned(),
+            line: entry.line,
+            key: entry.key.clone(),
+            value: entry.node.as_string(),
+        });
+        written.collect()
+    };
+    documents.roots.iter().map(of_document).find(|found| !found.is_empty()).unwrap_or_default()
+}
