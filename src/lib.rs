@@ -72,7 +72,7 @@ pub fn study(plan: Plan, study: &Study<'_>) -> Result<Document, StudyError> {
     let mut before = 0;
     for look in study.runs.looks(&plan).iter() {
         run_to(&mut columns, before, look.runs, study, study.threads_for(&plan))?;
-        columns.iter_mut().for_each(|column| column.judge(&plan, look, Among::ALONE));
+        columns.iter_mut().zip(plans()).for_each(|(column, plan)| column.judge(plan, look, Among::ALONE));
         before = look.runs;
         if columns.iter().all(|column| column.is_enough(study.runs)) {
             break;

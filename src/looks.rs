@@ -52,7 +52,7 @@ impl Runs {
             Runs::UntilPrecise { limit, .. } => {
                 up_to(limit.unwrap_or(Self::PRECISE), whole(first.max(2 * Self::FIRST)))
             }
-            Runs::UntilDecided { .. } if plan.objectives.is_empty() => Looks::once(plan.replications),
+            Runs::UntilDecided { .. } if !has_objectives(plan) => Looks::once(plan.replications),
             Runs::UntilDecided { limit: Some(limit) } => up_to(limit, first),
             Runs::UntilDecided { limit: None } if is_large(plan) => Looks::once(plan.replications),
             Runs::UntilDecided { limit: None } => up_to(default_limit(plan).max(first), first),
@@ -66,7 +66,11 @@ fn default_limit(plan: &Plan) -> u32 {
     own.saturating_mul(Runs::TIMES)
 }
 
-fn is_large(plan: &Plan) -> bool {
+fn has_objectives(plan: &Plan) -> bool {
+    !plan.objectives.is_empty() || plan.variants.iter().any(|variant| !variant.plan.objectives.is_empty())
+}
+
+pub(crate) fn is_large(plan: &Plan) -> bool {
     let pods: u64 = plan.deployments.iter().map(|deployment| u64::from(deployment.replicas)).sum();
     let [nodes_max, pods_max] = Runs::LARGE;
     plan.cluster.nodes() >= nodes_max || pods >= u64::from(pods_max)

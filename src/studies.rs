@@ -10,7 +10,7 @@ mod load;
 mod size;
 mod sweep;
 
-pub use advice::{advice, quick_advice};
+pub use advice::{Remedy, advice, follow_up, remedies, runs_of_advice};
 pub use availability::{Availability, Incident, RUNS as RUNS_OF_A_FORM, availability};
 pub use benchmark::{Benchmark, Question, RUNS_MAX as RUNS_OF_A_CELL, benchmark};
 pub use calibrate::{Calibration, Group, Knob, calibrate, scaled};

@@ -1,13 +1,18 @@
 //! The document: everything that is needed to render any report again. As JSON it is `record.json`.
 
+mod follow_up;
 mod written_plan;
 
-use crate::{story, terminal};
+pub use follow_up::{Figure, Fix, FollowUp, Tried};
+
+use crate::reason::{cause_of_verdict, why_in};
+use crate::story;
 use serde::{Deserialize, Serialize};
 use sim_eks::record::{Fact, Weight};
 use sim_eks::{Plan, Record};
 use sim_study::{Estimate, Findings, Objective, Series};
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 /// Everything that is needed to render any report again.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -32,6 +37,9 @@ pub struct Document {
     /// What the plan's variants tell, in their order, from runs with the same seed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub variants: Vec<VariantFindings>,
+    /// What a few more runs found once the verdict stood: what would help, and what the fault does in other zones.
+    #[serde(default, skip_serializing_if = "FollowUp::is_empty")]
+    pub follow_up: FollowUp,
     /// What was left out or shortened to keep the file within its limit, in sentences; empty as a rule.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,
@@ -48,9 +56,12 @@ pub struct VariantFindings {
     pub differences: Vec<Estimate>,
     /// The turning points of one run of its most telling case.
     pub timeline: Vec<Fact>,
-    /// What keeps the plan's first objective on pods from being better, or its first one of all.
+    /// The cause behind the objective that decides its verdict.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub why: Option<String>,
+    /// The reason for the verdict on each objective that it has of its own, by measure.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub reasons: BTreeMap<String, String>,
 }
 
 /// Why a text is not a document.
@@ -109,6 +120,7 @@ impl Document {
             findings,
             records,
             variants: Vec::new(),
+            follow_up: FollowUp::default(),
             left_out: Vec::new(),
         }
     }
@@ -117,15 +129,17 @@ impl Document {
     pub fn add_variant(&mut self, name: &str, findings: Findings, records: Vec<Record>) {
         let of_variant = self.plan.variants.iter().find(|variant| variant.name == name);
         let plan = of_variant.map_or(&self.plan, |variant| &variant.plan);
-        let why = told_by(&self.plan).and_then(|objective| terminal::why_in(plan, &records, objective));
-        let why = why.map(|why| why.cause);
+        let why = cause_of_verdict(plan, &findings, &records);
+        let own = plan.objectives.iter().filter(|objective| objective.variant.is_some());
+        let reasons =
+            own.filter_map(|own| Some((own.measure.clone(), why_in(plan, &records, own)?.sentence))).collect();
         let told = records.into_iter().nth(story::telling_case(&findings));
         let mut timeline = told.map(|record| record.timeline).unwrap_or_default();
         timeline.retain(|fact| fact.weight >= Weight::Turn);
         // Asked of each variant is whether it changes a measure that has an objective; the answers share the 5 %.
         let questions = self.plan.variants.len().max(1) * self.plan.objectives.len().max(1);
         let differences = sim_study::paired_among(&self.findings, &findings, questions as u32);
-        self.variants.push(VariantFindings { name: name.to_owned(), findings, differences, timeline, why });
+        self.variants.push(VariantFindings { name: name.to_owned(), findings, differences, timeline, why, reasons });
     }
 
     /// The document as JSON, a line per entry of the top level, at most [`Document::BYTES_MAX`] bytes: a larger one is
@@ -179,6 +193,9 @@ impl Document {
         ];
         if !self.variants.is_empty() {
             entries.push(("variants", value(&self.variants)));
+        }
+        if !self.follow_up.is_empty() {
+            entries.push(("follow_up", value(&self.follow_up)));
         }
         if !self.left_out.is_empty() {
             entries.push(("left_out", value(&self.left_out)));
@@ -267,6 +284,7 @@ fn keep_turning_points(document: &mut Document) -> Option<String> {
 
 /// The last resort but one: what remains of the single runs are their measures, placements and requests.
 fn drop_single_runs(document: &mut Document) -> Option<String> {
+    document.follow_up.missed_runs.clear();
     for record in &mut document.records {
         record.facts_dropped += record.timeline.len() as u64;
         record.timeline.clear();

@@ -25,7 +25,7 @@ pub fn command(plan: &Plan, seed: u64, replications: u32) -> String {
 }
 
 /// A word as a shell reads it: quoted if it holds anything that a shell would take for its own.
-fn shell_word(word: &str) -> String {
+pub fn shell_word(word: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=,:+%@".contains(c);
     if !word.is_empty() && word.chars().all(plain) {
         word.to_owned()
@@ -236,11 +236,23 @@ pub fn telling_case(findings: &Findings) -> usize {
 /// The facts that a short telling needs, in their order: the turning points, filled up with the steps that brought
 /// about most, at most `most`. What comes again and again is one of them, from its first to its last time.
 pub fn turning_points(timeline: &[Fact], most: usize) -> Vec<Fact> {
+    turning_points_with(timeline, &[], most)
+}
+
+/// The same, where the facts with the ids `deciding` are chosen before all others, in that order.
+pub fn turning_points_with(timeline: &[Fact], deciding: &[u32], most: usize) -> Vec<Fact> {
     let mut ranked = recurring_as_one(timeline);
+    let told_as = |id: &u32| {
+        let words = without_counts(&timeline[position(timeline, *id)?]);
+        let first_alike = || timeline.iter().find(|fact| without_counts(fact) == words);
+        ranked.iter().find(|fact| fact.id == *id).or_else(first_alike).map(|fact| fact.id)
+    };
+    let deciding: Vec<u32> = deciding.iter().filter_map(told_as).collect();
     ranked.retain(|fact| fact.weight >= Weight::Step);
     let consequences = consequences(timeline);
     let rank = |fact: &Fact| (fact.weight, position(timeline, fact.id).map_or(0, |at| consequences[at]), fact.count);
     ranked.sort_by(|a, b| rank(b).cmp(&rank(a)).then(a.id.cmp(&b.id)));
+    ranked.sort_by_key(|fact| deciding.iter().position(|id| *id == fact.id).unwrap_or(usize::MAX));
     ranked.truncate(most);
     ranked.sort_by_key(|fact| (fact.first, fact.id));
     ranked

@@ -2,8 +2,9 @@
 
 mod answer;
 
-pub(crate) use answer::why_in;
+pub(crate) use crate::reason::why_in;
 
+use crate::headline::deciding_run;
 use crate::numbers::{NONE, never_in, no_interval, probability, show_estimate};
 use crate::places;
 use crate::story::{self, CLASS_FAMILIES};
@@ -26,10 +27,12 @@ pub struct Style {
     pub width: usize,
 }
 
-/// Lines of the summary that a screen of 100 columns holds, without the one that says where the files are.
-const LINES: usize = 44;
+/// Lines below the title and the answer that a screen of 100 columns holds, without the one that says where the files are.
+const LINES: usize = 42;
 /// Fewest and most turning points that are told; the reason for the verdict stands above.
 const TURNING_POINTS: [usize; 2] = [4, 12];
+/// Facts that decide the verdict and are told even if the screen is full.
+const DECIDING: usize = 7;
 /// Cases that are listed.
 const CASES: usize = 6;
 /// Measures that are told of each case; the page has them all.
@@ -259,7 +262,7 @@ impl Screen {
 
     /// Clients by place, of the run that is told below; where there are more than the usual, or a way was closed.
     fn places(&mut self, document: &Document) {
-        let Some(record) = document.records.get(story::telling_case(&document.findings)) else { return };
+        let Some((record, _)) = deciding_run(document) else { return };
         if !places::are_telling(record) {
             return;
         }
@@ -378,24 +381,25 @@ impl Screen {
 
     /// As many turning points as leave room for the lines below them.
     fn turning_points(&mut self, document: &Document, below: usize) {
-        let telling = story::telling_case(&document.findings);
-        let Some(record) = document.records.get(telling) else { return };
-        let room = LINES.saturating_sub(self.text.lines().count() + 2 + below);
+        let Some((record, deciding)) = deciding_run(document) else { return };
+        let points = |most| story::turning_points_with(&record.timeline, &deciding, most);
+        let room = LINES.saturating_sub(self.text.lines().skip_while(|line| !line.is_empty()).count() + 2 + below);
         let [fewest, most] = TURNING_POINTS;
+        let fewest = deciding.len().clamp(fewest, DECIDING);
         let count_turns = |facts: &[Fact]| facts.iter().filter(|fact| fact.weight >= Weight::Turn).count();
-        let turns = count_turns(&story::turning_points(&record.timeline, usize::MAX));
-        let told = |points: usize| Some((points, turning_point_table(document, record, points)?.lines(self.style)));
+        let turns = count_turns(&points(usize::MAX));
+        let told = |most: usize| Some((most, turning_point_table(document, record, &points(most))?.lines(self.style)));
         let fits = |told: &Option<(usize, Vec<String>)>| told.as_ref().is_none_or(|(_, lines)| lines.len() <= room);
         let told = (fewest..=most).rev().map(told).find(fits).unwrap_or_else(|| told(fewest));
-        let Some((points, lines)) = told else { return };
+        let Some((most, lines)) = told else { return };
+        let telling = document.findings.cases.iter().position(|of| of.case.label == record.case.label).unwrap_or(0);
         let of_case = match document.findings.cases.len() {
             0 | 1 => String::new(),
             _ => format!(" in case {}, {}", telling + 1, record.case.label),
         };
-        let shown = count_turns(&story::turning_points(&record.timeline, points));
-        let legend = match shown < turns {
-            true => format!("{shown} of {turns}; <- because of"),
-            false => "<- n: because of n".to_owned(),
+        let legend = match turns - count_turns(&points(most)) {
+            0 => "<- n: because of n".to_owned(),
+            more => format!("{most} of {}; <- because of", most + more),
         };
         let what = format!("What happened{of_case} ({legend})");
         self.line(Tone::Strong, &cut(&harmless(&what), self.style.width));
@@ -439,9 +443,8 @@ impl Screen {
     }
 }
 
-/// So many turning points of a run, each with its cause if that is among them; `None` if there is none.
-fn turning_point_table(document: &Document, record: &Record, most: usize) -> Option<Table> {
-    let points = story::turning_points(&record.timeline, most);
+/// Turning points of a run, each with its cause if that is among them; `None` if there is none.
+fn turning_point_table(document: &Document, record: &Record, points: &[Fact]) -> Option<Table> {
     let mut table = Table::new(&[Side::Right, Side::Left, Side::Right, Side::Left, Side::Right, Side::Left]);
     table.wrap(5);
     for (at, fact) in points.iter().enumerate() {

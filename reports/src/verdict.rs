@@ -40,21 +40,39 @@ impl Verdict {
         ranked.into_iter().find(|outcome| self.count(*outcome) > 0)
     }
 
+    /// The objectives with that outcome, the one that matters most to users of the services first.
+    pub fn deciding(&self) -> Vec<&Judgement> {
+        let outcome = self.outcome();
+        let mut deciding: Vec<_> = self.objectives.iter().filter(|of| Some(of.outcome) == outcome).collect();
+        deciding.sort_by_key(|judgement| judgement.rank());
+        deciding
+    }
+
     /// How many objectives are judged so.
     pub fn count(&self, outcome: Judged) -> usize {
         self.objectives.iter().filter(|judgement| judgement.outcome == outcome).count()
     }
 }
 
-/// Judges every objective of a document's plan, by the plan itself: its variants have no say.
+/// Judges every objective of a document's plan by the plan itself, then the objectives that its variants have of their own.
 pub fn verdict(document: &Document) -> Verdict {
-    Verdict::of(&document.plan.objectives, &document.findings)
+    let mut objectives = judge_all(&document.plan.objectives, &document.findings);
+    for (planned, found) in document.plan.variants.iter().zip(&document.variants) {
+        let own = planned.plan.objectives.iter().filter(|objective| objective.variant.is_some());
+        // The cases of a variant need not be those of the plan.
+        objectives
+            .extend(own.map(|objective| Judgement { missed_in: Vec::new(), ..judge(&found.findings, objective) }));
+    }
+    Verdict::from_judgements(objectives)
 }
 
 impl Verdict {
     /// Judges objectives by the findings of a plan or of one of its variants.
     pub(crate) fn of(objectives: &[Objective], findings: &Findings) -> Verdict {
-        let objectives = judge_all(objectives, findings);
+        Verdict::from_judgements(judge_all(objectives, findings))
+    }
+
+    fn from_judgements(objectives: Vec<Judgement>) -> Verdict {
         let missed = objectives.iter().any(|judgement| judgement.outcome == Judged::Missed);
         Verdict { objectives, missed }
     }
@@ -98,6 +116,21 @@ fn is_kept(objective: &Objective, estimate: &Estimate) -> Option<bool> {
 }
 
 impl Judgement {
+    /// What was touched at all comes first; then requests to services, the wait for their pods, their other measures, the rest.
+    fn rank(&self) -> (bool, u8) {
+        let best = if self.objective.is_upper() { 0.0 } else { 1.0 };
+        let is_untouched =
+            self.outcome == Judged::Met && self.estimate.as_ref().is_some_and(|of| of.mean == Some(best));
+        let measure = &self.objective.measure;
+        let kind = match measure.split('.').next() {
+            Some("traffic") => 0,
+            Some("workload") if measure.ends_with(".recovery") || measure.ends_with(".growth") => 1,
+            Some("workload") => 2,
+            _ => 3,
+        };
+        (is_untouched, kind)
+    }
+
     /// The figure that decides, with its interval: `5m25s (4m50s to 6m01s)`, `97.2 % of runs (90 to 99 %)`, `never`.
     pub fn figure(&self) -> String {
         let Some(estimate) = &self.estimate else { return "no such measure".to_owned() };
@@ -109,12 +142,23 @@ impl Judgement {
             (None, _) if estimate.unit == Unit::Seconds => "never".to_owned(),
             (None, _) => NONE.to_owned(),
             _ if is_never && !of_runs => "never".to_owned(),
+            _ if self.objective.share_of_runs == Some(1.0) => self.worst(estimate),
             (Some(value), Some([low, high])) if low < high => {
                 let at_least = if estimate.unfinished > 0 && !of_runs { "> " } else { "" };
                 format!("{at_least}{}", show_between(unit, value, [low, high]).replacen(" (", &format!("{of} ("), 1))
             }
             (Some(value), _) => format!("{}{of}", show(unit, value)),
         }
+    }
+
+    /// The worst run, which decides a bound on all runs.
+    fn worst(&self, estimate: &Estimate) -> String {
+        let worst = match estimate.range {
+            _ if estimate.unfinished > 0 && self.objective.is_upper() => "never".to_owned(),
+            Some([low, high]) => show(estimate.unit, if self.objective.is_upper() { high } else { low }),
+            None => NONE.to_owned(),
+        };
+        format!("{worst} in the worst run")
     }
 
     /// On how much the verdict rests, and what an open one needs, where a reader must know.

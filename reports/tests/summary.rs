@@ -18,6 +18,13 @@ fn summary(replications: u32) -> String {
         .replace(&format!("{left_out} other things"), "N other things")
 }
 
+/// Lines below the title and the answer, which take at most six.
+fn below_the_answer(text: &str) -> usize {
+    let answer = text.lines().take_while(|line| !line.is_empty()).count();
+    assert!(answer <= 6, "{text}");
+    text.lines().count() - answer
+}
+
 #[test]
 fn one_run_is_told_on_one_screen() {
     insta::assert_snapshot!(summary(1));
@@ -32,7 +39,7 @@ fn replications_are_told_by_case_and_then_in_total() {
 fn a_summary_fits_its_screen() {
     for replications in [1, 2, 8] {
         let text = terminal(&common::document(replications), PLAIN);
-        assert!(text.lines().count() <= 44, "{} lines", text.lines().count());
+        assert!(below_the_answer(&text) <= 42, "{} lines", text.lines().count());
         for width in [60, 80, 100, 200] {
             let text = terminal(&common::document(replications), Style { width, ..PLAIN });
             let longest = text.lines().map(|line| line.chars().count()).max().expect("it has lines");
@@ -58,13 +65,13 @@ fn long_names_and_many_objectives_add_no_more_than_some_lines() {
         fact.text = format!("{} {}", fact.text, "and what came of it ".repeat(8));
     }
     let text = terminal(&document, PLAIN);
-    assert!(text.lines().count() <= 44 + 14, "{} lines:\n{text}", text.lines().count());
+    assert!(below_the_answer(&text) <= 42 + 14, "{} lines:\n{text}", text.lines().count());
     assert!(text.contains("and 34 more: see the report") && text.contains("and 3 rarer cases"), "{text}");
     assert!(text.lines().all(|line| line.chars().count() <= 100), "{text}");
     document.plan.objectives.truncate(2);
     document.findings.cases.truncate(6);
     let text = terminal(&document, PLAIN);
-    assert!(text.lines().count() <= 44 + 8, "{} lines:\n{text}", text.lines().count());
+    assert!(below_the_answer(&text) <= 42 + 8, "{} lines:\n{text}", text.lines().count());
 }
 
 #[test]

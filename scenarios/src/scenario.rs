@@ -44,7 +44,7 @@ use crate::source;
 use fields::{Errors, Fields, Leaf};
 use sets::Set;
 use sim_eks::plan::{
-    Change, Client, Cluster, Creation, Deployment, Modes, Note, NoteKind, PodTrace, Step, Support, Variant, Wishes,
+    Change, Client, Cluster, Creation, Deployment, Modes, Note, NoteKind, PodTrace, Step, Support, Wishes,
 };
 use sim_eks::quantity::show_duration;
 use sim_eks::{Parameters, Plan};
@@ -228,7 +228,7 @@ fn load_source(source: &Source, request: &Request<'_>, extras: Extras<'_>) -> Re
                 (plan, errors) = (other, theirs);
             }
         }
-        variants.extend(plan.map(|plan| Variant { name: variant.name.clone(), plan }));
+        variants.extend(plan.map(|plan| variant.resolved(plan)));
         wrong.push((variant, errors));
     }
     let plan = resolve(&file, &Column::Scenario(&variants), source, &asked, &mut errors);

@@ -1,7 +1,8 @@
 //! `ekssim run SCENARIO`: plan, study, document, files, summary.
 
+use super::advise::follow_up;
+use super::asker::Asker;
 use super::merge::merged;
-use super::show::load;
 use super::studying::{run_shard, shard_of};
 use crate::arguments::{Checking, Run, Switch, Timer};
 use crate::exit::{Ended, Failure};
@@ -25,7 +26,8 @@ use std::sync::Arc;
 pub fn run(arguments: &Run) -> Result<Ended, Failure> {
     let total = Stopwatch::start();
     let signals = Signals::listen()?;
-    let mut plan = load(&arguments.question)?;
+    let asker = Asker::new(&arguments.question)?;
+    let mut plan = asker.with(&[])?;
     plan.modes = modes(&arguments.checking);
     if arguments.precision.is_some() && plan.objectives.is_empty() {
         return Err(Failure::Usage(
@@ -44,7 +46,7 @@ pub fn run(arguments: &Run) -> Result<Ended, Failure> {
     let before = output::standing(&out);
 
     let simulation = Stopwatch::start();
-    let (mut document, threads) = document(arguments, plan, &signals)?;
+    let (mut document, threads) = document(arguments, &asker, plan, &signals)?;
     let simulated_in = simulation.elapsed();
     let replications = document.findings.replications;
     document.command = command_of(arguments);
@@ -99,14 +101,15 @@ fn default_out(plan: &Plan, arguments: &Run, is_as_written: bool) -> PathBuf {
 }
 
 /// Runs the plan and its variants; says how many threads there were.
-fn document(arguments: &Run, plan: Plan, signals: &Signals) -> Result<(Document, usize), Failure> {
+fn document(arguments: &Run, asker: &Asker<'_>, plan: Plan, signals: &Signals) -> Result<(Document, usize), Failure> {
     let progress = Progress::new(arguments.quiet);
     let report = |done, of| progress.done(done, of);
     let (seed, runs, stop) = (arguments.seed, runs(arguments), &*signals.stop);
     let threads = arguments.sharing.threads;
     let settings = Study { seed, runs, threads, progress: &report, stop, finished: merged() };
     let threads = settings.threads_for(&Arc::new(plan.clone()));
-    let document = study(plan, &settings).map_err(|error| failure(&error, signals))?;
+    let mut document = study(plan, &settings).map_err(|error| failure(&error, signals))?;
+    follow_up(asker, &mut document, &settings).map_err(|error| failure(&error, signals))?;
     Ok((document, threads))
 }
 

@@ -60,7 +60,7 @@ fn variants_are_told_side_by_side_and_can_be_rendered_again() {
     assert_eq!((code, err.as_str()), (0, ""), "{out}");
     let head = out.lines().find(|line| line.starts_with("Side by side")).expect("a table of columns");
     assert!(head.contains("30 s") && head.contains("10 s") && head.contains("slow checks"), "{head}");
-    let outage = out.lines().find(|line| line.contains("longest outage, kubelet")).expect("a row");
+    let outage = out.lines().find(|line| line.starts_with("  longest outage, kubelet  ")).expect("a row");
     assert!(outage.contains('*'), "a shorter timer surely changes the kubelets' outage: {outage}");
     let page = place.read("out/report.html");
     assert!(page.contains("id=\"variants\"") && page.contains("connection.read_idle = 10s"));

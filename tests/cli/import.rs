@@ -71,8 +71,8 @@ fn alternatives_are_run_beside_the_scenario_and_the_best_is_advised_first() {
     assert!(["as it is", "network.nat=HighlyAvailable", "nodes=7", "+ 68 USD"].iter().all(|text| out.contains(text)));
     let (code, out, _) = place.run(&format!("advise {asked}"));
     assert_eq!(code, 0);
-    let rows: Vec<&str> = out.lines().filter(|line| line.contains(" USD")).collect();
-    assert!(rows[0].contains("as it is") && rows[1].contains("network.nat=HighlyAvailable"), "{out}");
+    let rows: Vec<&str> = out.lines().filter(|line| line.ends_with(" USD")).collect();
+    assert!(rows[0].contains("as it is") && rows[1].contains("a NAT gateway in each zone"), "{out}");
 }
 
 #[test]

@@ -13,7 +13,8 @@ fn a_reason_names_the_mechanism_that_held_back_the_last_pod() {
         ("az-failure", "pods of a lost node are evicted after 5m"),
     ] {
         let (_, out, err) = place.run(&format!("run {scenario} --replications 1 --quiet --out {scenario}"));
-        let first = out.lines().skip(1).take_while(|line| !line.is_empty()).collect::<Vec<_>>().join(" ");
+        let first =
+            out.lines().skip(1).take_while(|line| !line.is_empty()).map(str::trim).collect::<Vec<_>>().join(" ");
         assert!(err.is_empty() && first.contains("why: ") && first.contains(reason), "{scenario}: {first}");
     }
 }

@@ -2,48 +2,34 @@
 
 use super::{Screen, first_lines, tone_of};
 use crate::numbers::show_estimate;
-use crate::reason::{Reason, is_of_pods, reason};
 use crate::table::Tone;
-use crate::text::harmless;
-use crate::{Document, story, verdict};
-use sim_eks::{Plan, Record};
-use sim_study::{Estimate, Objective, Outcome};
+use crate::text::{harmless, wrap};
+use crate::{Document, headline};
+use sim_study::Estimate;
 
-/// Lines of a reason.
-const REASON: usize = 3;
+/// Lines of a sentence.
+const SENTENCE: usize = 4;
 /// Lines that say when each workload is back; the page has them all.
 const WORKLOADS: usize = 6;
 
 impl Screen {
-    /// The verdict on all objectives, the figure that decides it, and why that is what it is.
+    /// The verdict on all objectives, its reasons, and what would help.
     pub(super) fn answer(&mut self, document: &Document) {
-        let verdict = verdict(document);
-        let Some(outcome) = verdict.outcome() else { return };
-        let decisive = verdict.objectives.iter().filter(|judgement| judgement.outcome == outcome);
-        // What users of the services miss matters more than what clients of the API do; of two such, the first is told.
-        let decisive = decisive.rev().max_by_key(|judgement| is_of_pods(&judgement.objective.measure));
-        let Some(judgement) = decisive else { return };
-        let why = why_in(&document.plan, &document.records, &judgement.objective);
-        let some = story::objectives(verdict.count(outcome), verdict.objectives.len());
-        let heading = match story::heading(&judgement.objective.measure) {
-            heading if heading.is_empty() => judgement.objective.measure.clone(),
-            heading => heading,
-        };
-        let (word, figure) = (outcome.word().to_uppercase(), judgement.figure());
-        let line = format!("{word}: {some}; {heading}: {figure}, wanted {}", judgement.objective.text);
-        for line in first_lines(&harmless(&line), self.style.width, 2) {
-            self.line(tone_of(outcome), &line);
+        let sentences = headline(document);
+        for sentence in &sentences {
+            let plain = if matches!(sentence.label, None | Some("why" | "fix")) { Tone::Strong } else { Tone::Plain };
+            let (text, tone) = (harmless(&sentence.told()), sentence.outcome.map_or(plain, tone_of));
+            let first = wrap(&text, self.style.width).into_iter().next().unwrap_or_default();
+            self.line(tone, &first);
+            let words: Vec<&str> = text.split_whitespace().skip(first.split_whitespace().count()).collect();
+            let rest = first_lines(&words.join(" "), self.style.width - 2, SENTENCE - 1);
+            rest.iter().filter(|line| !line.is_empty()).for_each(|line| self.line(tone, &format!("  {line}")));
         }
-        let why =
-            why.as_ref().map(|why| first_lines(&harmless(&format!("why: {}", why.sentence)), self.style.width, REASON));
-        for line in why.unwrap_or_default() {
-            self.line(Tone::Strong, &line);
+        if !sentences.is_empty() {
+            self.blank();
         }
-        self.blank();
     }
-}
 
-impl Screen {
     /// When each workload serves again with all its pods, the last one first.
     pub(super) fn workloads(&mut self, document: &Document) {
         let name = |of: &Estimate| Some(of.name.strip_prefix("workload.")?.strip_suffix(".recovery")?.to_owned());
@@ -64,15 +50,4 @@ impl Screen {
         }
         self.blank();
     }
-}
-
-/// Why the measure of an objective is what it is, from the run of the case in which it is worst.
-pub(crate) fn why_in(plan: &Plan, records: &[Record], objective: &Objective) -> Option<Reason> {
-    let value = |record: &Record| {
-        let found = record.measures().iter().find(|found| found.name == objective.measure)?;
-        found.value.map(|value| if objective.is_upper() { value } else { -value })
-    };
-    let valued = records.iter().filter_map(|record| Some((record, value(record)?)));
-    let (worst, _) = valued.max_by(|(_, a), (_, b)| a.total_cmp(b))?;
-    reason(plan, worst, &objective.measure)
 }

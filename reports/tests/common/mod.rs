@@ -119,7 +119,7 @@ fn deployment() -> Deployment {
 }
 
 fn objective(measure: &str, bound: Bound, threshold: f64, text: &str) -> Objective {
-    Objective { measure: measure.into(), bound, threshold, text: text.into(), share_of_runs: None }
+    Objective { measure: measure.into(), bound, threshold, text: text.into(), share_of_runs: None, variant: None }
 }
 
 fn note(kind: NoteKind, field: &str, text: &str) -> Note {
@@ -162,6 +162,7 @@ pub fn record(replication: u32, case: usize) -> Record {
         measures: measures(replication, harm),
         unfinished: Vec::new(),
         last_pod: None,
+        last_pods: std::collections::BTreeMap::new(),
         series: series(u64::from(replication), harm),
         balances: vec![Balance { station: "etcd".into(), arrived: 10, left: 7, refused: 1, lost: 1, inside: 1 }],
         bill: Vec::new(),

@@ -196,7 +196,7 @@ pub(crate) static SCENARIO: Shape = Shape {
 };
 
 /// What a variant has of its own is laid over the scenario. Not among its keys is what must stay equal, or nothing could
-/// be compared: the length of the run and of its warm-up, the number of replications, and the objectives.
+/// be compared: the length of the run and of its warm-up, and the number of replications.
 static VARIANT: Shape = Shape {
     about: "The same scenario with something of its own: tables are laid over those of the scenario key by key, and so are the Deployments, Jobs and DaemonSets of the same name; other lists take the place of its lists.",
     keys: &[
@@ -226,6 +226,12 @@ static VARIANT: Shape = Shape {
         key("webhooks", Tables(&WEBHOOK), AS_THE_SCENARIO, "Admission webhooks."),
         key("faults", Variants(FAULTS), AS_THE_SCENARIO, "What fails, and when."),
         key("changes", Variants(CHANGES), AS_THE_SCENARIO, "What people change, and when."),
+        key(
+            "objectives",
+            Objectives,
+            Then("none of its own"),
+            "What must hold in this variant; these count for the verdict and the exit code.",
+        ),
     ],
 };
 

@@ -66,10 +66,11 @@ fn objective(measure: &str, text: &str) -> Result<Objective, String> {
     let text = text.trim();
     let (compared, share_of_runs) = match text.split_once(" in ") {
         Some((compared, share)) => (compared, Some(share_of_runs(share)?)),
-        None => (text, None),
+        // A quorum holds in every run, not on average.
+        None => (text, text.contains(" of ").then_some(1.0)),
     };
     let (bound, threshold) = threshold(compared, unit_of(measure))?;
-    Ok(Objective { measure: measure.to_owned(), bound, threshold, text: text.to_owned(), share_of_runs })
+    Ok(Objective { measure: measure.to_owned(), bound, threshold, text: text.to_owned(), share_of_runs, variant: None })
 }
 
 /// Reads `95% of runs`.
@@ -81,7 +82,7 @@ fn share_of_runs(text: &str) -> Result<f64, String> {
     share.filter(|share| *share > 0.0 && *share <= 1.0).ok_or_else(wrong)
 }
 
-/// Reads `>= 99.95%` for a share, `<= 1s` for a time, `< 5` for a number.
+/// Reads `>= 99.95%` or `>= 2 of 3` for a share, `<= 1s` for a time, `< 5` for a number.
 fn threshold(text: &str, unit: Unit) -> Result<(Bound, f64), String> {
     let example = match unit {
         Unit::Share => "a share, such as \">= 99.95%\"",
@@ -97,7 +98,7 @@ fn threshold(text: &str, unit: Unit) -> Result<(Bound, f64), String> {
     let plain = |text: &str| text.trim().parse::<f64>().ok().filter(|number| number.is_finite() && *number >= 0.0);
     let percent = || amount.strip_suffix('%').and_then(plain).map(|percent| percent / 100.0);
     let threshold = match unit {
-        Unit::Share => percent().or_else(|| plain(amount).filter(|share| *share <= 1.0)),
+        Unit::Share => percent().or_else(|| some_of(amount)).or_else(|| plain(amount).filter(|share| *share <= 1.0)),
         // Nothing is nothing in any unit.
         Unit::Seconds => plain(amount).filter(|seconds| *seconds == 0.0).or_else(|| seconds(amount)),
         Unit::Usd => plain(amount.trim_end_matches("USD")),
@@ -108,6 +109,13 @@ fn threshold(text: &str, unit: Unit) -> Result<(Bound, f64), String> {
         return Err(format!("found {}; a share lies between 0% and 100%", quoted(text)));
     }
     Ok((bound, threshold))
+}
+
+/// Reads `2 of 3`.
+fn some_of(text: &str) -> Option<f64> {
+    let (some, all) = text.split_once(" of ")?;
+    let (some, all) = (some.trim().parse::<u32>().ok()?, all.trim().parse::<u32>().ok()?);
+    (all > 0).then(|| f64::from(some) / f64::from(all))
 }
 
 fn seconds(text: &str) -> Option<f64> {
@@ -145,6 +153,16 @@ mod tests {
         assert_eq!(read("<= 10m").map(|all| all.share_of_runs), Ok(None));
         for wrong in ["<= 10m in 95%", "<= 10m in 0% of runs", "<= 10m in 101% of runs", "<= 10m in most of runs"] {
             assert!(read(wrong).is_err_and(|told| told.contains("in 95% of runs")), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn a_quorum_holds_in_every_run_unless_a_share_of_runs_is_given() {
+        let read = |text| objective("workload.db.serving", text).map(|read| (read.threshold, read.share_of_runs));
+        assert_eq!(read(">= 2 of 3"), Ok((2.0 / 3.0, Some(1.0))));
+        assert_eq!(read(">= 3 of 5 in 90% of runs"), Ok((0.6, Some(0.9))));
+        for wrong in [">= 4 of 3", ">= 0 of 0", ">= two of 3", ">= 2 of"] {
+            assert!(read(wrong).is_err(), "{wrong}");
         }
     }
 

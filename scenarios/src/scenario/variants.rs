@@ -23,6 +23,8 @@ pub(crate) struct Written {
     field: String,
     /// Whether faults and changes are those of the scenario.
     pub inherits_steps: bool,
+    /// The measures on which it has objectives of its own.
+    bounded: Vec<String>,
 }
 
 impl Written {
@@ -30,6 +32,15 @@ impl Written {
     pub fn set(&mut self, keys: &[Set], line: Line) {
         let trees = std::iter::once(&mut self.tree).chain(&mut self.alone);
         trees.for_each(|tree| _ = sets::apply(tree, keys, line));
+    }
+
+    /// The variant with its resolved plan, whose own objectives bear its name.
+    pub fn resolved(&self, mut plan: Plan) -> Variant {
+        for objective in plan.objectives.iter_mut().filter(|objective| self.bounded.contains(&objective.measure)) {
+            objective.text = format!("{} in the variant {}", objective.text, quoted(&self.name));
+            objective.variant = Some(self.name.clone());
+        }
+        Variant { name: self.name.clone(), plan }
     }
 
     /// Says that what the variant lists cannot be laid over what the scenario lists.
@@ -90,6 +101,8 @@ pub(crate) fn read(
             notes.push(Note { kind: NoteKind::Warning, place, field: table.field("cluster"), text });
         } else if !errors.has_within(&table.path) {
             let own = without(own, &["name"]);
+            // The scenario's objectives join the variant's own once both are resolved.
+            let scenario = without(&scenario, if table.has("objectives") { &["objectives"] } else { &[] });
             let completed = completed(&own, &scenario);
             let left_out = left_out(&completed, &scenario).into_iter();
             notes.extend(left_out.map(|left_out| note_of(left_out, name, table, errors)));
@@ -101,6 +114,7 @@ pub(crate) fn read(
                 place: errors.place(table.line),
                 field: table.path.clone(),
                 inherits_steps,
+                bounded: super::leaves_of(table, "objectives").iter().map(|leaf| leaf.path.clone()).collect(),
             });
         }
     }
@@ -121,6 +135,8 @@ fn note_of(left_out: LeftOut, variant: &str, table: &Fields, errors: &Errors) ->
 /// Puts the variants beside the plan of the scenario; what only they have to note is noted there.
 pub(crate) fn join(plan: &mut Plan, base: &str, mut variants: Vec<Variant>) {
     for Variant { name, plan: variant } in &mut variants {
+        variant.objectives.retain(|objective| objective.variant.is_some());
+        variant.objectives.splice(..0, plan.objectives.iter().cloned());
         // What one line of the file leads to need not be warned of for each variant.
         let is_told = |note: &Note| {
             let is_same = |told: &Note| (told.kind, &told.place, &told.field) == (note.kind, &note.place, &note.field);

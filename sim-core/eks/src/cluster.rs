@@ -52,6 +52,7 @@ use crate::stations::services::service::Service;
 use crate::stations::services::stateful_set::StatefulSet;
 use latency::PodLatency;
 use probe::ClusterProbe;
+pub(crate) use recovery::Wait;
 use scaling::ScalingProbe;
 use sim_kernel::stations::TokenBucket;
 use sim_kernel::{SimDuration, SimTime};
@@ -121,8 +122,8 @@ pub struct ClusterState {
     /// When the queues of nodes to taint are looked at next.
     pub(crate) taint_alarm: Option<SimTime>,
     pub(crate) probe: ClusterProbe,
-    /// The pod that the longest recovery so far waited for.
-    pub(crate) last_pod: Option<Box<LastPod>>,
+    /// The pod with which the longest wait of each kind ended.
+    pub(crate) last_pods: std::collections::BTreeMap<Wait, LastPod>,
     pub(crate) latency: PodLatency,
     /// The autoscaler of the nodes, if there is one, whichever it is.
     pub(crate) autoscaler: NodeAutoscaler,
@@ -228,7 +229,7 @@ impl ClusterState {
             marking: Vec::new(),
             taint_alarm: None,
             probe: ClusterProbe::new(plan),
-            last_pod: None,
+            last_pods: std::collections::BTreeMap::new(),
             latency: PodLatency::new(plan),
             autoscaler: NodeAutoscaler::default(),
             karpenter: Karpenter::default(),

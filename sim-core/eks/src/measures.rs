@@ -311,6 +311,8 @@ const KEPT: &[Declared] = rows! {
 const EACH_WORKLOAD: &[Declared] = rows! {
     "workload.*.availability" => Share, Up, List, "wanted replicas that serve", "As workload.availability, of this workload alone.";
     "workload.*.recovery" => Seconds, Down, List, "until all replicas serve", "As workload.recovery, of this workload alone.";
+    "workload.*.serving" => Share, Up, List, "fewest replicas serving", "Smallest share of the workload's wanted pods that served at any time; an objective may say \">= 2 of 3\". Measured of StatefulSets, and of Deployments that an objective names.";
+    "workload.*.quorum" => Share, Up, List, "time with a quorum", "Share of the time in which more than half of the workload's wanted pods served. Measured of StatefulSets, and of Deployments that an objective names.";
 };
 
 /// What a run has in a cluster with Fargate profiles.

@@ -36,8 +36,9 @@ pub const BALANCED_MEASURES: [&str; 2] = names(measures::BALANCED);
 /// What is measured where pods may use other than the memory that they request, after all others.
 pub const MEMORY_MEASURES: [&str; 2] = names(measures::MEMORY);
 
-/// What is measured of each Deployment and StatefulSet by its name, after all others: `workload.web.recovery`.
-pub const WORKLOAD_MEASURES: [&str; 2] = ["availability", "recovery"];
+/// What is measured of each Deployment and StatefulSet by its name, after all others: `workload.web.recovery`. The last two
+/// are measured of StatefulSets, and of the Deployments that an objective names.
+pub const WORKLOAD_MEASURES: [&str; 4] = ["availability", "recovery", "serving", "quorum"];
 
 /// Workloads of which that is told; of a plan with more, only those that an objective names.
 pub const WORKLOADS_TOLD: usize = 50;
@@ -59,7 +60,7 @@ fn workload_names(deployments: &[Deployment]) -> impl Iterator<Item = String> {
 }
 
 /// The names of the measures of a workload.
-pub(crate) fn workload_measures_of(name: &str) -> [String; 2] {
+pub(crate) fn workload_measures_of(name: &str) -> [String; 4] {
     WORKLOAD_MEASURES.map(|measure| format!("workload.{name}.{measure}"))
 }
 
@@ -71,13 +72,15 @@ pub fn workload_measures(deployments: &[Deployment]) -> Vec<String> {
 /// The workloads of which a run of a plan tells by themselves, by their indices and names. Shapes of a trace's pods are none.
 pub(crate) fn told_workloads(plan: &Plan) -> Vec<(usize, String)> {
     let count = plan.pod_trace.as_ref().map_or(plan.deployments.len(), |trace| trace.first_shape as usize);
-    let is_bound = |name: &str| {
-        let measures = workload_measures_of(name);
-        plan.objectives.iter().any(|objective| measures.contains(&objective.measure))
-    };
     let served = (0..count).filter(|index| is_served(&&plan.deployments[*index]));
     let named = served.zip(workload_names(&plan.deployments[..count]));
-    named.filter(|(_, name)| count <= WORKLOADS_TOLD || is_bound(name)).collect()
+    named.filter(|(_, name)| count <= WORKLOADS_TOLD || has_objective(plan, name)).collect()
+}
+
+/// Whether an objective names a workload.
+pub(crate) fn has_objective(plan: &Plan, workload: &str) -> bool {
+    let measures = workload_measures_of(workload);
+    plan.objectives.iter().any(|objective| measures.contains(&objective.measure))
 }
 
 /// The names of the measures of a plan's clients: those outside the cluster, then programs on its nodes.
@@ -125,6 +128,10 @@ pub struct Record {
     /// The pod that the longest recovery waited for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_pod: Option<LastPod>,
+    /// The pods that other waits ended with, by measure: `workload.growth`, and the recovery of each workload that an objective
+    /// names.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub last_pods: BTreeMap<String, LastPod>,
     /// The results over time.
     pub series: Vec<Series>,
     /// Conservation at the end: what arrived must have left, been refused, timed out, been abandoned or be inside.
@@ -292,6 +299,7 @@ mod tests {
             measures: Vec::new(),
             unfinished: Vec::new(),
             last_pod: None,
+            last_pods: BTreeMap::new(),
             series: Vec::new(),
             balances: vec![balance("pods", 4)],
             bill: Vec::new(),

@@ -137,7 +137,7 @@ impl Subject for Run {
             measures.extend(world.cluster.karpenter.refused.measures(now, counted_from));
         }
         measures.extend(world.cluster.probe.own_measures(now, &world.cluster.pods));
-        let last_pod = world.last_pod(now);
+        let mut last_pods = world.last_pods(now);
         let clients = world.probes.requests.records();
         let (places, closed_ways) = (world.placed_clients(), world.closed_ways());
         let network = world.network_record(now);
@@ -156,7 +156,8 @@ impl Subject for Run {
             facts_dropped,
             measures,
             unfinished: world.cluster.probe.unfinished().to_vec(),
-            last_pod,
+            last_pod: last_pods.remove("workload.recovery"),
+            last_pods,
             series,
             balances,
             bill: cost.lines,

@@ -17,6 +17,9 @@ pub struct Objective {
     /// The share of runs, 0 to 1, that must keep the bound; `None` if their mean must.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub share_of_runs: Option<f64>,
+    /// The variant that alone has this objective; `None` for an objective of the plan itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub variant: Option<String>,
 }
 
 /// Which side of a threshold is wanted.

@@ -33,7 +33,7 @@ fn findings(unit: Unit, values: &[Option<f64>], unfinished: u32) -> Findings {
 }
 
 fn objective(bound: Bound, threshold: f64, share_of_runs: Option<f64>) -> Objective {
-    Objective { measure: "measure".to_owned(), bound, threshold, text: String::new(), share_of_runs }
+    Objective { measure: "measure".to_owned(), bound, threshold, text: String::new(), share_of_runs, variant: None }
 }
 
 /// The last of some looks, and one with others after it.

@@ -113,7 +113,7 @@ impl Subject for Run {
 /// What a study says at each of its looks.
 fn study(known: Known, seed: u64, threshold: f64, looks: &Looks) -> Vec<Decision> {
     let (measure, text) = ("known".to_owned(), String::new());
-    let objective = Objective { measure, bound: Bound::AtMost, threshold, text, share_of_runs: None };
+    let objective = Objective { measure, bound: Bound::AtMost, threshold, text, share_of_runs: None, variant: None };
     let mut runs = Replicated::<Run>::new(&known, seed);
     let decide = |look: Look| {
         let replications = Replications { count: look.runs, threads: 1 };

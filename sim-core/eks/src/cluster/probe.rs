@@ -1,7 +1,7 @@
 //! What happened to nodes, pods and services: counts, levels over time, and the last of each kind.
 
 use super::reach::Reach;
-use super::recovery::{Faults, OwnProbes, Recovery};
+use super::recovery::{Faults, OwnProbes, Recovery, Wait};
 use crate::balance::Balance;
 use crate::ids::{DeploymentId, NodeId};
 use crate::measures::{count, measure, time};
@@ -48,6 +48,8 @@ pub struct ClusterProbe {
     /// Since when more pods are wanted than serve, by somebody's will; and the longest such time that is over.
     grows_since: Option<SimTime>,
     grown_in: Option<SimDuration>,
+    /// When that longest time began.
+    grew_since: Option<SimTime>,
     /// The measures whose wait was not over at the end.
     unfinished: Vec<String>,
     rollout: Option<SimDuration>,
@@ -138,6 +140,7 @@ impl ClusterProbe {
             own: OwnProbes::new(plan),
             grows_since: None,
             grown_in: None,
+            grew_since: None,
             unfinished: Vec::new(),
             rollout: None,
             group_updates: Vec::new(),
@@ -227,9 +230,13 @@ impl ClusterProbe {
         self.set_levels(now);
     }
 
-    /// Since when all Deployments together have missed pods, if that ends now, or with the run, and is the longest such time.
-    pub fn longest_recovery_since(&self, now: SimTime) -> Option<SimTime> {
-        self.recovery.longest_since(now)
+    /// When a wait began, if it ends now, or with the run, and is the longest of its kind.
+    pub(crate) fn longest_since(&self, wait: Wait, now: SimTime) -> Option<SimTime> {
+        match wait {
+            Wait::Recovery => self.recovery.longest_since(now),
+            Wait::Growth => self.grew_since.filter(|since| self.grown_in == Some(now.saturating_since(*since))),
+            Wait::RecoveryOf(workload) => self.own.longest_since(workload, now),
+        }
     }
 
     fn is_whole_again(&mut self, now: SimTime) -> bool {
@@ -279,8 +286,11 @@ impl ClusterProbe {
     }
 
     fn has_grown(&mut self, now: SimTime) {
-        let took = self.grows_since.take().map(|since| now.saturating_since(since));
-        self.grown_in = self.grown_in.max(took);
+        let since = self.grows_since.take();
+        let took = since.map(|since| now.saturating_since(since));
+        if took > self.grown_in {
+            (self.grown_in, self.grew_since) = (took, since);
+        }
     }
 
     /// Endpoints that are listed and dead.

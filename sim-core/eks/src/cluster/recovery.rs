@@ -1,11 +1,22 @@
 //! How long services took to be whole again after a fault, all of them and each by itself.
 
 use crate::measures::{measure, time};
-use crate::plan::Plan;
+use crate::plan::{Plan, WorkloadKind};
 use crate::probes::Gauge;
-use crate::record::{told_workloads, workload_measures_of};
+use crate::record::{has_objective, told_workloads, workload_measures_of};
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::Measure;
+
+/// A wait for pods to serve.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Wait {
+    /// For the pods of all workloads, after a fault.
+    Recovery,
+    /// For added replicas.
+    Growth,
+    /// For the pods of one workload, by its index, after a fault.
+    RecoveryOf(usize),
+}
 
 /// When the faults of a plan begin, and when they end if they do.
 #[derive(Clone, Debug)]
@@ -97,7 +108,11 @@ struct Own {
     name: String,
     /// Whether it ever wanted a pod.
     is_wanted: bool,
+    /// Whether an objective names it.
+    has_objective: bool,
     available: Gauge,
+    /// 1 while more than half of its wanted pods serve; `None` where that is not measured.
+    quorum: Option<Gauge>,
     recovery: Recovery,
 }
 
@@ -112,7 +127,10 @@ impl OwnProbes {
         for (index, name) in told_workloads(plan) {
             let whole = plan.duration.max(SimDuration::from_nanos(1));
             let available = Gauge::new(1.0, whole, SimTime::ZERO + plan.warm_up);
-            probes[index] = Some(Own { name, is_wanted: false, available, recovery: Recovery::default() });
+            let has_objective = has_objective(plan, &name);
+            let is_stateful = plan.deployments[index].control.kind == WorkloadKind::StatefulSet;
+            let (quorum, recovery) = ((has_objective || is_stateful).then(|| available.clone()), Recovery::default());
+            probes[index] = Some(Own { name, is_wanted: false, has_objective, available, quorum, recovery });
         }
         OwnProbes(probes)
     }
@@ -122,11 +140,19 @@ impl OwnProbes {
         let Some(own) = self.0.get_mut(index).and_then(Option::as_mut) else { return };
         own.is_wanted |= wanted > 0;
         own.available.set(now, if wanted == 0 { 1.0 } else { met as f64 / wanted as f64 });
+        if let Some(quorum) = &mut own.quorum {
+            quorum.set(now, f64::from(u8::from(wanted == 0 || 2 * met > wanted)));
+        }
         if met == wanted {
             own.recovery.is_whole(now);
         } else {
             own.recovery.is_disturbed(lost_by);
         }
+    }
+
+    /// As [`Recovery::longest_since`], of a workload that an objective names.
+    pub fn longest_since(&self, index: usize, now: SimTime) -> Option<SimTime> {
+        self.0.get(index)?.as_ref().filter(|own| own.has_objective)?.recovery.longest_since(now)
     }
 
     /// The results of a run that ends at `end`, and the names of those whose wait was not over.
@@ -139,13 +165,17 @@ impl OwnProbes {
         let (mut measures, mut unfinished) = (Vec::new(), Vec::new());
         for (own, no_room_since) in self.0.iter_mut().zip(no_room_since) {
             let Some(own) = own else { continue };
-            let [availability, recovery] = workload_measures_of(&own.name);
+            let [availability, recovery, serving, quorum] = workload_measures_of(&own.name);
             if own.is_wanted && own.recovery.ends(end, faults, *no_room_since) {
                 unfinished.push(recovery.clone());
             }
             let share = own.is_wanted.then(|| own.available.average(end));
             measures.push(measure(availability, share));
             measures.push(time(recovery, own.recovery.took()));
+            if let Some(gauge) = &mut own.quorum {
+                measures.push(measure(serving, own.is_wanted.then(|| own.available.least(end))));
+                measures.push(measure(quorum, own.is_wanted.then(|| gauge.average(end))));
+            }
         }
         (measures, unfinished)
     }

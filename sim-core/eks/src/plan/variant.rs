@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Variant {
     /// Its name, unique in the plan that it is a variant of.
     pub name: String,
-    /// The whole plan. Its length and its objectives are those of the other, and it has no variants itself.
+    /// The whole plan. It has the length and the objectives of the other, perhaps objectives of its own, and no variants.
     pub plan: Plan,
 }
 

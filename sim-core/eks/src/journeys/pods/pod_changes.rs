@@ -5,6 +5,7 @@
 //! ```
 
 use crate::cause::Cause;
+use crate::cluster::Wait;
 use crate::cluster::Watcher;
 use crate::event::{Event, Future, PodStep};
 use crate::ids::{NodeId, PodId};
@@ -76,7 +77,9 @@ impl World {
         probe.endpoint_changes(zone, before, after);
         if probe.standing_changes(now, deployment, deployments, before, after, is_planned) {
             self.note_whole(now, cause);
-            self.last_pod_serves(now, pod);
+        }
+        if after.serving && !before.serving {
+            self.waits_may_end(now, pod);
         }
     }
 
@@ -87,11 +90,14 @@ impl World {
         });
     }
 
-    /// With this pod every Deployment has all its pods again: if no recovery took longer, it is the one to tell of.
-    fn last_pod_serves(&mut self, now: SimTime, pod: PodId) {
-        if let Some(since) = self.cluster.probe.longest_recovery_since(now) {
-            let way = self.way_of(&self.cluster.pods[pod.index()], since);
-            self.cluster.last_pod = Some(Box::new(LastPod { serves: Some(now), ..way }));
+    /// A pod begins to serve. If that ends the longest wait of a kind so far, the record keeps its way.
+    fn waits_may_end(&mut self, now: SimTime, pod: PodId) {
+        let workload = self.cluster.pods[pod.index()].deployment.index();
+        for wait in [Wait::Recovery, Wait::Growth, Wait::RecoveryOf(workload)] {
+            if let Some(since) = self.cluster.probe.longest_since(wait, now) {
+                let way = self.way_of(&self.cluster.pods[pod.index()], since);
+                self.cluster.last_pods.insert(wait, LastPod { serves: Some(now), ..way });
+            }
         }
     }
 

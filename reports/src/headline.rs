@@ -1,0 +1,150 @@
+//! The answer of a run in a few sentences: the verdict, its reasons, and what would help. Every format begins with them.
+
+mod effects;
+mod fix;
+mod zones;
+
+pub use fix::set_flags;
+
+use crate::numbers::{show, show_estimate};
+use crate::reason::{Reason, reason, worst};
+use crate::{Document, Judged, Judgement, Sentence, Verdict, story, verdict};
+use sim_eks::Record;
+use sim_study::{Estimate, Objective, Unit};
+
+/// The answer of a run, the most important sentence first.
+///
+/// | label | what it says |
+/// | --- | --- |
+/// | none | the verdict and the figure that decides it; without objectives, the effects |
+/// | `but` | the verdict is worse if the fault strikes another zone |
+/// | `why` | the reason for the verdict, and the margin of an objective that is met |
+/// | `also missed` | a further missed objective with its reason |
+/// | `fix` | the change that helps most |
+/// | `effects` | what the faults and changes of the run did |
+/// | `outcome` | how updates, lockouts and the like ended in one run |
+/// | `variant` | the verdict, figures and price of a variant |
+/// | `zones` | what the fault does in the other zones |
+pub fn headline(document: &Document) -> Vec<Sentence> {
+    let verdict = verdict(document);
+    let deciding = verdict.deciding();
+    let Some(first) = deciding.first() else { return effects::without_objectives(document) };
+    let some = story::objectives(deciding.len(), verdict.objectives.len());
+    let line = format!("{}: {some}; {}", first.outcome.word().to_uppercase(), against_threshold(first));
+    let mut sentences = vec![Sentence::answer(Some(first.outcome), line)];
+    let (worse, alike): (Vec<_>, Vec<_>) =
+        zones::sentences(document, &verdict).into_iter().partition(|sentence| sentence.outcome.is_some());
+    let reasons = reasons(document, &deciding);
+    sentences.extend(if verdict.missed { [reasons, worse] } else { [worse, reasons] }.concat());
+    sentences.extend(fix::sentence(document));
+    sentences.extend(effects::sentences(document, &verdict));
+    sentences.extend(alike);
+    sentences
+}
+
+/// Why an objective of a document came out as it did, in a sentence without a final period; `None` if no run gave its measure a
+/// value.
+pub fn why(document: &Document, objective: &Objective) -> Option<String> {
+    reason_for(document, objective).map(|reason| reason.sentence)
+}
+
+/// The run that the summary tells, and the ids of its facts that decide the verdict.
+pub(crate) fn deciding_run(document: &Document) -> Option<(&Record, Vec<u32>)> {
+    let verdict = Verdict::of(&document.plan.objectives, &document.findings);
+    let decided = verdict.deciding().first().and_then(|first| {
+        let record = worst_run(document, &first.objective)?;
+        Some((record, reason(&document.plan, record, &first.objective.measure)?.facts))
+    });
+    let telling = || Some((document.records.get(story::telling_case(&document.findings))?, Vec::new()));
+    decided.filter(|(_, facts)| !facts.is_empty()).or_else(telling)
+}
+
+fn worst_run<'d>(document: &'d Document, objective: &Objective) -> Option<&'d Record> {
+    worst(document.records.iter().chain(&document.follow_up.missed_runs), objective)
+}
+
+fn reason_for(document: &Document, objective: &Objective) -> Option<Reason> {
+    match &objective.variant {
+        None => reason(&document.plan, worst_run(document, objective)?, &objective.measure),
+        Some(name) => {
+            let variant = document.variants.iter().find(|variant| variant.name == *name)?;
+            variant.reasons.get(&objective.measure).map(Reason::plain)
+        }
+    }
+}
+
+/// The reason for the first of the deciding objectives, and for each other one if they are missed.
+fn reasons(document: &Document, deciding: &[&Judgement]) -> Vec<Sentence> {
+    let Some((first, others)) = deciding.split_first() else { return Vec::new() };
+    let main = reason_for(document, &first.objective);
+    let parts: Vec<String> = main.iter().map(|why| why.sentence.clone()).chain(margin(first)).collect();
+    let mut sentences = Vec::from_iter((!parts.is_empty()).then(|| Sentence::why(parts.join("; "))));
+    let is_new =
+        |(at, other): &(usize, &&Judgement)| deciding[..=*at].iter().all(|told| told.objective != other.objective);
+    let missed = others.iter().enumerate().filter(is_new).filter(|(_, other)| other.outcome == Judged::Missed);
+    let mut missed: Vec<_> = missed.map(|(_, other)| (other, reason_for(document, &other.objective))).collect();
+    let is_same = |why: &Reason| main.as_ref().is_some_and(|main| main.cause == why.cause);
+    missed.sort_by_key(|(_, why)| !why.as_ref().is_some_and(is_same));
+    for (other, why) in missed {
+        let because = why
+            .map(|why| if is_same(&why) { ", for the same reason".to_owned() } else { format!(": {}", why.sentence) });
+        sentences.push(labelled("also missed", against_threshold(other) + &because.unwrap_or_default()));
+    }
+    sentences
+}
+
+/// How much was left of an objective that is met; `None` where the threshold leaves no room.
+fn margin(judgement: &Judgement) -> Option<String> {
+    let Judgement { objective, estimate: Some(estimate), outcome: Judged::Met, .. } = judgement else { return None };
+    let [low, high] = estimate.range?;
+    let (value, whose) = match objective.share_of_runs {
+        None => (estimate.mean?, ""),
+        Some(_) => (if objective.is_upper() { high } else { low }, " in the worst run"),
+    };
+    let left = Some((objective.threshold - value).abs()).filter(|left| *left > 0.0 && objective.keeps(value))?;
+    Some(match estimate.unit {
+        Unit::Share if !objective.is_upper() => {
+            format!("{:.0} % of the error budget is left{whose}", (100.0 * left / (1.0 - objective.threshold)).floor())
+        }
+        unit => format!("{} to spare{whose}", show(unit, left)),
+    })
+}
+
+/// `until all replicas serve: 5m44s (5m28s to 5m58s), wanted <= 10m`.
+fn against_threshold(judgement: &Judgement) -> String {
+    let Objective { measure, text, .. } = &judgement.objective;
+    format!("{}: {}, wanted {text}", heading(measure), judgement.figure())
+}
+
+/// `until all replicas serve: 5m44s ±12s`.
+fn named(estimate: &Estimate) -> String {
+    format!("{}: {}", heading(&estimate.name), figure(estimate))
+}
+
+/// What a measure is called outside its table.
+fn heading(measure: &str) -> String {
+    match measure {
+        "cost.total" => "cost of the run".to_owned(),
+        "cost.month.total" => "cost of a month".to_owned(),
+        _ => story::heading(measure),
+    }
+}
+
+/// An estimate, without the interval of equal runs.
+fn figure(estimate: &Estimate) -> String {
+    show_estimate(estimate).trim_end_matches(" ±0").to_owned()
+}
+
+/// What a month costs more or less.
+fn price(usd: f64) -> String {
+    let amount = show(Unit::Count, usd.abs().round());
+    match usd {
+        usd if usd.abs() < 0.5 => "at no extra cost".to_owned(),
+        usd if usd > 0.0 => format!("for {amount} USD a month more"),
+        _ => format!("for {amount} USD a month less"),
+    }
+}
+
+fn labelled(label: &'static str, text: String) -> Sentence {
+    Sentence { label: Some(label), text, outcome: None }
+}

@@ -1,0 +1,209 @@
+//! What the faults and changes of a run did, whether an objective asks or not, and what each variant makes of it.
+
+use super::{deciding_run, figure, heading, labelled, named, price};
+use crate::reason::reason;
+use crate::{Document, Judged, Sentence, VariantFindings, Verdict, story};
+use sim_eks::Plan;
+use sim_eks::plan::{Change, StorageChange};
+use sim_study::{Better, Estimate, Unit};
+
+/// Figures in the sentence on effects, and in that on a variant.
+const EFFECTS: usize = 4;
+const DIFFERENCES: usize = 3;
+/// Clients under one heading, and facts in the sentence on the outcome.
+const CLIENTS: usize = 5;
+const OUTCOMES: usize = 3;
+/// Kinds of facts that say how something ended.
+const ENDINGS: &[&str] = &[
+    "control-plane/updated",
+    "control-plane/returns",
+    "control-plane/refused",
+    "update/ends",
+    "update/fails",
+    "karpenter/no-drift",
+    "fargate/patched",
+    "creation/rollback",
+    "endpoint/closed",
+    "cluster/deleted",
+    "etcd/repair",
+    "etcd/disarmed",
+    "stateful/back",
+    "job/failed",
+    "fault/no-target",
+];
+/// Measures that are no news at 0.
+const QUIET: &[&str] =
+    &["nodes.limited.capacity", "nodes.drained", "nodes.moved", "evictions.refused", "pods.pending.end"];
+/// What is told of a run in which nothing happens.
+const STEADY: &[&str] = &["api.availability", "slo.mutating", "pods.start.p99", "pods.pending.end", "cost.month.total"];
+
+/// The effects that the verdict has not named, and the variants.
+pub(super) fn sentences(document: &Document, verdict: &Verdict) -> Vec<Sentence> {
+    let deciding = verdict.deciding();
+    let told = deciding.iter().take(if verdict.missed { usize::MAX } else { 1 });
+    let told: Vec<&str> = told.map(|judgement| judgement.objective.measure.as_str()).collect();
+    let effects = effects(document, &told).map(|text| labelled("effects", text));
+    effects
+        .into_iter()
+        .chain(outcome(document))
+        .chain(document.variants.iter().map(|found| variant(document, found, &told)))
+        .collect()
+}
+
+/// The answer of a run that has no objectives: its effects, the reason for the first, and the variants.
+pub(super) fn without_objectives(document: &Document) -> Vec<Sentence> {
+    let answer = effects(document, &[]).map(|text| Sentence::answer(None, text));
+    let record = document.records.get(story::telling_case(&document.findings));
+    let why = touched(document).first().zip(record).and_then(|(of, record)| reason(&document.plan, record, &of.name));
+    let variants = document.variants.iter().map(|found| variant(document, found, &[]));
+    answer
+        .into_iter()
+        .chain(why.map(|why| Sentence::why(why.sentence)))
+        .chain(outcome(document))
+        .chain(variants)
+        .collect()
+}
+
+/// The figures of the plan itself; those that differ only in whose they are share a heading.
+fn effects(document: &Document, told: &[&str]) -> Option<String> {
+    let mut groups: Vec<(String, Vec<String>)> = Vec::new();
+    for estimate in touched(document).into_iter().filter(|of| !told.contains(&of.name.as_str())) {
+        let whole = heading(&estimate.name);
+        let is_of_client = ["api.", "client."].iter().any(|start| estimate.name.starts_with(start));
+        let (what, text) = match whole.split_once(", ").filter(|_| is_of_client) {
+            Some((what, whose)) => (what, format!("{whose} {}", figure(estimate))),
+            None => (whole.as_str(), figure(estimate)),
+        };
+        match groups.iter_mut().find(|(known, _)| known == what) {
+            Some((_, texts)) => texts.extend((texts.len() < CLIENTS).then_some(text)),
+            None => groups.push((what.to_owned(), vec![text])),
+        }
+    }
+    let figures: Vec<String> =
+        groups.iter().take(EFFECTS).map(|(what, texts)| format!("{what}: {}", texts.join(", "))).collect();
+    let base = &document.plan.base;
+    let whose = if base.is_empty() || base == "base" { String::new() } else { format!("with \"{base}\", ") };
+    (!figures.is_empty()).then(|| whose + &figures.join("; "))
+}
+
+/// How what takes its own course ended, in the run that the summary tells.
+fn outcome(document: &Document) -> Option<Sentence> {
+    let (record, _) = deciding_run(document)?;
+    let endings = record.timeline.iter().filter(|fact| ENDINGS.contains(&fact.kind.as_str())).take(OUTCOMES);
+    let told: Vec<String> = endings.map(|fact| format!("at {} {}", story::clock(fact.first), fact.text)).collect();
+    (!told.is_empty()).then(|| labelled("outcome", format!("in one run, {}", told.join("; "))))
+}
+
+/// The measures that show the effects of a plan's steps; those that stayed at their best come last.
+fn touched(document: &Document) -> Vec<&Estimate> {
+    let found = measures(&document.plan).into_iter().filter_map(|name| story::measure(&document.findings.total, &name));
+    let mut found: Vec<&Estimate> =
+        found.filter(|of| of.mean.is_some_and(|mean| mean != 0.0 || !QUIET.contains(&of.name.as_str()))).collect();
+    found.sort_by_key(|of| of.mean == Some(if of.better == Better::Up { 1.0 } else { 0.0 }));
+    found
+}
+
+/// The names of those measures: the first of each step, then the second of each, and so on.
+fn measures(plan: &Plan) -> Vec<String> {
+    let mut lists: Vec<&[&str]> = plan.steps.iter().map(|step| shown_by(&step.change)).collect();
+    lists.dedup();
+    if lists.is_empty() {
+        lists.push(STEADY);
+    }
+    let longest = lists.iter().map(|list| list.len()).max().unwrap_or(0);
+    let mut names: Vec<String> = Vec::new();
+    for name in (0..longest).flat_map(|at| lists.iter().filter_map(move |list| list.get(at))) {
+        let each: Vec<String> = match name.contains('*') {
+            true => plan.clients.iter().map(|client| name.replace('*', &client.name)).collect(),
+            false => vec![(*name).to_owned()],
+        };
+        let new: Vec<String> = each.into_iter().filter(|name| !names.contains(name)).collect();
+        names.extend(new);
+    }
+    names
+}
+
+/// The measures that show what a fault or a change does, the most telling first; `*` stands for each client.
+fn shown_by(change: &Change) -> &'static [&'static str] {
+    use Change::*;
+    match change {
+        ZonePowerLoss { .. } | ZoneCut { .. } => {
+            &["workload.recovery", "workload.availability", "client.*.outage", "api.outage.kubelet"]
+        }
+        NodeLoss { .. } | SpotReclaim { .. } | OutOfService { .. } | ForceDeletePods { .. } => {
+            &["workload.recovery", "workload.availability", "nodes.moved", "pods.killed"]
+        }
+        ApiServerLoss { .. } | ApiServerCrash { .. } | ApiServerTermination { .. } => {
+            &["api.outage.kubelet", "controllers.failover", "client.*.outage", "nodes.not_ready_falsely"]
+        }
+        EtcdMemberLoss { .. } | EtcdPartition { .. } => {
+            &["etcd.election", "etcd.writes_lost", "api.outage.kubelet", "api.availability", "controllers.failover"]
+        }
+        EtcdStorage { what: StorageChange::Fill { .. } | StorageChange::SpaceRepair, .. } => {
+            &["etcd.alarm", "api.availability", "ci.jobs.failed", "workload.availability"]
+        }
+        EtcdStorage { .. } => &["slo.mutating", "slo.read.resource", "api.latency.p99.kubelet", "etcd.election"],
+        ZoneImpairment { .. } => {
+            &["api.latency.p99.kubelet.struck_zone", "api.latency.p99.kubelet.other_zones", "client.*.latency.p99"]
+        }
+        StsTrouble { .. }
+        | EndpointAccess { .. }
+        | SecurityRule { .. }
+        | InterfaceLoss { .. }
+        | DeleteCluster { .. } => &["client.*.outage", "api.outage.kubelet", "nodes.not_ready"],
+        NatLoss { .. } | ServiceEndpointLoss { .. } => &["pods.image_backoff", "api.outage.kubelet", "client.*.outage"],
+        ShiftCluster { .. } => &["pods.ready.p99_without_room", "workload.availability"],
+        CapacityShortage { .. } => &["nodes.limited.capacity"],
+        UpgradeControlPlane | ChangeTier { .. } | RestartApiServers => {
+            &["control_plane.update", "api.availability", "api.latency.p99.admin"]
+        }
+        ScaleDeployment { .. } | ChangeLoad { .. } | ScaleNodeGroup { .. } => {
+            &["workload.growth", "nodes.peak", "cost.total"]
+        }
+        UpdateDeployment { .. } => &["deployments.rollout", "workload.availability"],
+        UpdateNodeGroup { .. } | DrainNodes { .. } | NewAmi { .. } | PatchFargate => {
+            &["node_groups.update", "workload.availability", "nodes.drained", "evictions.refused"]
+        }
+        LeakMemory { .. } => &["memory.evicted", "memory.killed", "workload.availability"],
+        StartWorkload { .. } | RestartWorkload { .. } => {
+            &["api.availability.workload", "api.rejected", "slo.mutating", "api.availability.kubelet"]
+        }
+        _ => &["workload.availability", "api.availability"],
+    }
+}
+
+/// A variant's verdict on the plan's objectives, the figures in which it surely differs, and its price.
+fn variant(document: &Document, variant: &VariantFindings, told: &[&str]) -> Sentence {
+    let objectives = &document.plan.objectives;
+    let verdict = Verdict::of(objectives, &variant.findings);
+    let missed =
+        verdict.objectives.iter().filter(|of| of.outcome == Judged::Missed).map(|of| of.objective.measure.clone());
+    let bounded = objectives.iter().map(|objective| objective.measure.clone());
+    let mut figures: Vec<String> = Vec::new();
+    for name in told.iter().map(|name| (*name).to_owned()).chain(missed).chain(measures(&document.plan)).chain(bounded)
+    {
+        figures.extend(difference(document, variant, &name).filter(|text| !figures.contains(text)));
+    }
+    figures.truncate(DIFFERENCES);
+    let figures =
+        if figures.is_empty() { "no difference found in these figures".to_owned() } else { figures.join("; ") };
+    let judged = verdict.outcome().map_or_else(String::new, |outcome| match outcome {
+        Judged::Met => " meets all".to_owned(),
+        Judged::Missed => format!(" misses {} of {}", verdict.count(outcome), objectives.len()),
+        Judged::Open | Judged::Unknown => format!(" leaves {} {}", verdict.count(outcome), outcome.word()),
+    });
+    let more = story::measure(&variant.differences, "cost.month.total").and_then(|of| of.mean);
+    let price = more.filter(|usd| usd.abs() >= 0.5).map_or_else(String::new, |usd| format!(", {}", price(usd)));
+    labelled("variant", format!("\"{}\"{judged}{price}; {figures}", variant.name))
+}
+
+/// A measure of a variant, if it differs from the plan's by more than its interval and visibly.
+fn difference(document: &Document, variant: &VariantFindings, name: &str) -> Option<String> {
+    let [here, there, change] =
+        [&document.findings.total, &variant.findings.total, &variant.differences].map(|all| story::measure(all, name));
+    let (here, there, change) = (here?, there.filter(|_| name != "cost.month.total")?, change?);
+    let size = if here.unit == Unit::Share && here.better == Better::Up { 1.0 - here.mean? } else { here.mean?.abs() };
+    let is_sure = change.mean?.abs() > change.half_width.unwrap_or(0.0).max(0.02 * size);
+    let before = figure(here);
+    is_sure.then(|| format!("{} instead of {}", named(there), before.split(" ±").next().unwrap_or_default()))
+}

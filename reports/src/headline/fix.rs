@@ -1,0 +1,46 @@
+//! The change that would help most, in a sentence.
+
+use super::{named, price};
+use crate::numbers::number_of_runs;
+use crate::story::{counted, shell_word};
+use crate::{Document, Figure, Fix, Judged, Sentence};
+
+/// Settings that a summary spells out; `ekssim advise` has all of them.
+const SETS: usize = 3;
+
+/// Settings as a shell takes them: `--set network.nat=HighlyAvailable`.
+pub fn set_flags(sets: &[String]) -> String {
+    sets.iter().map(|set| format!("--set {}", shell_word(set))).collect::<Vec<_>>().join(" ")
+}
+
+/// What the search for a fix has found, if there was one.
+pub(super) fn sentence(document: &Document) -> Option<Sentence> {
+    let fix = document.follow_up.fix.as_ref()?;
+    let how = match fix {
+        Fix::Found { change, sets, .. } if sets.len() <= SETS => {
+            format!(" ({}): {}", number_of_runs(change.runs), set_flags(sets))
+        }
+        Fix::Found { change, .. } => format!(" ({}); ekssim advise lists the settings", number_of_runs(change.runs)),
+        Fix::NotFound { .. } => "; ekssim advise looks closer".to_owned(),
+    };
+    Some(Sentence::fix(fix.told() + &how))
+}
+
+impl Fix {
+    /// The change, its price and what it achieves, in a sentence without a final period.
+    pub fn told(&self) -> String {
+        let figure = |figure: &Figure| match figure.outcome {
+            Judged::Missed => format!("{}, still missed", named(&figure.estimate)),
+            _ => named(&figure.estimate),
+        };
+        match self {
+            Fix::Found { change, usd_a_month, .. } => {
+                let figures: Vec<String> = change.figures.iter().map(figure).collect();
+                format!("{}, {}; {}", change.name, price(*usd_a_month), figures.join("; "))
+            }
+            Fix::NotFound { tried } => {
+                format!("a quick trial of {} found none that helps", counted(*tried as u64, "change"))
+            }
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! A fact with its chain of causes, and shares of time, in words.
+
+use super::Reason;
+use crate::places;
+use sim_eks::plan::{Change, ZoneId};
+use sim_eks::record::{ClosedWay, Fact};
+use sim_eks::{Plan, Record};
+use sim_kernel::{SimDuration, SimTime};
+
+/// Longer than any election among members that reach each other.
+const ELECTION: SimDuration = SimDuration::from_secs(30);
+
+/// A fact and what brought it about, step by step.
+pub(super) fn causes<'r>(record: &'r Record, fact: &'r Fact) -> impl Iterator<Item = &'r Fact> {
+    std::iter::successors(Some(fact), |fact| by_id(record, fact.cause.filter(|cause| *cause < fact.id)))
+}
+
+/// The fact with an id, if the timeline lists it.
+pub(super) fn by_id(record: &Record, id: Option<u32>) -> Option<&Fact> {
+    record.timeline.binary_search_by_key(&id?, |fact| fact.id).ok().map(|at| &record.timeline[at])
+}
+
+/// The ids of a fact, of the fact that began its chain, and of those between.
+pub(super) fn ids(record: &Record, fact: &Fact) -> Vec<u32> {
+    let chain: Vec<u32> = causes(record, fact).map(|fact| fact.id).collect();
+    chain.last().copied().into_iter().chain(chain.iter().copied()).collect()
+}
+
+/// A fact as a reason, with what began the chain that led to it.
+pub(super) fn told(plan: &Plan, record: &Record, fact: &Fact) -> Reason {
+    let root =
+        causes(record, fact).last().filter(|root| !root.text.split(' ').take(4).eq(fact.text.split(' ').take(4)));
+    let because =
+        root.map_or_else(String::new, |root| format!(" ({})", root.text.split(": ").next().unwrap_or_default()));
+    let text = bare(&fact.text);
+    Reason::plain(way_out(plan, text).unwrap_or_else(|| format!("{text}{because}"))).resting_on(ids(record, fact))
+}
+
+/// What is wrong with a pod, without how kubectl calls its state.
+fn bare(text: &str) -> &str {
+    let why = text.strip_prefix("pod stays in ").and_then(|rest| rest.split_once(": ")).map(|(_, why)| why);
+    why.filter(|why| !why.starts_with("its ")).unwrap_or(text)
+}
+
+/// Says so first, if a text blames a NAT gateway whose zone is lost.
+fn way_out(plan: &Plan, text: &str) -> Option<String> {
+    let mut lost = lost_zones(plan).filter_map(|zone| plan.cluster.zones.get(zone.index()));
+    lost.any(|zone| text.contains(&format!("NAT gateway in {}", zone.name)))
+        .then(|| format!("the way out lies in the lost zone: {text}"))
+}
+
+/// The zones that lose power or are cut off.
+fn lost_zones(plan: &Plan) -> impl Iterator<Item = ZoneId> {
+    plan.steps.iter().filter_map(|step| match step.change {
+        Change::ZonePowerLoss { zone, .. } | Change::ZoneCut { zone, .. } => Some(zone),
+        _ => None,
+    })
+}
+
+/// How long a way was closed between two times.
+pub(super) fn closed_for(way: &ClosedWay, from: SimTime, until: SimTime) -> SimDuration {
+    let overlap = |(begins, ends): &(SimTime, Option<SimTime>)| {
+        ends.unwrap_or(until).min(until).saturating_since(from.max(*begins)).as_nanos()
+    };
+    SimDuration::from_nanos(way.closed.iter().map(overlap).sum())
+}
+
+/// What closed the way from nodes of living zones to the API for longest between two times, and for how long.
+pub(super) fn nodes_cut_off(
+    plan: &Plan,
+    record: &Record,
+    from: SimTime,
+    until: SimTime,
+) -> Option<(Reason, SimDuration)> {
+    let ways = record.closed_ways.iter().filter(|way| {
+        way.nodes.as_ref().is_some_and(|nodes| lost_zones(plan).all(|lost| lost != nodes.zone))
+            && !places::is_closed_by_own_zone(plan, way)
+    });
+    let (way, time) = ways.map(|way| (way, closed_for(way, from, until))).max_by_key(|(_, time)| *time)?;
+    let text = format!("{}, so nodes do not reach the API", way.why);
+    let is_effect = |fact: &&Fact| fact.first >= from && fact.first <= until;
+    let first = |kind: &str| record.timeline.iter().filter(is_effect).find(|fact| fact.kind == kind);
+    let effects = ["node/not-ready-falsely", "evictions/stop"].into_iter().filter_map(first);
+    let reason =
+        Reason::plain(way_out(plan, &text).unwrap_or(text)).resting_on(effects.flat_map(|fact| ids(record, fact)));
+    (time > SimDuration::ZERO).then_some((reason, time))
+}
+
+/// A length of time, as figures show it.
+pub(super) fn brief(time: SimDuration) -> String {
+    crate::numbers::show(sim_study::Unit::Seconds, time.as_secs_f64())
+}
+
+/// The longest time between two moments in which etcd had no leader, and why.
+pub(super) fn leaderless(plan: &Plan, record: &Record, from: SimTime, until: SimTime) -> Option<(Reason, SimDuration)> {
+    let is_loss = |fact: &&Fact| ["etcd/leader-lost", "etcd/steps-down"].contains(&fact.kind.as_str());
+    let longest = SimDuration::from_secs_f64(super::value(record, "etcd.election")?);
+    let gap = |lost: &Fact| {
+        let elected = record.timeline.iter().find(|fact| fact.kind == "etcd/elected" && fact.first >= lost.first);
+        let ends = elected.map_or(plan.end(), |elected| elected.first).min(lost.first + longest);
+        (ends.min(until).saturating_since(lost.first.max(from)), elected.map(|elected| elected.id))
+    };
+    let lost = record.timeline.iter().filter(is_loss).max_by_key(|lost| gap(lost).0)?;
+    let ((time, elected), root) = (gap(lost), causes(record, lost).last()?);
+    let cause = match time > ELECTION {
+        true => format!("etcd has no quorum to elect a leader, so nothing can be written ({})", root.text),
+        false => format!("etcd's followers wait for their election time-out, then elect a leader ({})", root.text),
+    };
+    Some((Reason::plain(cause).resting_on(ids(record, lost)).resting_on(elected), time))
+}
+
+/// A part of a whole in percent: `94 %`, `under 1 %`.
+pub(super) fn percent(part: f64, whole: f64) -> String {
+    match (100.0 * part / whole.max(f64::MIN_POSITIVE)).min(100.0) {
+        small if small < 1.0 => "under 1 %".to_owned(),
+        share => format!("{share:.0} %"),
+    }
+}
+
+/// A time with its share of the measured run: `30m, 55 % of the run`.
+pub(super) fn of_the_run(plan: &Plan, time: SimDuration) -> String {
+    let measured = plan.duration.as_secs_f64() - plan.warm_up.as_secs_f64();
+    format!("{}, {} of the run", brief(time), percent(time.as_secs_f64(), measured))
+}
+
+/// When some facts happened: `at 0:10:02`, `within 30m, 55 % of the run`.
+pub(super) fn when(plan: &Plan, facts: &[&Fact]) -> String {
+    let first = facts.iter().map(|fact| fact.first).min().unwrap_or_default();
+    match facts.iter().map(|fact| fact.last).max().unwrap_or_default().saturating_since(first) {
+        short if short < SimDuration::from_secs(1) => format!("at {}", crate::story::clock(first)),
+        long => format!("within {}", of_the_run(plan, long)),
+    }
+}

@@ -1,0 +1,318 @@
+//! Where the last pod lost its time, after a fault or after a workload was scaled out.
+
+use super::chain::{self, brief, by_id, causes, leaderless, nodes_cut_off, percent, told};
+use super::{Reason, value};
+use sim_eks::plan::{Deployment, WorkloadKind};
+use sim_eks::quantity::show_duration;
+use sim_eks::record::{Fact, LastPod};
+use sim_eks::{Plan, Record};
+use sim_kernel::{SimDuration, SimTime};
+
+/// What a pod waits for on its way to serving, in this order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    /// That its own node is Ready again.
+    Return,
+    /// That a pod is created in the place of a lost one.
+    Replacement,
+    /// A node with room.
+    Room,
+    /// Its volume and its address on that node.
+    Belongings,
+    /// Its images, and its init containers.
+    Image,
+    /// Its containers and their probes.
+    Start,
+    /// That the API and the kube-proxies know of it.
+    Endpoint,
+}
+
+/// Kinds of facts that say why a pod has no node, the most telling first.
+pub(super) const NO_ROOM: &[&str] = &[
+    "autoscaler/idle",
+    "autoscaler/unhealthy",
+    "autoscaler/phantoms",
+    "karpenter/no-capacity",
+    "group/no-capacity",
+    "autoscaler/refused",
+    "fargate/quota",
+    "fargate/no-capacity",
+    "fargate/no-size",
+    "karpenter/cannot",
+    "autoscaler/cannot",
+    "group/throttled",
+    "karpenter/throttled",
+    "fargate/throttled",
+];
+
+impl Stage {
+    /// What the last pod did meanwhile.
+    fn words(self) -> &'static str {
+        match self {
+            Stage::Return => "waiting to serve again on its own node",
+            Stage::Replacement => "waiting to be created",
+            Stage::Room => "waiting for a node",
+            Stage::Belongings => "waiting for its volume or its address",
+            Stage::Image => "waiting for its image",
+            Stage::Start => "starting and passing its probes",
+            Stage::Endpoint => "waiting to become an endpoint",
+        }
+    }
+
+    /// Kinds of facts that say why, the most telling first.
+    fn kinds(self) -> &'static [&'static str] {
+        match self {
+            Stage::Return => {
+                &["etcd/no-quorum", "node/not-ready-falsely", "evictions/stop", "memory/limit", "memory/none-left"]
+            }
+            Stage::Replacement => {
+                &["etcd/no-quorum", "evictions/stop", "etcd/no-space", "webhook/unanswered", "change/refused"]
+            }
+            Stage::Room => NO_ROOM,
+            Stage::Belongings => &["pod/no-address", "volume/wait", "volume/forced", "pod/no-service"],
+            Stage::Image => &["pod/no-image", "pod/no-service"],
+            Stage::Start | Stage::Endpoint => &["etcd/no-quorum", "webhook/unanswered"],
+        }
+    }
+}
+
+/// A stage and when the pod was in it.
+#[derive(Clone, Copy, Debug)]
+struct Span {
+    stage: Stage,
+    from: SimTime,
+    took: SimDuration,
+}
+
+impl Span {
+    fn until(self) -> SimTime {
+        self.from + self.took
+    }
+
+    /// The facts that happened in it.
+    fn facts(self, record: &Record) -> impl DoubleEndedIterator<Item = &Fact> {
+        record.timeline.iter().filter(move |fact| fact.first <= self.until() && fact.last >= self.from)
+    }
+}
+
+/// Where the pod that a measure waited for lost most of its time; `None` if the measure waited for none.
+pub(super) fn reason(plan: &Plan, record: &Record, measure: &str) -> Option<Reason> {
+    let pod = last_pod(plan, record, measure)?;
+    let end = pod.serves.unwrap_or_else(|| plan.end());
+    // These measures begin when a pod is created.
+    let counts = |span: &Span| {
+        !measure.starts_with("pods.ready") && !measure.starts_with("fargate.") || span.stage != Stage::Replacement
+    };
+    let spans: Vec<Span> = spans(record, pod, end).into_iter().filter(counts).collect();
+    let whole = end.saturating_since(spans.first()?.from);
+    let span = spans.into_iter().rev().max_by_key(|span| span.took).filter(|span| span.took > SimDuration::ZERO)?;
+    let why = why(plan, record, pod, span);
+    let name = pod.workload.trim_start_matches("default/");
+    let who = match pod.missing {
+        0 => format!("the last pod, of {name},"),
+        1 => format!("a pod of {name} never serves: it"),
+        more => format!("{more} pods never serve: one of {name}"),
+    };
+    let (share, words) = (percent(span.took.as_secs_f64(), whole.as_secs_f64()), span.stage.words());
+    let sentence = format!("{}; {who} spent {} of {} ({share}) {words}", why.cause, brief(span.took), brief(whole));
+    let story = by_id(record, pod.story).map(|fact| chain::ids(record, fact)).unwrap_or_default();
+    Some(
+        Reason::new(why.cause, sentence).resting_on(endings(record, pod, span)).resting_on(why.facts).resting_on(story),
+    )
+}
+
+/// The pod that a measure waited for; of several, the one that was missed for longest.
+fn last_pod<'r>(plan: &Plan, record: &'r Record, measure: &str) -> Option<&'r LastPod> {
+    let (lost, added) = (record.last_pod.as_ref(), record.last_pods.get("workload.growth"));
+    let missed = |pod: &&LastPod| pod.serves.unwrap_or_else(|| plan.end()).saturating_since(pod.missed_since);
+    let mut both = added.into_iter().chain(lost);
+    match measure {
+        "workload.recovery" => lost,
+        "workload.growth" => added,
+        "workload.availability" | "pods.ready.p99_without_room" | "fargate.placed.max" | "fargate.ready.p99" => {
+            both.max_by_key(missed)
+        }
+        "pods.pending.end" if value(record, measure)? > 0.0 => both.rfind(|pod| pod.missing > 0),
+        _ => {
+            let (name, _) = measure.strip_prefix("workload.")?.rsplit_once('.')?;
+            let is_own = |pod: &&LastPod| pod.workload == name || own_name(pod) == name;
+            record.last_pods.get(&format!("workload.{name}.recovery")).or_else(|| both.rfind(is_own))
+        }
+    }
+}
+
+/// The name of a pod's workload without its namespace.
+fn own_name(pod: &LastPod) -> &str {
+    pod.workload.rsplit('/').next().unwrap_or_default()
+}
+
+fn workload<'p>(plan: &'p Plan, pod: &LastPod) -> Option<&'p Deployment> {
+    plan.deployments.iter().find(|of| pod.workload.split_once('/') == Some((&of.namespace, &of.name)))
+}
+
+/// The facts that ended a pod's wait: that it serves, and the end of a fault while it was held back.
+fn endings(record: &Record, pod: &LastPod, span: Span) -> Vec<u32> {
+    const RELIEFS: [&str; 8] = [
+        "zone/lit",
+        "zone/reached",
+        "capacity/back",
+        "node/return",
+        "webhook/well",
+        "vpc/well",
+        "etcd/disarmed",
+        "autoscaler/begins",
+    ];
+    let serves =
+        |fact: &&Fact| fact.kind == "workload/whole" && [Some(fact.first), Some(fact.last)].contains(&pod.serves);
+    let relief = span.facts(record).rfind(|fact| pod.serves.is_some() && RELIEFS.contains(&fact.kind.as_str()));
+    record.timeline.iter().find(serves).into_iter().chain(relief).map(|fact| fact.id).collect()
+}
+
+/// The stages that a pod went through, with how long each took. One that is not over ends with the run.
+fn spans(record: &Record, pod: &LastPod, end: SimTime) -> Vec<Span> {
+    let waits = pod.created > Some(SimTime::ZERO) && pod.runs.is_none_or(|runs| runs > pod.missed_since);
+    if pod.created.is_some_and(|created| created <= pod.missed_since) && !waits {
+        let took = end.saturating_since(pod.missed_since);
+        return vec![Span { stage: Stage::Return, from: pod.missed_since, took }];
+    }
+    let stages = [
+        (Stage::Replacement, pod.created),
+        (Stage::Room, pod.bound),
+        (Stage::Belongings, pod.starts),
+        (Stage::Start, pod.runs),
+        (Stage::Endpoint, pod.serves),
+    ];
+    let was_refused = by_id(record, pod.kept_by).is_some_and(|fact| Stage::Image.kinds().contains(&fact.kind.as_str()));
+    let (mut from, mut spans) = (pod.missed_since, Vec::new());
+    for (stage, until) in stages {
+        let took = until.unwrap_or(end).saturating_since(from);
+        let of_images = match (stage, until) {
+            (Stage::Start, _) if was_refused => took,
+            (Stage::Start, Some(_)) => pod.images.min(took),
+            _ => SimDuration::ZERO,
+        };
+        spans.push(Span { stage: Stage::Image, from, took: of_images });
+        spans.push(Span { stage, from, took: SimDuration::from_nanos(took.as_nanos() - of_images.as_nanos()) });
+        from = from.max(until.unwrap_or(end));
+        if until.is_none() {
+            break;
+        }
+    }
+    spans
+}
+
+/// What kept a pod in a stage.
+fn why(plan: &Plan, record: &Record, pod: &LastPod, span: Span) -> Reason {
+    let needs_nodes = matches!(span.stage, Stage::Return | Stage::Replacement | Stage::Room);
+    let mut outages =
+        [leaderless, nodes_cut_off].into_iter().filter_map(|outage| outage(plan, record, span.from, span.until()));
+    if let Some((reason, _)) = outages.find(|(_, time)| needs_nodes && *time * 2 > span.took) {
+        return reason;
+    }
+    let kept_by = by_id(record, pod.kept_by).filter(|fact| span.stage.kinds().contains(&fact.kind.as_str()));
+    // The pods of a StatefulSet also wait for those before them.
+    let is_early = |fact: &&Fact| needs_nodes && span.until().saturating_since(fact.first) * 2 > span.took;
+    let pinned = || own_fact(record, pod, span, "pod/bound-to-zone").filter(is_early);
+    match kept_by.or_else(pinned).or_else(|| obstacle(record, span)) {
+        Some(fact) => told(plan, record, fact),
+        None => unhindered(plan, record, pod, span),
+    }
+}
+
+/// The latest fact of a kind about the pod's workload.
+fn own_fact<'r>(record: &'r Record, pod: &LastPod, span: Span, kind: &str) -> Option<&'r Fact> {
+    let names = |fact: &Fact| fact.text.split([' ', ':']).any(|word| word == own_name(pod));
+    span.facts(record).rfind(|fact| fact.kind == kind && names(fact))
+}
+
+/// The most telling fact of a stage. One that recurs through a third of it comes before one that is noted once; what recurs only
+/// briefly is no obstacle.
+fn obstacle(record: &Record, span: Span) -> Option<&Fact> {
+    let lasted = |fact: &&Fact| fact.last.min(span.until()).saturating_since(fact.first.max(span.from));
+    let longest = |kind: &&str| span.facts(record).filter(|fact| fact.kind == *kind).max_by_key(lasted);
+    let found: Vec<&Fact> = span.stage.kinds().iter().filter_map(longest).collect();
+    let is_shortage = |fact: &&&Fact| {
+        fact.kind.ends_with("/no-capacity") && causes(record, fact).any(|cause| cause.kind == "capacity/short")
+    };
+    let mut lasting = found.iter().filter(|fact| lasted(fact) * 3 > span.took);
+    // While EC2 has no instances, no autoscaler could have done better.
+    let lasting = lasting.clone().find(is_shortage).or_else(|| lasting.next());
+    let is_passing =
+        |fact: &Fact| ["etcd/no-quorum", "webhook/unanswered", "autoscaler/idle"].contains(&fact.kind.as_str());
+    lasting.or_else(|| found.iter().find(|fact| !is_passing(fact))).copied()
+}
+
+/// Why a stage takes its time where nothing is in the way.
+fn unhindered(plan: &Plan, record: &Record, pod: &LastPod, span: Span) -> Reason {
+    match span.stage {
+        Stage::Return | Stage::Replacement => not_replaced(plan, record, pod, span),
+        Stage::Room => without_room(plan, record, pod, span),
+        Stage::Belongings => Reason::plain("a pod needs its volume attached and its address before it starts"),
+        Stage::Image => Reason::plain("nodes pull the images that they lack, and init containers run first"),
+        Stage::Start => Reason::plain("containers serve only after their readiness probes pass"),
+        Stage::Endpoint => {
+            Reason::plain("a pod serves once its kubelet and the EndpointSlice controller have reported it")
+        }
+    }
+}
+
+/// Why no pod was created sooner.
+fn not_replaced(plan: &Plan, record: &Record, pod: &LastPod, span: Span) -> Reason {
+    let back = span.facts(record).find(|fact| fact.kind == "group/shift-ends" && span.stage == Stage::Return);
+    if let Some(back) = back {
+        return Reason::plain("services send nothing to the pods of a zone while the cluster is shifted away from it")
+            .resting_on(chain::ids(record, back));
+    }
+    let story = by_id(record, pod.story);
+    let after = |kind: &str| story.is_some_and(|story| causes(record, story).any(|fact| fact.kind.starts_with(kind)));
+    let control = workload(plan, pod).map(|of| &of.control);
+    let tolerated = control.and_then(|of| of.evicted_after).unwrap_or(plan.parameters.node_lifecycle.toleration);
+    let lost_node = span.facts(record).find(|fact| fact.kind.starts_with("node/not-ready"));
+    let is_stateful = control.is_some_and(|of| of.kind == WorkloadKind::StatefulSet);
+    let evicted = format!("pods of a lost node are evicted after {}", show_duration(tolerated));
+    let cause = match (lost_node, story) {
+        (Some(_), _) if is_stateful => {
+            "a StatefulSet replaces a pod of a lost node only once the old pod is gone".to_owned()
+        }
+        _ if after("pod/evicted") => format!("{evicted} (tolerationSeconds)"),
+        (Some(_), _) if after("node/deleted") => format!("{evicted}, or go when its instance is terminated"),
+        (Some(_), _) if span.stage == Stage::Return => format!("{evicted}, and this one was not"),
+        _ if after("deployment/scaled") && !is_stateful => {
+            "the ReplicaSet controller creates pods no faster than its client's rate limit allows".to_owned()
+        }
+        (_, Some(story)) => return told(plan, record, story),
+        _ => {
+            let fault = span.facts(record).find(|fact| fact.cause.is_none());
+            return fault
+                .map_or_else(|| Reason::plain("no controller replaced the pod"), |fact| told(plan, record, fact));
+        }
+    };
+    Reason::plain(cause).resting_on(story.or(lost_node).into_iter().flat_map(|fact| chain::ids(record, fact)))
+}
+
+/// Why a pod had no node, where nothing kept nodes from coming.
+fn without_room(plan: &Plan, record: &Record, pod: &LastPod, span: Span) -> Reason {
+    let of_kinds = |kinds: &[&str]| span.facts(record).rfind(|fact| kinds.contains(&fact.kind.as_str()));
+    if let Some(launch) =
+        of_kinds(&["fargate/launched"]).filter(|_| own_fact(record, pod, span, "pod/no-room").is_none())
+    {
+        return Reason::plain("Fargate launches a micro-VM for each pod").resting_on([launch.id]);
+    }
+    let Some(pending) = own_fact(record, pod, span, "pod/no-room") else {
+        return Reason::plain("the scheduler binds pods one after another, within its client's rate limit");
+    };
+    let ordered = of_kinds(&["autoscaler/decides", "karpenter/provisions", "instance/replaced"]);
+    let ready = of_kinds(&["node/ready", "node/replacement-ready", "node/ready-again"]).filter(|_| pod.bound.is_some());
+    let is_spread = workload(plan, pod).is_some_and(|of| of.spread_zones || of.control.placing.zone_skew.is_some());
+    let until = match (ready, value(record, "nodes.start.p50")) {
+        (Some(ready), _) if ready.kind == "node/ready-again" => " until lost nodes return".to_owned(),
+        (Some(_), Some(boot)) => {
+            format!(" until new ones are Ready, {} after their launch", brief(SimDuration::from_secs_f64(boot)))
+        }
+        _ if plan.autoscaler.is_none() => ", and the cluster has no autoscaler".to_owned(),
+        _ => String::new(),
+    };
+    let which = if is_spread { " that the topology spread allows" } else { "" };
+    let facts = [Some(pending), ordered, ready].into_iter().flatten().map(|fact| fact.id);
+    Reason::plain(format!("no node{which} has room{until}")).resting_on(facts)
+}

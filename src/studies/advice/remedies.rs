@@ -1,0 +1,105 @@
+//! The changes that are worth a trial: what the owner of a cluster can do, where the cluster lacks it and the run can show it.
+
+mod network;
+mod nodes;
+mod workloads;
+
+use sim_eks::Plan;
+use sim_eks::plan::Change;
+
+/// One change to a cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Remedy {
+    /// In words: `a NAT gateway in each zone`.
+    pub name: String,
+    /// The arguments of `--set` that make it.
+    pub sets: Vec<String>,
+}
+
+/// Every kind of remedy; each says whether it applies. The most common ones come first.
+const KINDS: &[fn(&Plan) -> Option<Remedy>] = &[
+    network::nat_in_each_zone,
+    network::both_endpoints,
+    nodes::one_more_in_each_zone,
+    workloads::shorter_toleration,
+    network::vpc_endpoints,
+    nodes::room_for_a_zone,
+    nodes::third_zone,
+    nodes::cluster_autoscaler,
+    nodes::karpenter,
+    nodes::standby_autoscaler,
+    nodes::higher_maximum,
+    nodes::more_instance_types,
+    nodes::on_demand,
+    nodes::no_rebalancing,
+    nodes::larger_tier,
+    network::zonal_shift,
+    network::fewer_warm_addresses,
+    network::larger_vpc,
+    workloads::one_more_replica,
+    workloads::spread,
+    workloads::preferred_spread,
+    workloads::budget,
+    workloads::looser_budget,
+    workloads::images_from_ecr,
+    workloads::memory_limit,
+    workloads::webhooks_fail_open,
+];
+
+/// The changes that could help a plan. A scenario may still refuse one, such as a setting of a Deployment that it does not list.
+pub fn remedies(plan: &Plan) -> Vec<Remedy> {
+    KINDS.iter().filter_map(|kind| kind(plan)).collect()
+}
+
+/// A remedy, if it has anything to set.
+fn remedy(name: impl Into<String>, sets: impl IntoIterator<Item = impl Into<String>>) -> Option<Remedy> {
+    let sets: Vec<String> = sets.into_iter().map(Into::into).collect();
+    (!sets.is_empty()).then(|| Remedy { name: name.into(), sets })
+}
+
+/// A name in a path of `--set`, in quotes where it needs them.
+fn quoted(name: &str) -> String {
+    if name.contains(['.', '[', '"']) { format!("{name:?}") } else { name.to_owned() }
+}
+
+fn happens(plan: &Plan, is_meant: impl Fn(&Change) -> bool) -> bool {
+    plan.steps.iter().any(|step| is_meant(&step.change))
+}
+
+/// Whether a fault strikes a zone or its nodes, or the cluster leaves one.
+fn strikes_a_zone(plan: &Plan) -> bool {
+    happens(plan, |change| change.zone().is_some() || matches!(change, Change::ShiftCluster { .. }))
+}
+
+/// Whether nodes are drained, so that disruption budgets count.
+fn drains(plan: &Plan) -> bool {
+    use Change::*;
+    happens(plan, |change| {
+        matches!(
+            change,
+            DrainNodes { .. }
+                | UpdateNodeGroup { .. }
+                | NewAmi { .. }
+                | PatchFargate
+                | SpotReclaim { .. }
+                | ScaleNodeGroup { .. }
+        )
+    })
+}
+
+/// Whether pods may look for room in the run.
+fn needs_room(plan: &Plan) -> bool {
+    let comes_by_itself = plan.deployments.iter().any(|of| of.control.autoscaler.is_some() || of.control.job.is_some());
+    let grows = happens(plan, |change| change.resizes() || matches!(change, Change::UpdateDeployment { .. }));
+    plan.steps.is_empty()
+        || plan.pod_trace.is_some()
+        || comes_by_itself
+        || grows
+        || strikes_a_zone(plan)
+        || drains(plan)
+}
+
+/// The zones of the cluster's subnets.
+fn zones(plan: &Plan) -> usize {
+    plan.cluster.zones.iter().filter(|zone| zone.in_cluster).count()
+}

@@ -1,0 +1,139 @@
+//! Remedies in manifests: replicas, spread, budgets, tolerations, images, limits, webhooks.
+
+use super::{Remedy, drains, happens, quoted, remedy, strikes_a_zone};
+use sim_eks::Plan;
+use sim_eks::plan::{Change, Deployment, DisruptionBudget, Registry, WorkloadKind};
+use sim_eks::quantity::counted;
+use sim_eks::stations::services::disruption_budget::disruptions_allowed;
+
+/// The most workloads that one remedy changes; those that an objective names come first.
+const WORKLOADS: usize = 50;
+/// The shorter toleration, seconds.
+const TOLERATION_S: f64 = 30.0;
+
+pub(super) fn shorter_toleration(plan: &Plan) -> Option<Remedy> {
+    let is_long = plan.parameters.node_lifecycle.toleration.as_secs_f64() > TOLERATION_S;
+    let of_all = is_long.then(|| format!("node_lifecycle.toleration={TOLERATION_S}s"));
+    let own = chosen(plan, |of| of.control.evicted_after.is_some_and(|after| after.as_secs_f64() > TOLERATION_S));
+    let own = own.into_iter().map(|of| set(of, &format!("evicted_after={TOLERATION_S}s")));
+    let loses_nodes = happens(plan, |change| change.zone().is_some() || matches!(change, Change::NatLoss { .. }));
+    remedy(format!("tolerationSeconds of {TOLERATION_S}"), of_all.into_iter().chain(own)).filter(|_| loses_nodes)
+}
+
+/// For single pods, and for what an objective names.
+pub(super) fn one_more_replica(plan: &Plan) -> Option<Remedy> {
+    let is_single = |of: &Deployment| of.replicas == 1 && of.control.kind == WorkloadKind::Deployment;
+    for_each(
+        plan,
+        "one more replica of",
+        |of| is_single(of) || is_named(plan, of),
+        |of| {
+            let more = of.replicas + 1;
+            let bounds = of
+                .control
+                .autoscaler
+                .iter()
+                .flat_map(|hpa| [format!("hpa_min={more}"), format!("hpa_max={}", hpa.max.max(more))]);
+            bounds.chain([format!("replicas={more}")]).collect()
+        },
+    )
+}
+
+pub(super) fn spread(plan: &Plan) -> Option<Remedy> {
+    let applies = |of: &Deployment| strikes_a_zone(plan) && of.replicas > 1 && !must_spread(of);
+    for_each(plan, "a spread over zones for", applies, |_| vec!["spread_zones=true".to_owned()])
+}
+
+/// `DoNotSchedule` keeps pods Pending while a lost zone still counts.
+pub(super) fn preferred_spread(plan: &Plan) -> Option<Remedy> {
+    let keys = |_: &Deployment| vec!["spread_zones=false".to_owned(), "zone_skew=null".to_owned()];
+    for_each(plan, "ScheduleAnyway for", |of| strikes_a_zone(plan) && must_spread(of), keys)
+}
+
+pub(super) fn budget(plan: &Plan) -> Option<Remedy> {
+    let applies = |of: &Deployment| drains(plan) && of.replicas > 1 && of.control.budget.is_none();
+    for_each(plan, "a disruption budget for", applies, |_| vec!["pdb_max_unavailable=1".to_owned()])
+}
+
+/// For budgets that allow no eviction even when all pods are Ready.
+pub(super) fn looser_budget(plan: &Plan) -> Option<Remedy> {
+    let blocks = |of: &Deployment| {
+        of.control.budget.is_some_and(|budget| disruptions_allowed(budget, of.replicas, of.replicas) == 0)
+    };
+    for_each(plan, "a looser disruption budget for", blocks, |of| match of.control.budget {
+        Some(DisruptionBudget::MinAvailable(_)) => vec![format!("pdb_min_available={}", of.replicas - 1)],
+        _ => vec!["pdb_max_unavailable=1".to_owned()],
+    })
+}
+
+/// A copy in ECR, or its pull-through cache.
+pub(super) fn images_from_ecr(plan: &Plan) -> Option<Remedy> {
+    for_each(
+        plan,
+        "images from ECR for",
+        |of| of.control.start.image.registry != Registry::Ecr,
+        |_| vec!["registry=ecr".to_owned()],
+    )
+}
+
+/// Twice what a pod needs, for workloads that leak.
+pub(super) fn memory_limit(plan: &Plan) -> Option<Remedy> {
+    let leaks = |of: &Deployment| {
+        happens(
+            plan,
+            |change| matches!(change, Change::LeakMemory { deployment, .. } if plan.deployments.get(*deployment) == Some(of)),
+        )
+    };
+    for_each(
+        plan,
+        "a memory limit for",
+        |of| of.control.memory.limit_mib.is_none() && leaks(of),
+        |of| {
+            vec![format!("memory_limit={}Mi", 2 * of.requests.memory_mib.max(of.control.memory.used_mib.unwrap_or(0)))]
+        },
+    )
+}
+
+pub(super) fn webhooks_fail_open(plan: &Plan) -> Option<Remedy> {
+    let strict = plan.webhooks.iter().filter(|hook| !hook.ignores_failure);
+    remedy("failurePolicy Ignore", strict.map(|hook| format!("webhooks.{}.failure_policy=Ignore", quoted(&hook.name))))
+}
+
+/// A remedy that sets keys of the workloads that it applies to; its name ends with them.
+fn for_each(
+    plan: &Plan,
+    name: &str,
+    applies: impl Fn(&Deployment) -> bool,
+    keys: impl Fn(&Deployment) -> Vec<String>,
+) -> Option<Remedy> {
+    let workloads = chosen(plan, applies);
+    let whom = match workloads[..] {
+        [only] => only.name.clone(),
+        _ => counted(workloads.len(), "workload"),
+    };
+    remedy(format!("{name} {whom}"), workloads.iter().flat_map(|of| keys(of).into_iter().map(|key| set(of, &key))))
+}
+
+/// The owner's running Deployments and StatefulSets that something applies to; add-ons in kube-system are left alone.
+fn chosen(plan: &Plan, applies: impl Fn(&Deployment) -> bool) -> Vec<&Deployment> {
+    let listed = plan.deployments.iter().enumerate().filter(|(at, _)| !plan.is_bare(*at)).map(|(_, of)| of);
+    let own = listed.filter(|of| of.namespace != "kube-system" && of.control.job.is_none() && of.replicas > 0);
+    let mut chosen: Vec<&Deployment> = own.filter(|of| applies(of)).collect();
+    chosen.sort_by_cached_key(|of| !is_named(plan, of));
+    chosen.truncate(WORKLOADS);
+    chosen
+}
+
+fn is_named(plan: &Plan, of: &Deployment) -> bool {
+    let mut names =
+        plan.objectives.iter().filter_map(|objective| objective.measure.strip_prefix("workload.")?.rsplit_once('.'));
+    names.any(|(name, _)| name == of.name || name.split_once('/') == Some((&of.namespace, &of.name)))
+}
+
+fn must_spread(of: &Deployment) -> bool {
+    of.spread_zones || of.control.placing.zone_skew.is_some()
+}
+
+fn set(of: &Deployment, key: &str) -> String {
+    format!("deployments.{}.{key}", quoted(&format!("{}/{}", of.namespace, of.name)))
+}
