@@ -1,0 +1,105 @@
+//! The numbers by which the cluster and the traffic refer to the same things.
+
+use serde::{Deserialize, Serialize};
+
+macro_rules! id {
+    ($(#[$doc:meta])* $name:ident($number:ty)) => {
+        $(#[$doc])*
+        #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+        #[serde(transparent)]
+        pub struct $name(pub $number);
+
+        impl $name {
+            /// The number as an index.
+            #[inline]
+            pub const fn index(self) -> usize {
+                self.0 as usize
+            }
+        }
+    };
+}
+
+id! {
+    /// An Availability Zone, below [`Layout::zones`](crate::Layout::zones).
+    ZoneId(u8)
+}
+id! {
+    /// A node, by the cluster's own number. Numbers index a table, so they should be dense.
+    NodeId(u32)
+}
+id! {
+    /// A pod, by the cluster's own number. A number that is added again stands for a new pod.
+    PodId(u32)
+}
+id! {
+    /// An index into [`Layout::services`](crate::Layout::services).
+    ServiceId(u16)
+}
+id! {
+    /// An index into [`Layout::balancers`](crate::Layout::balancers).
+    BalancerId(u16)
+}
+id! {
+    /// An index into [`Layout::groups`](crate::Layout::groups).
+    GroupId(u16)
+}
+id! {
+    /// An index into [`Layout::sources`](crate::Layout::sources).
+    SourceId(u16)
+}
+id! {
+    /// An index into the traffic's own table of pods. It is never reused, since stale routes may still hold it.
+    ServerId(u32)
+}
+id! {
+    /// One registration of a target; never reused.
+    TargetId(u32)
+}
+id! {
+    /// A slot in the table of tries; reused, so no result may depend on it.
+    TryId(u32)
+}
+id! {
+    /// An index into the flows: sources first, then calls.
+    FlowId(u16)
+}
+
+impl ZoneId {
+    /// The world outside the VPC, as one end of a link.
+    pub(crate) const OUTSIDE: Self = Self(15);
+}
+
+/// A set of zones.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Zones(u16);
+
+impl Zones {
+    pub fn contains(self, zone: ZoneId) -> bool {
+        self.0 >> zone.0 & 1 == 1
+    }
+
+    pub fn set(&mut self, zone: ZoneId, member: bool) {
+        self.0 = self.0 & !(1 << zone.0) | u16::from(member) << zone.0;
+    }
+
+    pub fn iter(self) -> impl Iterator<Item = ZoneId> {
+        (0..(u16::BITS - self.0.leading_zeros()) as u8).map(ZoneId).filter(move |&zone| self.contains(zone))
+    }
+
+    /// The member with this number, counting round and round; `None` if there are no members.
+    pub fn cycled(self, number: u32) -> Option<ZoneId> {
+        self.iter().nth(number.checked_rem(self.0.count_ones())? as usize)
+    }
+
+    /// The members that pass a test, or all of them if none does.
+    pub fn preferring(self, test: impl Fn(ZoneId) -> bool) -> Self {
+        let passed: Self = self.iter().filter(|&zone| test(zone)).collect();
+        if passed.0 == 0 { self } else { passed }
+    }
+}
+
+impl FromIterator<ZoneId> for Zones {
+    fn from_iter<I: IntoIterator<Item = ZoneId>>(zones: I) -> Self {
+        Self(zones.into_iter().fold(0, |bits, zone| bits | 1 << zone.0))
+    }
+}

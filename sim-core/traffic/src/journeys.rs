@@ -1,0 +1,114 @@
+//! Where the stations meet. All that can happen is a [`Step`] of a request or a [`Control`] around the requests.
+
+mod changes;
+mod connections;
+mod health_checks;
+mod registration;
+mod request;
+mod routing;
+mod serving;
+mod sources;
+mod zonal_dns;
+
+pub use registration::Reconciler;
+
+use sim_kernel::{SimDuration, SimTime};
+
+use crate::ids::{BalancerId, FlowId, GroupId, ServerId, SourceId, TargetId, TryId, ZoneId};
+use crate::stations::tries::Tries;
+use crate::traffic::Traffic;
+
+/// The least time between a step and one that it causes.
+pub const TICK: SimDuration = SimDuration::from_nanos(1);
+
+/// The least time between a balancer's decision to cut connections and the cut. Answers can be booked this far ahead
+/// of a health check.
+pub const CUT_NOTICE: SimDuration = SimDuration::from_secs(1);
+
+#[derive(Clone, Copy, Debug)]
+pub enum Step {
+    /// A back-off or a user's pause is over.
+    Send(TryId),
+    /// CoreDNS has answered a repeated query.
+    Resolved(TryId),
+    /// A worker of a pod with a queue may be free.
+    Wake(ServerId),
+    /// One by one: a worker is free, if the pod is still in this life.
+    WorkerFree(ServerId, u16),
+    /// A try's own work or its previous call is done.
+    Call(TryId),
+    /// The pod's answer reaches the client.
+    Answer(TryId),
+    /// The client learns of a failure.
+    Fail(TryId),
+    /// A try of a flow may have timed out.
+    Deadline(FlowId),
+}
+
+impl Step {
+    /// The order within an instant. Answers and free workers come first, as they do when they are booked ahead.
+    pub fn rank(self, tries: &Tries) -> (u8, u64) {
+        match self {
+            Step::Answer(id) => (0, tries[id].key),
+            Step::Wake(server) | Step::WorkerFree(server, _) => (1, server.0.into()),
+            Step::Fail(id) => (2, tries[id].key),
+            Step::Deadline(flow) => (3, flow.0.into()),
+            Step::Send(id) | Step::Resolved(id) | Step::Call(id) => (4, tries[id].key),
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub enum Control {
+    /// A source's curve takes its next step.
+    Rate(SourceId),
+    /// The controller has compared a group's targets with those that it should have.
+    Compared(GroupId),
+    /// Its calls to the ELB API have passed the rate limit.
+    Reconciled(GroupId),
+    /// A new target has reached the balancer's nodes.
+    Known(TargetId),
+    /// A health check begins.
+    Check(TargetId),
+    /// A health check has passed or failed.
+    Checked(TargetId, bool),
+    /// The balancer's nodes learn that a target is unhealthy.
+    Ejected(TargetId),
+    /// The balancer's nodes learn that a target is deregistered.
+    Forgotten(TargetId),
+    /// The balancer cuts a target's connections.
+    Cut(TargetId),
+    /// AWS notices that a balancer's node has failed (true) or recovered.
+    ZoneNoticed(BalancerId, ZoneId, bool),
+}
+
+impl Traffic {
+    #[inline]
+    pub(crate) fn step(&mut self, now: SimTime, step: Step) {
+        match step {
+            Step::Send(id) => self.send(now, id),
+            Step::Resolved(id) => self.resolved(now, id),
+            Step::Wake(server) => self.wake(now, server),
+            Step::WorkerFree(server, life) => self.worker_free(now, server, life),
+            Step::Call(id) => self.call(now, id),
+            Step::Answer(id) => self.answer_due(now, id),
+            Step::Fail(id) => self.fail(now, id),
+            Step::Deadline(flow) => self.deadline(now, flow),
+        }
+    }
+
+    pub(crate) fn control(&mut self, now: SimTime, control: Control) {
+        match control {
+            Control::Rate(source) => self.follow_curve(now, source),
+            Control::Compared(group) => self.compared(now, group),
+            Control::Reconciled(group) => self.reconciled(now, group),
+            Control::Known(target) => self.known(now, target),
+            Control::Check(target) => self.check(now, target),
+            Control::Checked(target, passed) => self.checked(now, target, passed),
+            Control::Ejected(target) => self.ejected(now, target),
+            Control::Forgotten(target) => self.forgotten(now, target),
+            Control::Cut(target) => self.cut(now, target),
+            Control::ZoneNoticed(balancer, zone, failed) => self.zone_noticed(now, balancer, zone, failed),
+        }
+    }
+}

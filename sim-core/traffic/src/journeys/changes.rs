@@ -1,0 +1,151 @@
+//! What each change in the cluster does to the traffic.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use sim_kernel::{SimDuration, SimTime};
+
+use crate::change::{Change, Endpoint, Impairment, Node, Process};
+use crate::facts::Cause;
+use crate::ids::{GroupId, NodeId, PodId, ServerId, ServiceId, ZoneId};
+use crate::layout::TargetType;
+use crate::stations::balancer::BalancerState;
+use crate::stations::endpoints::Listed;
+use crate::stations::pool::Pool;
+use crate::stations::quota::Quota;
+use crate::stations::server::{Server, Workers};
+use crate::traffic::Traffic;
+
+/// Longer delays of links and look-ups count as this long, so that their sums cannot outrun the clock.
+const DELAY_MAX: SimDuration = SimDuration::from_secs(365 * 86_400);
+
+impl Traffic {
+    pub(crate) fn apply(&mut self, now: SimTime, change: Change) {
+        match change {
+            Change::Node(id, node) => self.set_node(now, id, node),
+            Change::PodAdded { pod, service, node, cpu_limit_milli } => {
+                self.set_process(now, pod, Process::Gone);
+                self.set_endpoint(pod, Endpoint::Absent);
+                self.add_pod(pod, service, node, cpu_limit_milli);
+            }
+            Change::Process(pod, process) => self.set_process(now, pod, process),
+            Change::Endpoint(pod, endpoint) => self.set_endpoint(pod, endpoint),
+            Change::PodImpaired(pod, impairment) => {
+                if let Some(server) = self.pods.get(&pod) {
+                    self.servers[server.index()].impairment = impairment;
+                }
+            }
+            Change::ServiceImpaired(service, impairment) => self.services[service.index()].impairment = impairment,
+            Change::Zone { zone, dark } => self.change_network(now, zone, |this| this.fabric.lit.set(zone, !dark)),
+            Change::Link { from, to, delay, loss } => self.change_network(now, to, |this| {
+                let ends = (from.unwrap_or(ZoneId::OUTSIDE), to);
+                this.fabric.set_link(&this.layout.network, ends, delay.min(DELAY_MAX), loss);
+            }),
+            Change::ZonalShift(zone) => {
+                self.shift = zone;
+                (0..self.groups.len() as u16).for_each(|group| self.rebuild(now, GroupId(group)));
+            }
+            Change::Dns { loss, time } => (self.dns_loss, self.dns_time) = (loss, time.min(DELAY_MAX)),
+            Change::Controller { balancer, works } => {
+                if std::mem::replace(&mut self.balancers[balancer.index()].controller_works, works) != works {
+                    self.enqueue_groups(|group| group.balancer == balancer);
+                }
+            }
+            Change::ChecksFail(balancer, share) => self.balancers[balancer.index()].false_failures = share,
+            Change::Rate(source, factor) => {
+                let arrivals = &mut self.arrivals[source.index()];
+                arrivals.set_rate(now, arrivals.curve, factor);
+            }
+            Change::Settled => self.settle(now),
+        }
+    }
+
+    fn set_node(&mut self, now: SimTime, id: NodeId, node: Node) {
+        assert!(node.zone.0 < self.layout.zones, "a node is in one of the layout's zones");
+        let before = self.fabric.set_node(id, node);
+        if before.is_some_and(|before| before.eligible) != node.eligible {
+            self.enqueue_groups(|group| group.target_type != TargetType::Ip);
+        }
+        if before.is_none_or(|before| before.watching) == node.watching {
+            return;
+        }
+        for service in (0..self.services.len() as u16).map(ServiceId) {
+            let view = Arc::clone(self.view(now, service, id));
+            let stale = &mut self.services[service.index()].endpoints.stale;
+            if node.watching {
+                stale.remove(&id);
+            } else {
+                stale.insert(id, view);
+            }
+        }
+    }
+
+    fn add_pod(&mut self, pod: PodId, service: ServiceId, node: NodeId, cpu_limit_milli: Option<u64>) {
+        let settings = &self.layout.services[service.index()];
+        self.pods.insert(pod, ServerId(self.servers.len() as u32));
+        self.servers.push(Server {
+            pod,
+            service,
+            node,
+            zone: self.fabric.node(node).expect("a node is announced before its pods").zone,
+            process: Process::Down,
+            life: 0,
+            closed: SimTime::ZERO,
+            impairment: Impairment::NONE,
+            workers: Workers::new(settings.workers),
+            queue: VecDeque::new(),
+            wake: SimTime::MAX,
+            quota: cpu_limit_milli.map(Quota::new),
+            pools: vec![Pool::default(); settings.calls.len()],
+            accepted: 0,
+            in_flight: 0,
+            cpu_reserved_ns: 0,
+        });
+    }
+
+    fn set_process(&mut self, now: SimTime, pod: PodId, process: Process) {
+        let Some(&id) = self.pods.get(&pod) else { return };
+        let Server { process: before, zone, node, .. } = self.servers[id.index()];
+        if before == process || before == Process::Gone {
+            return;
+        }
+        // The peers of a pod on a dead node get neither FIN nor RST.
+        let silence = self.fabric.path_to_node(zone, node).err();
+        if silence.is_none() && !matches!(process, Process::Serving | Process::Frozen) {
+            self.servers[id.index()].closed = now;
+        }
+        if matches!(process, Process::Down | Process::Gone) && before != Process::Down {
+            if silence.is_none() {
+                self.reset(now, Cause::PodKilled, |traffic, this| {
+                    this.route.server == id && traffic.path_of(this.route).is_ok()
+                });
+            }
+            for (_, queued) in self.servers[id.index()].exit(now) {
+                self.blame(queued, silence.unwrap_or(Cause::PodKilled), SimDuration::MAX);
+                self.tries.let_go(queued);
+            }
+        }
+        self.servers[id.index()].process = process;
+    }
+
+    fn set_endpoint(&mut self, pod: PodId, endpoint: Endpoint) {
+        let Some(&server) = self.pods.get(&pod) else { return };
+        let Server { service, zone, node, .. } = self.servers[server.index()];
+        let (written, listed) = (&mut self.services[service.index()].endpoints.written, Listed { zone, node, server });
+        let before =
+            if endpoint == Endpoint::Absent { written.remove(&listed) } else { written.insert(listed, endpoint) };
+        if before.unwrap_or(Endpoint::Absent) != endpoint {
+            self.unpublished.insert(service);
+            self.enqueue_groups(|group| group.service == service && group.target_type == TargetType::Ip);
+        }
+    }
+
+    fn settle(&mut self, now: SimTime) {
+        let noted = self.moments.len();
+        self.unpublished.clear();
+        self.services.iter_mut().for_each(|service| service.endpoints.publish(now, SimDuration::ZERO));
+        (0..self.groups.len() as u16).for_each(|group| self.settle_group(now, GroupId(group)));
+        self.balancers.iter_mut().for_each(BalancerState::settle);
+        self.moments.truncate(noted);
+    }
+}

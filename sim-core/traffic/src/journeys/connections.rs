@@ -1,0 +1,166 @@
+//! Reusing connections: those of clients, and those of a layer 7 balancer to its targets.
+//!
+//! A connection that the other side has closed is discarded without harm. One that it is just closing, or has
+//! forgotten without a word, costs a try.
+
+use sim_kernel::{SimDuration, SimTime};
+
+use super::routing::Miss;
+use crate::change::Process;
+use crate::facts::{Cause, Symptom};
+use crate::ids::TryId;
+use crate::layout::{BalancerKind, Connections};
+use crate::stations::pool::{Connection, Pool, Route};
+use crate::stations::sender::{Front, Sender};
+use crate::traffic::Traffic;
+
+impl Traffic {
+    /// A connection that the client believes to be open.
+    #[inline]
+    pub(super) fn take_client_connection(&mut self, now: SimTime, id: TryId) -> Option<Connection> {
+        let kept = match self.sender_of(id).client.connections {
+            Connections::PerRequest => return None,
+            Connections::Multiplexed { dead_after } => self.share_connection(now, id, dead_after)?,
+            Connections::Pooled { idle_max, idle_timeout } => loop {
+                let kept = self.client_pool(id).take(now, idle_max)?;
+                if now - kept.idle_since < idle_timeout && self.seems_open(now, id, &kept) {
+                    break kept;
+                }
+            },
+        };
+        self.tries[id].opened = kept.opened;
+        Some(kept)
+    }
+
+    /// A multiplexed connection stays in the pool, with the time at which its peer was last heard. It is never idle.
+    fn share_connection(&mut self, now: SimTime, id: TryId, dead_after: SimDuration) -> Option<Connection> {
+        let stored = self.client_pool(id).take(now, 1)?;
+        let (kept, sender) = (Connection { idle_since: now, ..stored }, self.sender_of(id));
+        let is_silent = (sender.front.is_some() && self.fabric.path_to_balancer(kept.route.from).is_err())
+            || (!sender.is_proxied() && self.path_of(kept.route).is_err());
+        if !self.seems_open(now, id, &kept) || (is_silent && now - stored.idle_since >= dead_after) {
+            return None;
+        }
+        let will_be_reset =
+            self.is_cut(&kept) || (!is_silent && !sender.is_proxied() && self.handshake(kept.route).is_err());
+        if !will_be_reset {
+            self.client_pool(id).put(if is_silent { stored } else { kept });
+        }
+        Some(kept)
+    }
+
+    #[inline]
+    fn seems_open(&self, now: SimTime, id: TryId, kept: &Connection) -> bool {
+        let sender = self.sender_of(id);
+        if sender.client.connection_age_max.is_some_and(|age_max| now - kept.opened >= age_max) {
+            return false;
+        }
+        match sender.front {
+            Some(front) if front.kind.routes_requests() => now - kept.idle_since < front.idle_timeout,
+            // An NLB tells the client nothing until the client sends.
+            Some(front) if front.kind == BalancerKind::Network => self.pod_keeps(now, kept),
+            Some(front) => self.balancer_and_pod_keep(now, front, kept),
+            None => {
+                self.pod_keeps(now, kept) && (sender.call.is_some() || self.place_of_client(id).0 == kept.route.from)
+            }
+        }
+    }
+
+    #[inline]
+    fn balancer_and_pod_keep(&self, now: SimTime, front: Front, kept: &Connection) -> bool {
+        now - kept.idle_since < front.idle_timeout && !self.is_cut(kept) && self.pod_keeps(now, kept)
+    }
+
+    #[inline]
+    fn pod_keeps(&self, now: SimTime, kept: &Connection) -> bool {
+        let server = &self.servers[kept.route.server.index()];
+        let keep_alive = self.layout.services[server.service.index()].keep_alive;
+        kept.opened >= server.closed && keep_alive.is_none_or(|limit| now - kept.idle_since < limit)
+    }
+
+    #[inline]
+    fn is_cut(&self, kept: &Connection) -> bool {
+        self.targets.get(kept.route.target.index()).is_some_and(|target| kept.opened < target.cut)
+    }
+
+    /// An idle connection of a layer 7 balancer to a try's target. The balancer's nodes share them.
+    #[inline]
+    pub(super) fn take_target_connection(&mut self, now: SimTime, id: TryId, front: Front) -> Option<Connection> {
+        loop {
+            let kept = self.targets[self.tries[id].route.target.index()].pool.take(now, u32::MAX)?;
+            if self.balancer_and_pod_keep(now, front, &kept) {
+                let this = &mut self.tries[id];
+                this.opened_behind = kept.opened;
+                return Some(Connection { route: Route { from: this.route.from, ..kept.route }, ..kept });
+            }
+        }
+    }
+
+    /// Sends a try on an open connection to a pod.
+    #[inline]
+    pub(super) fn reuse(&mut self, now: SimTime, id: TryId, kept: Connection) -> Result<(), Miss> {
+        self.tries[id].route = kept.route;
+        let (sender, idle) = (self.sender_of(id), now - kept.idle_since);
+        let reset = |after, cause| Err(Miss::Fails(after, sender.sees(Symptom::Reset), cause));
+        if self.is_cut(&kept) {
+            return reset(SimDuration::ZERO, Cause::ConnectionCut);
+        }
+        if sender.front.is_some_and(|front| idle >= front.idle_timeout) {
+            return reset(SimDuration::ZERO, Cause::IdleClosed);
+        }
+        let path = self.path_of(kept.route).map_err(Miss::Silent)?;
+        if matches!(self.servers[kept.route.server.index()].process, Process::Down | Process::Closing) {
+            return reset(path.round_trip, Cause::PortClosed);
+        }
+        // The request and the server's FIN cross on the wire.
+        if self.layout.services[sender.service.index()].keep_alive.is_some_and(|limit| idle + path.round_trip >= limit)
+        {
+            return reset(path.round_trip, Cause::IdleClosed);
+        }
+        self.round_trip(id, path);
+        Ok(())
+    }
+
+    /// The client has opened a connection along a try's route so far.
+    pub(super) fn client_connected(&mut self, now: SimTime, id: TryId) {
+        self.tries[id].opened = now;
+        self.counts(id).connections += 1;
+        if matches!(self.sender_of(id).client.connections, Connections::Multiplexed { .. }) {
+            let route = self.tries[id].route;
+            self.client_pool(id).put(Connection { idle_since: now, opened: now, route });
+        }
+    }
+
+    #[inline]
+    pub(super) fn keep_client_connection(&mut self, at: SimTime, id: TryId) {
+        if matches!(self.sender_of(id).client.connections, Connections::Pooled { .. }) {
+            let this = &self.tries[id];
+            let kept = Connection { idle_since: at, opened: this.opened, route: this.route };
+            self.client_pool(id).put(kept);
+        }
+    }
+
+    #[inline]
+    pub(super) fn keep_target_connection(&mut self, at: SimTime, id: TryId) {
+        if self.sender_of(id).is_proxied() {
+            let this = &self.tries[id];
+            let kept = Connection { idle_since: at, opened: this.opened_behind, route: this.route };
+            self.targets[this.route.target.index()].pool.put(kept);
+        }
+    }
+
+    #[inline]
+    fn sender_of(&self, id: TryId) -> &Sender {
+        &self.senders[self.tries[id].request.flow.index()]
+    }
+
+    #[inline]
+    fn client_pool(&mut self, id: TryId) -> &mut Pool {
+        let request = &self.tries[id].request;
+        let sender = &mut self.senders[request.flow.index()];
+        match sender.call {
+            Some(call) => &mut self.servers[request.client as usize].pools[usize::from(call)],
+            None => &mut sender.pools[request.client as usize],
+        }
+    }
+}

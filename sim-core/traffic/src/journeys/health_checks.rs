@@ -1,0 +1,130 @@
+//! A load balancer's health checks.
+//!
+//! ```text
+//! check -> (answer | refusal | time-out) -> threshold -> healthy: in rotation
+//!                                                     \-> unhealthy -> ejected -> an NLB resets its connections
+//! ```
+//!
+//! One check, from the target's own zone, stands for those of all the balancer's nodes; a node that a partition
+//! separates from the target drops it by the same thresholds. Checks put no load on pods.
+
+use sim_kernel::{Purpose, SimDuration, SimTime};
+
+use super::routing::Unconnected;
+use super::{CUT_NOTICE, Control};
+use crate::facts::{Cause, GroupHealth, Moment, TargetEvent};
+use crate::ids::{GroupId, TargetId};
+use crate::layout::{BalancerKind, TargetType};
+use crate::stations::pool::Route;
+use crate::stations::target_group::{Backend, Health, TargetState};
+use crate::traffic::Traffic;
+
+const CHECK: Purpose = Purpose::new("traffic/health-check");
+const PHASE: Purpose = Purpose::new("traffic/health-check-phase");
+const EJECTION: Purpose = Purpose::new("traffic/ejection");
+
+impl Traffic {
+    pub(super) fn check(&mut self, now: SimTime, id: TargetId) {
+        if self.targets[id.index()].health == Health::Draining {
+            return;
+        }
+        let check = self.group_of(id).check;
+        let (after, passed) = match self.ask(now, id) {
+            Ok(time) if time <= check.timeout => (time, true),
+            Err(Unconnected::Refused(_)) => (SimDuration::ZERO, false),
+            _ => (check.timeout, false),
+        };
+        self.controls.schedule(now + after, Control::Checked(id, passed));
+        self.controls.schedule(now + check.interval, Control::Check(id));
+    }
+
+    /// How long a target takes to pass a check.
+    fn ask(&self, now: SimTime, id: TargetId) -> Result<SimDuration, Unconnected> {
+        let (TargetState { backend, zone, .. }, group) = (&self.targets[id.index()], self.group_of(id));
+        let mut draw = self.run.draw(CHECK, id.0.into(), now.as_nanos());
+        if draw.chance(self.balancers[group.balancer.index()].false_failures) {
+            return Err(Unconnected::Dropped(Cause::Network));
+        }
+        if let (Backend::Node(node), TargetType::InstanceLocal) = (*backend, group.target_type) {
+            // kube-proxy itself answers on the Service's healthCheckNodePort.
+            let path = self.fabric.path_to_node(*zone, node).map_err(Unconnected::Dropped)?;
+            let has_endpoint = !self.view(now, group.service, node).ready_on(*zone, node).is_empty();
+            return if has_endpoint { Ok(path.round_trip * 2) } else { Err(Unconnected::Refused(Cause::NoEndpoint)) };
+        }
+        let server = self.pod_behind(now, *zone, id, &mut draw)?;
+        let path = self.handshake(Route { from: *zone, target: id, server })?;
+        if !group.check.http {
+            return Ok(path.round_trip);
+        }
+        let wait = self.servers[server.index()].probe(now).ok_or(Unconnected::Dropped(Cause::PodFrozen))?;
+        Ok(path.round_trip * 2 + wait)
+    }
+
+    pub(super) fn checked(&mut self, now: SimTime, id: TargetId, passed: bool) {
+        let (check, zones) = (self.group_of(id).check, self.balancers[self.group_of(id).balancer.index()].zones);
+        let target = &mut self.targets[id.index()];
+        let (group, was_new) = (target.group, target.health == Health::Initial);
+        let partitioned =
+            zones.iter().filter(|&from| matches!(self.fabric.path(from, target.zone), Err(Cause::Network)));
+        let reach_changed = target.missed_from(&check, partitioned.collect());
+        let health_changed = target.checked(&check, passed);
+        if health_changed && passed {
+            self.admit_to_rotation(now, id);
+        } else if health_changed {
+            self.note(now, id, TargetEvent::Unhealthy);
+            let lag = self.balancer_of(id).ejection.duration(&mut self.run.draw(EJECTION, id.0.into(), now.as_nanos()));
+            self.controls.schedule(now + lag, Control::Ejected(id));
+        }
+        if was_new || reach_changed || health_changed {
+            self.rebuild(now, group);
+        }
+    }
+
+    /// Slow start applies only while another healthy target is past its own.
+    fn admit_to_rotation(&mut self, now: SimTime, id: TargetId) {
+        self.note(now, id, TargetEvent::Healthy);
+        let known = self.groups[self.targets[id.index()].group.index()].known.iter();
+        let has_relief =
+            known.map(|other| &self.targets[other.index()]).any(|other| other.in_rotation && other.warm <= now);
+        let warm = if has_relief { now + self.group_of(id).slow_start } else { now };
+        let target = &mut self.targets[id.index()];
+        (target.in_rotation, target.warm) = (true, warm);
+    }
+
+    pub(super) fn ejected(&mut self, now: SimTime, id: TargetId) {
+        let target = &mut self.targets[id.index()];
+        let group = target.group;
+        if target.health == Health::Healthy || !std::mem::take(&mut target.in_rotation) {
+            return;
+        }
+        self.note(now, id, TargetEvent::OutOfRotation);
+        self.rebuild(now, group);
+        if self.balancer_of(id).kind == BalancerKind::Network
+            && self.groups[group.index()].health == GroupHealth::Serving
+        {
+            self.schedule_cut(now + CUT_NOTICE, id);
+        }
+    }
+
+    /// Gives a target the health that its checks would have found long ago, and starts them at a random phase.
+    pub(super) fn settle_health(&mut self, now: SimTime, id: TargetId, is_being_checked: bool) {
+        let passed = self.ask(now, id).is_ok();
+        let target = &mut self.targets[id.index()];
+        (target.health, target.in_rotation) = (if passed { Health::Healthy } else { Health::Unhealthy }, passed);
+        if !is_being_checked {
+            let phase = self.run.draw(PHASE, id.0.into(), 0).part_of(self.group_of(id).check.interval);
+            self.controls.schedule(now + phase, Control::Check(id));
+        }
+    }
+
+    /// Applies the present state of a group's targets to routing and DNS.
+    pub(super) fn rebuild(&mut self, now: SimTime, id: GroupId) {
+        let (group, state) = (&self.layout.groups[id.index()], &mut self.groups[id.index()]);
+        let (before, kind) = (state.health, self.layout.balancers[group.balancer.index()].kind);
+        state.rebuild(&self.targets, group.cross_zone, kind.fails_open(), self.shift.filter(|_| kind.can_shift()));
+        if state.health != before {
+            self.moments.push((now, Moment::Group(id, state.health)));
+        }
+        self.publish_addresses(now, group.balancer);
+    }
+}

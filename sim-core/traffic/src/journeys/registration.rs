@@ -1,0 +1,209 @@
+//! A target's way into and out of its group.
+//!
+//! ```text
+//! endpoints or nodes change -> work queue -> reconcile -> rate limit -+-> registered -> known -> health checks
+//!                                                                     \-> deregistered -> forgotten -> cut
+//! ```
+
+use std::collections::{BTreeMap, VecDeque};
+
+use sim_kernel::stations::TokenBucket;
+use sim_kernel::{Purpose, SimTime};
+
+use super::{CUT_NOTICE, Control};
+use crate::change::Endpoint;
+use crate::facts::{Cause, Moment, Target, TargetEvent};
+use crate::ids::{GroupId, TargetId, ZoneId};
+use crate::layout::{Balancer, Controller, TargetGroup, TargetType};
+use crate::stations::pool::Pool;
+use crate::stations::target_group::{Backend, Health, TargetState};
+use crate::traffic::Traffic;
+
+const RECONCILE: Purpose = Purpose::new("traffic/reconcile");
+const REGISTRATION: Purpose = Purpose::new("traffic/registration");
+const DEREGISTRATION: Purpose = Purpose::new("traffic/deregistration");
+
+type Wanted = BTreeMap<Backend, ZoneId>;
+
+/// The controller's work queue.
+#[derive(Clone, Debug)]
+pub struct Reconciler {
+    waiting: VecDeque<GroupId>,
+    /// The reconciles in progress, each with the targets that it read at its start.
+    running: BTreeMap<GroupId, Wanted>,
+    started: u64,
+    limit: TokenBucket,
+}
+
+impl Reconciler {
+    pub fn new(controller: &Controller) -> Self {
+        let limit = TokenBucket::per_second(controller.calls_per_second, controller.burst.into());
+        Self { waiting: VecDeque::new(), running: BTreeMap::new(), started: 0, limit }
+    }
+}
+
+impl Traffic {
+    /// Queues the groups that a change concerns.
+    pub(super) fn enqueue_groups(&mut self, is_concerned: impl Fn(&TargetGroup) -> bool) {
+        for (id, group) in (0..).map(GroupId).zip(&self.layout.groups) {
+            if is_concerned(group) && !self.reconciler.waiting.contains(&id) {
+                self.reconciler.waiting.push_back(id);
+            }
+        }
+    }
+
+    /// Hands queued groups to free workers. A group that needs no call takes no time.
+    pub(crate) fn start_reconciles(&mut self, now: SimTime) {
+        while self.reconciler.running.len() < self.layout.controller.workers as usize {
+            let Reconciler { waiting, running, .. } = &mut self.reconciler;
+            let first = waiting.iter().position(|group| !running.contains_key(group));
+            let Some(group) = first.and_then(|index| waiting.remove(index)) else { return };
+            let wanted = self.wanted(group);
+            if self.controller_works(group) && self.calls_for(group, &wanted) > 0 {
+                self.reconciler.started += 1;
+                let mut draw = self.run.draw(RECONCILE, group.0.into(), self.reconciler.started);
+                self.reconciler.running.insert(group, wanted);
+                self.controls
+                    .schedule(now + self.layout.controller.reconcile.duration(&mut draw), Control::Compared(group));
+            }
+        }
+    }
+
+    fn controller_works(&self, group: GroupId) -> bool {
+        self.balancers[self.layout.groups[group.index()].balancer.index()].controller_works
+    }
+
+    fn wanted(&self, id: GroupId) -> Wanted {
+        let group = &self.layout.groups[id.index()];
+        let mut wanted: Wanted = if group.target_type == TargetType::Ip {
+            let written = self.services[group.service.index()].endpoints.written.iter();
+            let ready = written.filter(|(_, state)| matches!(state, Endpoint::Ready | Endpoint::Gated));
+            ready.map(|(listed, _)| (Backend::Pod(listed.server), listed.zone)).collect()
+        } else {
+            let eligible = self.fabric.nodes().filter(|(_, node)| node.eligible);
+            eligible.map(|(id, node)| (Backend::Node(id), node.zone)).collect()
+        };
+        wanted.retain(|_, zone| self.balancers[group.balancer.index()].zones.contains(*zone));
+        wanted
+    }
+
+    fn calls_for(&self, group: GroupId, wanted: &Wanted) -> usize {
+        let registered = &self.groups[group.index()].registered;
+        let staying = registered.keys().filter(|backend| wanted.contains_key(backend)).count();
+        let per_call = self.layout.controller.targets_per_call as usize;
+        (registered.len() - staying).div_ceil(per_call) + (wanted.len() - staying).div_ceil(per_call)
+    }
+
+    pub(super) fn compared(&mut self, now: SimTime, group: GroupId) {
+        let calls = self.calls_for(group, &self.reconciler.running[&group]);
+        let last_call = (0..calls).map(|_| self.reconciler.limit.reserve(now)).max();
+        self.controls.schedule(last_call.unwrap_or(now), Control::Reconciled(group));
+    }
+
+    pub(super) fn reconciled(&mut self, now: SimTime, group: GroupId) {
+        let wanted = self.reconciler.running.remove(&group).expect("a reconcile ends once");
+        if self.controller_works(group) {
+            self.remove_unwanted(group, &wanted).into_iter().for_each(|id| self.deregistered(now, id));
+            for id in self.add_wanted(group, wanted) {
+                self.note(now, id, TargetEvent::Registered);
+                let delay =
+                    self.balancer_of(id).registration.duration(&mut self.run.draw(REGISTRATION, id.0.into(), 0));
+                self.controls.schedule(now + delay, Control::Known(id));
+            }
+        }
+        self.start_reconciles(now);
+    }
+
+    /// Gives a group the targets that it should have, as if it had had them for long.
+    pub(super) fn settle_group(&mut self, now: SimTime, group: GroupId) {
+        let wanted = self.wanted(group);
+        self.reconciler.running.entry(group).and_modify(|read| read.clone_from(&wanted));
+        self.remove_unwanted(group, &wanted);
+        self.add_wanted(group, wanted);
+        let state = &mut self.groups[group.index()];
+        let registered: Vec<TargetId> = state.registered.values().copied().collect();
+        let known = std::mem::replace(&mut state.known, registered.clone());
+        registered.into_iter().for_each(|id| self.settle_health(now, id, known.contains(&id)));
+        self.rebuild(now, group);
+    }
+
+    fn remove_unwanted(&mut self, group: GroupId, wanted: &Wanted) -> Vec<TargetId> {
+        let registered = &mut self.groups[group.index()].registered;
+        let (kept, removed) =
+            std::mem::take(registered).into_iter().partition(|(backend, _)| wanted.contains_key(backend));
+        *registered = kept;
+        removed.values().for_each(|id| self.targets[id.index()].health = Health::Draining);
+        removed.into_values().collect()
+    }
+
+    fn add_wanted(&mut self, group: GroupId, wanted: Wanted) -> Vec<TargetId> {
+        let first = self.targets.len() as u32;
+        for (backend, zone) in wanted {
+            self.groups[group.index()].registered.entry(backend).or_insert_with(|| {
+                self.targets.push(TargetState::new(group, backend, zone));
+                TargetId(self.targets.len() as u32 - 1)
+            });
+        }
+        (first..self.targets.len() as u32).map(TargetId).collect()
+    }
+
+    pub(super) fn known(&mut self, now: SimTime, id: TargetId) {
+        let TargetState { group, health, .. } = self.targets[id.index()];
+        if health == Health::Initial {
+            // The group is rebuilt with the result of this check.
+            self.groups[group.index()].known.push(id);
+            self.check(now, id);
+        }
+    }
+
+    fn deregistered(&mut self, now: SimTime, id: TargetId) {
+        self.note(now, id, TargetEvent::Deregistered);
+        let lag = self.balancer_of(id).deregistration.duration(&mut self.run.draw(DEREGISTRATION, id.0.into(), 0));
+        self.controls.schedule(now + lag, Control::Forgotten(id));
+        if let Some(delay) = self.group_of(id).deregistration_delay {
+            self.schedule_cut(now + delay.max(lag).max(CUT_NOTICE), id);
+        }
+    }
+
+    pub(super) fn forgotten(&mut self, now: SimTime, id: TargetId) {
+        let target = &mut self.targets[id.index()];
+        let group = target.group;
+        target.pool = Pool::default();
+        if std::mem::take(&mut target.in_rotation) {
+            self.note(now, id, TargetEvent::OutOfRotation);
+        }
+        self.groups[group.index()].known.retain(|&known| known != id);
+        self.rebuild(now, group);
+    }
+
+    /// `at` must lie at least [`CUT_NOTICE`] ahead.
+    pub(super) fn schedule_cut(&mut self, at: SimTime, id: TargetId) {
+        self.cuts.insert(at);
+        self.controls.schedule(at, Control::Cut(id));
+    }
+
+    pub(super) fn cut(&mut self, now: SimTime, id: TargetId) {
+        self.cuts.remove(&now);
+        self.targets[id.index()].cut = now;
+        self.reset(now, Cause::ConnectionCut, |traffic, this| {
+            this.route.target == id && traffic.fabric.path_to_balancer(this.route.from).is_ok()
+        });
+    }
+
+    pub(super) fn note(&mut self, now: SimTime, id: TargetId, event: TargetEvent) {
+        let state = &self.targets[id.index()];
+        let target = match state.backend {
+            Backend::Pod(server) => Target::Pod(self.servers[server.index()].pod),
+            Backend::Node(node) => Target::Node(node),
+        };
+        self.moments.push((now, Moment::Target(state.group, target, event)));
+    }
+
+    pub(super) fn group_of(&self, id: TargetId) -> &TargetGroup {
+        &self.layout.groups[self.targets[id.index()].group.index()]
+    }
+
+    pub(super) fn balancer_of(&self, id: TargetId) -> &Balancer {
+        &self.layout.balancers[self.group_of(id).balancer.index()]
+    }
+}

@@ -1,0 +1,261 @@
+//! A request as its client sees it.
+//!
+//! ```text
+//! send -> route -> (pod) -> answer
+//!   ^        \-> failure | time-out -> give up
+//!   \------------ back-off <-/
+//! ```
+
+use sim_kernel::{Purpose, SimDuration, SimTime};
+
+use super::routing::Miss;
+use super::{Step, TICK};
+use crate::facts::{Cause, Counts, Failure, Loss, Symptom};
+use crate::ids::{FlowId, TryId};
+use crate::stations::pool::Route;
+use crate::stations::tries::{Phase, Request, Try, derived};
+use crate::traffic::Traffic;
+
+const BACKOFF: Purpose = Purpose::new("traffic/backoff");
+
+impl Traffic {
+    pub(super) fn send(&mut self, now: SimTime, id: TryId) {
+        let this = &mut self.tries[id];
+        let (key, flow) = (this.key, this.request.flow);
+        let (sender, windows) = (&mut self.senders[flow.index()], &mut self.flows[flow.index()].windows);
+        (this.phase, this.deadline, this.failure.at) = (Phase::Waiting, now + sender.timeout.0, sender.service);
+        if this.request.attempt == 0 {
+            let length = self.layout.window.as_nanos();
+            while windows.len() as u64 * length <= now.as_nanos() {
+                windows.push(Counts::default());
+            }
+            this.request.window = windows.len() as u32 - 1;
+            windows[this.request.window as usize].sent += 1;
+            sender.earn();
+        } else {
+            windows[this.request.window as usize].retries += 1;
+        }
+        let outcome = self.route(now, id);
+        self.routed(now, id, outcome);
+        if self.tries.is_waiting(id, key) {
+            self.watch_deadline(flow, id);
+        }
+    }
+
+    pub(super) fn resolved(&mut self, now: SimTime, id: TryId) {
+        let outcome = self.connect_to_cluster_ip(now, id);
+        self.routed(now, id, outcome);
+    }
+
+    #[inline]
+    fn routed(&mut self, now: SimTime, id: TryId, outcome: Result<(), Miss>) {
+        if let Some(outstanding) = self.outstanding(id) {
+            *outstanding += 1;
+        }
+        match outcome {
+            Ok(()) => self.reach_pod(now, id),
+            Err(miss) => self.missed(now, id, miss),
+        }
+    }
+
+    #[cold]
+    fn missed(&mut self, now: SimTime, id: TryId, miss: Miss) {
+        let sender = &self.senders[self.tries[id].request.flow.index()];
+        let (timeout, at) = (sender.client.timeout, sender.service);
+        match miss {
+            Miss::Fails(after, symptom, cause) => {
+                self.blame(id, cause, after.max(TICK));
+                self.doom(now + after + self.tries[id].travel, id, Failure { symptom, cause, at });
+            }
+            Miss::Silent(cause) => self.blame(id, cause, SimDuration::MAX),
+            Miss::NoBalancer(after, symptom) => {
+                // The balancer's idle time-out does not apply to a request that it never saw.
+                self.tries[id].deadline = SimTime::MAX;
+                let symptom = if after <= timeout { symptom } else { Symptom::Timeout };
+                self.doom(
+                    now + after.clamp(TICK, timeout),
+                    id,
+                    Failure { symptom, cause: Cause::BalancerUnreachable, at },
+                );
+            }
+            Miss::Resolving(after) => {
+                self.blame(id, Cause::Dns, after);
+                if now + after < self.tries[id].deadline {
+                    self.steps.schedule(now + after, Step::Resolved(id));
+                }
+            }
+        }
+    }
+
+    /// The pod answers at `at`, which may lie ahead.
+    #[inline]
+    pub(super) fn reply(&mut self, at: SimTime, id: TryId) {
+        let this = &self.tries[id];
+        let due = at + this.travel;
+        let is_certain = due < self.horizon && self.lost(this).is_none();
+        if is_certain && !self.senders[this.request.flow.index()].counts_outstanding() {
+            self.answer(due, id);
+        } else {
+            self.steps.schedule(due, Step::Answer(id));
+        }
+    }
+
+    pub(super) fn answer_due(&mut self, now: SimTime, id: TryId) {
+        match self.lost(&self.tries[id]) {
+            None => self.answer(now, id),
+            Some(cause) => {
+                self.blame(id, cause, SimDuration::MAX);
+                self.leave_pod(id);
+            }
+        }
+    }
+
+    /// The answer arrives. `at` may lie ahead, so nothing here may depend on the order of answers.
+    fn answer(&mut self, at: SimTime, id: TryId) {
+        self.leave_pod(id);
+        let Try { phase, deadline, error, .. } = self.tries[id];
+        if phase != Phase::Waiting || at >= deadline {
+            return;
+        }
+        self.keep_target_connection(at, id);
+        if let Some(failure) = error {
+            return self.doom(at + TICK, id, failure);
+        }
+        self.keep_client_connection(at, id);
+        let latency = at - self.tries[id].request.sent;
+        self.counts(id).latencies.record(latency);
+        self.conclude(at, id, None);
+    }
+
+    /// A try that is waiting will fail at `at`, unless it times out first.
+    fn doom(&mut self, at: SimTime, id: TryId, failure: Failure) {
+        let this = &mut self.tries[id];
+        if at < this.deadline {
+            (this.phase, this.failure) = (Phase::Failing, failure);
+            self.steps.schedule(at, Step::Fail(id));
+        }
+    }
+
+    /// Resets the connections of the waiting tries that `is_struck` selects.
+    pub(super) fn reset(&mut self, now: SimTime, cause: Cause, is_struck: impl Fn(&Self, &Try) -> bool) {
+        let struck = self.tries.iter().filter(|(_, this)| this.phase == Phase::Waiting && is_struck(self, this));
+        for id in struck.map(|(id, _)| id).collect::<Vec<_>>() {
+            let sender = &self.senders[self.tries[id].request.flow.index()];
+            self.doom(now + TICK, id, Failure { symptom: sender.sees(Symptom::Reset), cause, at: sender.service });
+        }
+    }
+
+    /// Notes a delay with a try and with those that wait for it. A time-out is attributed to the longest delay.
+    #[inline]
+    pub(super) fn blame(&mut self, mut id: TryId, cause: Cause, delay: SimDuration) {
+        let delay_us = u32::try_from(delay.as_nanos().div_ceil(1000)).unwrap_or(u32::MAX);
+        let at = self.senders[self.tries[id].request.flow.index()].service;
+        loop {
+            let this = &mut self.tries[id];
+            if this.phase != Phase::Waiting || delay_us <= this.blamed_us {
+                return;
+            }
+            (this.failure.cause, this.failure.at, this.blamed_us) = (cause, at, delay_us);
+            if self.senders[this.request.flow.index()].call.is_none() {
+                return;
+            }
+            id = this.request.parent;
+        }
+    }
+
+    #[inline]
+    fn watch_deadline(&mut self, flow: FlowId, id: TryId) {
+        let sender = &mut self.senders[flow.index()];
+        if sender.deadlines.len() == sender.deadlines.capacity() {
+            sender.deadlines.retain(|&(id, key)| self.tries.is_waiting(id, key));
+            sender.deadlines.reserve(sender.deadlines.len() + 1000);
+        }
+        sender.deadlines.push_back((id, self.tries[id].key));
+        if !std::mem::replace(&mut sender.is_watching, true) {
+            self.steps.schedule(self.tries[id].deadline, Step::Deadline(flow));
+        }
+    }
+
+    pub(super) fn deadline(&mut self, now: SimTime, flow: FlowId) {
+        while let Some(&(id, key)) = self.senders[flow.index()].deadlines.front() {
+            if self.tries.is_waiting(id, key) {
+                if self.tries[id].deadline > now {
+                    return self.steps.schedule(self.tries[id].deadline, Step::Deadline(flow));
+                }
+                self.time_out(now, id);
+            }
+            self.senders[flow.index()].deadlines.pop_front();
+        }
+        self.senders[flow.index()].is_watching = false;
+    }
+
+    fn time_out(&mut self, now: SimTime, id: TryId) {
+        let this = &self.tries[id];
+        let sender = &self.senders[this.request.flow.index()];
+        let is_cut_off = sender.front.is_some() && self.fabric.path_to_balancer(this.route.from).is_err();
+        self.tries[id].failure.symptom = if is_cut_off { Symptom::Timeout } else { sender.timeout.1 };
+        self.fail(now, id);
+    }
+
+    pub(super) fn fail(&mut self, now: SimTime, id: TryId) {
+        let Try { key, request, failure, .. } = self.tries[id];
+        if matches!(failure.symptom, Symptom::Http500 | Symptom::Http502 | Symptom::Http503 | Symptom::Http504) {
+            self.keep_client_connection(now, id);
+        }
+        if self.may_retry(id) {
+            let uniform = self.run.draw(BACKOFF, key, 0).uniform();
+            let pause = self.senders[request.flow.index()].backoff(request.attempt, uniform);
+            self.end_try(id);
+            let retry = self.tries.add(derived(key, 1), Request { attempt: request.attempt + 1, ..request });
+            return self.steps.schedule(now + pause.max(TICK), Step::Send(retry));
+        }
+        self.counts(id).lose(Loss { failure, count: 1, first: request.sent, last: request.sent });
+        self.conclude(now, id, Some(failure));
+    }
+
+    fn may_retry(&mut self, id: TryId) -> bool {
+        let request = self.tries[id].request;
+        let sender = &self.senders[request.flow.index()];
+        let caller_is_dead = sender.call.is_some() && self.halted(&self.tries[request.parent]).is_some();
+        if u32::from(request.attempt) >= sender.client.retries || caller_is_dead {
+            return false;
+        }
+        let is_paid = self.senders[request.flow.index()].spend();
+        self.counts(id).retries_denied += u64::from(!is_paid);
+        is_paid
+    }
+
+    /// A request has ended with this try; the user or the calling pod goes on.
+    #[inline]
+    fn conclude(&mut self, at: SimTime, id: TryId, failure: Option<Failure>) {
+        let Try { key, request, .. } = self.tries[id];
+        self.end_try(id);
+        let sender = &self.senders[request.flow.index()];
+        match sender.call {
+            Some(_) => self.call_ended(at, request.parent, failure.filter(|_| sender.required)),
+            None => self.user_continues(at, key, request),
+        }
+    }
+
+    #[inline]
+    fn end_try(&mut self, id: TryId) {
+        if let Some(outstanding) = self.outstanding(id) {
+            *outstanding -= 1;
+        }
+        self.tries.end(id);
+    }
+
+    /// The balancer's count of requests in flight at a try's target, if it keeps one.
+    #[inline]
+    fn outstanding(&mut self, id: TryId) -> Option<&mut u32> {
+        let Try { request, route, .. } = &self.tries[id];
+        let is_counted = self.senders[request.flow.index()].counts_outstanding() && route.target != Route::NO_TARGET;
+        is_counted.then(|| &mut self.targets[route.target.index()].outstanding)
+    }
+
+    #[inline]
+    pub(super) fn counts(&mut self, id: TryId) -> &mut Counts {
+        let request = &self.tries[id].request;
+        &mut self.flows[request.flow.index()].windows[request.window as usize]
+    }
+}

@@ -1,0 +1,247 @@
+//! A request in its pod.
+//!
+//! ```text
+//! (503 | queue) -> worker -> own work, within the CPU limit -> calls, one after another -> reply
+//! ```
+
+use sim_kernel::{Purpose, SimDuration, SimTime};
+
+use super::{Step, TICK};
+use crate::change::Process;
+use crate::facts::{Cause, Failure, Symptom};
+use crate::ids::{FlowId, ServerId, TryId};
+use crate::stations::tries::{Request, Try, derived};
+use crate::traffic::Traffic;
+
+const WORK: Purpose = Purpose::new("traffic/work");
+const FAN_OUT: Purpose = Purpose::new("traffic/fan-out");
+
+/// No request's own work takes longer, in seconds, so that no slowdown can outrun the clock.
+const WORK_MAX_S: f64 = 1e6;
+
+impl Traffic {
+    #[inline]
+    pub(super) fn reach_pod(&mut self, now: SimTime, id: TryId) {
+        let this = &mut self.tries[id];
+        let server_id = this.route.server;
+        let server = &mut self.servers[server_id.index()];
+        if server.process == Process::Frozen {
+            return self.blame(id, Cause::PodFrozen, SimDuration::MAX);
+        }
+        (this.is_held, this.life) = (true, server.life);
+        server.in_flight += 1;
+        if server.queue.is_empty() && server.workers.take(now) {
+            self.count_accepted(id);
+            self.work(now, id);
+        } else if server.queue.len() < self.layout.services[server.service.index()].queue as usize {
+            server.queue.push_back((now, id));
+            let expected_wait = now - server.queue[0].0 + TICK;
+            if server.queue.len() == 1 {
+                self.wake_at_first_end(server_id);
+            }
+            self.count_accepted(id);
+            self.blame(id, Cause::Queueing, expected_wait);
+        } else {
+            this.error = Some(Failure { symptom: Symptom::Http503, cause: Cause::QueueFull, at: server.service });
+            self.reply(now, id);
+        }
+    }
+
+    #[inline]
+    fn count_accepted(&mut self, id: TryId) {
+        let route = self.tries[id].route;
+        let server = &mut self.servers[route.server.index()];
+        server.accepted += 1;
+        let (bytes, zone) = (u64::from(self.layout.services[server.service.index()].bytes), server.zone);
+        let via = self.targets.get(route.target.index()).map_or(route.from, |target| target.zone);
+        let counts = self.counts(id);
+        counts.bytes += bytes;
+        counts.bytes_across_zones_balancer += bytes * u64::from(route.from != via);
+        counts.bytes_across_zones_cluster += bytes * u64::from(via != zone);
+    }
+
+    /// A try has a worker.
+    fn work(&mut self, now: SimTime, id: TryId) {
+        let end = now + self.draw_work(now, id);
+        let this = &self.tries[id];
+        let service = &self.layout.services[self.servers[this.route.server.index()].service.index()];
+        let makes_calls = !service.calls.is_empty() && this.error.is_none();
+        if !(makes_calls && service.holds_worker) {
+            self.release_worker(end, this.route.server);
+        }
+        if makes_calls { self.steps.schedule(end, Step::Call(id)) } else { self.reply(end, id) }
+    }
+
+    /// Decides how long a try's own work takes and whether it ends in an error, and charges its CPU time.
+    #[inline]
+    fn draw_work(&mut self, now: SimTime, id: TryId) -> SimDuration {
+        let this = &mut self.tries[id];
+        let server = &mut self.servers[this.route.server.index()];
+        let service = &self.layout.services[server.service.index()];
+        let (own, shared) = (server.impairment, self.services[server.service.index()].impairment);
+        let mut draw = self.run.draw(WORK, this.key, 0);
+        let seconds = service.service_time.sample(&mut draw) * own.slowdown * shared.slowdown;
+        let errors = own.errors + shared.errors - own.errors * shared.errors;
+        if errors > 0.0 && draw.chance(errors) {
+            this.error = Some(Failure { symptom: Symptom::Http500, cause: Cause::Application, at: server.service });
+        }
+        let time = SimDuration::from_secs_f64(seconds.min(WORK_MAX_S)).max(TICK);
+        let cpu = SimDuration::from_nanos((time.as_nanos() as f64 * service.cpu_share) as u64);
+        server.cpu_reserved_ns = server.cpu_reserved_ns.saturating_add(cpu.as_nanos());
+        let pause = server.quota.as_mut().map_or(SimDuration::ZERO, |quota| quota.reserve(now, cpu));
+        self.blame(id, Cause::Slow, time);
+        if pause > SimDuration::ZERO {
+            self.counts(id).throttled += 1;
+            self.blame(id, Cause::Throttled, pause);
+        }
+        time + pause
+    }
+
+    /// Makes a try's next call, or replies if it has none left.
+    pub(super) fn call(&mut self, now: SimTime, id: TryId) {
+        let Try { key, route, .. } = self.tries[id];
+        if self.halted(&self.tries[id]).is_some() {
+            return self.finish_calls(now, id);
+        }
+        let Some((flow, count)) = self.next_call(id) else { return self.finish_calls(now, id) };
+        self.tries[id].pending = count;
+        for number in 0..count {
+            let request = Request { sent: now, window: 0, client: route.server.0, parent: id, flow, attempt: 0 };
+            let call = self.tries.add(derived(key, (u64::from(flow.0) + 1) << 16 | u64::from(number)), request);
+            self.send(now, call);
+        }
+    }
+
+    /// The flow and the fan-out of the next call that a try does make.
+    #[inline]
+    fn next_call(&mut self, id: TryId) -> Option<(FlowId, u16)> {
+        let this = &mut self.tries[id];
+        let service = self.servers[this.route.server.index()].service.index();
+        loop {
+            let index = this.next_call;
+            let fan_out = self.layout.services[service].calls.get(usize::from(index))?.fan_out;
+            this.next_call += 1;
+            let fraction = fan_out - f64::from(fan_out as u16);
+            let one_more = fraction > 0.0 && self.run.draw(FAN_OUT, this.key, index.into()).chance(fraction);
+            let count = fan_out as u16 + u16::from(one_more);
+            if count > 0 {
+                return Some((FlowId(self.services[service].first_flow.0 + index), count));
+            }
+        }
+    }
+
+    /// One of a try's calls ends at `at`, which may lie ahead if it succeeds.
+    #[inline]
+    pub(super) fn call_ended(&mut self, at: SimTime, id: TryId, failure: Option<Failure>) {
+        let this = &mut self.tries[id];
+        this.error = this.error.or(failure.map(|failure| Failure { symptom: Symptom::Http500, ..failure }));
+        this.calls_end = this.calls_end.max(at);
+        this.pending -= 1;
+        if this.pending > 0 {
+            return;
+        }
+        let (end, service) = (this.calls_end, self.senders[this.request.flow.index()].service);
+        if this.error.is_none() && usize::from(this.next_call) < self.layout.services[service.index()].calls.len() {
+            self.steps.schedule(end + TICK, Step::Call(id));
+        } else {
+            self.finish_calls(end, id);
+        }
+    }
+
+    #[inline]
+    fn finish_calls(&mut self, at: SimTime, id: TryId) {
+        let this = &self.tries[id];
+        let server = &self.servers[this.route.server.index()];
+        if self.layout.services[server.service.index()].holds_worker && server.life == this.life {
+            self.release_worker(at + TICK, this.route.server);
+        }
+        self.reply(at, id);
+    }
+
+    #[inline]
+    pub(super) fn leave_pod(&mut self, id: TryId) {
+        let this = &self.tries[id];
+        let server = &mut self.servers[this.route.server.index()];
+        server.in_flight -= u32::from(server.life == this.life);
+        self.tries.let_go(id);
+    }
+
+    #[inline]
+    fn release_worker(&mut self, at: SimTime, id: ServerId) {
+        let server = &mut self.servers[id.index()];
+        if self.is_one_by_one {
+            return self.steps.schedule(at, Step::WorkerFree(id, server.life));
+        }
+        server.workers.release_at(at);
+        if !server.queue.is_empty() {
+            self.wake_at(at, id);
+        }
+    }
+
+    fn wake_at_first_end(&mut self, id: ServerId) {
+        self.wake_at(self.servers[id.index()].workers.first_end(), id);
+    }
+
+    fn wake_at(&mut self, at: SimTime, id: ServerId) {
+        let server = &mut self.servers[id.index()];
+        if at < server.wake {
+            server.wake = at;
+            self.steps.schedule(at, Step::Wake(id));
+        }
+    }
+
+    pub(super) fn wake(&mut self, now: SimTime, id: ServerId) {
+        // A wake-up that an earlier one has overtaken does nothing; otherwise each would schedule another.
+        if self.servers[id.index()].wake != now {
+            return;
+        }
+        self.serve_queue(now, id);
+        self.servers[id.index()].wake = SimTime::MAX;
+        if !self.servers[id.index()].queue.is_empty() {
+            self.wake_at_first_end(id);
+        }
+    }
+
+    pub(super) fn worker_free(&mut self, now: SimTime, id: ServerId, life: u16) {
+        if self.servers[id.index()].life == life {
+            self.servers[id.index()].workers.release();
+            self.serve_queue(now, id);
+        }
+    }
+
+    fn serve_queue(&mut self, now: SimTime, server: ServerId) {
+        while let Some(&(since, id)) = self.servers[server.index()].queue.front()
+            && self.servers[server.index()].workers.take(now)
+        {
+            self.servers[server.index()].queue.pop_front();
+            let counts = self.counts(id);
+            counts.queued += 1;
+            counts.queued_us = counts.queued_us.saturating_add((now - since).as_nanos() / 1000);
+            self.blame(id, Cause::Queueing, now - since);
+            self.work(now, id);
+        }
+    }
+
+    /// Why the pod that holds a try can no longer work on it.
+    #[inline]
+    pub(super) fn halted(&self, this: &Try) -> Option<Cause> {
+        if this.request.sent >= self.changed {
+            return None;
+        }
+        let server = &self.servers[this.route.server.index()];
+        let killed = (server.life != this.life).then_some(Cause::PodKilled);
+        let frozen = (server.process == Process::Frozen).then_some(Cause::PodFrozen);
+        self.fabric.path_to_node(server.zone, server.node).err().or(killed).or(frozen)
+    }
+
+    /// Why the answer to a try that a pod holds cannot reach the client.
+    #[inline]
+    pub(super) fn lost(&self, this: &Try) -> Option<Cause> {
+        if this.request.sent >= self.changed {
+            return None;
+        }
+        let front = self.senders[this.request.flow.index()].front;
+        let cut_off = front.and_then(|_| self.fabric.path_to_balancer(this.route.from).err());
+        cut_off.or(self.halted(this)).or(self.path_of(this.route).err())
+    }
+}

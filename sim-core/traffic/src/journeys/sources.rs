@@ -1,0 +1,69 @@
+//! Where requests begin: open-loop arrivals, and users who wait for their answers.
+
+use sim_kernel::{Purpose, SimDuration, SimTime};
+
+use super::{Control, Step, TICK};
+use crate::ids::{FlowId, SourceId, TryId};
+use crate::layout::Load;
+use crate::stations::arrivals::{Arrivals, step_of};
+use crate::stations::tries::{Request, derived};
+use crate::traffic::Traffic;
+
+const START: Purpose = Purpose::new("traffic/start");
+const ARRIVAL: Purpose = Purpose::new("traffic/arrival");
+const THINK: Purpose = Purpose::new("traffic/think");
+
+impl Traffic {
+    pub(crate) fn start_source(&mut self, id: SourceId) {
+        let source = &self.layout.sources[id.index()];
+        let mut draw = self.run.draw(START, id.0.into(), 0);
+        let is_poisson = matches!(source.load, Load::Open { poisson: true, .. });
+        self.arrivals.push(Arrivals::new(if is_poisson { draw.exponential() } else { draw.uniform() }));
+        let Load::Closed { think, pace } = &source.load else { return self.follow_curve(SimTime::ZERO, id) };
+        let cycle = SimDuration::from_secs_f64(think.mean().min(1e9)).max(*pace);
+        for user in 0..source.clients {
+            let at = SimTime::ZERO + draw.part_of(cycle);
+            let first = self.tries.add(key_of(id, user.into()), request_of(FlowId(id.0), user, at));
+            self.steps.schedule(at, Step::Send(first));
+        }
+    }
+
+    pub(super) fn follow_curve(&mut self, now: SimTime, id: SourceId) {
+        let Load::Open { rates, period, .. } = &self.layout.sources[id.index()].load else { return };
+        let (rate, lasts) = step_of(rates, *period, now);
+        let arrivals = &mut self.arrivals[id.index()];
+        arrivals.set_rate(now, rate, arrivals.factor);
+        if let Some(lasts) = lasts {
+            self.controls.schedule(now + lasts, Control::Rate(id));
+        }
+    }
+
+    #[inline]
+    pub(crate) fn arrive(&mut self, now: SimTime, id: SourceId) {
+        let (source, arrivals) = (&self.layout.sources[id.index()], &mut self.arrivals[id.index()]);
+        arrivals.count += 1;
+        let mut draw = self.run.draw(ARRIVAL, id.0.into(), arrivals.count);
+        let client = draw.below(source.clients.into()) as u32;
+        let is_poisson = matches!(source.load, Load::Open { poisson: true, .. });
+        arrivals.wait(now, if is_poisson { draw.exponential() } else { 1.0 });
+        let first = self.tries.add(key_of(id, arrivals.count), request_of(FlowId(id.0), client, now));
+        self.send(now, first);
+    }
+
+    /// A request of a source has ended; in a closed loop, its user sends the next one.
+    #[inline]
+    pub(super) fn user_continues(&mut self, now: SimTime, key: u64, ended: Request) {
+        let Load::Closed { think, pace } = &self.layout.sources[ended.flow.index()].load else { return };
+        let at = (now + think.duration(&mut self.run.draw(THINK, key, 0)).max(TICK)).max(ended.sent + *pace);
+        let next = self.tries.add(derived(key, 0), request_of(ended.flow, ended.client, at));
+        self.steps.schedule(at, Step::Send(next));
+    }
+}
+
+fn key_of(source: SourceId, number: u64) -> u64 {
+    derived(0, u64::from(source.0) << 48 | number)
+}
+
+fn request_of(flow: FlowId, client: u32, sent: SimTime) -> Request {
+    Request { sent, window: 0, client, parent: TryId::default(), flow, attempt: 0 }
+}

@@ -1,0 +1,69 @@
+//! A load balancer's addresses in DNS.
+//!
+//! ```text
+//! its node fails -> AWS notices -\
+//! no healthy target in reach -----+-> the address leaves DNS -> each client's cache expires
+//! zonal shift -------------------/
+//! ```
+
+use sim_kernel::{Purpose, SimTime};
+
+use super::{Control, TICK};
+use crate::facts::Moment;
+use crate::ids::{BalancerId, TryId, ZoneId};
+use crate::traffic::Traffic;
+
+const DETECTION: Purpose = Purpose::new("traffic/zone-detection");
+const CACHE: Purpose = Purpose::new("traffic/dns-cache");
+const ADDRESS: Purpose = Purpose::new("traffic/address");
+
+impl Traffic {
+    /// Changes the network, and lets AWS notice if the balancers' nodes in `zone` fail or recover by it.
+    pub(super) fn change_network(&mut self, now: SimTime, zone: ZoneId, change: impl FnOnce(&mut Self)) {
+        assert!(zone.0 < self.layout.zones, "a change names one of the layout's zones");
+        let had_failed = self.fabric.path_to_balancer(zone).is_err();
+        change(self);
+        if self.fabric.path_to_balancer(zone).is_err() == had_failed {
+            return;
+        }
+        for (id, balancer) in (0..).map(BalancerId).zip(&self.layout.balancers) {
+            let mut draw = self.run.draw(DETECTION, u64::from(id.0) << 8 | u64::from(zone.0), now.as_nanos());
+            let noticed = now + balancer.zone_detection.duration(&mut draw);
+            self.controls.schedule(noticed, Control::ZoneNoticed(id, zone, !had_failed));
+        }
+    }
+
+    pub(super) fn zone_noticed(&mut self, now: SimTime, id: BalancerId, zone: ZoneId, failed: bool) {
+        if self.fabric.path_to_balancer(zone).is_err() == failed {
+            self.balancers[id.index()].failed.set(zone, failed);
+            self.publish_addresses(now, id);
+        }
+    }
+
+    /// No rule removes the last address: DNS fails open.
+    pub(super) fn publish_addresses(&mut self, now: SimTime, id: BalancerId) {
+        let balancer = &mut self.balancers[id.index()];
+        let shift = self.shift.filter(|_| self.layout.balancers[id.index()].kind.can_shift());
+        let groups = self.layout.groups.iter().zip(&self.groups).filter(|(group, _)| group.balancer == id);
+        let addresses = (balancer.zones.preferring(|zone| !balancer.failed.contains(zone)))
+            .preferring(|zone| shift != Some(zone))
+            .preferring(|zone| groups.clone().all(|(_, state)| state.served.contains(zone)));
+        let before = balancer.publish(now, addresses);
+        for zone in balancer.zones.iter().filter(|&zone| before.contains(zone) != addresses.contains(zone)) {
+            let moment = if before.contains(zone) { Moment::LeftDns } else { Moment::JoinedDns };
+            self.moments.push((now, moment(id, zone)));
+        }
+    }
+
+    /// One of the addresses in the client's cache, which it refreshes at a phase of its own.
+    pub(super) fn resolve_balancer(&self, now: SimTime, id: TryId, balancer: BalancerId) -> ZoneId {
+        let (key, request) = (self.tries[id].key, &self.tries[id].request);
+        let ttl = self.layout.balancers[balancer.index()].dns_ttl;
+        let lifetime = (ttl + self.layout.sources[request.flow.index()].dns_cache).max(TICK);
+        let phase = self.run.draw(CACHE, request.flow.0.into(), request.client.into()).part_of(lifetime);
+        let age_ns = (now + phase).as_nanos() % lifetime.as_nanos();
+        let cached =
+            self.balancers[balancer.index()].addresses_at(SimTime::from_nanos(now.as_nanos().saturating_sub(age_ns)));
+        cached.cycled(self.run.draw(ADDRESS, key, 0).next_u64() as u32).expect("DNS always has an address")
+    }
+}

@@ -1,0 +1,136 @@
+//! A histogram small enough to keep for every window of every flow; the kernel's takes twenty times the memory.
+
+use sim_kernel::SimDuration;
+
+/// Each doubling is cut into 2^5 buckets, which are therefore 1.6 to 3.1 % wide.
+const CUT_BITS: u32 = 5;
+
+/// A distribution of latencies. Count, mean, minimum and maximum are exact; quantiles are interpolated within buckets
+/// that are at most 3.1 % wide.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Latencies {
+    /// The bucket of `counts[0]`. `counts` covers whole doublings, from the minimum's to the maximum's.
+    first: usize,
+    counts: Vec<u64>,
+    count: u64,
+    sum_ns: u128,
+    min: SimDuration,
+    max: SimDuration,
+}
+
+impl Latencies {
+    /// Adds one value.
+    #[inline]
+    pub fn record(&mut self, value: SimDuration) {
+        if self.count == 0 || value < self.min || value > self.max {
+            self.cover(value, value);
+        }
+        self.counts[bucket_of(value) - self.first] += 1;
+        self.count += 1;
+        self.sum_ns += u128::from(value.as_nanos());
+    }
+
+    /// Adds the values of another distribution.
+    pub fn merge(&mut self, other: &Self) {
+        if other.count == 0 {
+            return;
+        }
+        self.cover(other.min, other.max);
+        for (mine, theirs) in self.counts[other.first - self.first..].iter_mut().zip(&other.counts) {
+            *mine += theirs;
+        }
+        self.count += other.count;
+        self.sum_ns += other.sum_ns;
+    }
+
+    /// The number of values.
+    pub fn count(&self) -> u64 {
+        self.count
+    }
+
+    /// The mean; `None` without values.
+    pub fn mean(&self) -> Option<SimDuration> {
+        Some(SimDuration::from_nanos(self.sum_ns.checked_div(u128::from(self.count))? as u64))
+    }
+
+    /// The value that a share `q` (0 to 1) of all values does not exceed; `None` without values.
+    pub fn quantile(&self, q: f64) -> Option<SimDuration> {
+        let mut rank = q.clamp(0.0, 1.0) * self.count as f64;
+        for (low, high, count) in self.buckets() {
+            if rank <= count {
+                return Some(low + (high - low).scaled(rank / count));
+            }
+            rank -= count;
+        }
+        None
+    }
+
+    /// The share of values at or below `limit`; `None` without values.
+    pub fn share_at_most(&self, limit: SimDuration) -> Option<f64> {
+        let within = self.buckets().take_while(|&(low, ..)| low <= limit).fold(0.0, |sum, (low, high, count)| {
+            let part = if high <= limit { 1.0 } else { (limit - low).as_secs_f64() / (high - low).as_secs_f64() };
+            sum + count * part
+        });
+        (self.count > 0).then(|| within / self.count as f64)
+    }
+
+    /// The ends and the count of each bucket that has values.
+    fn buckets(&self) -> impl Iterator<Item = (SimDuration, SimDuration, f64)> {
+        let filled = (self.first..).zip(&self.counts).filter(|&(_, &count)| count > 0);
+        filled.map(|(bucket, &count)| (low_of(bucket).max(self.min), low_of(bucket + 1).min(self.max), count as f64))
+    }
+
+    #[cold]
+    fn cover(&mut self, min: SimDuration, max: SimDuration) {
+        let doubling_of = |value| bucket_of(value) >> CUT_BITS << CUT_BITS;
+        if self.count == 0 {
+            (self.first, self.min) = (doubling_of(min), min);
+        }
+        (self.min, self.max) = (self.min.min(min), self.max.max(max));
+        let first = doubling_of(self.min);
+        let length = doubling_of(self.max) + (1 << CUT_BITS) - first;
+        self.counts.reserve_exact(length - self.counts.len());
+        self.counts.resize(length, 0);
+        self.counts.rotate_right(self.first - first);
+        self.first = first;
+    }
+}
+
+#[inline]
+fn bucket_of(value: SimDuration) -> usize {
+    let doubling = (value.as_nanos() | 1).ilog2().saturating_sub(CUT_BITS);
+    ((doubling as usize) << CUT_BITS) + (value.as_nanos() >> doubling) as usize
+}
+
+fn low_of(bucket: usize) -> SimDuration {
+    let doubling = (bucket >> CUT_BITS).saturating_sub(1);
+    SimDuration::from_nanos(((bucket - (doubling << CUT_BITS)) as u64).saturating_mul(1 << doubling))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn of(millis: impl Iterator<Item = u64>) -> Latencies {
+        let mut latencies = Latencies::default();
+        millis.for_each(|value| latencies.record(SimDuration::from_millis(value)));
+        latencies
+    }
+
+    #[test]
+    fn merging_equals_recording_in_any_order() {
+        let mut merged = of(500..=1000);
+        merged.merge(&of(0..500));
+        assert_eq!(merged, of((0..=1000).rev()));
+    }
+
+    #[test]
+    fn quantiles_are_interpolated_and_the_extremes_are_exact() {
+        let latencies = of(1..=1000);
+        assert!((latencies.quantile(0.95).unwrap().as_secs_f64() - 0.95).abs() < 0.002);
+        assert!((latencies.share_at_most(SimDuration::from_millis(700)).unwrap() - 0.7).abs() < 0.002);
+        assert_eq!(latencies.quantile(0.0), Some(SimDuration::from_millis(1)));
+        assert_eq!(latencies.quantile(1.0), Some(SimDuration::from_secs(1)));
+        assert_eq!(Latencies::default().quantile(0.5), None);
+    }
+}

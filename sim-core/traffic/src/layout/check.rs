@@ -1,0 +1,166 @@
+//! The limits of a layout.
+
+use std::fmt::{self, Display};
+use std::ops::RangeInclusive;
+
+use sim_kernel::SimDuration;
+
+use super::{Balancer, Client, Entry, Layout, Load, Service, Source, TargetGroup};
+
+const YEAR: SimDuration = SimDuration::from_secs(365 * 86_400);
+const ANY_TIME: RangeInclusive<SimDuration> = SimDuration::ZERO..=YEAR;
+const SOME_TIME: RangeInclusive<SimDuration> = SimDuration::from_micros(1)..=YEAR;
+const PERIOD: RangeInclusive<SimDuration> = SimDuration::from_millis(100)..=YEAR;
+const ITEMS_MAX: usize = 30_000;
+const DEPTH_MAX: usize = 64;
+const CALLS_PER_REQUEST_MAX: f64 = 100_000.0;
+
+/// The first thing that is wrong with a [`Layout`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LayoutError {
+    /// The field, such as `services[2].workers`.
+    pub field: String,
+    /// What was found, and what is allowed.
+    pub problem: String,
+}
+
+impl Display for LayoutError {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{}: {}", self.field, self.problem)
+    }
+}
+
+impl std::error::Error for LayoutError {}
+
+type Checked = Result<(), LayoutError>;
+
+impl Layout {
+    /// Checks the ranges that the fields state, and that every id refers to something.
+    ///
+    /// # Errors
+    /// Also for a duration above 365 days, more than 30,000 items of a kind, a chain of calls that is a cycle or has
+    /// more than 64 services, and a request that causes more than 100,000 calls on average.
+    pub fn check(&self) -> Checked {
+        within("zones", self.zones, 1..=15)?;
+        within("window", self.window, SimDuration::from_millis(1)..=YEAR)?;
+        within("network.round_trip_in_zone", self.network.round_trip_in_zone, ANY_TIME)?;
+        within("network.round_trip_across_zones", self.network.round_trip_across_zones, ANY_TIME)?;
+        within("network.round_trip_outside", self.network.round_trip_outside, ANY_TIME)?;
+        within("network.retransmission", self.network.retransmission, SimDuration::ZERO..=SimDuration::from_mins(60))?;
+        within("network.dns_timeout", self.network.dns_timeout, ANY_TIME)?;
+        within("network.dns_attempts", self.network.dns_attempts, 1..=100)?;
+        within("controller.workers", self.controller.workers, 1..=u32::MAX)?;
+        within("controller.calls_per_second", self.controller.calls_per_second, 0.001..=1e6)?;
+        within("controller.burst", self.controller.burst, 1..=u32::MAX)?;
+        within("controller.targets_per_call", self.controller.targets_per_call, 1..=u32::MAX)?;
+        within("calls", self.services.iter().map(|service| service.calls.len()).sum(), 0..=ITEMS_MAX)?;
+        each("services", &self.services, |service| self.check_service(service))?;
+        each("balancers", &self.balancers, |balancer| self.check_balancer(balancer))?;
+        each("groups", &self.groups, |group| self.check_group(group))?;
+        each("sources", &self.sources, |source| self.check_source(source))?;
+        self.check_call_graph()
+    }
+
+    fn check_service(&self, service: &Service) -> Checked {
+        within("workers", service.workers, 1..=u32::MAX)?;
+        within("cpu_share", service.cpu_share, 0.0..=1.0)?;
+        each("calls", &service.calls, |call| {
+            exists("to", call.to.index(), self.services.len())?;
+            within("fan_out", call.fan_out, 0.0..=1000.0)?;
+            check_client(&call.client)
+        })
+    }
+
+    fn check_balancer(&self, balancer: &Balancer) -> Checked {
+        within("zones", balancer.zones.len(), 1..=15)?;
+        balancer.zones.iter().try_for_each(|zone| exists("zones", zone.index(), self.zones.into()))?;
+        within("idle_timeout", balancer.idle_timeout, SOME_TIME)?;
+        within("connect_timeout", balancer.connect_timeout, ANY_TIME)?;
+        within("dns_ttl", balancer.dns_ttl, ANY_TIME)?;
+        let Some(capacity) = balancer.capacity else { return Ok(()) };
+        within("capacity.initial", capacity.initial, 1.0..=1e12)?;
+        within("capacity.growth", capacity.growth, 1.0..=1e6)?;
+        within("capacity.period", capacity.period, SOME_TIME)
+    }
+
+    fn check_group(&self, group: &TargetGroup) -> Checked {
+        exists("balancer", group.balancer.index(), self.balancers.len())?;
+        exists("service", group.service.index(), self.services.len())?;
+        within("check.interval", group.check.interval, PERIOD)?;
+        within("check.timeout", group.check.timeout, ANY_TIME)?;
+        within("deregistration_delay", group.deregistration_delay.unwrap_or_default(), ANY_TIME)?;
+        within("slow_start", group.slow_start, ANY_TIME)
+    }
+
+    fn check_source(&self, source: &Source) -> Checked {
+        match source.entry {
+            Entry::Balancer(group) => exists("entry", group.index(), self.groups.len())?,
+            Entry::ClusterIp(service) => exists("entry", service.index(), self.services.len())?,
+        }
+        within("clients", source.clients, 1..=1_000_000)?;
+        within("dns_cache", source.dns_cache, ANY_TIME)?;
+        check_client(&source.client)?;
+        match &source.load {
+            Load::Closed { pace, .. } => within("load.pace", *pace, SimDuration::from_nanos(1)..=YEAR),
+            Load::Open { rates, period, .. } => {
+                within("load.period", period.unwrap_or(YEAR), PERIOD)?;
+                let mut earlier = SimDuration::ZERO;
+                rates.iter().try_for_each(|&(at, rate)| {
+                    within("load.rates", at, std::mem::replace(&mut earlier, at)..=YEAR * 100)?;
+                    within("load.rates", rate, 0.0..=1e7)
+                })
+            }
+        }
+    }
+
+    /// Round n finds the number of calls below each service whose longest chain has n services.
+    fn check_call_graph(&self) -> Checked {
+        let mut calls: Vec<Option<f64>> = vec![None; self.services.len()];
+        for _ in 0..DEPTH_MAX {
+            let below = |service: &Service| {
+                service.calls.iter().map(|call| Some(call.fan_out * (1.0 + calls[call.to.index()]?))).sum()
+            };
+            calls = self.services.iter().map(below).collect();
+        }
+        each("services", &calls, |calls| match *calls {
+            Some(calls) if calls <= CALLS_PER_REQUEST_MAX => Ok(()),
+            Some(calls) => {
+                wrong("calls", format!("a request causes {calls:.0} calls; at most {CALLS_PER_REQUEST_MAX}"))
+            }
+            None => wrong("calls", format!("they lead into a cycle, or through more than {DEPTH_MAX} services")),
+        })
+    }
+}
+
+fn check_client(client: &Client) -> Checked {
+    within("client.timeout", client.timeout, SOME_TIME)?;
+    within("client.connect_timeout", client.connect_timeout, ANY_TIME)?;
+    within("client.retries", client.retries, 0..=100)?;
+    within("client.backoff_max", client.backoff_max, ANY_TIME)?;
+    within("client.jitter", client.jitter, 0.0..=1.0)?;
+    let Some(budget) = client.budget else { return Ok(()) };
+    within("client.budget.per_request", budget.per_request, 0.0..=1e9)?;
+    within("client.budget.burst", budget.burst, 0.0..=1e12)
+}
+
+fn each<T>(field: &str, items: &[T], check: impl Fn(&T) -> Checked) -> Checked {
+    within(field, items.len(), 0..=ITEMS_MAX)?;
+    items.iter().enumerate().try_for_each(|(index, item)| {
+        check(item).or_else(|error| wrong(&format!("{field}[{index}].{}", error.field), error.problem))
+    })
+}
+
+fn within<T: PartialOrd + Display>(field: &str, found: T, allowed: RangeInclusive<T>) -> Checked {
+    if allowed.contains(&found) {
+        return Ok(());
+    }
+    wrong(field, format!("found {found}; allowed: {} to {}", allowed.start(), allowed.end()))
+}
+
+fn exists(field: &str, index: usize, count: usize) -> Checked {
+    if index < count { Ok(()) } else { wrong(field, format!("found index {index}; allowed: below {count}")) }
+}
+
+fn wrong(field: &str, problem: String) -> Checked {
+    Err(LayoutError { field: field.to_owned(), problem })
+}

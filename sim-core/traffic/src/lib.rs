@@ -1,0 +1,44 @@
+//! Requests to the services of a Kubernetes cluster, each one followed from its client to its answer.
+//!
+//! ```text
+//! client -> DNS -> load balancer -> (node port) -> pod -> CoreDNS -> ClusterIP -> pod -> ...
+//!   retries,        health checks,    kube-proxy    queue, workers,
+//!   connections     registration                    CPU limit
+//! ```
+//!
+//! The crate knows nothing of the control plane, and has no defaults. Its owner describes what is fixed in a
+//! [`Layout`], reports each [`Change`] of pods, nodes and zones with [`Traffic::change`], and reads the results with
+//! [`Traffic::at`]. Both first let the requests catch up with the present, so no request is an event in the owner's
+//! calendar, and reading changes no result.
+//!
+//! # What is left out
+//!
+//! - A request reaches its pod at the instant it is sent; the time on the network is added to the answer. TLS
+//!   handshakes and bandwidth take no time.
+//! - Clients retry every kind of failure, do not cancel work that has timed out, and try one address for each try.
+//! - A request that meets a partition is lost even if the partition heals before its time-out.
+//! - Load balancers have no passive health checks, anomaly mitigation, sticky sessions or surge queue.
+//! - Pods on one node do not compete for its CPUs.
+
+mod change;
+mod facts;
+mod ids;
+mod journeys;
+mod latencies;
+mod layout;
+mod reader;
+mod stations;
+mod traffic;
+
+pub use change::{Change, Endpoint, Impairment, Node, Process};
+pub use facts::{
+    Caller, Cause, Counts, Failure, Flow, GroupHealth, Loss, Moment, PodLoad, Symptom, Target, TargetEvent,
+};
+pub use ids::{BalancerId, GroupId, NodeId, PodId, ServiceId, SourceId, ZoneId};
+pub use latencies::Latencies;
+pub use layout::{
+    Algorithm, Balancer, BalancerKind, Call, Capacity, Client, Connections, Controller, Distribution, Entry,
+    HealthCheck, Layout, LayoutError, Load, Network, RetryBudget, Service, Source, TargetGroup, TargetType,
+};
+pub use reader::Reader;
+pub use traffic::Traffic;

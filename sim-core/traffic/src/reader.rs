@@ -1,0 +1,92 @@
+//! Reading the traffic once it has caught up.
+
+use sim_kernel::SimDuration;
+
+use crate::facts::{Flow, PodLoad};
+use crate::ids::{BalancerId, GroupId, PodId, ServiceId};
+use crate::layout::{Connections, TargetType};
+use crate::stations::target_group::{Backend, Health};
+use crate::stations::tries::Phase;
+use crate::traffic::Traffic;
+
+/// The traffic at one instant; see [`Traffic::at`].
+#[derive(Clone, Copy, Debug)]
+pub struct Reader<'a>(pub(crate) &'a Traffic);
+
+impl<'a> Reader<'a> {
+    /// The counts of each source, then those of each Service's calls, in the order of the layout.
+    pub fn flows(self) -> &'a [Flow] {
+        &self.0.flows
+    }
+
+    /// A pod's load; `None` if it was never added.
+    pub fn pod(self, pod: PodId) -> Option<PodLoad> {
+        let (server, now) = (&self.0.servers[self.0.pods.get(&pod)?.index()], self.0.now);
+        let (accepted, in_flight) = (server.accepted, server.in_flight);
+        Some(PodLoad { accepted, cpu: server.cpu_used(now), in_flight, probe: server.probe(now) })
+    }
+
+    /// The CPU time that all past and present pods of a Service have spent on requests.
+    pub fn service_cpu(self, service: ServiceId) -> SimDuration {
+        let servers = self.0.servers.iter().filter(|server| server.service == service);
+        SimDuration::from_nanos(
+            servers.map(|server| server.cpu_used(self.0.now).as_nanos()).fold(0, u64::saturating_add),
+        )
+    }
+
+    /// Whether the controller would open a pod's readiness gates now: it works, and the pod is healthy in each of its
+    /// Service's target groups of type ip.
+    pub fn gate_is_open(self, pod: PodId) -> bool {
+        let traffic = self.0;
+        let Some(&server) = traffic.pods.get(&pod) else { return false };
+        let service = traffic.servers[server.index()].service;
+        let groups = traffic.layout.groups.iter().zip(&traffic.groups);
+        let mut gates = groups.filter(|(group, _)| group.service == service && group.target_type == TargetType::Ip);
+        gates.all(|(group, state)| {
+            let health = state.registered.get(&Backend::Pod(server)).map(|id| traffic.targets[id.index()].health);
+            traffic.balancers[group.balancer.index()].controller_works && health == Some(Health::Healthy)
+        })
+    }
+
+    /// CloudWatch's `HealthyHostCount`.
+    ///
+    /// # Panics
+    /// If the layout has no such group.
+    pub fn healthy_targets(self, group: GroupId) -> u32 {
+        let registered = self.0.groups[group.index()].registered.values();
+        registered.filter(|id| self.0.targets[id.index()].health == Health::Healthy).count() as u32
+    }
+
+    /// The clients' connections to a load balancer, busy or idle.
+    pub fn open_connections(self, balancer: BalancerId) -> u64 {
+        let traffic = self.0;
+        let of_flow = traffic.senders.iter().enumerate().filter_map(|(flow, sender)| {
+            let front = sender.front.filter(|front| front.balancer == balancer)?;
+            let idle = |most: u32, timeout: SimDuration| -> usize {
+                let open =
+                    sender.pools.iter().map(|pool| pool.iter().filter(|one| traffic.now - one.idle_since < timeout));
+                open.map(|open| open.take(most as usize).count()).sum()
+            };
+            let tries = traffic.tries.iter().filter(|(_, one)| one.request.flow.index() == flow);
+            let busy = tries.filter(|(_, one)| matches!(one.phase, Phase::Waiting | Phase::Failing));
+            Some(match sender.client.connections {
+                Connections::PerRequest => busy.count(),
+                Connections::Pooled { idle_max, idle_timeout } => {
+                    busy.count() + idle(idle_max, idle_timeout.min(front.idle_timeout))
+                }
+                Connections::Multiplexed { .. } => idle(1, SimDuration::MAX),
+            })
+        });
+        of_flow.sum::<usize>() as u64
+    }
+
+    /// The requests and calls that were sent, and have neither been answered nor failed for good.
+    pub fn in_flight(self) -> u64 {
+        let open = self.0.tries.iter().filter(|(_, one)| match one.phase {
+            Phase::Unsent => one.request.attempt > 0,
+            Phase::Waiting | Phase::Failing => true,
+            Phase::Ended => false,
+        });
+        open.count() as u64
+    }
+}

@@ -1,0 +1,12 @@
+//! The state of each thing that requests meet. Stations know neither the calendars nor each other's rules.
+
+pub mod arrivals;
+pub mod balancer;
+pub mod endpoints;
+pub mod fabric;
+pub mod pool;
+pub mod quota;
+pub mod sender;
+pub mod server;
+pub mod target_group;
+pub mod tries;

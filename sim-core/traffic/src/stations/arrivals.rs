@@ -1,0 +1,62 @@
+//! Open-loop arrivals: a process of rate 1, stretched by the rate of the moment. Variants with other rates therefore
+//! get the same requests in the same order.
+
+use sim_kernel::{SimDuration, SimTime};
+
+/// A slope of a rate curve is followed in steps of a hundredth of its length, within these bounds.
+const SLOPE_STEP: (SimDuration, SimDuration) = (SimDuration::from_millis(10), SimDuration::from_secs(1));
+
+/// The next arrival of one source.
+#[derive(Clone, Debug)]
+pub struct Arrivals {
+    /// [`SimTime::MAX`] while the rate is zero.
+    pub next: SimTime,
+    /// Arrivals so far.
+    pub count: u64,
+    /// The curve's rate, in requests a second.
+    pub curve: f64,
+    pub factor: f64,
+    /// What was left of the present gap at `since`, in mean gaps.
+    gap: f64,
+    since: SimTime,
+    mean_gap_ns: f64,
+}
+
+impl Arrivals {
+    pub fn new(gap: f64) -> Self {
+        let (next, since) = (SimTime::MAX, SimTime::ZERO);
+        Self { next, count: 0, curve: 0.0, factor: 1.0, gap, since, mean_gap_ns: f64::INFINITY }
+    }
+
+    /// Begins a gap of `gap` mean gaps, above zero.
+    #[inline]
+    pub fn wait(&mut self, now: SimTime, gap: f64) {
+        (self.gap, self.since) = (gap, now);
+        self.next = SimTime::from_nanos(now.as_nanos().saturating_add((gap * self.mean_gap_ns + 0.5) as u64));
+    }
+
+    /// Stretches the rest of the present gap to a new rate.
+    pub fn set_rate(&mut self, now: SimTime, curve: f64, factor: f64) {
+        let rest = self.gap - (now - self.since).as_nanos() as f64 / self.mean_gap_ns;
+        let rate = curve * factor;
+        (self.curve, self.factor) = (curve, factor);
+        self.mean_gap_ns = if rate > 0.0 { 1e9 / rate.min(1e7) } else { f64::INFINITY };
+        self.wait(now, rest.max(f64::MIN_POSITIVE));
+    }
+}
+
+/// A curve's mean rate over its next step, and the length of that step; `None`: for ever.
+pub fn step_of(rates: &[(SimDuration, f64)], period: Option<SimDuration>, now: SimTime) -> (f64, Option<SimDuration>) {
+    let at = SimDuration::from_nanos(period.map_or(now.as_nanos(), |period| now.as_nanos() % period.as_nanos()));
+    let (past, future) = rates.split_at(rates.partition_point(|&(time, _)| time <= at));
+    let ends = future.first().map(|&(time, _)| time).into_iter().chain(period);
+    let rest = ends.min().map(|end| end - at);
+    match (past.last(), future.first(), rest) {
+        (Some(&(start, from)), Some(&(end, to)), Some(rest)) if from != to => {
+            let step = ((end - start) / 100).clamp(SLOPE_STEP.0, SLOPE_STEP.1).min(rest);
+            let part = (at - start + step / 2).as_secs_f64() / (end - start).as_secs_f64();
+            (from + (to - from) * part, Some(step))
+        }
+        (last, next, _) => (last.or(next).map_or(0.0, |&(_, rate)| rate), rest),
+    }
+}

@@ -1,0 +1,87 @@
+//! A Service's endpoints: as written, and as each node's kube-proxy knows them.
+//!
+//! Nodes hold no copies. The recent versions are kept, and a node uses the newest whose delay has passed for it.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use sim_kernel::{SimDuration, SimTime};
+
+use crate::change::Endpoint;
+use crate::ids::{NodeId, ServerId, ZoneId};
+use crate::layout::Distribution;
+
+/// An endpoint. They sort by zone, then by node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Listed {
+    pub zone: ZoneId,
+    pub node: NodeId,
+    pub server: ServerId,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Endpoints {
+    pub written: BTreeMap<Listed, Endpoint>,
+    /// The version that every watching node has.
+    settled: Arc<View>,
+    /// Later versions, with the time of their writing.
+    recent: VecDeque<(SimTime, Arc<View>)>,
+    /// What the nodes that get no updates knew last.
+    pub stale: BTreeMap<NodeId, Arc<View>>,
+}
+
+impl Endpoints {
+    /// Makes a version of what is written. No node lags by more than `delay_max`.
+    pub fn publish(&mut self, now: SimTime, delay_max: SimDuration) {
+        let all = |wanted| self.written.iter().filter(|&(_, &state)| state == wanted).map(|(&one, _)| one).collect();
+        let view = View { ready: all(Endpoint::Ready), terminating: all(Endpoint::Terminating) };
+        self.recent.push_back((now, Arc::new(view)));
+        let old = self.recent.partition_point(|&(written, _)| now - written >= delay_max);
+        if let Some((_, view)) = self.recent.drain(..old).next_back() {
+            self.settled = view;
+        }
+    }
+
+    /// What a node knows, given whether a write of a certain time has reached it.
+    pub fn view(&self, node: NodeId, has_arrived: impl Fn(SimTime) -> bool) -> &Arc<View> {
+        let newest = || self.recent.iter().rev().find(|(written, _)| has_arrived(*written)).map(|(_, view)| view);
+        self.stale.get(&node).or_else(newest).unwrap_or(&self.settled)
+    }
+}
+
+/// One version of the endpoints.
+#[derive(Debug, Default)]
+pub struct View {
+    ready: Vec<Listed>,
+    terminating: Vec<Listed>,
+}
+
+impl View {
+    /// The candidates under traffic policy Cluster, as in kube-proxy's `CategorizeEndpoints`.
+    pub fn cluster(&self, distribution: Distribution, zone: ZoneId, node: NodeId) -> &[Listed] {
+        let in_zone = || range(&self.ready, zone, |listed| listed.zone);
+        let preferred = match distribution {
+            Distribution::Any => &[],
+            Distribution::SameZone => in_zone(),
+            Distribution::SameNode => or(self.ready_on(zone, node), in_zone()),
+        };
+        or(preferred, or(&self.ready, &self.terminating))
+    }
+
+    /// The candidates under traffic policy Local.
+    pub fn local(&self, zone: ZoneId, node: NodeId) -> &[Listed] {
+        or(self.ready_on(zone, node), range(&self.terminating, (zone, node), |listed| (listed.zone, listed.node)))
+    }
+
+    pub fn ready_on(&self, zone: ZoneId, node: NodeId) -> &[Listed] {
+        range(&self.ready, (zone, node), |listed| (listed.zone, listed.node))
+    }
+}
+
+fn or<'a>(first: &'a [Listed], second: &'a [Listed]) -> &'a [Listed] {
+    if first.is_empty() { second } else { first }
+}
+
+fn range<K: Ord>(sorted: &[Listed], wanted: K, key: impl Fn(&Listed) -> K) -> &[Listed] {
+    &sorted[sorted.partition_point(|one| key(one) < wanted)..sorted.partition_point(|one| key(one) <= wanted)]
+}

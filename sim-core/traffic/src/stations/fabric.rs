@@ -1,0 +1,98 @@
+//! The network between zones, and the nodes on it.
+
+use sim_kernel::SimDuration;
+
+use crate::change::Node;
+use crate::facts::Cause;
+use crate::ids::{NodeId, ZoneId, Zones};
+use crate::layout::{Layout, Network};
+
+/// The zones that there can be, and the outside.
+const PLACES: usize = 16;
+
+/// A path that packets can take.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Path {
+    pub round_trip: SimDuration,
+    /// The share of round trips that lose a packet.
+    pub loss: f64,
+}
+
+impl Path {
+    #[inline]
+    pub fn then(self, next: Path) -> Path {
+        Path { round_trip: self.round_trip + next.round_trip, loss: self.loss + next.loss - self.loss * next.loss }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub struct Fabric {
+    /// The zones that are not dark.
+    pub lit: Zones,
+    links: Box<[Path; PLACES * PLACES]>,
+    nodes: Vec<Option<Node>>,
+}
+
+impl Fabric {
+    pub fn new(layout: &Layout) -> Self {
+        let links = Box::new(std::array::from_fn(|index| {
+            let (from, to) = (ZoneId((index / PLACES) as u8), ZoneId((index % PLACES) as u8));
+            Path { round_trip: healthy_round_trip(&layout.network, from, to), loss: 0.0 }
+        }));
+        Self { lit: (0..layout.zones).map(ZoneId).collect(), links, nodes: Vec::new() }
+    }
+
+    /// The path to a zone, or why there is none.
+    #[inline]
+    pub fn path(&self, from: ZoneId, to: ZoneId) -> Result<Path, Cause> {
+        if !self.lit.contains(to) {
+            return Err(Cause::ZoneDark);
+        }
+        let path = self.links[from.index() * PLACES + to.index()];
+        if path.loss >= 1.0 { Err(Cause::Network) } else { Ok(path) }
+    }
+
+    /// The path from outside to a load balancer's address.
+    #[inline]
+    pub fn path_to_balancer(&self, address: ZoneId) -> Result<Path, Cause> {
+        self.path(ZoneId::OUTSIDE, address).map_err(|_| Cause::BalancerUnreachable)
+    }
+
+    #[inline]
+    pub fn path_to_node(&self, from: ZoneId, node: NodeId) -> Result<Path, Cause> {
+        let node = self.node(node).ok_or(Cause::NodeUnreachable)?;
+        let path = self.path(from, node.zone)?;
+        if node.reachable { Ok(path) } else { Err(Cause::NodeUnreachable) }
+    }
+
+    pub fn set_link(&mut self, network: &Network, (from, to): (ZoneId, ZoneId), delay: SimDuration, loss: f64) {
+        let path = Path { round_trip: healthy_round_trip(network, from, to) + delay, loss };
+        self.links[from.index() * PLACES + to.index()] = path;
+        self.links[to.index() * PLACES + from.index()] = path;
+    }
+
+    #[inline]
+    pub fn node(&self, id: NodeId) -> Option<Node> {
+        *self.nodes.get(id.index())?
+    }
+
+    /// Stores a node's state, and returns the one before.
+    pub fn set_node(&mut self, id: NodeId, node: Node) -> Option<Node> {
+        self.nodes.resize(self.nodes.len().max(id.index() + 1), None);
+        self.nodes[id.index()].replace(node)
+    }
+
+    pub fn nodes(&self) -> impl Iterator<Item = (NodeId, Node)> {
+        (0..).zip(&self.nodes).filter_map(|(id, node)| Some((NodeId(id), (*node)?)))
+    }
+}
+
+fn healthy_round_trip(network: &Network, from: ZoneId, to: ZoneId) -> SimDuration {
+    if from == ZoneId::OUTSIDE || to == ZoneId::OUTSIDE {
+        network.round_trip_outside
+    } else if from == to {
+        network.round_trip_in_zone
+    } else {
+        network.round_trip_across_zones
+    }
+}

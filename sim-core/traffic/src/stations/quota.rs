@@ -1,0 +1,77 @@
+//! A CPU limit as Linux enforces it: so much CPU time in each period, and a pause when that is used up.
+//!
+//! A request reserves its CPU time when it gets a worker, so its end is known at once. Real threads share the quota,
+//! and all of them pause together; with long requests or near the limit, the real p99 is therefore higher.
+
+use sim_kernel::{SimDuration, SimTime};
+
+/// The kubelet's `cpuCFSQuotaPeriod`.
+const PERIOD_NS: u64 = 100_000_000;
+/// Reservations reach no further than this period, a century into the run.
+const PERIOD_MAX: u64 = 100 * 365 * 864_000;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Quota {
+    per_period_ns: u64,
+    /// The last period with a reservation, and how much of it is reserved.
+    period: u64,
+    used_ns: u64,
+}
+
+impl Quota {
+    pub fn new(limit_milli: u64) -> Self {
+        // The kernel's least quota is 1 ms.
+        Self { per_period_ns: limit_milli.clamp(10, 1 << 30) * (PERIOD_NS / 1000), period: 0, used_ns: 0 }
+    }
+
+    /// Reserves CPU time from `now` on, and returns how much later the work ends than without a limit.
+    #[inline]
+    pub fn reserve(&mut self, now: SimTime, cpu: SimDuration) -> SimDuration {
+        let present = now.as_nanos() / PERIOD_NS;
+        if self.period < present {
+            (self.period, self.used_ns) = (present, 0);
+        }
+        let start = now.as_nanos().max(self.period * PERIOD_NS);
+        self.used_ns += cpu.as_nanos();
+        if self.used_ns > self.per_period_ns {
+            let filled = (self.used_ns - 1) / self.per_period_ns;
+            self.period = (self.period + filled).min(PERIOD_MAX);
+            self.used_ns -= filled * self.per_period_ns;
+        }
+        let in_last_period = self.used_ns.min(cpu.as_nanos()).min(PERIOD_NS);
+        let end = (start + cpu.as_nanos()).max(self.period * PERIOD_NS + in_last_period);
+        SimTime::from_nanos(end) - (now + cpu)
+    }
+
+    /// How long new work would wait for CPU time.
+    pub fn backlog(&self, now: SimTime) -> SimDuration {
+        SimTime::from_nanos(self.period * PERIOD_NS).saturating_since(now)
+    }
+
+    /// The CPU time that is reserved in periods that have not begun.
+    pub fn unspent(&self, now: SimTime) -> SimDuration {
+        let whole = self.period.checked_sub(now.as_nanos() / PERIOD_NS + 1);
+        SimDuration::from_nanos(
+            whole.map_or(0, |whole| whole.saturating_mul(self.per_period_ns).saturating_add(self.used_ns)),
+        )
+    }
+
+    pub fn clear(&mut self) {
+        (self.period, self.used_ns) = (0, 0);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn work_runs_at_full_speed_until_the_quota_is_used_up() {
+        let ms = SimDuration::from_millis;
+        assert_eq!(Quota::new(500).reserve(SimTime::ZERO, ms(50)), ms(0));
+        // 200 ms of work at 40 ms a period: four pauses of 60 ms.
+        let mut quota = Quota::new(400);
+        assert_eq!(quota.reserve(SimTime::ZERO, ms(200)), ms(240));
+        assert_eq!(quota.unspent(SimTime::ZERO + ms(150)), ms(120));
+    }
+}

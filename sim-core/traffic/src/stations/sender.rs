@@ -1,0 +1,125 @@
+//! The clients of one flow: their settings, retry budget and pending time-outs.
+
+use std::collections::VecDeque;
+
+use sim_kernel::SimDuration;
+
+use super::pool::Pool;
+use crate::facts::Symptom;
+use crate::ids::{BalancerId, GroupId, ServiceId, TryId};
+use crate::layout::{Algorithm, BalancerKind, Call, Client, Entry, Layout, Source};
+
+#[derive(Clone, Debug)]
+pub struct Sender {
+    pub client: Client,
+    pub service: ServiceId,
+    pub front: Option<Front>,
+    /// Which of its Service's calls this is; `None` for a source.
+    pub call: Option<u16>,
+    /// Whether its failure fails the request that made the call.
+    pub required: bool,
+    /// The connections of each client of a source. Those of calls belong to the calling pods.
+    pub pools: Vec<Pool>,
+    /// The client's time-out or the balancer's idle time-out, whichever is shorter, and what the client sees then.
+    pub timeout: (SimDuration, Symptom),
+    /// Tries that may time out, with their keys, in the order of their deadlines. Many have ended already.
+    pub deadlines: VecDeque<(TryId, u64)>,
+    /// Whether a wake-up is scheduled for the first deadline or earlier.
+    pub is_watching: bool,
+    tokens: f64,
+}
+
+/// The load balancer in front of a flow's Service.
+#[derive(Clone, Copy, Debug)]
+pub struct Front {
+    pub balancer: BalancerId,
+    pub group: GroupId,
+    pub kind: BalancerKind,
+    pub idle_timeout: SimDuration,
+    /// Whether its choice of target depends on which requests have ended.
+    pub counts_outstanding: bool,
+}
+
+impl Sender {
+    pub fn of_call(index: u16, call: &Call) -> Self {
+        Self { call: Some(index), required: call.required, ..Self::new(call.client, call.to, None) }
+    }
+
+    pub fn of_source(layout: &Layout, source: &Source) -> Self {
+        let (service, front) = match source.entry {
+            Entry::ClusterIp(service) => (service, None),
+            Entry::Balancer(id) => {
+                let group = &layout.groups[id.index()];
+                let balancer = &layout.balancers[group.balancer.index()];
+                let front = Front {
+                    balancer: group.balancer,
+                    group: id,
+                    kind: balancer.kind,
+                    idle_timeout: balancer.idle_timeout,
+                    counts_outstanding: group.algorithm == Algorithm::LeastOutstanding,
+                };
+                (group.service, Some(front))
+            }
+        };
+        Self { pools: vec![Pool::default(); source.clients as usize], ..Self::new(source.client, service, front) }
+    }
+
+    fn new(client: Client, service: ServiceId, front: Option<Front>) -> Self {
+        let timeout = match front.filter(|front| front.idle_timeout < client.timeout) {
+            Some(front) if front.kind.routes_requests() => (front.idle_timeout, Symptom::Http504),
+            Some(front) => (front.idle_timeout, Symptom::Reset),
+            None => (client.timeout, Symptom::Timeout),
+        };
+        let tokens = client.budget.map_or(0.0, |budget| budget.burst);
+        let (pools, deadlines) = Default::default();
+        Self {
+            client,
+            service,
+            front,
+            call: None,
+            required: true,
+            pools,
+            timeout,
+            deadlines,
+            is_watching: false,
+            tokens,
+        }
+    }
+
+    /// Whether a layer 7 balancer ends the clients' connections, and has its own to the targets.
+    #[inline]
+    pub fn is_proxied(&self) -> bool {
+        self.front.is_some_and(|front| front.kind.routes_requests())
+    }
+
+    #[inline]
+    pub fn counts_outstanding(&self) -> bool {
+        self.front.is_some_and(|front| front.counts_outstanding)
+    }
+
+    /// What the client sees when the connection to the pod is refused or reset.
+    pub fn sees(&self, symptom: Symptom) -> Symptom {
+        if self.is_proxied() { Symptom::Http502 } else { symptom }
+    }
+
+    /// Credits the retry budget with one request.
+    #[inline]
+    pub fn earn(&mut self) {
+        if let Some(budget) = self.client.budget {
+            self.tokens = (self.tokens + budget.per_request).min(budget.burst);
+        }
+    }
+
+    /// Pays for a retry, if the budget allows it.
+    pub fn spend(&mut self) -> bool {
+        let can_pay = self.tokens >= 1.0;
+        self.tokens -= f64::from(can_pay);
+        can_pay || self.client.budget.is_none()
+    }
+
+    /// The pause after try number `attempt` (from 0), for a uniform random value.
+    pub fn backoff(&self, attempt: u8, uniform: f64) -> SimDuration {
+        let doubled = SimDuration::from_nanos(self.client.backoff.as_nanos().saturating_mul(1 << attempt.min(63)));
+        doubled.min(self.client.backoff_max).scaled(1.0 - self.client.jitter * uniform)
+    }
+}

@@ -1,0 +1,168 @@
+//! A target group: which targets are registered, which are healthy, and which one is next.
+
+use std::collections::BTreeMap;
+
+use sim_kernel::{Draw, SimDuration, SimTime};
+
+use super::pool::Pool;
+use crate::facts::GroupHealth;
+use crate::ids::{GroupId, NodeId, ServerId, TargetId, ZoneId, Zones};
+use crate::layout::{Algorithm, HealthCheck, TargetGroup};
+
+/// What a target stands for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Backend {
+    Pod(ServerId),
+    Node(NodeId),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Health {
+    Initial,
+    Healthy,
+    Unhealthy,
+    Draining,
+}
+
+#[derive(Clone, Debug)]
+pub struct TargetState {
+    pub group: GroupId,
+    pub backend: Backend,
+    pub zone: ZoneId,
+    /// What the ELB API reports.
+    pub health: Health,
+    /// Whether the balancer's nodes treat it as healthy; they lag behind the API.
+    pub in_rotation: bool,
+    /// The zones whose balancer nodes have found that they cannot reach it.
+    pub hidden_from: Zones,
+    /// The end of its slow start.
+    pub warm: SimTime,
+    /// The balancer has cut the connections opened before this time.
+    pub cut: SimTime,
+    /// A layer 7 balancer's idle connections to it.
+    pub pool: Pool,
+    pub outstanding: u32,
+    /// Consecutive checks that contradict `health`, and those that contradict `hidden_from`.
+    streak: u32,
+    reach_streak: u32,
+}
+
+impl TargetState {
+    pub fn new(group: GroupId, backend: Backend, zone: ZoneId) -> Self {
+        Self {
+            group,
+            backend,
+            zone,
+            health: Health::Initial,
+            in_rotation: false,
+            hidden_from: Zones::default(),
+            warm: SimTime::ZERO,
+            cut: SimTime::ZERO,
+            pool: Pool::default(),
+            outstanding: 0,
+            streak: 0,
+            reach_streak: 0,
+        }
+    }
+
+    /// Takes the result of a check, and says whether the target's health has changed.
+    pub fn checked(&mut self, check: &HealthCheck, passed: bool) -> bool {
+        let (threshold, next) = match (self.health, passed) {
+            (Health::Initial, true) => (1, Health::Healthy),
+            (Health::Unhealthy, true) => (check.healthy_threshold, Health::Healthy),
+            (Health::Initial | Health::Healthy, false) => (check.unhealthy_threshold, Health::Unhealthy),
+            _ => {
+                self.streak = 0;
+                return false;
+            }
+        };
+        self.streak += 1;
+        let has_changed = self.streak >= threshold;
+        if has_changed {
+            (self.health, self.streak) = (next, 0);
+        }
+        has_changed
+    }
+
+    /// Takes the zones from which a check did not arrive, and says whether `hidden_from` has changed.
+    pub fn missed_from(&mut self, check: &HealthCheck, zones: Zones) -> bool {
+        self.reach_streak = if zones == self.hidden_from { 0 } else { self.reach_streak + 1 };
+        let threshold = if zones == Zones::default() { check.healthy_threshold } else { check.unhealthy_threshold };
+        let has_changed = self.reach_streak >= threshold.max(1);
+        if has_changed {
+            (self.hidden_from, self.reach_streak) = (zones, 0);
+        }
+        has_changed
+    }
+}
+
+#[derive(Clone, Debug)]
+pub struct GroupState {
+    /// The targets according to the ELB API.
+    pub registered: BTreeMap<Backend, TargetId>,
+    /// The targets that the balancer's nodes know, healthy or not.
+    pub known: Vec<TargetId>,
+    pub health: GroupHealth,
+    /// The zones whose balancer nodes have a healthy target.
+    pub served: Zones,
+    /// For the balancer's node in each zone: its candidates, and whose turn it is.
+    rotations: Vec<(Vec<TargetId>, usize)>,
+}
+
+impl GroupState {
+    pub fn new(zones: u8) -> Self {
+        let (registered, known, served) = Default::default();
+        Self { registered, known, health: GroupHealth::Empty, served, rotations: vec![(Vec::new(), 0); zones.into()] }
+    }
+
+    /// Works out the candidates of each of the balancer's nodes. A zonal shift does not apply while failing open.
+    pub fn rebuild(&mut self, targets: &[TargetState], cross_zone: bool, fails_open: bool, shift: Option<ZoneId>) {
+        let known = self.known.iter().map(|&id| (id, &targets[id.index()]));
+        for (zone, (candidates, _)) in (0..).map(ZoneId).zip(&mut self.rotations) {
+            let in_reach = known.clone().filter(|(_, target)| cross_zone || target.zone == zone);
+            let healthy = in_reach.clone().filter(|(_, target)| {
+                target.in_rotation && !target.hidden_from.contains(zone) && !(cross_zone && shift == Some(target.zone))
+            });
+            candidates.clear();
+            candidates.extend(healthy.map(|(id, _)| id));
+            self.served.set(zone, !candidates.is_empty());
+            if candidates.is_empty() && fails_open {
+                candidates.extend(in_reach.map(|(id, _)| id));
+            }
+        }
+        self.health = match known.map(|(_, target)| target.in_rotation).max() {
+            Some(true) => GroupHealth::Serving,
+            Some(false) => GroupHealth::NoneHealthy,
+            None => GroupHealth::Empty,
+        };
+    }
+
+    /// The choice of the balancer's node in `zone`.
+    #[inline]
+    pub fn choose(
+        &mut self,
+        now: SimTime,
+        zone: ZoneId,
+        group: &TargetGroup,
+        targets: &[TargetState],
+        draw: &mut Draw,
+    ) -> Option<TargetId> {
+        let (candidates, turn) = &mut self.rotations[zone.index()];
+        let count = candidates.len();
+        for _ in 0..count {
+            let next = if *turn + 1 < count { *turn + 1 } else { 0 };
+            *turn = match group.algorithm {
+                Algorithm::RoundRobin => next,
+                Algorithm::Random => draw.below(count as u64) as usize,
+                Algorithm::LeastOutstanding => {
+                    (next..count).chain(0..next).min_by_key(|&index| targets[candidates[index].index()].outstanding)?
+                }
+            };
+            let cold = targets[candidates[*turn].index()].warm.saturating_since(now);
+            if cold == SimDuration::ZERO || draw.part_of(group.slow_start) >= cold {
+                break;
+            }
+        }
+        candidates.get(*turn).copied()
+    }
+}

@@ -1,0 +1,225 @@
+//! The whole traffic as one value, and the loop by which it catches up with the present.
+//!
+//! While it catches up, nothing can change before the *horizon*: the present, or the next time a load balancer may cut
+//! connections. An answer that is due before the horizon is therefore certain, and is booked at once, without an
+//! event. This is exact because all effects of an answer carry their time (a connection is idle *from*, a worker is
+//! free *at*) or are sums. Whatever depends on order (a call, a failure, a retry) is a step in a calendar.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sim_kernel::{Calendar, RunKey, SimDuration, SimTime};
+
+use crate::change::{Change, Impairment};
+use crate::facts::{Caller, Flow, Moment};
+use crate::ids::{FlowId, PodId, ServerId, ServiceId, SourceId, ZoneId};
+use crate::journeys::{CUT_NOTICE, Control, Reconciler, Step, TICK};
+use crate::layout::{Layout, LayoutError};
+use crate::reader::Reader;
+use crate::stations::arrivals::Arrivals;
+use crate::stations::balancer::BalancerState;
+use crate::stations::endpoints::Endpoints;
+use crate::stations::fabric::Fabric;
+use crate::stations::sender::Sender;
+use crate::stations::server::Server;
+use crate::stations::target_group::{GroupState, TargetState};
+use crate::stations::tries::Tries;
+
+/// The requests of one run, and everything that they meet. A clone goes on exactly as its original.
+///
+/// Every method that takes `now` first simulates all that happens before `now`, and panics if `now` is earlier than
+/// in the call before.
+#[derive(Clone, Debug)]
+pub struct Traffic {
+    pub(crate) layout: Layout,
+    pub(crate) run: RunKey,
+    pub(crate) now: SimTime,
+    pub(crate) horizon: SimTime,
+    pub(crate) is_one_by_one: bool,
+    pub(crate) steps: Calendar<Step>,
+    pub(crate) controls: Calendar<Control>,
+    /// The times of the controls that cut connections.
+    pub(crate) cuts: BTreeSet<SimTime>,
+    /// Room for sorting the steps of one instant.
+    ties: Vec<Step>,
+
+    pub(crate) arrivals: Vec<Arrivals>,
+    pub(crate) senders: Vec<Sender>,
+    pub(crate) tries: Tries,
+
+    pub(crate) fabric: Fabric,
+    /// The last change. A try sent since then still has the path that it was sent on.
+    pub(crate) changed: SimTime,
+    pub(crate) dns_loss: f64,
+    pub(crate) dns_time: SimDuration,
+    pub(crate) proxy_delay_max: SimDuration,
+    pub(crate) services: Vec<ServiceState>,
+    /// The Services whose endpoints have changed at this instant; all those changes make one version.
+    pub(crate) unpublished: BTreeSet<ServiceId>,
+    pub(crate) servers: Vec<Server>,
+    pub(crate) pods: BTreeMap<PodId, ServerId>,
+
+    pub(crate) balancers: Vec<BalancerState>,
+    pub(crate) groups: Vec<GroupState>,
+    pub(crate) targets: Vec<TargetState>,
+    pub(crate) reconciler: Reconciler,
+    pub(crate) shift: Option<ZoneId>,
+
+    pub(crate) flows: Vec<Flow>,
+    pub(crate) moments: Vec<(SimTime, Moment)>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct ServiceState {
+    pub endpoints: Endpoints,
+    pub impairment: Impairment,
+    /// The flow of its first call; the others follow.
+    pub first_flow: FlowId,
+}
+
+impl Traffic {
+    /// Traffic at time zero, without nodes and pods. Its sources send from then on.
+    ///
+    /// # Errors
+    /// Those of [`Layout::check`].
+    pub fn new(layout: Layout, run: RunKey) -> Result<Self, LayoutError> {
+        layout.check()?;
+        let mut traffic = Self {
+            run,
+            now: SimTime::ZERO,
+            horizon: SimTime::ZERO,
+            is_one_by_one: false,
+            steps: Calendar::new(),
+            controls: Calendar::new(),
+            cuts: BTreeSet::new(),
+            ties: Vec::new(),
+            arrivals: Vec::new(),
+            senders: Vec::new(),
+            tries: Tries::default(),
+            fabric: Fabric::new(&layout),
+            changed: SimTime::ZERO,
+            dns_loss: 0.0,
+            dns_time: SimDuration::ZERO,
+            proxy_delay_max: SimDuration::from_secs_f64(layout.network.proxy_delay.quantile(0.9999)),
+            services: Vec::new(),
+            unpublished: BTreeSet::new(),
+            servers: Vec::new(),
+            pods: BTreeMap::new(),
+            balancers: layout.balancers.iter().map(BalancerState::new).collect(),
+            groups: vec![GroupState::new(layout.zones); layout.groups.len()],
+            targets: Vec::new(),
+            reconciler: Reconciler::new(&layout.controller),
+            shift: None,
+            flows: Vec::new(),
+            moments: Vec::new(),
+            layout,
+        };
+        traffic.add_flows();
+        (0..traffic.layout.sources.len() as u16).for_each(|source| traffic.start_source(SourceId(source)));
+        Ok(traffic)
+    }
+
+    /// Switches the shortcuts off: every answer and every end of a worker's job becomes an event. The results are the
+    /// same, to the last count; this is the reference that tests compare with.
+    #[must_use]
+    pub fn one_by_one(self) -> Self {
+        Self { is_one_by_one: true, ..self }
+    }
+
+    /// Applies a change. It precedes the requests of the same instant.
+    ///
+    /// # Panics
+    /// If the change names a zone, Service, balancer or source that the layout lacks, or a pod's node is unknown.
+    pub fn change(&mut self, now: SimTime, change: Change) {
+        self.catch_up(now);
+        self.changed = now;
+        self.apply(now, change);
+    }
+
+    /// The results and the state at `now`.
+    pub fn at(&mut self, now: SimTime) -> Reader<'_> {
+        self.catch_up(now);
+        Reader(self)
+    }
+
+    /// What the load balancers have done since the last call, in order of time.
+    pub fn take_moments(&mut self, now: SimTime) -> Vec<(SimTime, Moment)> {
+        self.catch_up(now);
+        std::mem::take(&mut self.moments)
+    }
+
+    /// Uses another key for all draws from `now` on, as a branch of a run does.
+    pub fn rekey(&mut self, now: SimTime, run: RunKey) {
+        self.catch_up(now);
+        self.run = run;
+    }
+
+    fn add_flows(&mut self) {
+        let sources = (0..).map(SourceId).zip(&self.layout.sources);
+        let mut senders: Vec<_> =
+            sources.map(|(id, source)| (Caller::Source(id), Sender::of_source(&self.layout, source))).collect();
+        for (id, service) in (0..).map(ServiceId).zip(&self.layout.services) {
+            let (endpoints, first_flow) = (Endpoints::default(), FlowId(senders.len() as u16));
+            self.services.push(ServiceState { endpoints, impairment: Impairment::NONE, first_flow });
+            let calls = (0..).zip(&service.calls);
+            senders.extend(calls.map(|(index, call)| (Caller::Service(id), Sender::of_call(index, call))));
+        }
+        for (caller, sender) in senders {
+            let balancer = sender.front.map(|front| front.balancer);
+            self.flows.push(Flow { caller, service: sender.service, balancer, windows: Vec::new() });
+            self.senders.push(sender);
+        }
+    }
+
+    /// At one instant, controls come first, then steps, then arrivals.
+    fn catch_up(&mut self, now: SimTime) {
+        assert!(now >= self.now, "time never runs backwards: {now} is before {}", self.now);
+        if now == self.now {
+            return;
+        }
+        while let Some(service) = self.unpublished.pop_first() {
+            self.services[service.index()].endpoints.publish(self.now, self.proxy_delay_max);
+        }
+        self.start_reconciles(self.now);
+        while let Some((at, control)) = self.controls.pop_until(now - TICK) {
+            let first_cut = self.cuts.range(at..).next().copied().unwrap_or(SimTime::MAX);
+            self.run_requests(at, now.min(first_cut).min(at + CUT_NOTICE));
+            self.control(at, control);
+        }
+        self.run_requests(now, now);
+    }
+
+    /// Runs the steps and arrivals before `end`.
+    fn run_requests(&mut self, end: SimTime, horizon: SimTime) {
+        if std::mem::replace(&mut self.now, end) == end {
+            return;
+        }
+        self.horizon = if self.is_one_by_one { SimTime::ZERO } else { horizon };
+        loop {
+            let arrivals = self.arrivals.iter().map(|arrivals| arrivals.next).zip(0..);
+            let (arrival, source) = arrivals.min().unwrap_or((SimTime::MAX, 0));
+            let limit = arrival.min(end - TICK);
+            while let Some((at, step)) = self.steps.pop_until(limit) {
+                match self.steps.pop_until(at) {
+                    None => self.step(at, step),
+                    Some((_, second)) => self.run_ties(at, [step, second]),
+                }
+            }
+            if arrival >= end {
+                return;
+            }
+            self.arrive(arrival, SourceId(source));
+        }
+    }
+
+    /// The order of scheduling depends on the horizon, so it must not decide ties. No step schedules another for its
+    /// own instant.
+    #[cold]
+    fn run_ties(&mut self, at: SimTime, first: [Step; 2]) {
+        let mut ties = std::mem::take(&mut self.ties);
+        ties.extend(first);
+        ties.extend(std::iter::from_fn(|| self.steps.pop_until(at)).map(|(_, step)| step));
+        ties.sort_unstable_by_key(|step| step.rank(&self.tries));
+        ties.drain(..).for_each(|step| self.step(at, step));
+        self.ties = ties;
+    }
+}

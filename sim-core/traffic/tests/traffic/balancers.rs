@@ -1,0 +1,155 @@
+//! What load balancers do, and what their clients see.
+
+use sim_kernel::Law;
+use sim_traffic::*;
+
+use crate::rig::*;
+
+const POD: PodId = PodId(0);
+
+fn dead_node(number: u32) -> Change {
+    Change::Node(NodeId(number), Node { reachable: false, ..node(number) })
+}
+
+#[test]
+fn a_pod_that_stops_too_early_loses_its_share_until_the_balancer_knows() {
+    // The controller takes 1 s and the balancer 5 s; the pod gets 30 requests a second.
+    for (pre_stop, lost) in [(0, 177..=183), (4, 57..=63), (7, 0..=0)] {
+        let mut traffic = start(alb(), 4);
+        traffic.change(at(10), Change::Endpoint(POD, Endpoint::Terminating));
+        traffic.change(at(10 + pre_stop), Change::Process(POD, Process::Closing));
+        let counts = total(&mut traffic, 30);
+        assert_within(counts.failed(), lost);
+        assert!(failures(&counts).iter().all(|&failure| failure == (Symptom::Http502, Cause::PortClosed)));
+    }
+}
+
+#[test]
+fn a_silent_target_costs_ten_seconds_on_new_connections_and_sixty_on_kept_ones() {
+    let mut traffic = start(alb(), 4);
+    traffic.change(at(10), dead_node(0));
+    let failed = [20, 60, 69, 71].map(|second| total(&mut traffic, second).failed());
+    assert!(failed[0] == 0 && failed[1] >= 590 && failed[1] == failed[2] && failed[3] > failed[2], "{failed:?}");
+    let counts = total(&mut traffic, 100);
+    assert_eq!(failures(&counts), [(Symptom::Http504, Cause::NodeUnreachable)]);
+    assert_within(last_failure(&counts), 30.0..=45.0);
+}
+
+#[test]
+fn without_a_healthy_target_an_alb_fails_open_and_a_classic_one_answers_503() {
+    let seen = |kind| {
+        let mut traffic = start(behind(kind, TargetType::Ip), 3);
+        traffic.change(at(1), Change::ChecksFail(BalancerId(0), 1.0));
+        assert_eq!(traffic.at(at(60)).healthy_targets(GroupId(0)), 0);
+        failures(&total(&mut traffic, 60))
+    };
+    assert_eq!(seen(BalancerKind::Application), []);
+    assert_eq!(seen(BalancerKind::ClassicHttp), [(Symptom::Http503, Cause::NoTarget)]);
+    assert_eq!(failures(&total(&mut start(alb(), 0), 5)), [(Symptom::Http503, Cause::NoTarget)]);
+}
+
+#[test]
+fn a_readiness_gate_waits_for_the_controller_the_registration_and_one_check() {
+    let mut traffic = start(alb(), 1);
+    traffic.change(at(1), Change::Controller { balancer: BalancerId(0), works: false });
+    tell(&mut traffic, 2, new_pod(1, 0, None).into_iter().chain([Change::Endpoint(PodId(1), Endpoint::Gated)]));
+    traffic.change(at(30), Change::Controller { balancer: BalancerId(0), works: true });
+    assert!(!traffic.at(at(39)).gate_is_open(PodId(1)));
+    assert_eq!(accepted(&mut traffic, 39, 1), 0);
+    assert!(traffic.at(at(40)).gate_is_open(PodId(1)));
+    assert_within(accepted(&mut traffic, 40, 1), 57..=63);
+}
+
+#[test]
+fn the_controller_s_rate_limit_paces_many_target_groups() {
+    let mut layout = alb();
+    layout.controller.reconcile = Law::constant(0.0);
+    layout.groups = vec![layout.groups[0].clone(); 60];
+    let mut traffic = start(layout, 2);
+    traffic.change(at(10), Change::Endpoint(POD, Endpoint::Absent));
+    let moments = traffic.take_moments(at(30));
+    let last = moments.iter().rfind(|(_, moment)| matches!(moment, Moment::Target(.., TargetEvent::Deregistered)));
+    assert_eq!(last.unwrap().0, at(10 + (60 - 20) / 4));
+}
+
+#[test]
+fn the_deregistration_delay_cuts_only_the_requests_that_outlast_it() {
+    for (delay, expected) in [(10, vec![(Symptom::Http502, Cause::ConnectionCut)]), (30, vec![])] {
+        let mut layout = alb();
+        (layout.services[0].service_time, layout.services[0].workers) = (Law::constant(20.0), 10_000);
+        layout.groups[0].deregistration_delay = Some(secs(delay));
+        let mut traffic = start(layout, 2);
+        traffic.change(at(10), Change::Endpoint(POD, Endpoint::Terminating));
+        assert_eq!(failures(&total(&mut traffic, 60)), expected);
+    }
+}
+
+#[test]
+fn clients_use_a_dark_zone_s_address_until_detection_and_ttl_have_passed() {
+    let mut traffic = start(alb(), 6);
+    traffic.change(at(10), Change::Zone { zone: ZoneId(0), dark: true });
+    assert_within(last_failure(&total(&mut traffic, 200)), 100.0..=110.0);
+    traffic.change(at(200), Change::Zone { zone: ZoneId(0), dark: false });
+    let mut moments = traffic.take_moments(at(300));
+    moments.retain(|(_, moment)| !matches!(moment, Moment::Target(..)));
+    let (balancer, zone) = (BalancerId(0), ZoneId(0));
+    assert_eq!(moments, [(at(50), Moment::LeftDns(balancer, zone)), (at(240), Moment::JoinedDns(balancer, zone))]);
+}
+
+#[test]
+fn a_zonal_shift_acts_at_once_with_cross_zone_and_by_dns_without() {
+    for (cross_zone, end) in [(true, 9.9..=10.0), (false, 60.0..=70.0)] {
+        let mut layout = alb();
+        layout.groups[0].cross_zone = cross_zone;
+        let mut traffic = start(layout, 3);
+        traffic.change(at(0), Change::PodImpaired(POD, Impairment { slowdown: 1.0, errors: 1.0 }));
+        traffic.change(at(10), Change::ZonalShift(Some(ZoneId(0))));
+        assert_within(last_failure(&total(&mut traffic, 100)), end);
+    }
+}
+
+#[test]
+fn each_node_of_a_balancer_drops_the_targets_beyond_a_partition() {
+    let mut traffic = start(alb(), 3);
+    tell(
+        &mut traffic,
+        10,
+        [1, 2].map(|to| Change::Link { from: Some(ZoneId(0)), to: ZoneId(to), delay: ms(0), loss: 1.0 }),
+    );
+    assert_within(last_failure(&total(&mut traffic, 150)), 25.0..=45.0);
+    assert_eq!(traffic.at(at(150)).healthy_targets(GroupId(0)), 3);
+}
+
+#[test]
+fn instance_targets_hide_a_dead_node_s_pod_from_the_balancer_unless_the_policy_is_local() {
+    for (target_type, end) in [(TargetType::Instance, 101.0..=102.0), (TargetType::InstanceLocal, 30.0..=45.0)] {
+        let mut traffic = start(behind(BalancerKind::Network, target_type), 6);
+        traffic.change(at(10), dead_node(0));
+        traffic.change(at(100), Change::Endpoint(POD, Endpoint::Absent));
+        let counts = total(&mut traffic, 150);
+        assert_within(last_failure(&counts), end);
+        assert_eq!(counts.bytes_across_zones_cluster == 0, target_type == TargetType::InstanceLocal);
+    }
+}
+
+#[test]
+fn an_nlb_resets_connections_to_unhealthy_targets_and_those_it_has_forgotten() {
+    let mut layout = behind(BalancerKind::Network, TargetType::Ip);
+    layout.sources[0].client.connections = POOLED;
+    let mut traffic = start(layout.clone(), 3);
+    traffic.change(at(10), dead_node(0));
+    assert!(failures(&total(&mut traffic, 50)).contains(&(Symptom::Reset, Cause::ConnectionCut)));
+
+    (layout.sources[0].clients, layout.sources[0].load) = (1, steady(1.0 / 70.0, false));
+    assert_eq!(failures(&total(&mut start(layout, 3), 300)), [(Symptom::Reset, Cause::IdleClosed)]);
+}
+
+#[test]
+fn slow_start_gives_a_new_target_about_half_its_share() {
+    let mut layout = alb();
+    layout.groups[0].slow_start = secs(100);
+    let mut traffic = start(layout, 9);
+    tell(&mut traffic, 1, new_pod(9, 0, None));
+    // 12,000 requests times the integral of w / (9 + w) over the weight w from 0 to 1 is 621.
+    assert_within(accepted(&mut traffic, 110, 9), 570..=670);
+}

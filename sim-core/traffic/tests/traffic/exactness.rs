@@ -1,0 +1,181 @@
+//! For any layout and any changes: the shortcuts and extra readings change no fact, and no request goes missing.
+
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+use sim_kernel::{Draw, Law, Purpose, RunKey, SimTime};
+use sim_traffic::*;
+
+use crate::rig::*;
+
+const PODS: u32 = 4;
+const SERVICES: u32 = 3;
+
+struct Dice(Draw);
+
+impl Dice {
+    fn pick<T: Clone>(&mut self, options: &[T]) -> T {
+        options[self.0.below(options.len() as u64) as usize].clone()
+    }
+
+    fn flip(&mut self) -> bool {
+        self.0.chance(0.5)
+    }
+
+    fn client(&mut self) -> Client {
+        let small = Connections::Pooled { idle_max: self.pick(&[0, 1, 2]), idle_timeout: ms(300) };
+        Client {
+            timeout: ms(self.pick(&[20, 200, 3000])),
+            connect_timeout: ms(self.pick(&[0, 200, 1000])),
+            connections: self.pick(&[
+                Connections::PerRequest,
+                POOLED,
+                small,
+                Connections::Multiplexed { dead_after: secs(1) },
+            ]),
+            connection_age_max: self.pick(&[None, Some(secs(1))]),
+            retries: self.pick(&[0, 1, 2]),
+            backoff: ms(self.pick(&[0, 10])),
+            jitter: self.pick(&[0.0, 1.0]),
+            budget: self.pick(&[None, Some(RetryBudget { per_request: 0.1, burst: 3.0 })]),
+            ..CLIENT
+        }
+    }
+
+    /// Constant times and a network that takes none make for many ties.
+    fn layout(&mut self) -> Layout {
+        use BalancerKind::*;
+        let kind = self.pick(&[Application, Network, ClassicTcp, ClassicHttp]);
+        let mut layout = behind(kind, self.pick(&[TargetType::Ip, TargetType::Instance, TargetType::InstanceLocal]));
+        (1..SERVICES).for_each(|_| add_tier(&mut layout, self.client()));
+        layout.services[0].calls.push(Call { to: ServiceId(2), fan_out: 1.0, required: true, client: self.client() });
+        layout.services.iter_mut().for_each(|service| self.vary_service(service));
+        layout.sources.push(cluster_ip().sources.remove(0));
+        for source in &mut layout.sources {
+            let users = Load::Closed { think: Law::constant(0.0), pace: ms(100) };
+            let ramp =
+                Load::Open { rates: vec![(secs(1), 0.0), (secs(3), 200.0)], period: Some(secs(4)), poisson: true };
+            source.load = self.pick(&[steady(100.0, true), steady(100.0, false), users, ramp]);
+            (source.clients, source.client) = (self.pick(&[1, 10]), self.client());
+        }
+        let network = &mut layout.network;
+        (network.proxy_delay, network.dns_timeout) = (Law::uniform(0.0, 1.0), ms(100));
+        if self.flip() {
+            (network.round_trip_in_zone, network.round_trip_across_zones, network.round_trip_outside) =
+                Default::default();
+        }
+        self.vary_balancer(&mut layout.balancers[0], &mut layout.groups[0]);
+        layout
+    }
+
+    fn vary_service(&mut self, service: &mut Service) {
+        (service.workers, service.queue) = (self.pick(&[1, 3, 100]), self.pick(&[0, 3, 100]));
+        service.service_time =
+            self.pick(&[Law::constant(0.0), Law::constant(0.01), Law::exponential(0.01), Law::lognormal(0.01, 1.0)]);
+        (service.holds_worker, service.keep_alive) = (self.flip(), self.pick(&[None, Some(ms(30))]));
+        service.distribution = self.pick(&[Distribution::Any, Distribution::SameZone, Distribution::SameNode]);
+        for call in &mut service.calls {
+            (call.fan_out, call.required) = (self.pick(&[0.0, 0.5, 1.0, 2.5]), self.flip());
+        }
+    }
+
+    fn vary_balancer(&mut self, balancer: &mut Balancer, group: &mut TargetGroup) {
+        for law in [
+            &mut balancer.registration,
+            &mut balancer.deregistration,
+            &mut balancer.ejection,
+            &mut balancer.zone_detection,
+        ] {
+            *law = self.pick(&[Law::constant(0.0), Law::uniform(0.0, 2.0)]);
+        }
+        (balancer.idle_timeout, balancer.connect_timeout, balancer.dns_ttl) =
+            (ms(self.pick(&[150, 5000])), ms(100), secs(1));
+        balancer.capacity = self.pick(&[None, Some(Capacity { initial: 70.0, growth: 1.5, period: secs(2) })]);
+        group.algorithm = self.pick(&[Algorithm::RoundRobin, Algorithm::Random, Algorithm::LeastOutstanding]);
+        (group.cross_zone, group.slow_start) = (self.flip(), secs(self.pick(&[0, 2])));
+        (group.check.interval, group.check.timeout) = (ms(400), ms(self.pick(&[50, 400])));
+        group.deregistration_delay = self.pick(&[None, Some(secs(0)), Some(secs(2))]);
+    }
+
+    fn changes(&mut self) -> Vec<Change> {
+        use Process::*;
+        let number = self.0.below((PODS * SERVICES).into()) as u32;
+        let (pod, service, zone) = (PodId(number), (number / PODS) as u16, node(number).zone);
+        let share = self.pick(&[0.0, 0.0, 0.3, 1.0]);
+        vec![match self.0.below(20) {
+            0..4 => return new_pod(number, service, self.pick(&[None, Some(300)])).into(),
+            4..8 => Change::Process(pod, self.pick(&[Down, Serving, Closing, Frozen, Gone])),
+            8..10 => Change::Endpoint(
+                pod,
+                self.pick(&[Endpoint::Absent, Endpoint::Gated, Endpoint::Ready, Endpoint::Terminating]),
+            ),
+            10 => Change::Node(
+                NodeId(number),
+                Node { zone, reachable: self.flip(), watching: self.flip(), eligible: self.flip() },
+            ),
+            11 => Change::Zone { zone, dark: self.flip() },
+            12 => Change::Link { from: self.pick(&[None, Some(ZoneId(0))]), to: zone, delay: ms(10), loss: share },
+            13 => Change::Dns { loss: share, time: ms(1) },
+            14 => Change::PodImpaired(pod, Impairment { slowdown: 5.0, errors: share }),
+            15 => Change::ZonalShift(self.pick(&[None, Some(zone)])),
+            16 => Change::Controller { balancer: BalancerId(0), works: self.flip() },
+            17 => Change::ChecksFail(BalancerId(0), share),
+            18 => Change::Rate(SourceId(0), 3.0 * share),
+            _ => Change::Settled,
+        }]
+    }
+}
+
+fn facts(traffic: &mut Traffic, now: SimTime) -> impl PartialEq + std::fmt::Debug + use<> {
+    let moments = traffic.take_moments(now);
+    let reader = traffic.at(now);
+    let totals = reader.flows().iter().map(Flow::total);
+    assert_eq!(totals.map(|all| all.sent - all.answered() - all.failed()).sum::<u64>(), reader.in_flight());
+    let pods: Vec<_> = (0..PODS * SERVICES).map(|pod| reader.pod(PodId(pod))).collect();
+    (moments, pods, reader.open_connections(BalancerId(0)), reader.flows().to_vec())
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, max_shrink_iters: 0, ..ProptestConfig::default() })]
+
+    #[test]
+    fn bulk_equals_one_by_one_however_often_it_is_read(seed: u64) {
+        let mut dice = Dice(RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0));
+        let layout = dice.layout();
+        let is_open_loop = layout.sources.iter().all(|source| matches!(source.load, Load::Open { .. }));
+        let mut bulk = start(layout, PODS);
+        let (mut plain, mut watched) = (bulk.clone().one_by_one(), bulk.clone());
+        let mut now = SimTime::ZERO;
+        while now < at(12) {
+            let next = now + ms(dice.pick(&[0, 10, 100, 100, 300, 2500]));
+            for _ in 0..5 {
+                now += dice.0.part_of(next - now);
+                watched.at(now);
+            }
+            now = next;
+            for change in dice.changes() {
+                [&mut bulk, &mut plain, &mut watched].into_iter().for_each(|one| one.change(now, change.clone()));
+            }
+            let expected = facts(&mut plain, now);
+            prop_assert!(facts(&mut bulk, now) == expected, "bulk differs at {now}");
+            prop_assert!(facts(&mut watched, now) == expected, "reading changed something by {now}");
+        }
+        if is_open_loop {
+            (0..2).for_each(|source| bulk.change(now, Change::Rate(SourceId(source), 0.0)));
+            let totals: Vec<_> = bulk.at(at(30)).flows()[..2].iter().map(Flow::total).collect();
+            prop_assert!(totals.iter().all(|all| all.sent == all.answered() + all.failed()), "a request never ended");
+        }
+    }
+}
+
+#[test]
+fn a_clone_goes_on_like_its_original_and_a_branch_does_not() {
+    let mut layout = cluster_ip();
+    layout.services[0].service_time = Law::exponential(0.01);
+    let mut original = start(layout, 3);
+    original.at(at(5));
+    let (mut clone, mut branch) = (original.clone(), original.clone());
+    branch.rekey(at(5), RunKey::new(1, 0).branch(1));
+    let expected = std::thread::spawn(move || total(&mut original, 10)).join().unwrap();
+    assert_eq!(total(&mut clone, 10), expected);
+    assert_ne!(total(&mut branch, 10), expected);
+}

@@ -1,0 +1,89 @@
+//! ClusterIP, DNS, and calls between services.
+
+use sim_traffic::*;
+
+use crate::rig::*;
+
+fn two_tiers(client: Client) -> Layout {
+    let mut layout = cluster_ip();
+    add_tier(&mut layout, client);
+    layout
+}
+
+#[test]
+fn kube_proxy_sends_to_a_closed_port_until_it_knows_and_for_ever_if_it_is_cut_off() {
+    for (watching, end) in [(true, 11.8..=12.0), (false, 29.5..=30.0)] {
+        let mut traffic = start(two_tiers(CLIENT), 2);
+        traffic.change(at(5), Change::Node(NodeId(0), Node { watching, ..node(0) }));
+        tell(
+            &mut traffic,
+            10,
+            [Change::Endpoint(PodId(2), Endpoint::Absent), Change::Process(PodId(2), Process::Closing)],
+        );
+        let counts = total(&mut traffic, 30);
+        assert_within(last_failure(&counts), end);
+        assert_eq!(
+            counts.losses[0].failure,
+            Failure { symptom: Symptom::Http500, cause: Cause::PortClosed, at: ServiceId(1) }
+        );
+    }
+}
+
+#[test]
+fn terminating_endpoints_serve_only_when_no_ready_one_is_left() {
+    let mut traffic = start(cluster_ip(), 2);
+    traffic.change(at(1), Change::Endpoint(PodId(0), Endpoint::Terminating));
+    assert_eq!(accepted(&mut traffic, 3, 0), accepted(&mut traffic, 10, 0));
+    traffic.change(at(10), Change::Endpoint(PodId(1), Endpoint::Absent));
+    assert_eq!(total(&mut traffic, 20).failed(), 0);
+    traffic.change(at(20), Change::Endpoint(PodId(0), Endpoint::Absent));
+    assert_eq!(failures(&total(&mut traffic, 30)), [(Symptom::Refused, Cause::NoEndpoint)]);
+}
+
+#[test]
+fn a_grpc_connection_ignores_new_pods_and_stays_with_a_silent_one() {
+    let connections = Connections::Multiplexed { dead_after: secs(30) };
+    let mut traffic = start(two_tiers(Client { connections, timeout: secs(1), ..CLIENT }), 1);
+    tell(&mut traffic, 1, new_pod(2, 1, None));
+    assert_eq!(accepted(&mut traffic, 10, 2), 0);
+    let dead = Change::Node(NodeId(1), Node { reachable: false, ..node(1) });
+    tell(&mut traffic, 10, [dead, Change::Endpoint(PodId(1), Endpoint::Absent)]);
+    assert_within(last_failure(&total(&mut traffic, 60)), 39.9..=40.0);
+}
+
+#[test]
+fn lost_dns_queries_delay_or_fail_new_connections_only() {
+    let run = |connections| {
+        let mut layout = cluster_ip();
+        (layout.sources[0].clients, layout.sources[0].client.connections) = (1, connections);
+        let mut traffic = start(layout, 3);
+        traffic.change(at(10), Change::Dns { loss: 0.5, time: ms(0) });
+        traffic.at(at(80)).flows()[0].windows[10..60].iter().sum::<Counts>()
+    };
+    let counts = run(Connections::PerRequest);
+    assert_eq!(failures(&counts), [(Symptom::NameNotResolved, Cause::Dns)]);
+    assert_within(counts.failed(), 1400..=1600);
+    assert_within(counts.latencies.share_at_most(secs(4)).unwrap(), 0.64..=0.69);
+    assert_eq!(run(POOLED).failed(), 0);
+}
+
+#[test]
+fn a_time_out_names_the_service_at_which_the_request_was_stuck() {
+    let mut layout = two_tiers(CLIENT);
+    layout.sources[0].client.timeout = secs(1);
+    let mut traffic = start(layout, 1);
+    traffic.change(at(5), Change::Process(PodId(1), Process::Frozen));
+    let seen: Vec<_> = total(&mut traffic, 10).losses.iter().map(|loss| loss.failure).collect();
+    assert_eq!(seen, [Failure { symptom: Symptom::Timeout, cause: Cause::PodFrozen, at: ServiceId(1) }]);
+}
+
+#[test]
+fn an_optional_call_that_hangs_exhausts_a_thread_pool_but_not_an_event_loop() {
+    for (holds_worker, expected) in [(true, vec![(Symptom::Http503, Cause::QueueFull)]), (false, vec![])] {
+        let mut layout = two_tiers(Client { timeout: secs(2), ..CLIENT });
+        (layout.services[0].holds_worker, layout.services[0].calls[0].required) = (holds_worker, false);
+        let mut traffic = start(layout, 1);
+        traffic.change(at(5), Change::Process(PodId(1), Process::Frozen));
+        assert_eq!(failures(&total(&mut traffic, 20)), expected);
+    }
+}

@@ -1,0 +1,42 @@
+//! Layouts that are refused, and extreme ones that are not.
+
+use sim_kernel::{Law, SimDuration};
+use sim_traffic::*;
+
+use crate::rig::*;
+
+fn refusal(spoil: impl Fn(&mut Layout)) -> String {
+    let mut layout = alb();
+    add_tier(&mut layout, CLIENT);
+    spoil(&mut layout);
+    layout.check().unwrap_err().to_string()
+}
+
+#[test]
+fn a_wrong_layout_is_refused_with_its_field() {
+    assert_eq!(
+        refusal(|layout| layout.services[0].calls[0].fan_out = f64::NAN),
+        "services[0].calls[0].fan_out: found NaN; allowed: 0 to 1000"
+    );
+    assert_eq!(
+        refusal(|layout| layout.groups[0].service = ServiceId(2)),
+        "groups[0].service: found index 2; allowed: below 2"
+    );
+    assert_eq!(
+        refusal(|layout| layout.services[0].calls[0].to = ServiceId(0)),
+        "services[0].calls: they lead into a cycle, or through more than 64 services"
+    );
+}
+
+#[test]
+fn absurd_times_end_in_time_outs() {
+    let mut layout = alb();
+    (layout.services[0].service_time, layout.services[0].workers) = (Law::constant(1e9), u32::MAX);
+    let mut traffic = start(layout, 0);
+    tell(&mut traffic, 0, new_pod(0, 0, Some(0)).into_iter().chain([Change::Settled]));
+    traffic
+        .change(at(1), Change::ServiceImpaired(ServiceId(0), Impairment { slowdown: f64::INFINITY, errors: f64::NAN }));
+    traffic.change(at(1), Change::Link { from: None, to: ZoneId(0), delay: SimDuration::MAX, loss: 0.999 });
+    let counts = total(&mut traffic, 260);
+    assert_eq!((counts.answered(), counts.failed()), (0, 200 * 120));
+}

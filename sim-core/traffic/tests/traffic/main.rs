@@ -1,0 +1,10 @@
+//! The traffic on its own, driven by scripted changes. Published results are compared in `sim-eks`, which has the
+//! defaults.
+
+mod balancers;
+mod clients;
+mod exactness;
+mod in_cluster;
+mod limits;
+mod rig;
+mod servers;

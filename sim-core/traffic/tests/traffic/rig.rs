@@ -1,0 +1,168 @@
+//! Layouts with round figures, and a cluster in which pod n runs on node n in zone n modulo 3.
+
+use sim_kernel::{Law, RunKey, SimDuration, SimTime};
+use sim_traffic::*;
+
+pub const fn ms(millis: u64) -> SimDuration {
+    SimDuration::from_millis(millis)
+}
+
+pub const fn secs(seconds: u64) -> SimDuration {
+    SimDuration::from_secs(seconds)
+}
+
+pub fn at(seconds: u64) -> SimTime {
+    SimTime::ZERO + secs(seconds)
+}
+
+pub const POOLED: Connections = Connections::Pooled { idle_max: 100, idle_timeout: secs(90) };
+
+pub const CLIENT: Client = Client {
+    timeout: secs(70),
+    connect_timeout: secs(5),
+    connections: Connections::PerRequest,
+    connection_age_max: None,
+    retries: 0,
+    backoff: ms(50),
+    backoff_max: secs(1),
+    jitter: 1.0,
+    budget: None,
+};
+
+pub fn steady(rate: f64, poisson: bool) -> Load {
+    Load::Open { rates: vec![(secs(0), rate)], period: None, poisson }
+}
+
+/// 120 evenly spaced requests a second to a ClusterIP; each takes 10 ms.
+pub fn cluster_ip() -> Layout {
+    Layout {
+        zones: 3,
+        window: secs(1),
+        network: Network {
+            round_trip_in_zone: SimDuration::from_micros(200),
+            round_trip_across_zones: ms(1),
+            round_trip_outside: ms(2),
+            retransmission: ms(200),
+            proxy_delay: Law::constant(2.0),
+            dns_timeout: secs(5),
+            dns_attempts: 2,
+        },
+        controller: Controller {
+            reconcile: Law::constant(1.0),
+            workers: 3,
+            calls_per_second: 4.0,
+            burst: 20,
+            targets_per_call: 200,
+        },
+        services: vec![Service {
+            workers: 50,
+            queue: 100,
+            service_time: Law::constant(0.01),
+            cpu_share: 1.0,
+            holds_worker: false,
+            keep_alive: None,
+            distribution: Distribution::Any,
+            bytes: 1000,
+            calls: Vec::new(),
+        }],
+        balancers: Vec::new(),
+        groups: Vec::new(),
+        sources: vec![Source {
+            entry: Entry::ClusterIp(ServiceId(0)),
+            load: steady(120.0, false),
+            clients: 60,
+            client: CLIENT,
+            dns_cache: secs(0),
+        }],
+    }
+}
+
+/// The same behind a load balancer.
+pub fn behind(kind: BalancerKind, target_type: TargetType) -> Layout {
+    let mut layout = cluster_ip();
+    layout.sources[0].entry = Entry::Balancer(GroupId(0));
+    layout.balancers.push(Balancer {
+        kind,
+        zones: (0..3).map(ZoneId).collect(),
+        idle_timeout: secs(60),
+        connect_timeout: secs(10),
+        registration: Law::constant(8.0),
+        deregistration: Law::constant(5.0),
+        ejection: Law::constant(0.0),
+        zone_detection: Law::constant(40.0),
+        dns_ttl: secs(60),
+        capacity: None,
+    });
+    let http = kind.routes_requests();
+    layout.groups.push(TargetGroup {
+        balancer: BalancerId(0),
+        service: ServiceId(0),
+        target_type,
+        algorithm: Algorithm::RoundRobin,
+        cross_zone: true,
+        check: HealthCheck { http, interval: secs(15), timeout: secs(5), healthy_threshold: 2, unhealthy_threshold: 2 },
+        deregistration_delay: Some(secs(300)),
+        slow_start: secs(0),
+    });
+    layout
+}
+
+pub fn alb() -> Layout {
+    behind(BalancerKind::Application, TargetType::Ip)
+}
+
+/// Adds a copy of the last service, and lets that one call it.
+pub fn add_tier(layout: &mut Layout, client: Client) {
+    let last = layout.services.len() - 1;
+    layout.services.push(layout.services[last].clone());
+    layout.services[last].calls.push(Call { to: ServiceId(last as u16 + 1), fan_out: 1.0, required: true, client });
+}
+
+pub fn node(number: u32) -> Node {
+    Node { zone: ZoneId((number % 3) as u8), reachable: true, watching: true, eligible: true }
+}
+
+pub fn new_pod(number: u32, service: u16, cpu_limit_milli: Option<u64>) -> [Change; 4] {
+    let pod = PodId(number);
+    [
+        Change::Node(NodeId(number), node(number)),
+        Change::PodAdded { pod, service: ServiceId(service), node: NodeId(number), cpu_limit_milli },
+        Change::Process(pod, Process::Serving),
+        Change::Endpoint(pod, Endpoint::Ready),
+    ]
+}
+
+pub fn tell(traffic: &mut Traffic, second: u64, changes: impl IntoIterator<Item = Change>) {
+    changes.into_iter().for_each(|change| traffic.change(at(second), change));
+}
+
+/// A settled cluster with so many pods of each service.
+pub fn start(layout: Layout, pods: u32) -> Traffic {
+    let all = layout.services.len() as u32 * pods;
+    let mut traffic = Traffic::new(layout, RunKey::new(1, 0)).unwrap();
+    tell(&mut traffic, 0, (0..all).flat_map(|pod| new_pod(pod, (pod / pods) as u16, None)).chain([Change::Settled]));
+    traffic
+}
+
+/// The counts of the first source up to a second.
+pub fn total(traffic: &mut Traffic, second: u64) -> Counts {
+    traffic.at(at(second)).flows()[0].total()
+}
+
+pub fn accepted(traffic: &mut Traffic, second: u64, pod: u32) -> u64 {
+    traffic.at(at(second)).pod(PodId(pod)).unwrap().accepted
+}
+
+pub fn failures(counts: &Counts) -> Vec<(Symptom, Cause)> {
+    counts.losses.iter().map(|loss| (loss.failure.symptom, loss.failure.cause)).collect()
+}
+
+/// When the last failed request was sent, in seconds.
+pub fn last_failure(counts: &Counts) -> f64 {
+    counts.losses.iter().map(|loss| loss.last).max().expect("a request failed").as_secs_f64()
+}
+
+#[track_caller]
+pub fn assert_within<T: PartialOrd + std::fmt::Debug>(found: T, allowed: std::ops::RangeInclusive<T>) {
+    assert!(allowed.contains(&found), "{found:?} is not within {allowed:?}");
+}

@@ -1,0 +1,45 @@
+//! Pods as servers.
+
+use sim_kernel::Law;
+use sim_traffic::*;
+
+use crate::rig::*;
+
+#[test]
+fn a_graceful_shutdown_finishes_requests_and_a_kill_resets_them() {
+    for (process, reset) in [(Process::Closing, 0..=0), (Process::Down, 24..=25)] {
+        let mut layout = cluster_ip();
+        layout.services[0].service_time = Law::constant(0.2);
+        let mut traffic = start(layout, 1);
+        tell(&mut traffic, 5, [Change::Rate(SourceId(0), 0.0), Change::Process(PodId(0), process)]);
+        let counts = total(&mut traffic, 6);
+        assert_within(counts.failed(), reset);
+        assert_eq!(counts.answered() + counts.failed(), 600);
+    }
+}
+
+#[test]
+fn a_cpu_limit_caps_throughput_and_usage_and_delays_probes() {
+    let mut traffic = start(cluster_ip(), 0);
+    tell(&mut traffic, 0, new_pod(0, 0, Some(500)).into_iter().chain([Change::Settled]));
+    assert_within(total(&mut traffic, 100).answered(), 4990..=5000);
+    let reader = traffic.at(at(100));
+    assert_within(reader.service_cpu(ServiceId(0)), ms(49_900)..=ms(50_100));
+    // 150 requests of 10 ms are ahead of the probe, at half a core.
+    assert_within(reader.pod(PodId(0)).unwrap().probe.unwrap(), ms(2800)..=ms(3100));
+}
+
+#[test]
+fn a_retry_storm_outlasts_its_peak_unless_the_queue_is_short_or_retries_have_a_budget() {
+    let budget = Some(RetryBudget { per_request: 0.1, burst: 10.0 });
+    for (queue, budget, answered) in [(300, None, 0.0..=0.01), (50, None, 1.0..=1.0), (300, budget, 1.0..=1.0)] {
+        let mut layout = cluster_ip();
+        (layout.services[0].workers, layout.services[0].queue) = (1, queue);
+        layout.sources[0].client = Client { timeout: secs(1), retries: 3, budget, ..CLIENT };
+        let mut traffic = start(layout, 2);
+        traffic.change(at(10), Change::Rate(SourceId(0), 3.0));
+        traffic.change(at(25), Change::Rate(SourceId(0), 1.0));
+        let after: Counts = traffic.at(at(100)).flows()[0].windows[60..90].iter().sum();
+        assert_within(after.answered() as f64 / after.sent as f64, answered);
+    }
+}
