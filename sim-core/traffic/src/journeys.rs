@@ -25,7 +25,7 @@ pub const TICK: SimDuration = SimDuration::from_nanos(1);
 /// of a health check.
 pub const CUT_NOTICE: SimDuration = SimDuration::from_secs(1);
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Step {
     /// A back-off or a user's pause is over.
     Send(TryId),
@@ -33,7 +33,7 @@ pub enum Step {
     Resolved(TryId),
     /// A worker of a pod with a queue may be free.
     Wake(ServerId),
-    /// One by one: a worker is free, if the pod is still in this life.
+    /// A worker is free, if the pod is still in this life.
     WorkerFree(ServerId, u16),
     /// A try's own work or its previous call is done.
     Call(TryId),

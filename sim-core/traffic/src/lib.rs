@@ -11,6 +11,8 @@
 //! [`Traffic::at`]. Both first let the requests catch up with the present, so no request is an event in the owner's
 //! calendar, and reading changes no result.
 //!
+//! `tests/traffic/rig.rs` builds a whole layout and a cluster for it.
+//!
 //! # What is left out
 //!
 //! - A request reaches its pod at the instant it is sent; the time on the network is added to the answer. TLS
@@ -21,6 +23,7 @@
 //! - Pods on one node do not compete for its CPUs.
 
 mod change;
+mod exponential;
 mod facts;
 mod ids;
 mod journeys;
@@ -29,6 +32,7 @@ mod layout;
 mod reader;
 mod stations;
 mod traffic;
+mod wheel;
 
 pub use change::{Change, Endpoint, Impairment, Node, Process};
 pub use facts::{

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sim_kernel::{Calendar, RunKey, SimDuration, SimTime};
+use sim_kernel::{Calendar, Law, RunKey, SimDuration, SimTime};
 
 use crate::change::{Change, Impairment};
 use crate::facts::{Caller, Flow, Moment};
@@ -23,6 +23,7 @@ use crate::stations::sender::Sender;
 use crate::stations::server::Server;
 use crate::stations::target_group::{GroupState, TargetState};
 use crate::stations::tries::Tries;
+use crate::wheel::Wheel;
 
 /// The requests of one run, and everything that they meet. A clone goes on exactly as its original.
 ///
@@ -35,7 +36,7 @@ pub struct Traffic {
     pub(crate) now: SimTime,
     pub(crate) horizon: SimTime,
     pub(crate) is_one_by_one: bool,
-    pub(crate) steps: Calendar<Step>,
+    pub(crate) steps: Wheel<Step>,
     pub(crate) controls: Calendar<Control>,
     /// The times of the controls that cut connections.
     pub(crate) cuts: BTreeSet<SimTime>,
@@ -45,6 +46,8 @@ pub struct Traffic {
     pub(crate) arrivals: Vec<Arrivals>,
     pub(crate) senders: Vec<Sender>,
     pub(crate) tries: Tries,
+    /// An eighth of the shortest time-out. Shorter work does not explain a time-out, and is not noted as a cause.
+    pub(crate) notable_delay: SimDuration,
 
     pub(crate) fabric: Fabric,
     /// The last change. A try sent since then still has the path that it was sent on.
@@ -72,6 +75,8 @@ pub struct Traffic {
 pub(crate) struct ServiceState {
     pub endpoints: Endpoints,
     pub impairment: Impairment,
+    /// The mean of its service time if that is exponential, which has a faster draw.
+    pub exponential_mean: Option<f64>,
     /// The flow of its first call; the others follow.
     pub first_flow: FlowId,
 }
@@ -88,13 +93,14 @@ impl Traffic {
             now: SimTime::ZERO,
             horizon: SimTime::ZERO,
             is_one_by_one: false,
-            steps: Calendar::new(),
+            steps: Wheel::new(),
             controls: Calendar::new(),
             cuts: BTreeSet::new(),
             ties: Vec::new(),
             arrivals: Vec::new(),
             senders: Vec::new(),
             tries: Tries::default(),
+            notable_delay: SimDuration::MAX,
             fabric: Fabric::new(&layout),
             changed: SimTime::ZERO,
             dns_loss: 0.0,
@@ -159,13 +165,17 @@ impl Traffic {
             sources.map(|(id, source)| (Caller::Source(id), Sender::of_source(&self.layout, source))).collect();
         for (id, service) in (0..).map(ServiceId).zip(&self.layout.services) {
             let (endpoints, first_flow) = (Endpoints::default(), FlowId(senders.len() as u16));
-            self.services.push(ServiceState { endpoints, impairment: Impairment::NONE, first_flow });
+            let law = &service.service_time;
+            let exponential_mean =
+                Some(law.mean()).filter(|&mean| mean > 0.0 && mean <= 1e9 && *law == Law::exponential(mean));
+            self.services.push(ServiceState { endpoints, impairment: Impairment::NONE, exponential_mean, first_flow });
             let calls = (0..).zip(&service.calls);
             senders.extend(calls.map(|(index, call)| (Caller::Service(id), Sender::of_call(index, call))));
         }
         for (caller, sender) in senders {
             let balancer = sender.front.map(|front| front.balancer);
             self.flows.push(Flow { caller, service: sender.service, balancer, windows: Vec::new() });
+            self.notable_delay = self.notable_delay.min(sender.timeout.0 / 8);
             self.senders.push(sender);
         }
     }

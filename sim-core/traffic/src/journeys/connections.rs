@@ -16,7 +16,7 @@ use crate::traffic::Traffic;
 
 impl Traffic {
     /// A connection that the client believes to be open.
-    #[inline]
+    #[inline(always)]
     pub(super) fn take_client_connection(&mut self, now: SimTime, id: TryId) -> Option<Connection> {
         let kept = match self.sender_of(id).client.connections {
             Connections::PerRequest => return None,
@@ -33,6 +33,7 @@ impl Traffic {
     }
 
     /// A multiplexed connection stays in the pool, with the time at which its peer was last heard. It is never idle.
+    #[inline(never)]
     fn share_connection(&mut self, now: SimTime, id: TryId, dead_after: SimDuration) -> Option<Connection> {
         let stored = self.client_pool(id).take(now, 1)?;
         let (kept, sender) = (Connection { idle_since: now, ..stored }, self.sender_of(id));
@@ -49,7 +50,7 @@ impl Traffic {
         Some(kept)
     }
 
-    #[inline]
+    #[inline(always)]
     fn seems_open(&self, now: SimTime, id: TryId, kept: &Connection) -> bool {
         let sender = self.sender_of(id);
         if sender.client.connection_age_max.is_some_and(|age_max| now - kept.opened >= age_max) {
@@ -66,25 +67,25 @@ impl Traffic {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn balancer_and_pod_keep(&self, now: SimTime, front: Front, kept: &Connection) -> bool {
         now - kept.idle_since < front.idle_timeout && !self.is_cut(kept) && self.pod_keeps(now, kept)
     }
 
-    #[inline]
+    #[inline(always)]
     fn pod_keeps(&self, now: SimTime, kept: &Connection) -> bool {
         let server = &self.servers[kept.route.server.index()];
         let keep_alive = self.layout.services[server.service.index()].keep_alive;
         kept.opened >= server.closed && keep_alive.is_none_or(|limit| now - kept.idle_since < limit)
     }
 
-    #[inline]
+    #[inline(always)]
     fn is_cut(&self, kept: &Connection) -> bool {
         self.targets.get(kept.route.target.index()).is_some_and(|target| kept.opened < target.cut)
     }
 
     /// An idle connection of a layer 7 balancer to a try's target. The balancer's nodes share them.
-    #[inline]
+    #[inline(always)]
     pub(super) fn take_target_connection(&mut self, now: SimTime, id: TryId, front: Front) -> Option<Connection> {
         loop {
             let kept = self.targets[self.tries[id].route.target.index()].pool.take(now, u32::MAX)?;
@@ -97,7 +98,7 @@ impl Traffic {
     }
 
     /// Sends a try on an open connection to a pod.
-    #[inline]
+    #[inline(always)]
     pub(super) fn reuse(&mut self, now: SimTime, id: TryId, kept: Connection) -> Result<(), Miss> {
         self.tries[id].route = kept.route;
         let (sender, idle) = (self.sender_of(id), now - kept.idle_since);
@@ -131,30 +132,39 @@ impl Traffic {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn keep_client_connection(&mut self, at: SimTime, id: TryId) {
         if matches!(self.sender_of(id).client.connections, Connections::Pooled { .. }) {
             let this = &self.tries[id];
             let kept = Connection { idle_since: at, opened: this.opened, route: this.route };
-            self.client_pool(id).put(kept);
+            if !self.client_pool(id).put(kept) {
+                self.stop_booking_ahead(id);
+            }
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn keep_target_connection(&mut self, at: SimTime, id: TryId) {
         if self.sender_of(id).is_proxied() {
             let this = &self.tries[id];
             let kept = Connection { idle_since: at, opened: this.opened_behind, route: this.route };
-            self.targets[this.route.target.index()].pool.put(kept);
+            if !self.targets[this.route.target.index()].pool.put(kept) {
+                self.stop_booking_ahead(id);
+            }
         }
     }
 
-    #[inline]
+    #[cold]
+    fn stop_booking_ahead(&mut self, id: TryId) {
+        self.senders[self.tries[id].request.flow.index()].books_ahead = false;
+    }
+
+    #[inline(always)]
     fn sender_of(&self, id: TryId) -> &Sender {
         &self.senders[self.tries[id].request.flow.index()]
     }
 
-    #[inline]
+    #[inline(always)]
     fn client_pool(&mut self, id: TryId) -> &mut Pool {
         let request = &self.tries[id].request;
         let sender = &mut self.senders[request.flow.index()];

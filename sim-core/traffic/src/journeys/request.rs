@@ -47,7 +47,7 @@ impl Traffic {
         self.routed(now, id, outcome);
     }
 
-    #[inline]
+    #[inline(always)]
     fn routed(&mut self, now: SimTime, id: TryId, outcome: Result<(), Miss>) {
         if let Some(outstanding) = self.outstanding(id) {
             *outstanding += 1;
@@ -88,12 +88,12 @@ impl Traffic {
     }
 
     /// The pod answers at `at`, which may lie ahead.
-    #[inline]
+    #[inline(always)]
     pub(super) fn reply(&mut self, at: SimTime, id: TryId) {
         let this = &self.tries[id];
         let due = at + this.travel;
         let is_certain = due < self.horizon && self.lost(this).is_none();
-        if is_certain && !self.senders[this.request.flow.index()].counts_outstanding() {
+        if is_certain && self.senders[this.request.flow.index()].books_ahead {
             self.answer(due, id);
         } else {
             self.steps.schedule(due, Step::Answer(id));
@@ -146,7 +146,6 @@ impl Traffic {
     }
 
     /// Notes a delay with a try and with those that wait for it. A time-out is attributed to the longest delay.
-    #[inline]
     pub(super) fn blame(&mut self, mut id: TryId, cause: Cause, delay: SimDuration) {
         let delay_us = u32::try_from(delay.as_nanos().div_ceil(1000)).unwrap_or(u32::MAX);
         let at = self.senders[self.tries[id].request.flow.index()].service;
@@ -163,7 +162,7 @@ impl Traffic {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn watch_deadline(&mut self, flow: FlowId, id: TryId) {
         let sender = &mut self.senders[flow.index()];
         if sender.deadlines.len() == sender.deadlines.capacity() {
@@ -226,7 +225,7 @@ impl Traffic {
     }
 
     /// A request has ended with this try; the user or the calling pod goes on.
-    #[inline]
+    #[inline(always)]
     fn conclude(&mut self, at: SimTime, id: TryId, failure: Option<Failure>) {
         let Try { key, request, .. } = self.tries[id];
         self.end_try(id);
@@ -237,7 +236,7 @@ impl Traffic {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn end_try(&mut self, id: TryId) {
         if let Some(outstanding) = self.outstanding(id) {
             *outstanding -= 1;
@@ -246,14 +245,14 @@ impl Traffic {
     }
 
     /// The balancer's count of requests in flight at a try's target, if it keeps one.
-    #[inline]
+    #[inline(always)]
     fn outstanding(&mut self, id: TryId) -> Option<&mut u32> {
         let Try { request, route, .. } = &self.tries[id];
         let is_counted = self.senders[request.flow.index()].counts_outstanding() && route.target != Route::NO_TARGET;
         is_counted.then(|| &mut self.targets[route.target.index()].outstanding)
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn counts(&mut self, id: TryId) -> &mut Counts {
         let request = &self.tries[id].request;
         &mut self.flows[request.flow.index()].windows[request.window as usize]

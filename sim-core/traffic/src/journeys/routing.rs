@@ -53,7 +53,7 @@ pub enum Unconnected {
 
 impl Traffic {
     /// Sets a try's route, and its time on the network.
-    #[inline]
+    #[inline(always)]
     pub(super) fn route(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
         let kept = self.take_client_connection(now, id);
         match (self.senders[self.tries[id].request.flow.index()].front, kept) {
@@ -66,6 +66,7 @@ impl Traffic {
         }
     }
 
+    #[inline(never)]
     fn look_up(&mut self, id: TryId) -> Result<(), Miss> {
         self.tries[id].travel += self.dns_time;
         if self.dns_loss <= 0.0 {
@@ -80,6 +81,7 @@ impl Traffic {
         }
     }
 
+    #[inline(never)]
     pub(super) fn connect_to_cluster_ip(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
         let (zone, node) = self.place_of_client(id);
         let service = self.senders[self.tries[id].request.flow.index()].service;
@@ -105,7 +107,7 @@ impl Traffic {
         (zone, NodeId(u32::MAX - request.client))
     }
 
-    #[inline]
+    #[inline(always)]
     fn through_balancer(
         &mut self,
         now: SimTime,
@@ -138,7 +140,7 @@ impl Traffic {
         Ok(())
     }
 
-    #[inline]
+    #[inline(always)]
     fn reach_balancer(&mut self, now: SimTime, id: TryId, front: Front, kept: Option<Connection>) -> Result<(), Miss> {
         let address = kept.map_or_else(|| self.resolve_balancer(now, id, front.balancer), |kept| kept.route.from);
         self.tries[id].route.from = address;
@@ -156,7 +158,7 @@ impl Traffic {
         Ok(())
     }
 
-    #[inline]
+    #[inline(always)]
     fn choose_target(&mut self, now: SimTime, id: TryId, front: Front) -> Result<TargetId, Miss> {
         let (this, group) = (&self.tries[id], front.group.index());
         let mut draw = self.run.draw(TARGET, this.key, 0);
@@ -180,6 +182,7 @@ impl Traffic {
     }
 
     /// The pod to which a new connection to a target leads.
+    #[inline(never)]
     pub(super) fn pod_behind(
         &self,
         now: SimTime,
@@ -215,6 +218,7 @@ impl Traffic {
     }
 
     /// Opens a connection to a pod, and sends a try on it.
+    #[inline(never)]
     fn connect(&mut self, id: TryId, server: Result<ServerId, Unconnected>) -> Result<(), Miss> {
         let server = server.map_err(|why| self.unconnected(id, why))?;
         let route = Route { server, ..self.tries[id].route };
@@ -250,7 +254,7 @@ impl Traffic {
     }
 
     /// The path from a route's start to its pod, or why packets vanish on it.
-    #[inline]
+    #[inline(always)]
     pub(super) fn path_of(&self, route: Route) -> Result<Path, Cause> {
         let server = &self.servers[route.server.index()];
         let path = match self.targets.get(route.target.index()).map(|target| (target.backend, target.zone)) {
@@ -263,7 +267,7 @@ impl Traffic {
     }
 
     /// Adds a round trip to a try's time on the network.
-    #[inline]
+    #[inline(always)]
     pub(super) fn round_trip(&mut self, id: TryId, path: Path) {
         let time =
             if path.loss > 0.0 { path.round_trip + self.retransmissions(id, path.loss) } else { path.round_trip };

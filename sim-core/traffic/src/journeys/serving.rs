@@ -8,6 +8,7 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 
 use super::{Step, TICK};
 use crate::change::Process;
+use crate::exponential::exponential;
 use crate::facts::{Cause, Failure, Symptom};
 use crate::ids::{FlowId, ServerId, TryId};
 use crate::stations::tries::{Request, Try, derived};
@@ -16,11 +17,11 @@ use crate::traffic::Traffic;
 const WORK: Purpose = Purpose::new("traffic/work");
 const FAN_OUT: Purpose = Purpose::new("traffic/fan-out");
 
-/// No request's own work takes longer, in seconds, so that no slowdown can outrun the clock.
-const WORK_MAX_S: f64 = 1e6;
+/// No request's own work takes longer (11 days), so that no slowdown can outrun the clock.
+const WORK_MAX_NS: i64 = 10_i64.pow(15);
 
 impl Traffic {
-    #[inline]
+    #[inline(always)]
     pub(super) fn reach_pod(&mut self, now: SimTime, id: TryId) {
         let this = &mut self.tries[id];
         let server_id = this.route.server;
@@ -47,7 +48,7 @@ impl Traffic {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn count_accepted(&mut self, id: TryId) {
         let route = self.tries[id].route;
         let server = &mut self.servers[route.server.index()];
@@ -73,23 +74,30 @@ impl Traffic {
     }
 
     /// Decides how long a try's own work takes and whether it ends in an error, and charges its CPU time.
-    #[inline]
+    #[inline(always)]
     fn draw_work(&mut self, now: SimTime, id: TryId) -> SimDuration {
         let this = &mut self.tries[id];
         let server = &mut self.servers[this.route.server.index()];
         let service = &self.layout.services[server.service.index()];
-        let (own, shared) = (server.impairment, self.services[server.service.index()].impairment);
+        let state = &self.services[server.service.index()];
+        let (own, shared) = (server.impairment, state.impairment);
         let mut draw = self.run.draw(WORK, this.key, 0);
-        let seconds = service.service_time.sample(&mut draw) * own.slowdown * shared.slowdown;
+        let seconds = match state.exponential_mean {
+            Some(mean) => mean * exponential(draw.next_u64()),
+            None => service.service_time.sample(&mut draw),
+        };
+        let nanos = seconds * (1e9 * own.slowdown * shared.slowdown);
         let errors = own.errors + shared.errors - own.errors * shared.errors;
         if errors > 0.0 && draw.chance(errors) {
             this.error = Some(Failure { symptom: Symptom::Http500, cause: Cause::Application, at: server.service });
         }
-        let time = SimDuration::from_secs_f64(seconds.min(WORK_MAX_S)).max(TICK);
-        let cpu = SimDuration::from_nanos((time.as_nanos() as f64 * service.cpu_share) as u64);
+        let duration = |nanos: f64| SimDuration::from_nanos((nanos as i64).clamp(0, WORK_MAX_NS) as u64);
+        let (time, cpu) = (duration(nanos).max(TICK), duration(nanos * service.cpu_share));
         server.cpu_reserved_ns = server.cpu_reserved_ns.saturating_add(cpu.as_nanos());
         let pause = server.quota.as_mut().map_or(SimDuration::ZERO, |quota| quota.reserve(now, cpu));
-        self.blame(id, Cause::Slow, time);
+        if time >= self.notable_delay {
+            self.blame(id, Cause::Slow, time);
+        }
         if pause > SimDuration::ZERO {
             self.counts(id).throttled += 1;
             self.blame(id, Cause::Throttled, pause);
@@ -113,7 +121,7 @@ impl Traffic {
     }
 
     /// The flow and the fan-out of the next call that a try does make.
-    #[inline]
+    #[inline(always)]
     fn next_call(&mut self, id: TryId) -> Option<(FlowId, u16)> {
         let this = &mut self.tries[id];
         let service = self.servers[this.route.server.index()].service.index();
@@ -131,7 +139,7 @@ impl Traffic {
     }
 
     /// One of a try's calls ends at `at`, which may lie ahead if it succeeds.
-    #[inline]
+    #[inline(always)]
     pub(super) fn call_ended(&mut self, at: SimTime, id: TryId, failure: Option<Failure>) {
         let this = &mut self.tries[id];
         this.error = this.error.or(failure.map(|failure| Failure { symptom: Symptom::Http500, ..failure }));
@@ -148,7 +156,7 @@ impl Traffic {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn finish_calls(&mut self, at: SimTime, id: TryId) {
         let this = &self.tries[id];
         let server = &self.servers[this.route.server.index()];
@@ -158,7 +166,7 @@ impl Traffic {
         self.reply(at, id);
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn leave_pod(&mut self, id: TryId) {
         let this = &self.tries[id];
         let server = &mut self.servers[this.route.server.index()];
@@ -166,10 +174,10 @@ impl Traffic {
         self.tries.let_go(id);
     }
 
-    #[inline]
+    #[inline(always)]
     fn release_worker(&mut self, at: SimTime, id: ServerId) {
         let server = &mut self.servers[id.index()];
-        if self.is_one_by_one {
+        if self.is_one_by_one || server.workers.are_many() {
             return self.steps.schedule(at, Step::WorkerFree(id, server.life));
         }
         server.workers.release_at(at);
@@ -217,13 +225,15 @@ impl Traffic {
             let counts = self.counts(id);
             counts.queued += 1;
             counts.queued_us = counts.queued_us.saturating_add((now - since).as_nanos() / 1000);
-            self.blame(id, Cause::Queueing, now - since);
+            if now - since >= self.notable_delay {
+                self.blame(id, Cause::Queueing, now - since);
+            }
             self.work(now, id);
         }
     }
 
     /// Why the pod that holds a try can no longer work on it.
-    #[inline]
+    #[inline(always)]
     pub(super) fn halted(&self, this: &Try) -> Option<Cause> {
         if this.request.sent >= self.changed {
             return None;
@@ -235,11 +245,16 @@ impl Traffic {
     }
 
     /// Why the answer to a try that a pod holds cannot reach the client.
-    #[inline]
+    #[inline(always)]
     pub(super) fn lost(&self, this: &Try) -> Option<Cause> {
         if this.request.sent >= self.changed {
             return None;
         }
+        self.lost_by_change(this)
+    }
+
+    #[cold]
+    fn lost_by_change(&self, this: &Try) -> Option<Cause> {
         let front = self.senders[this.request.flow.index()].front;
         let cut_off = front.and_then(|_| self.fabric.path_to_balancer(this.route.from).err());
         cut_off.or(self.halted(this)).or(self.path_of(this.route).err())

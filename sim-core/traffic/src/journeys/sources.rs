@@ -3,6 +3,7 @@
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
 use super::{Control, Step, TICK};
+use crate::exponential::exponential;
 use crate::ids::{FlowId, SourceId, TryId};
 use crate::layout::Load;
 use crate::stations::arrivals::{Arrivals, step_of};
@@ -38,20 +39,20 @@ impl Traffic {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn arrive(&mut self, now: SimTime, id: SourceId) {
         let (source, arrivals) = (&self.layout.sources[id.index()], &mut self.arrivals[id.index()]);
         arrivals.count += 1;
         let mut draw = self.run.draw(ARRIVAL, id.0.into(), arrivals.count);
         let client = draw.below(source.clients.into()) as u32;
         let is_poisson = matches!(source.load, Load::Open { poisson: true, .. });
-        arrivals.wait(now, if is_poisson { draw.exponential() } else { 1.0 });
+        arrivals.wait(now, if is_poisson { exponential(draw.next_u64()) } else { 1.0 });
         let first = self.tries.add(key_of(id, arrivals.count), request_of(FlowId(id.0), client, now));
         self.send(now, first);
     }
 
     /// A request of a source has ended; in a closed loop, its user sends the next one.
-    #[inline]
+    #[inline(always)]
     pub(super) fn user_continues(&mut self, now: SimTime, key: u64, ended: Request) {
         let Load::Closed { think, pace } = &self.layout.sources[ended.flow.index()].load else { return };
         let at = (now + think.duration(&mut self.run.draw(THINK, key, 0)).max(TICK)).max(ended.sent + *pace);

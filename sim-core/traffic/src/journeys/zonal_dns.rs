@@ -56,6 +56,7 @@ impl Traffic {
     }
 
     /// One of the addresses in the client's cache, which it refreshes at a phase of its own.
+    #[inline(never)]
     pub(super) fn resolve_balancer(&self, now: SimTime, id: TryId, balancer: BalancerId) -> ZoneId {
         let (key, request) = (self.tries[id].key, &self.tries[id].request);
         let ttl = self.layout.balancers[balancer.index()].dns_ttl;

@@ -19,7 +19,7 @@ pub struct Path {
 }
 
 impl Path {
-    #[inline]
+    #[inline(always)]
     pub fn then(self, next: Path) -> Path {
         Path { round_trip: self.round_trip + next.round_trip, loss: self.loss + next.loss - self.loss * next.loss }
     }
@@ -43,7 +43,7 @@ impl Fabric {
     }
 
     /// The path to a zone, or why there is none.
-    #[inline]
+    #[inline(always)]
     pub fn path(&self, from: ZoneId, to: ZoneId) -> Result<Path, Cause> {
         if !self.lit.contains(to) {
             return Err(Cause::ZoneDark);
@@ -53,12 +53,12 @@ impl Fabric {
     }
 
     /// The path from outside to a load balancer's address.
-    #[inline]
+    #[inline(always)]
     pub fn path_to_balancer(&self, address: ZoneId) -> Result<Path, Cause> {
         self.path(ZoneId::OUTSIDE, address).map_err(|_| Cause::BalancerUnreachable)
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn path_to_node(&self, from: ZoneId, node: NodeId) -> Result<Path, Cause> {
         let node = self.node(node).ok_or(Cause::NodeUnreachable)?;
         let path = self.path(from, node.zone)?;
@@ -71,7 +71,7 @@ impl Fabric {
         self.links[to.index() * PLACES + from.index()] = path;
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn node(&self, id: NodeId) -> Option<Node> {
         *self.nodes.get(id.index())?
     }

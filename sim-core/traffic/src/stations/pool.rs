@@ -4,6 +4,9 @@ use sim_kernel::SimTime;
 
 use crate::ids::{ServerId, TargetId, ZoneId};
 
+/// Sorting a connection in past more others than this costs more than an event.
+const CROWD: usize = 32;
+
 /// Where a connection or a try goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Route {
@@ -38,24 +41,34 @@ pub struct Pool(Vec<Connection>);
 
 impl Pool {
     /// Takes the most recently used idle connection. Those beyond the newest `idle_max` have been closed.
-    #[inline]
+    #[inline(always)]
     pub fn take(&mut self, now: SimTime, idle_max: u32) -> Option<Connection> {
-        let index = self.0.iter().rposition(|connection| connection.idle_since <= now)?;
-        let taken = if index + 1 == self.0.len() { self.0.pop()? } else { self.0.remove(index) };
+        if self.0.first()?.idle_since > now {
+            return None;
+        }
+        let mut taken = self.0.pop()?;
+        let mut index = self.0.len();
+        while taken.idle_since > now {
+            index -= 1;
+            taken = std::mem::replace(&mut self.0[index], taken);
+        }
         if index >= idle_max as usize {
             self.0.drain(..index - idle_max.saturating_sub(1) as usize);
         }
         (idle_max > 0).then_some(taken)
     }
 
-    #[inline]
-    pub fn put(&mut self, connection: Connection) {
+    /// Puts a connection back, and says whether that was cheap: few others become idle after it.
+    #[inline(always)]
+    pub fn put(&mut self, connection: Connection) -> bool {
         let mut index = self.0.len();
         self.0.push(connection);
         while index > 0 && self.0[index - 1] > connection {
-            self.0.swap(index - 1, index);
+            self.0[index] = self.0[index - 1];
             index -= 1;
         }
+        self.0[index] = connection;
+        self.0.len() - index <= CROWD
     }
 
     pub fn iter(&self) -> impl Iterator<Item = &Connection> {

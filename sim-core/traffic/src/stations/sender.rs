@@ -26,6 +26,8 @@ pub struct Sender {
     pub deadlines: VecDeque<(TryId, u64)>,
     /// Whether a wake-up is scheduled for the first deadline or earlier.
     pub is_watching: bool,
+    /// Whether answers are booked without an event: not if routing depends on their order, nor in crowded pools.
+    pub books_ahead: bool,
     tokens: f64,
 }
 
@@ -82,6 +84,7 @@ impl Sender {
             timeout,
             deadlines,
             is_watching: false,
+            books_ahead: front.is_none_or(|front| !front.counts_outstanding),
             tokens,
         }
     }

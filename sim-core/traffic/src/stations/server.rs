@@ -74,7 +74,7 @@ impl Workers {
     }
 
     /// Takes a worker, if one is free.
-    #[inline]
+    #[inline(always)]
     pub fn take(&mut self, now: SimTime) -> bool {
         if self.taken == self.count || self.ends.len() == self.ends.capacity() {
             self.collect(now);
@@ -84,11 +84,16 @@ impl Workers {
         is_free
     }
 
+    /// Whether searching their ends could cost more than an event for each.
+    pub fn are_many(&self) -> bool {
+        self.count > 64
+    }
+
     pub fn release(&mut self) {
         self.taken -= 1;
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn release_at(&mut self, end: SimTime) {
         self.ends.push(end);
     }
@@ -98,6 +103,7 @@ impl Workers {
         self.ends.iter().copied().min().unwrap_or(SimTime::MAX)
     }
 
+    #[inline(never)]
     fn collect(&mut self, now: SimTime) {
         // `retain` would branch on each end, and the processor cannot predict them.
         let mut busy = 0;

@@ -69,7 +69,7 @@ pub struct Tries {
 }
 
 impl Tries {
-    #[inline]
+    #[inline(always)]
     pub fn add(&mut self, key: u64, request: Request) -> TryId {
         let new = || Try {
             key,
@@ -98,7 +98,7 @@ impl Tries {
     }
 
     /// The client is done with a try.
-    #[inline]
+    #[inline(always)]
     pub fn end(&mut self, id: TryId) {
         self[id].phase = Phase::Ended;
         if !self[id].is_held {
@@ -107,7 +107,7 @@ impl Tries {
     }
 
     /// The pod is done with a try.
-    #[inline]
+    #[inline(always)]
     pub fn let_go(&mut self, id: TryId) {
         self[id].is_held = false;
         if self[id].phase == Phase::Ended {
@@ -116,7 +116,7 @@ impl Tries {
     }
 
     /// Whether the try with this key still has the slot, and its client still waits.
-    #[inline]
+    #[inline(always)]
     pub fn is_waiting(&self, id: TryId, key: u64) -> bool {
         self[id].key == key && self[id].phase == Phase::Waiting
     }
@@ -130,21 +130,21 @@ impl Tries {
 impl Index<TryId> for Tries {
     type Output = Try;
 
-    #[inline]
+    #[inline(always)]
     fn index(&self, id: TryId) -> &Try {
         &self.slots[id.index()]
     }
 }
 
 impl IndexMut<TryId> for Tries {
-    #[inline]
+    #[inline(always)]
     fn index_mut(&mut self, id: TryId) -> &mut Try {
         &mut self.slots[id.index()]
     }
 }
 
 /// The key of descendant `number` of a key, by SplitMix64.
-#[inline]
+#[inline(always)]
 pub fn derived(key: u64, number: u64) -> u64 {
     let mut word = key.wrapping_add((number + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15));
     word = (word ^ (word >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -68,7 +68,7 @@ impl Dice {
     }
 
     fn vary_service(&mut self, service: &mut Service) {
-        (service.workers, service.queue) = (self.pick(&[1, 3, 100]), self.pick(&[0, 3, 100]));
+        (service.workers, service.queue) = (self.pick(&[1, 3, 50, 100]), self.pick(&[0, 3, 100]));
         service.service_time =
             self.pick(&[Law::constant(0.0), Law::constant(0.01), Law::exponential(0.01), Law::lognormal(0.01, 1.0)]);
         (service.holds_worker, service.keep_alive) = (self.flip(), self.pick(&[None, Some(ms(30))]));

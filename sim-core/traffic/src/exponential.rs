@@ -1,0 +1,47 @@
+//! Exponential values from a table. A request draws several, and libm's logarithm took a tenth of its time.
+
+const CELL_BITS: u32 = 8;
+const CELLS: usize = 1 << CELL_BITS;
+
+/// The logarithm at equal steps from 1 to 2, by the series of 2 artanh((x - 1) / (x + 1)).
+static LOGARITHMS: [f64; CELLS + 1] = {
+    let mut table = [0.0; CELLS + 1];
+    let mut cell = 0;
+    while cell <= CELLS {
+        let z = cell as f64 / (2 * CELLS + cell) as f64;
+        let (mut power, mut n) = (z, 1.0);
+        while n < 40.0 {
+            table[cell] += 2.0 * power / n;
+            (power, n) = (power * z * z, n + 2.0);
+        }
+        cell += 1;
+    }
+    table
+};
+
+/// What [`sim_kernel::Draw::exponential`] makes of a random word, to within 2e-6. Always above zero.
+#[inline]
+pub fn exponential(word: u64) -> f64 {
+    let rest = !word | 1;
+    let halvings = rest.leading_zeros();
+    let fraction = rest << halvings << 1;
+    let cell = (fraction >> (64 - CELL_BITS)) as usize;
+    let within = f64::from((fraction << CELL_BITS >> 40) as u32) / f64::from(1 << 24);
+    let (low, high) = (LOGARITHMS[cell], LOGARITHMS[cell + 1]);
+    f64::from(halvings + 1) * LOGARITHMS[CELLS] - low - (high - low) * within
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sim_kernel::{Purpose, RunKey};
+
+    #[test]
+    fn the_table_agrees_with_the_logarithm() {
+        for ordinal in 0..100_000 {
+            let draw = || RunKey::new(1, 0).draw(Purpose::new("test"), 0, ordinal);
+            assert!((exponential(draw().next_u64()) - draw().exponential()).abs() < 2e-6);
+        }
+        assert!(exponential(0) > 0.0);
+    }
+}

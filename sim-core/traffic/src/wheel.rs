@@ -1,0 +1,127 @@
+//! The calendar of steps: a timing wheel for the next quarter of a second, and a heap for what lies beyond.
+//!
+//! Unlike the kernel's calendar it does not keep the order of scheduling, which steps do not need, and finding that
+//! nothing is due takes two comparisons. The traffic asks that before every arrival and after every step.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
+use sim_kernel::SimTime;
+
+/// A slot spans 2^16 ns.
+const SLOT_BITS: u32 = 16;
+const SLOTS: usize = 64 * 64;
+const NONE: u32 = u32::MAX;
+
+#[derive(Clone, Debug)]
+pub struct Wheel<E> {
+    /// The open slot, counted from time zero, and its events with the next one last.
+    slot: u64,
+    open: Vec<(SimTime, E)>,
+    /// No slot between the open one and this one has events.
+    next_slot: u64,
+    /// The following slots, as linked lists in `cells`, with a bit for each that has events.
+    heads: Box<[u32; SLOTS]>,
+    filled: [u64; SLOTS / 64],
+    cells: Vec<(SimTime, E, u32)>,
+    free: u32,
+    far: BinaryHeap<Reverse<(SimTime, E)>>,
+}
+
+impl<E: Copy + Ord> Wheel<E> {
+    pub fn new() -> Self {
+        let (open, cells, far) = Default::default();
+        let (heads, filled) = (Box::new([NONE; SLOTS]), [0; SLOTS / 64]);
+        Self { slot: 0, open, next_slot: u64::MAX, heads, filled, cells, free: NONE, far }
+    }
+
+    #[inline]
+    pub fn schedule(&mut self, at: SimTime, event: E) {
+        let slot = slot_of(at);
+        if slot <= self.slot {
+            return self.open.insert(self.open.partition_point(|&(time, _)| time >= at), (at, event));
+        }
+        self.next_slot = self.next_slot.min(slot);
+        if slot - self.slot >= SLOTS as u64 {
+            return self.far.push(Reverse((at, event)));
+        }
+        let index = slot as usize % SLOTS;
+        let cell = (at, event, self.heads[index]);
+        self.filled[index / 64] |= 1 << (index % 64);
+        if let Some(unused) = self.cells.get_mut(self.free as usize) {
+            self.heads[index] = self.free;
+            self.free = std::mem::replace(unused, cell).2;
+        } else {
+            self.heads[index] = self.cells.len() as u32;
+            self.cells.push(cell);
+        }
+    }
+
+    /// Takes the next event if it is due at or before `limit`.
+    #[inline(always)]
+    pub fn pop_until(&mut self, limit: SimTime) -> Option<(SimTime, E)> {
+        if self.next_slot <= slot_of(limit) && self.open.is_empty() {
+            self.open_next_slot();
+        }
+        self.open.pop_if(|(time, _)| *time <= limit)
+    }
+
+    fn open_next_slot(&mut self) {
+        self.slot = self.next_slot;
+        let index = self.slot as usize % SLOTS;
+        self.filled[index / 64] &= !(1 << (index % 64));
+        let mut next = std::mem::replace(&mut self.heads[index], NONE);
+        while let Some((at, event, link)) = self.cells.get_mut(next as usize) {
+            self.open.push((*at, *event));
+            (next, *link, self.free) = (*link, self.free, next);
+        }
+        while self.first_far_slot() == self.slot {
+            self.open.extend(self.far.pop().map(|Reverse(due)| due));
+        }
+        self.open.sort_unstable_by_key(|&(time, _)| Reverse(time));
+        self.next_slot = self.first_filled_slot().min(self.first_far_slot());
+    }
+
+    fn first_far_slot(&self) -> u64 {
+        self.far.peek().map_or(u64::MAX, |Reverse((at, _))| slot_of(*at))
+    }
+
+    fn first_filled_slot(&self) -> u64 {
+        let mut slot = self.slot;
+        while slot < self.slot + SLOTS as u64 {
+            let ahead = self.filled[slot as usize % SLOTS / 64] >> (slot % 64);
+            if ahead != 0 {
+                return slot + u64::from(ahead.trailing_zeros());
+            }
+            slot = (slot | 63) + 1;
+        }
+        u64::MAX
+    }
+}
+
+fn slot_of(time: SimTime) -> u64 {
+    time.as_nanos() >> SLOT_BITS
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sim_kernel::{Calendar, Purpose, RunKey, SimDuration};
+
+    #[test]
+    fn the_wheel_agrees_with_the_kernel_s_calendar() {
+        let mut draw = RunKey::new(1, 0).draw(Purpose::new("test"), 0, 0);
+        let mut span = |bits| SimDuration::from_nanos(draw.next_u64() >> (63 - draw.below(bits)));
+        let (mut wheel, mut calendar, mut now) = (Wheel::new(), Calendar::new(), SimTime::ZERO);
+        for round in 0..200_000 {
+            let at = now + span(33);
+            wheel.schedule(at, at);
+            calendar.schedule(at, at);
+            now += span(15 + round / 10_000);
+            while let Some(expected) = calendar.pop_until(now) {
+                assert_eq!(wheel.pop_until(now), Some(expected));
+            }
+            assert_eq!(wheel.pop_until(now), None);
+        }
+    }
+}
