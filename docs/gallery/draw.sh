@@ -80,6 +80,16 @@ spot-reclaim-wave variants pods that serve
 image-pull-storm variants-2 pods that are Pending
 registry-throttle variants-2 pods that serve
 memory-leak variants-2 service connections that fail
+rollout traffic Requests a second
+rollout-by-preStop variants failed requests a second
+zone-loss-behind-alb variants failed requests a second
+node-update-with-traffic variants failed requests a second
+retry-storm variants failed requests a second
+cold-scale-out variants failed requests a second
+cross-zone-bill variants request latency p50
+stale-targets variants failed requests a second
+flapping-health-checks variants failed requests a second
+dns-outage variants failed requests a second
 create-managed pods Number of pods
 create-fargate pods Number of pods
 END

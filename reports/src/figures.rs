@@ -48,9 +48,11 @@ pub fn side_by_side(document: &Document) -> Vec<Figure> {
     let mut figure = Figure::named("variants", "Side by side: the scenario and its variants");
     let names = variants::names(document);
     let all = || std::iter::once(&document.findings).chain(document.variants.iter().map(|variant| &variant.findings));
-    for band in &document.findings.bands {
+    let mut bands: Vec<_> = document.findings.bands.iter().collect();
+    bands.sort_by_key(|band| !band.name.starts_with("traffic."));
+    for band in bands {
         let curve = Curve { name: &band.name, unit: band.unit, definition: &band.definition, line: Line::default() };
-        let log = band.name.starts_with(LATENCY);
+        let log = is_latency(&band.name);
         let empty = Chart {
             title: variant_title(&curve),
             unit: band.unit,
@@ -86,6 +88,19 @@ const LATENCY: &str = "api.latency.";
 const NODES: &str = "Number of nodes";
 const PODS: &str = "Number of pods";
 
+/// The series of requests, each with its chart and its label.
+const TRAFFIC: [(&str, &str, &str); 5] = [
+    ("traffic.availability", "Share of requests answered", ""),
+    ("traffic.rate.answered", "Requests a second", "answered"),
+    ("traffic.rate.failed", "Requests a second", "failed"),
+    ("traffic.latency.p50", "Latency of answered requests", "p50"),
+    ("traffic.latency.p99", "Latency of answered requests", "p99"),
+];
+
+fn is_latency(series: &str) -> bool {
+    series.starts_with(LATENCY) || series.starts_with("traffic.latency.")
+}
+
 fn figures(plan: &Plan, curves: Vec<Curve<'_>>) -> Vec<Figure> {
     let marks = marks(plan);
     let chart = |title: String, unit: Unit, log: bool, lines: Vec<Line>| Chart {
@@ -98,6 +113,7 @@ fn figures(plan: &Plan, curves: Vec<Curve<'_>>) -> Vec<Figure> {
     };
     let mut availability = Figure::named("api-availability", "API availability by client class");
     let mut latency = Figure::named("api-latency", "Latency of successful API requests by client class");
+    let mut traffic = Figure::named("traffic", "Requests of applications");
     let mut nodes = Figure::named("nodes", NODES);
     let mut pods = Figure::named("pods", PODS);
     let mut others = Figure::named("other", "Other results over time");
@@ -106,6 +122,8 @@ fn figures(plan: &Plan, curves: Vec<Curve<'_>>) -> Vec<Figure> {
             (&mut availability, format!("{class}: availability"), String::new())
         } else if let Some((quantile, class)) = curve.name.strip_prefix(LATENCY).and_then(|rest| rest.split_once('.')) {
             (&mut latency, format!("{class}: latency"), quantile.to_owned())
+        } else if let Some((_, title, label)) = TRAFFIC.iter().find(|(name, ..)| *name == curve.name) {
+            (&mut traffic, (*title).to_owned(), (*label).to_owned())
         } else if let Some(state) = curve.name.strip_prefix("nodes.") {
             (&mut nodes, NODES.to_owned(), state.replace('_', " "))
         } else if let Some(state) = curve.name.strip_prefix("pods.") {
@@ -114,15 +132,17 @@ fn figures(plan: &Plan, curves: Vec<Curve<'_>>) -> Vec<Figure> {
             (&mut others, title_of(&curve), String::new())
         };
         let line = Line { label, ..curve.line };
-        let log = figure.name == "api-latency";
+        let log = is_latency(curve.name);
         figure.add(chart(title, curve.unit, log, Vec::new()), line);
     }
-    let all = [availability, latency, nodes, pods, others];
+    let all = [traffic, availability, latency, nodes, pods, others];
     all.into_iter().map(Figure::named_lines).flat_map(Figure::in_parts).collect()
 }
 
 /// Titles of the charts of series that are no measures too, in the words of a reader.
-const TITLES: [(&str, &str); 3] = [
+const TITLES: [(&str, &str); 5] = [
+    ("traffic.rate.answered", "answered requests a second"),
+    ("traffic.rate.failed", "failed requests a second"),
     ("nodes.ready", "nodes that are Ready"),
     ("pods.serving", "pods that serve"),
     ("pods.pending", "pods that are Pending"),

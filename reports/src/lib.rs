@@ -22,6 +22,7 @@ mod story;
 mod table;
 mod terminal;
 mod text;
+mod traffic;
 mod variants;
 mod verdict;
 mod write;

@@ -46,7 +46,8 @@ impl Reason {
 
 /// Why a measure of a run is what it is; `None` if the run does not tell.
 pub(crate) fn reason(plan: &Plan, record: &Record, measure: &str) -> Option<Reason> {
-    pods::reason(plan, record, measure)
+    crate::traffic::reason(plan, record, measure)
+        .or_else(|| pods::reason(plan, record, measure))
         .or_else(|| requests::reason(plan, record, measure))
         .or_else(|| counted::reason(plan, record, measure))
 }

@@ -69,6 +69,7 @@ pub fn terminal(document: &Document, style: Style) -> String {
     screen.verdict(document);
     screen.warnings(document);
     if document.variants.is_empty() {
+        screen.requests(document);
         screen.clients(&document.plan, &document.findings);
         screen.places(document);
         screen.cluster(document);
@@ -244,7 +245,9 @@ impl Screen {
 
     fn clients(&mut self, plan: &Plan, findings: &Findings) {
         let rows = story::client_rows(plan, &findings.total);
-        if rows.is_empty() {
+        let is_about_requests =
+            plan.has_traffic() && plan.objectives.iter().all(|of| sim_eks::record::is_about_requests(&of.measure));
+        if rows.is_empty() || is_about_requests {
             return;
         }
         let mut table = Table::new(&[Side::Left, Side::Right, Side::Right, Side::Right, Side::Right]);
@@ -258,6 +261,13 @@ impl Screen {
         }
         self.table(&table);
         self.blank();
+    }
+
+    fn requests(&mut self, document: &Document) {
+        if let Some(table) = crate::traffic::table(document) {
+            self.table(&table);
+            self.blank();
+        }
     }
 
     /// Clients by place, of the run that is told below; where there are more than the usual, or a way was closed.
@@ -298,6 +308,7 @@ impl Screen {
             story::is_told(plan, &estimate.name)
                 && !story::is_of_a_class(&estimate.name)
                 && !estimate.name.starts_with("cost.")
+                && (!estimate.name.starts_with("traffic.") || estimate.name == "traffic.error_burst")
                 && (plan.autoscaler.is_some() || !OF_SCALING.contains(&estimate.name.as_str()))
                 && (estimate.mean != Some(0.0) || !QUIET_AT_ZERO.contains(&estimate.name.as_str()))
                 && estimate.mean.is_some()

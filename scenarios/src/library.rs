@@ -264,6 +264,56 @@ static LIBRARY: &[BuiltIn] = &[
         "The subnets run out of addresses",
         "A service more than doubles in subnets with 59 addresses each. Which pods start, and what do targets for warm addresses and prefix delegation change?"
     ),
+    built_in!(
+        "rollout",
+        "A rolling update under traffic",
+        "A Deployment behind a load balancer gets a new image while it serves requests. Does the rollout lose any?"
+    ),
+    built_in!(
+        "rollout-by-preStop",
+        "How long should preStop sleep?",
+        "The same rolling update with longer and longer preStop hooks, behind an ALB and an NLB. Which one loses no request?"
+    ),
+    built_in!(
+        "zone-loss-behind-alb",
+        "A zone loses power behind a load balancer",
+        "One of three zones goes dark under a service that has room for the loss. How many requests fail behind an ALB or an NLB, and for how long?"
+    ),
+    built_in!(
+        "node-update-with-traffic",
+        "Nodes are replaced under traffic",
+        "EKS updates a managed node group while its pods serve requests. Is a disruption budget enough to lose none?"
+    ),
+    built_in!(
+        "retry-storm",
+        "A retry storm",
+        "Traffic doubles for half a minute, and clients retry what times out. Does the service come back when the peak is over?"
+    ),
+    built_in!(
+        "cold-scale-out",
+        "Traffic outruns the autoscalers",
+        "Traffic grows fivefold within a minute, and new pods need new nodes. How long do users suffer before the capacity is there?"
+    ),
+    built_in!(
+        "cross-zone-bill",
+        "The bill for traffic between zones",
+        "A service calls another for each request, in a cluster of three zones. What do the bytes between zones cost, and what does keeping them in their zone save?"
+    ),
+    built_in!(
+        "stale-targets",
+        "The load balancer's targets go stale",
+        "The load balancer controller cannot change targets for ten minutes, and a rollout replaces the pods meanwhile. What do users see?"
+    ),
+    built_in!(
+        "flapping-health-checks",
+        "Health checks flap",
+        "An NLB's health checks fail at random for ten minutes although its targets are well. What do users see, and do spare pods help?"
+    ),
+    built_in!(
+        "dns-outage",
+        "CoreDNS is gone",
+        "Every replica of CoreDNS is gone for five minutes while all other pods stay Ready. Which requests still get their answer?"
+    ),
 ];
 
 /// All built-in scenarios, in the order in which one would meet them.

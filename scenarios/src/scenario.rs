@@ -28,6 +28,7 @@ pub(crate) mod settings;
 mod steps;
 mod times;
 pub(crate) mod told;
+mod traffic;
 pub(crate) mod tree;
 mod variants;
 mod webhooks;
@@ -198,8 +199,11 @@ fn load_source(source: &Source, request: &Request<'_>, extras: Extras<'_>) -> Re
     let files: Vec<PathBuf> = [&source.file].into_iter().chain(imported).chain([&sets]).cloned().collect();
     let of_sets = Line { file: files.len() as u32 - 1, number: 0 };
     let mut errors = Errors::new(&files);
-    let own = tree::parse(&source.text)
+    let mut own = tree::parse(&source.text)
         .map_err(|error| InputError::new(&source.file, error.line, "", format!("is not TOML: {}", error.why)))?;
+    if source.is_built_in() {
+        traffic::stand_in::retarget(&mut own, extras.imported.map(Imported::tables), &asked.keys);
+    }
     let mut tree = extras.imported.map_or_else(|| own.clone(), |imported| given::under(&own, imported.tables()));
     asked.sort_keys(&tree);
     for (set, problem) in sets::apply(&mut tree, &asked.keys, of_sets) {
@@ -265,6 +269,10 @@ impl<'a> Asked<'a> {
         Asked { cluster, brings_cluster, keys, keys_of_file: Vec::new(), parameters, still: request.still, extras }
     }
 
+    fn brings_workloads(&self) -> bool {
+        self.extras.imported.is_some_and(|imported| imported.tables().get("deployments").is_some())
+    }
+
     /// Leaves what is set of the cluster to the reader of eksctl files, if the cluster is in one.
     fn sort_keys(&mut self, scenario: &Item) {
         if self.cluster.is_some() || scenario.text("cluster").is_some() {
@@ -287,6 +295,10 @@ struct Source {
 }
 
 impl Source {
+    fn is_built_in(&self) -> bool {
+        built_in(&self.name).is_some_and(|known| known.text == self.text)
+    }
+
     /// A scenario of the program's own, that is not among the built-in ones.
     fn made(name: &str, text: &str) -> Source {
         let (file, text) = (PathBuf::from(format!("{name}.toml")), text.to_owned());
@@ -357,6 +369,9 @@ fn resolve(
     }
     let pods = traced_pods(file, source, &asked.extras.pods, errors);
     let mut deployments = workload::deployments(file, &cluster, pods.is_some(), &mut notes, errors);
+    if source.is_built_in() && !asked.brings_workloads() || !file.has("deployments") {
+        traffic::stand_in::add_deployments(file, &mut deployments, &mut notes);
+    }
     jobs::jobs(file, &mut deployments, duration, &mut notes, errors);
     workload::check_lists(file, &deployments, errors);
     let autoscaler = autoscaler::resolve(file, scales, &cluster, &mut deployments, &mut notes, errors);
@@ -379,7 +394,7 @@ fn resolve(
     note_upgrades(&cluster, &steps, &mut notes);
     let pod_trace = pods.and_then(|pods| read_trace(&pods, duration, (&cluster, &mut deployments), &mut notes, errors));
     let title = file.text("title").unwrap_or(&source.name).clone();
-    Some(Plan {
+    let mut plan = Plan {
         scenario: source.name.clone(),
         question: file.text("question").unwrap_or(&title).clone(),
         title,
@@ -403,8 +418,11 @@ fn resolve(
         pod_trace,
         creation,
         churn: file.table("workload").map_or(0.0, |workload| workload::churn(workload, errors)),
+        traffic: Default::default(),
         modes: Modes::default(),
-    })
+    };
+    traffic::resolve(file, &source.folder, &mut plan, errors);
+    Some(plan)
 }
 
 /// The parameters of a plan, whose cluster is absent where it is wrong.

@@ -117,11 +117,15 @@ fn objectives(prefix: &str) -> Value {
         let quoted =
             |of: &str, measures: &[&str]| format!("^{of}\\..+\\.({})$", measures.join("|").replace('.', "\\."));
         let threshold = json!({ "type": "string", "pattern": THRESHOLD });
+        let of_requests: Vec<String> = sim_eks::record::request_measures().map(|end| end.replace('.', "\\.")).collect();
         schema["patternProperties"] = json!({
             (quoted("client", &CLIENT_MEASURES)): threshold,
+            (format!("^(traffic|(traffic|service|call)\\..+)\\.({})$", of_requests.join("|"))): threshold,
             (quoted("workload", &WORKLOAD_MEASURES)): threshold,
         });
-        schema["properties"]["client"] = json!({ "type": "object" });
+        for family in ["client", "traffic", "service", "call"] {
+            schema["properties"][family] = json!({ "type": "object" });
+        }
     }
     if prefix == "workload." {
         let threshold = json!({ "type": "string", "pattern": THRESHOLD });

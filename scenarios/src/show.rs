@@ -1,5 +1,7 @@
 //! The resolved plan, for people: `ekssim show`.
 
+mod traffic;
+
 use crate::explain::{in_words, origin};
 use crate::scenario::network::show_rule;
 use crate::scenario::quantity::{show_cpu, show_memory};
@@ -32,6 +34,7 @@ pub fn show(plan: &Plan) -> String {
         let buffers = plan.capacity_buffers.iter();
         page.rows(&buffers.map(|each| vec![each.name.clone(), plan.describe_buffer(each)]).collect::<Vec<_>>());
     }
+    traffic::show_traffic(&mut page, plan);
     page.section("Clients outside the cluster");
     page.rows(
         &plan

@@ -29,7 +29,8 @@ fn services(plan: &Plan) -> u32 {
 }
 
 /// What some clusters lack that a built-in scenario asks about.
-const LACKS: [(&str, &str); 5] = [
+const LACKS: [(&str, &str); 6] = [
+    ("node-update-with-traffic", "the cluster has no managed node group"),
     ("capacity-buffer", "capacity buffers need autoscaler.kind = \"karpenter\""),
     ("nodegroup-upgrade", "the cluster has no managed node group"),
     ("nat-loss-private-cluster", "the VPC has no NAT gateway"),

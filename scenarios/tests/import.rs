@@ -30,7 +30,10 @@ fn the_dump_of_a_cluster_runs_under_every_built_in_scenario() {
         let imported = read(&[data(file)]);
         for scenario in library() {
             let plan = asked(scenario.name, &imported).unwrap_or_else(|errors| panic!("{file}: {errors}"));
-            assert_eq!(plan.steps.is_empty(), scenario.name.starts_with("create") || scenario.name == "end-of-support");
+            assert_eq!(
+                !plan.steps.is_empty(),
+                scenario.text.contains("\n[[faults]]") || scenario.text.contains("\n[[changes]]")
+            );
         }
     }
 }

@@ -26,7 +26,11 @@ fn every_built_in_scenario_opens_with_its_question_and_loads() {
         assert_eq!((plan.title.as_str(), plan.question.as_str()), (built_in.title, built_in.question));
         assert_eq!(plan.scenario, built_in.name);
         let by_the_calendar = built_in.name == "end-of-support";
-        assert!(!plan.steps.is_empty() || plan.creation.is_some() || by_the_calendar, "{}", built_in.name);
+        assert!(
+            !plan.steps.is_empty() || plan.has_traffic() || plan.creation.is_some() || by_the_calendar,
+            "{}",
+            built_in.name
+        );
         assert!(!plan.objectives.is_empty());
         assert!((2..=18).contains(&plan.replications), "{}: it must run in seconds", built_in.name);
         // Time alone takes a version into extended support, and who asks what small subnets or a strict budget lead to has

@@ -68,8 +68,8 @@ fn objections(schema: &Value, root: &Value, value: &Value, at: &str) -> Vec<Stri
     }
     for (key, item) in value.as_object().into_iter().flatten() {
         let at = format!("{at}.{key}");
-        let has_pattern =
-            schema["patternProperties"].is_object() && (key.starts_with("client.") || key.starts_with("workload."));
+        let has_pattern = schema["patternProperties"].is_object()
+            && ["client.", "workload.", "traffic."].iter().any(|family| key.starts_with(family));
         match (&schema["properties"][key], &schema["additionalProperties"]) {
             (Value::Null, _) if has_pattern => {}
             (Value::Null, Value::Bool(false)) => found.push(format!("{at}: unknown")),

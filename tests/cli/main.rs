@@ -11,4 +11,5 @@ mod paths;
 mod reasons;
 mod studies;
 mod support;
+mod traffic;
 mod verdicts;

@@ -107,6 +107,9 @@ fn touched(document: &Document) -> Vec<&Estimate> {
 fn measures(plan: &Plan) -> Vec<String> {
     let mut lists: Vec<&[&str]> = plan.steps.iter().map(|step| shown_by(&step.change)).collect();
     lists.dedup();
+    if plan.has_traffic() {
+        lists.insert(0, &["traffic.failed", "traffic.error_burst", "traffic.latency.p99"]);
+    }
     if lists.is_empty() {
         lists.push(STEADY);
     }

@@ -21,6 +21,7 @@ pub fn plan() -> Plan {
     let mut parameters = Parameters::default();
     parameters.set("dns.ttl", "30s").expect("a valid value");
     Plan {
+        traffic: Default::default(),
         scenario: "az-failure".into(),
         title: "A zone loses power".into(),
         question: "A zone goes dark and comes back: what do API clients and workloads see, and for how long?".into(),
@@ -145,6 +146,7 @@ const LABELS: [(&str, f64); 3] = [
 pub fn record(replication: u32, case: usize) -> Record {
     let harm = [1.0, 0.6, 0.05][case];
     Record {
+        failed_requests: Vec::new(),
         replication,
         digest: Digest::of_bytes(&replication.to_le_bytes()),
         placement: PlacementRecord {

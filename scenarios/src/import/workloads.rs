@@ -16,9 +16,11 @@ mod priority;
 mod remarks;
 mod resources;
 mod selectors;
+mod serving;
 mod start;
 mod storage;
 mod times;
+mod traffic;
 mod writing;
 
 #[cfg(test)]
@@ -49,6 +51,7 @@ pub(crate) struct Workloads {
     priorities: Priorities,
     storage: Storage,
     runs: Runs,
+    traffic: traffic::Traffic,
 }
 
 /// Whose kinds are meant: a custom resource may have one of the same name. The core group has no name.
@@ -72,8 +75,13 @@ const GROUPS: [(&str, &[&str]); 17] = [
     ("CapacityBuffer", &["autoscaling.x-k8s.io"]),
 ];
 
-/// Kinds of the traffic of services, which the model does not have yet.
-const TRAFFIC: [(&str, &[&str]); 2] = [("Service", &[""]), ("Ingress", &["networking.k8s.io", "extensions"])];
+/// Kinds that tell of the traffic of services.
+const TRAFFIC: [(&str, &[&str]); 4] = [
+    ("Namespace", &[""]),
+    ("ServiceAccount", &[""]),
+    ("Service", &[""]),
+    ("Ingress", &["networking.k8s.io", "extensions"]),
+];
 
 /// DaemonSets that every cluster of a scenario has.
 const BUILT_IN: [&str; 2] = ["aws-node", "kube-proxy"];
@@ -83,8 +91,7 @@ impl Workloads {
     pub fn take(&mut self, file: u32, object: &Node, told: &mut Told) -> bool {
         let object = Part::new(file, object);
         let kind = object.text("kind").unwrap_or_default();
-        if is_of(&TRAFFIC, kind, object) {
-            told.leave_out(kind, object.line());
+        if is_of(&TRAFFIC, kind, object) && self.traffic.take(kind, object, told) {
             return true;
         }
         if !is_of(&GROUPS, kind, object) {
@@ -180,6 +187,7 @@ impl Workloads {
         for (key, workload) in &mut self.owners.workloads {
             self.priorities.apply(&mut workload.pod);
             self.storage.apply(key, workload);
+            self.traffic.give_credentials(key, workload);
         }
         for scaler in self.scalers.into_values() {
             scaler.apply(&mut self.owners).tell(told);
@@ -189,7 +197,7 @@ impl Workloads {
         }
         budgets::complete_coredns(&mut self.owners);
         node_autoscaler::set(&mut self.owners, scenario, told);
-        writing::write(self.owners, scenario, told);
+        writing::write(self.owners, &self.traffic, scenario, told);
     }
 }
 

@@ -78,7 +78,7 @@ impl Errors {
     }
 
     /// Whether no further error is kept, so that its hint need not be looked for.
-    fn are_full(&self) -> bool {
+    pub fn are_full(&self) -> bool {
         self.found.len() >= ERRORS_MAX
     }
 

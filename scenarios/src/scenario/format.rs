@@ -5,10 +5,12 @@
 
 mod network;
 mod steps;
+mod traffic;
 mod workload;
 
 use network::NETWORK;
 pub(crate) use steps::{CHANGES, FAULTS, STEP};
+use traffic::{CALL, LOAD_BALANCER, SERVICE, TRAFFIC};
 use workload::{AUTOSCALER, CAPACITY_BUFFER, CLIENT, DAEMON_SET, DEPLOYMENT, JOB, NODE_POOL, WEBHOOK, WORKLOAD};
 
 /// The keys of one table.
@@ -165,6 +167,10 @@ pub(crate) static SCENARIO: Shape = Shape {
             "Room that Karpenter keeps ready for more pods, its feature CapacityBuffer.",
         ),
         key("webhooks", Tables(&WEBHOOK), Then("none"), "Admission webhooks, in the order in which they are asked."),
+        key("traffic", Tables(&TRAFFIC), Then("none"), "The requests that applications get."),
+        key("services", Tables(&SERVICE), Then("none"), "Services, as far as traffic needs them."),
+        key("load_balancers", Tables(&LOAD_BALANCER), Then("none"), "The load balancers that traffic goes through."),
+        key("calls", Tables(&CALL), Then("none"), "The calls between workloads that requests cause."),
         key("faults", Variants(FAULTS), Then("none"), "What fails, and when."),
         key("changes", Variants(CHANGES), Then("none"), "What people change, and when."),
         key(
@@ -198,7 +204,7 @@ pub(crate) static SCENARIO: Shape = Shape {
 /// What a variant has of its own is laid over the scenario. Not among its keys is what must stay equal, or nothing could
 /// be compared: the length of the run and of its warm-up, and the number of replications.
 static VARIANT: Shape = Shape {
-    about: "The same scenario with something of its own: tables are laid over those of the scenario key by key, and so are the Deployments, Jobs and DaemonSets of the same name; other lists take the place of its lists.",
+    about: "The same scenario with something of its own: tables are laid over those of the scenario key by key, and so are the Deployments, Jobs, DaemonSets, traffic, Services, load balancers and calls of the same name; other lists take the place of its lists.",
     keys: &[
         key("name", Text, Refused, "Its name in reports."),
         key("parameters", Parameters, AS_THE_SCENARIO, "Parameters that differ, by their paths."),
@@ -224,6 +230,10 @@ static VARIANT: Shape = Shape {
             "Room that Karpenter keeps ready for more pods.",
         ),
         key("webhooks", Tables(&WEBHOOK), AS_THE_SCENARIO, "Admission webhooks."),
+        key("traffic", Tables(&TRAFFIC), AS_THE_SCENARIO, "The requests that applications get."),
+        key("services", Tables(&SERVICE), AS_THE_SCENARIO, "Services, as far as traffic needs them."),
+        key("load_balancers", Tables(&LOAD_BALANCER), AS_THE_SCENARIO, "The load balancers that traffic goes through."),
+        key("calls", Tables(&CALL), AS_THE_SCENARIO, "The calls between workloads that requests cause."),
         key("faults", Variants(FAULTS), AS_THE_SCENARIO, "What fails, and when."),
         key("changes", Variants(CHANGES), AS_THE_SCENARIO, "What people change, and when."),
         key(

@@ -6,7 +6,7 @@ use super::tree::{Entry, Item, Line, Node};
 use std::path::{Path, PathBuf};
 
 /// The keys of a scenario that describe what people have. All others belong to the question.
-pub(crate) const OF_PEOPLE: [&str; 14] = [
+pub(crate) const OF_PEOPLE: [&str; 18] = [
     "cluster",
     "network",
     "workload",
@@ -18,13 +18,17 @@ pub(crate) const OF_PEOPLE: [&str; 14] = [
     "node_pools",
     "capacity_buffers",
     "webhooks",
+    "traffic",
+    "services",
+    "load_balancers",
+    "calls",
     "objectives",
     "parameters",
     "notes",
 ];
 
 /// Lists in which those of the scenario stand beside what is given: its faults may be about them.
-const BESIDE: [&str; 3] = ["clients", "webhooks", "capacity_buffers"];
+const BESIDE: [&str; 6] = ["clients", "webhooks", "capacity_buffers", "traffic", "services", "calls"];
 
 /// Tables in which the scenario's keys win: they are what it asks about.
 const BELOW: [&str; 2] = ["network", "parameters"];
@@ -45,6 +49,7 @@ pub(crate) fn under(scenario: &Item, given: &Item) -> Item {
             (_, None) => None,
             (key, Some(given)) if BELOW.contains(&key) => Some(given.item.under(&entry.item)),
             (key, Some(given)) if BESIDE.contains(&key) => Some(joined(&entry.item, &given.item)),
+            ("load_balancers", Some(given)) => Some(ahead_of(&entry.item, &given.item)),
             ("objectives", Some(given)) => Some(entry.item.under(&given.item)),
             (_, Some(given)) => Some(given.item.clone()),
         };
@@ -99,6 +104,12 @@ fn joined(own: &Item, given: &Item) -> Item {
     Item { line: own.line, node: Node::List(laid_by_name(own.items(), given.items())) }
 }
 
+/// The tables of the first list, then those of the second that have no namesake in it.
+fn ahead_of(own: &Item, given: &Item) -> Item {
+    let others = given.items().iter().filter(|item| own.items().iter().all(|it| it.text("name") != item.text("name")));
+    Item { line: own.line, node: Node::List(own.items().iter().chain(others).cloned().collect()) }
+}
+
 /// A table of a scenario's file as something that is given: only what describes what people have, and the names of the
 /// other keys that say something of their own, with their lines.
 pub(crate) fn of_scenario(scenario: Item) -> (Item, Vec<(String, Line)>) {
@@ -124,15 +135,14 @@ pub(crate) fn together(first: &Item, second: &Item) -> Item {
     Item { line: first.line, node: Node::Table(entries) }
 }
 
-/// Takes the path of an eksctl file out of a scenario's file in this folder, and lets that of its pod trace start from there.
+/// Takes the path of an eksctl file out of a scenario's file in this folder, and lets those of its CSV files start from there.
 pub(crate) fn resolve_paths(scenario: &mut Item, folder: &Path) -> Option<PathBuf> {
     let Node::Table(entries) = &mut scenario.node else { return None };
-    for entry in entries.iter_mut().filter(|entry| entry.key == "workload") {
-        let Node::Table(workload) = &mut entry.item.node else { continue };
-        for trace in workload.iter_mut().filter(|entry| entry.key == "pods") {
-            if let Node::Text(path) = &mut trace.item.node {
-                *path = folder.join(&*path).to_string_lossy().into_owned();
-            }
+    for entry in entries.iter_mut() {
+        match (entry.key.as_str(), &mut entry.item.node) {
+            ("workload", _) => start_from(folder, &mut entry.item, "pods"),
+            ("traffic", Node::List(tables)) => tables.iter_mut().for_each(|table| start_from(folder, table, "file")),
+            _ => {}
         }
     }
     let is_path = |entry: &Entry| entry.key == "cluster" && matches!(entry.item.node, Node::Text(_));
@@ -140,6 +150,16 @@ pub(crate) fn resolve_paths(scenario: &mut Item, folder: &Path) -> Option<PathBu
     match entries.remove(at).item.node {
         Node::Text(path) => Some(folder.join(path)),
         _ => unreachable!("it was looked for"),
+    }
+}
+
+/// Lets the path under a key of a table start from a folder.
+fn start_from(folder: &Path, table: &mut Item, key: &str) {
+    let Node::Table(entries) = &mut table.node else { return };
+    for entry in entries.iter_mut().filter(|entry| entry.key == key) {
+        if let Node::Text(path) = &mut entry.item.node {
+            *path = folder.join(&*path).to_string_lossy().into_owned();
+        }
     }
 }
 

@@ -14,7 +14,7 @@ const PROBE_PERIOD: SimDuration = SimDuration::from_secs(10);
 pub(crate) fn pod_start(fields: &Fields, errors: &mut Errors) -> PodStart {
     let image = image(fields, errors);
     let init_containers = init_containers(fields, &image, errors);
-    PodStart { image, init_containers, readiness: readiness(fields, errors), stop: stop(fields, errors) }
+    PodStart { image, init_containers, readiness: readiness(fields, errors), stop: stop(fields) }
 }
 
 /// The largest volume of EBS that a node can have, MiB: no larger image finds room. Source: AWS, EBS volume types, gp3.
@@ -92,13 +92,9 @@ fn readiness(fields: &Fields, errors: &mut Errors) -> Option<Readiness> {
     })
 }
 
-fn stop(fields: &Fields, errors: &mut Errors) -> PodStop {
+fn stop(fields: &Fields) -> PodStop {
     let [pre_stop, ends_after, grace] =
         ["pre_stop", "ends_after", "termination_grace"].map(|key| fields.duration(key).copied());
-    if pre_stop.is_some() && ends_after.is_none() {
-        let problem = "has no effect without ends_after: the pod takes its whole grace";
-        errors.add(fields.line_of("pre_stop"), fields.field("pre_stop"), problem);
-    }
     PodStop { pre_stop: pre_stop.unwrap_or(SimDuration::ZERO), ends_after, grace }
 }
 

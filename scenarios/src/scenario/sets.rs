@@ -23,6 +23,9 @@ pub(crate) struct Set {
 /// The key that stands for the size of the only node group.
 pub(crate) const NODES: &str = "nodes";
 
+/// The lists in which `--set` creates the table that it names: the name says which workload is meant.
+const CREATED: [&str; 3] = ["traffic", "services", "load_balancers"];
+
 /// What of `--set` goes to keys of the scenario, and what to parameters.
 pub(crate) fn split(sets: &[String]) -> (Vec<Set>, Vec<String>) {
     let (mut keys, mut parameters) = (Vec::new(), Vec::new());
@@ -126,6 +129,9 @@ fn in_table(table: &mut Item, shape: &'static Shape, path: &[String], value: &st
             in_table(child_or_new(table, name, line)?, shape, rest, value, line)
         }
         Kind::Tables(shape) => {
+            if CREATED.contains(&key.name) {
+                create(table, name, &rest[0], line);
+            }
             let (item, rest) = listed(table, name, rest)?;
             in_table(item, shape, rest, value, line)
         }
@@ -145,6 +151,19 @@ fn in_table(table: &mut Item, shape: &'static Shape, path: &[String], value: &st
             Ok(())
         }
         _ => Err(format!("{} is a single value and holds no {}", name, quoted(&rest.join(".")))),
+    }
+}
+
+/// Adds a table of this name to a list, unless it is there, or the name is a place in the list.
+fn create(table: &mut Item, list: &str, name: &str, line: Line) {
+    if child(table, list).is_none() {
+        put(table, list, Item { line, node: Node::List(Vec::new()) });
+    }
+    let Some(Node::List(items)) = child(table, list).map(|item| &mut item.node) else { return };
+    if name.parse::<usize>().is_err() && !items.iter().any(|item| is_named(item, name)) {
+        let mut new = Item { line, node: Node::Table(Vec::new()) };
+        put(&mut new, "name", Item { line, node: Node::Text(name.to_owned()) });
+        items.push(new);
     }
 }
 
@@ -234,7 +253,7 @@ fn listed<'t, 'p>(table: &'t mut Item, list: &str, path: &'p [String]) -> Result
 }
 
 /// Whether a table has a name, alone or as `namespace/name`. Clients without one go by their class.
-fn is_named(item: &Item, wanted: &str) -> bool {
+pub(super) fn is_named(item: &Item, wanted: &str) -> bool {
     let name = item.text("name").or_else(|| item.text("class"));
     let namespace = item.text("namespace").unwrap_or("default");
     name.is_some_and(|name| {

@@ -123,6 +123,9 @@ fn change(fields: &Fields, stage: &Stage<'_>, notes: &mut Vec<Note>, errors: &mu
             Some(Change::StsTrouble { trouble, lasts })
         }
         "webhook.down" => webhook_down(fields, stage.webhooks, lasts, errors),
+        "load_balancer.controller_down" | "load_balancer.checks_fail" | "deployment.impair" => {
+            Some(Change::Traffic { what: super::traffic::faults::read(fields, stage.deployments, errors)?, lasts })
+        }
         "sts.slow" => Some(Change::StsTrouble { trouble: StsTrouble::Slow(*fields.duration("by")?), lasts }),
         "etcd.partition" => Some(Change::EtcdPartition { target: cut_off(fields, stage.cluster, errors)?, lasts }),
         "etcd.slow_disk" | "etcd.stalled_disk" | "etcd.fill" | "etcd.space_repair" => {

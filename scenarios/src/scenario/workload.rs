@@ -211,10 +211,6 @@ fn autoscaler(fields: &Fields, errors: &mut Errors) -> Option<AutoscalerBounds> 
     if max < min {
         errors.add(fields.line_of("hpa_max"), fields.field("hpa_max"), format!("{max} is less than hpa_min, {min}"));
     }
-    if !fields.has("load") {
-        let problem = "an autoscaler on CPU needs the load of its pods: give the key load";
-        errors.add(fields.line_of("hpa_max"), fields.field("hpa_max"), problem);
-    }
     let text = fields.text("hpa_target")?;
     let percent = text.trim().strip_suffix('%').and_then(|percent| percent.trim().parse::<f64>().ok());
     let target = percent.map(|percent| percent / 100.0).filter(|target| *target > 0.0 && *target <= 10.0);
@@ -317,7 +313,7 @@ fn generated(
 }
 
 /// One of the Deployments of a workload in proportion to the cluster.
-fn service(kind: u64, replicas: u32, requests: Resources) -> Deployment {
+pub(super) fn service(kind: u64, replicas: u32, requests: Resources) -> Deployment {
     Deployment {
         namespace: "default".to_owned(),
         name: format!("service-{}", kind + 1),

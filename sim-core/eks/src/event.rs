@@ -148,6 +148,8 @@ pub enum Event {
     Memory(NodeId, u32),
     /// The same as [`Event::TolerationEnds`] for workloads with a toleration of their own: its place among these.
     OwnTolerationEnds(NodeId, u32, u16),
+    /// Something between the cluster and the requests of applications.
+    Traffic(TrafficStep),
 }
 
 const _: () = assert!(size_of::<Event>() <= 16, "events are stored inline in the calendar");
@@ -452,6 +454,15 @@ pub enum PodStep {
     FinishSeen,
     /// Whoever set its scheduling gate takes it away.
     Ungated,
+}
+
+/// What is due between the cluster and the requests of applications.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum TrafficStep {
+    /// Time for probes, readiness gates and metrics.
+    Sync,
+    /// A pod's preStop hook is over: the pod, the life of its containers.
+    Sigterm(PodId, u32),
 }
 
 /// What has just happened to the addresses of a node.

@@ -12,6 +12,7 @@ pub mod nodes;
 pub mod pods;
 pub mod power;
 pub mod steps;
+mod traffic;
 
 pub use api::{
     admission, api_request, authentication, balancing, churn, connection, exec, external_client, pod_trace, serving,

@@ -50,6 +50,14 @@ pub enum Exists {
     Balanced,
     /// For each Deployment and StatefulSet, by its name.
     EachWorkload,
+    /// Where the plan has traffic.
+    Traffic,
+    /// For each source of traffic, by its name.
+    EachTraffic,
+    /// For each workload that gets requests, by its name.
+    EachService,
+    /// For each call between two workloads, by its name.
+    EachCall,
 }
 
 impl Exists {
@@ -62,6 +70,12 @@ impl Exists {
             Exists::AutoMode => "in clusters with EKS Auto Mode",
             Exists::MemoryUse => "where a workload says how much memory it uses",
             Exists::Balanced => "where a NodePool has the consolidation policy Balanced",
+            Exists::Traffic => "where there is traffic",
+            Exists::EachTraffic => "for each source of traffic, by its name",
+            Exists::EachService => {
+                "for each workload that gets requests; from error_burst on, if an objective names it"
+            }
+            Exists::EachCall => "for each call between workloads; from error_burst on, if an objective names it",
             Exists::EachWorkload => "for each Deployment and StatefulSet, by its name",
         }
     }
@@ -80,6 +94,8 @@ macro_rules! rows {
         }),*]
     };
 }
+
+pub(crate) mod traffic;
 
 /// The latency and the outages of a class of clients.
 macro_rules! class {
@@ -146,8 +162,8 @@ costs! { COST_OF_RUN COST_OF_MONTH
     "nat_gateways" List "NAT gateways" "NAT gateways: their hours, and the traffic that is assumed for them.";
     "vpc_endpoints" List "VPC endpoints" "Interface endpoints, by zone and hour.";
     "public_addresses" List "public addresses" "Public IPv4 addresses of nodes and NAT gateways.";
-    "load_balancers" List "load balancers" "The load balancers that are assumed, without their capacity units.";
-    "cross_zone" List "traffic between zones" "Assumed traffic between zones: between pods, and from nodes to a NAT gateway in another zone.";
+    "load_balancers" List "load balancers" "Load balancers that get traffic, with their capacity units, and those that are assumed.";
+    "cross_zone" List "traffic between zones" "Traffic between zones: simulated requests, and what is assumed between pods and from nodes to a NAT gateway in another zone.";
     "idle" Summary "requested by no pod" "The part of the instances' cost for CPU and memory that no pod requests; it is included there.";
 }
 
@@ -333,6 +349,10 @@ pub const TABLE: &[(Exists, &[&[Declared]])] = &[
     (Exists::MemoryUse, MEMORY),
     (Exists::Balanced, BALANCED),
     (Exists::EachWorkload, &[EACH_WORKLOAD]),
+    (Exists::Traffic, traffic::TOTAL),
+    (Exists::EachTraffic, traffic::EACH_SOURCE),
+    (Exists::EachCall, traffic::EACH_CALL),
+    (Exists::EachService, traffic::EACH_SERVICE),
 ];
 
 /// Every row, with when a run has it.

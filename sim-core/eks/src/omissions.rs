@@ -110,8 +110,8 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         concern: Concern::Logins,
-        what: "limits of STS, requests that share one question to it, remembered refusals; IRSA",
-        effect: "a storm of logins is not throttled by STS, and applications that exchange tokens there are not hurt by its outage",
+        what: "limits of STS, requests that share one question to it, remembered refusals; the renewal of credentials from IRSA and Pod Identity",
+        effect: "a storm of logins is not throttled by STS, and its outage hurts only new pods that get traffic and need credentials",
     },
     Omission {
         concern: Concern::Everything,
@@ -119,9 +119,34 @@ pub const OMISSIONS: &[Omission] = &[
         effect: "a member is never killed for its memory; an object of more than 3 MiB is refused by etcd with 500 and not by the API server with 413",
     },
     Omission {
-        concern: Concern::Everything,
-        what: "application requests, load balancers of services; what unanswered DNS queries do to programs, the caches of nodes and programs, the add-on's autoscaler of CoreDNS",
+        concern: Concern::NoTraffic,
+        what: "application requests and load balancers of services, unless --traffic is given; what unanswered DNS queries do to programs, the caches of nodes and programs, the add-on's autoscaler of CoreDNS",
         effect: "workloads are judged by pods that serve and by endpoints that are dead, not by their users' latency",
+    },
+    Omission {
+        concern: Concern::Traffic,
+        what: "in pods that serve: CPU contention between the pods of a node, memory for each request, warm-up, kinds of request, a grace period after a failed liveness probe",
+        effect: "each pod can use its CPU limit or its whole node, so crowded nodes look faster than they are, and overload never ends in an out-of-memory kill",
+    },
+    Omission {
+        concern: Concern::Traffic,
+        what: "service meshes, ingress controllers in pods, the Gateway API, TLS, sticky sessions, headless Services, a Service over several workloads, security groups and network policies on the way of requests",
+        effect: "requests go straight through an AWS load balancer or a ClusterIP to one workload, and no rule blocks them",
+    },
+    Omission {
+        concern: Concern::Traffic,
+        what: "of load balancers: their creation, their own subnets and addresses, anomaly mitigation, their controller's leader election and API requests; cordoned nodes that stay instance targets",
+        effect: "load balancers exist from the start in every zone of the cluster; their controller works while it has a pod and any node reaches the API; every cordoned node is deregistered",
+    },
+    Omission {
+        concern: Concern::Traffic,
+        what: "clients that try a second address of a load balancer, cancel work that has timed out, or retry only some failures; passive health checks; bandwidth",
+        effect: "each new connection takes one address at random, so the errors at a dead address follow the rate of new connections (app_client.clients, app_client.connection_age)",
+    },
+    Omission {
+        concern: Concern::Traffic,
+        what: "the load that simulated requests put on CoreDNS, DNS caches in pods and on nodes, the add-on's autoscaler of CoreDNS",
+        effect: "each new connection in the cluster needs an answer from CoreDNS, whose load is coredns.names_per_second whatever the traffic",
     },
     Omission {
         concern: Concern::Volumes,
@@ -205,7 +230,7 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         concern: Concern::Everything,
-        what: "pressure on a node's disk and its process ids: the removal of unused images from a full disk, and eviction for it; layers that images share, pods of several containers, sidecars; startup and liveness probes; what a registry's servers and the internet can bring",
+        what: "pressure on a node's disk and its process ids: the removal of unused images from a full disk, and eviction for it; layers that images share, pods of several containers, sidecars; startup probes, and liveness probes without traffic; what a registry's servers and the internet can bring",
         effect: "no disk is ever full; a pod that has room for its CPU, memory and pod slot, an address and its image always starts, an image is pulled whole, and pulls are bound by the node's network and disk and by the registry's limits of requests",
     },
     Omission {
@@ -245,8 +270,8 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         concern: Concern::ZonalShifts,
-        what: "in a zonal shift of the cluster: load balancers of applications, practice runs, Services whose last pods elsewhere go while it lasts; in node auto repair: the node monitoring agent, limits and actions of one's own",
-        effect: "a shift moves what pods of the cluster send each other, a Service that loses its other pods during a shift is without endpoints until one of its pods changes, and only nodes that are not Ready are repaired",
+        what: "in a zonal shift of the cluster: shifts of single load balancers, practice runs, Services whose last pods elsewhere go while it lasts; in node auto repair: the node monitoring agent, limits and actions of one's own",
+        effect: "a shift moves all load balancers or none, a Service that loses its other pods during a shift is without endpoints until one of its pods changes, and only nodes that are not Ready are repaired",
     },
     Omission {
         concern: Concern::Upgrades,
@@ -260,7 +285,7 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         concern: Concern::Everything,
-        what: "IOPS and throughput beyond a volume's baseline, volumes that are not gp3; capacity units of load balancers and their addresses, bytes through VPC endpoints, to the internet and to the control plane, logs; Reserved Instances; Spot prices by zone and day",
-        effect: "the bill has the cluster's standing costs; traffic is an assumption of two parameters, and an instance that is reserved costs what others do unless its price is given",
+        what: "IOPS and throughput beyond a volume's baseline, volumes that are not gp3; addresses of load balancers and their capacity units for open connections and rules, bytes through VPC endpoints, to the internet and to the control plane, logs; Reserved Instances; Spot prices by zone and day",
+        effect: "the bill has the cluster's standing costs; traffic that is not simulated is an assumption of two parameters, and an instance that is reserved costs what others do unless its price is given",
     },
 ];

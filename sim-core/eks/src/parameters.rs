@@ -131,6 +131,7 @@ mod network;
 mod nodes;
 mod pods;
 mod services;
+mod traffic;
 
 pub use clients::*;
 pub use cluster_autoscaler::*;
@@ -146,6 +147,7 @@ pub use network::*;
 pub use nodes::*;
 pub use pods::*;
 pub use services::*;
+pub use traffic::*;
 
 parameters! {
     /// Where the provider put things; drawn for each replication unless pinned.
@@ -232,6 +234,20 @@ parameters! {
     image: ImageParameters,
     /// The start and end of a pod on its node.
     pod: PodParameters,
+    /// Pods that serve requests, where their Deployment does not say.
+    server: ServerParameters,
+    /// Clients of applications, where their traffic or call does not say.
+    app_client: AppClientParameters,
+    /// Application Load Balancers of Ingresses.
+    alb: AlbParameters,
+    /// Network Load Balancers of Services.
+    service_nlb: ServiceNlbParameters,
+    /// Classic Load Balancers of Services.
+    classic_lb: ClassicLbParameters,
+    /// What all load balancers of applications have in common.
+    elb: ElbParameters,
+    /// The controller that registers and deregisters targets.
+    lb_controller: LbControllerParameters,
     /// What the account pays. Prices are those of us-east-1; other regions have their own, from AWS's price lists.
     cost: CostParameters,
 }

@@ -14,6 +14,7 @@ mod placing;
 mod start;
 mod storage;
 mod support;
+pub mod traffic;
 mod variant;
 mod workload;
 
@@ -90,6 +91,9 @@ pub struct Plan {
     /// Room that Karpenter keeps ready for more pods.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub capacity_buffers: Vec<CapacityBuffer>,
+    /// The requests of applications.
+    #[serde(default, skip_serializing_if = "traffic::Traffic::is_empty")]
+    pub traffic: traffic::Traffic,
     /// Faults and changes, in the order of their times.
     pub steps: Vec<Step>,
     /// What the run must reach.

@@ -1,6 +1,7 @@
 //! Probes look at journeys and stations and keep what reports need. They schedule nothing and change nothing.
 
 pub mod addresses;
+pub(crate) mod bursts;
 pub mod clients;
 pub mod coredns;
 pub mod costs;
@@ -13,6 +14,7 @@ pub mod requests;
 pub mod slo;
 pub mod struck_zone;
 pub mod timeline;
+pub(crate) mod traffic;
 pub mod ways;
 
 /// The flows of a cluster, which are a part of the record.
@@ -43,6 +45,8 @@ pub use ways::WayProbe;
 /// Everything that is measured.
 #[derive(Clone, Debug)]
 pub struct Probes {
+    /// The failed requests of each source of traffic.
+    pub(crate) bursts: Vec<bursts::Bursts>,
     /// What happened, and why.
     pub timeline: Timeline,
     /// What clients saw.
@@ -75,6 +79,7 @@ impl Probes {
         let off = plan.modes.probes_off;
         let counted_from = SimTime::ZERO + plan.warm_up;
         Probes {
+            bursts: vec![bursts::Bursts::default(); plan.traffic.sources.len()],
             timeline: Timeline::new(off),
             requests: RequestProbe::new(plan.window(), counted_from, off),
             clients: ClientProbe::new(plan),

@@ -3,6 +3,7 @@
 mod creation;
 mod last_pod;
 mod paths;
+mod traffic;
 mod ways;
 
 pub use crate::balance::Balance;
@@ -16,6 +17,10 @@ use sim_kernel::{Digest, SimTime};
 pub use sim_study::Unit;
 use sim_study::{Case, Measure, Outcome, Series};
 use std::collections::BTreeMap;
+pub use traffic::{
+    FailedRequests, FailureCause, Symptom, failure_in_words, is_about_requests, request_measures, senders,
+    traffic_measures,
+};
 pub use ways::{ClosedWay, InterfaceRecord, NetworkMoment, NetworkRecord, PlacedClient, WayRecord};
 
 /// The names of all measures that a record has, in this order: what an objective may bound.
@@ -132,6 +137,9 @@ pub struct Record {
     /// names.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub last_pods: BTreeMap<String, LastPod>,
+    /// Why requests of applications failed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failed_requests: Vec<FailedRequests>,
     /// The results over time.
     pub series: Vec<Series>,
     /// Conservation at the end: what arrived must have left, been refused, timed out, been abandoned or be inside.
@@ -282,6 +290,7 @@ mod tests {
     #[test]
     fn books_that_do_not_balance_contradict_each_other() {
         let mut record = Record {
+            failed_requests: Vec::new(),
             replication: 0,
             digest: Digest::of_bytes(b""),
             placement: PlacementRecord {

@@ -10,11 +10,12 @@ use crate::parameters::Parameters;
 use crate::placement::Placement;
 use crate::plan::{Change, Network, Plan, ZoneId};
 use crate::probes::costs::RunCost;
+use crate::probes::traffic::{self, TrafficResults};
 use crate::probes::{Path, Resource, Wanted};
 use crate::quantity::GIGABYTE;
 use crate::record::{Balance, CreationRecord, PlacementRecord, Record};
 use crate::world::World;
-use sim_kernel::{Purpose, RunKey, SimTime, Simulation, Stuck};
+use sim_kernel::{Digest, Purpose, RunKey, SimTime, Simulation, Stuck};
 use sim_study::{Case, Measure, Series, Subject, Unit};
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -67,8 +68,12 @@ impl Subject for Run {
     }
 
     fn branch(&mut self, k: u32) {
+        let now = self.simulation.now();
         let world = &mut self.simulation.model;
         world.key = world.key.branch(k);
+        if let Some(serving) = &mut world.serving {
+            serving.stream.rekey(now, world.key);
+        }
     }
 
     fn apply(&mut self, change: &Change) {
@@ -99,7 +104,7 @@ impl Subject for Run {
     }
 
     fn finish(self) -> Record {
-        let (now, digest) = (self.simulation.now(), self.simulation.digest());
+        let (now, mut digest) = (self.simulation.now(), self.simulation.digest());
         let mut world = self.simulation.model;
         let zone_name = |zone: ZoneId| world.zone_name(zone);
         let placement = PlacementRecord {
@@ -124,7 +129,8 @@ impl Subject for Run {
         measures.extend(more_measures);
         series.extend(more_series);
         balances.extend(more_balances);
-        let cost = RunCost::of(&world.bill, world.standing.as_deref(), &world.plan, now);
+        let mut cost = RunCost::of(&world.bill, world.standing.as_deref(), &world.plan, now);
+        let traffic = world.traffic_results(now, &mut cost, &mut balances, &mut digest);
         measures.extend(cost.measures(&world.plan));
         measures.extend(world.probes.clients.measures(&world.plan));
         if !world.plan.cluster.fargate_profiles.is_empty() {
@@ -138,6 +144,8 @@ impl Subject for Run {
         }
         measures.extend(world.cluster.probe.own_measures(now, &world.cluster.pods));
         let mut last_pods = world.last_pods(now);
+        measures.extend(traffic.measures);
+        series.extend(traffic.series);
         let clients = world.probes.requests.records();
         let (places, closed_ways) = (world.placed_clients(), world.closed_ways());
         let network = world.network_record(now);
@@ -155,9 +163,10 @@ impl Subject for Run {
             timeline,
             facts_dropped,
             measures,
-            unfinished: world.cluster.probe.unfinished().to_vec(),
             last_pod: last_pods.remove("workload.recovery"),
             last_pods,
+            unfinished: [world.cluster.probe.unfinished(), &traffic.unfinished].concat(),
+            failed_requests: traffic.failed,
             series,
             balances,
             bill: cost.lines,
@@ -179,6 +188,16 @@ impl Run {
             pending_peak: self.simulation.future().peak(),
             requests_peak: self.simulation.model.requests.peak(),
         }
+    }
+
+    /// The work done so far, the same on every machine: events, and the tries of application requests, which take about as long.
+    pub fn work(&mut self) -> u64 {
+        let now = self.simulation.now();
+        let tries = self.simulation.model.serving.as_mut().map_or(0, |serving| {
+            let stream = serving.stream.at(now);
+            stream.flows().iter().flat_map(|flow| &flow.windows).map(|counts| counts.sent + counts.retries).sum()
+        });
+        self.simulation.handled() + tries
     }
 
     /// The case of the mixture that was drawn.
@@ -250,6 +269,22 @@ impl World {
             true => Cow::Borrowed(&self.plan.parameters),
             false => Cow::Owned(self.parameters_of(kind)),
         }
+    }
+
+    /// What became of the requests of applications. They are no events, so the digest gets their counts.
+    fn traffic_results(
+        &mut self,
+        end: SimTime,
+        cost: &mut RunCost,
+        balances: &mut Vec<Balance>,
+        digest: &mut Digest,
+    ) -> TrafficResults {
+        let Some(serving) = &mut self.serving else { return TrafficResults::default() };
+        let stream = serving.stream.at(end);
+        digest.handled(end, &stream.flows());
+        cost.add_traffic(&self.plan, stream.flows(), self.standing.as_ref().map(|standing| standing.end), end);
+        balances.push(traffic::balance(stream.flows(), stream.in_flight()));
+        TrafficResults::of(&self.plan, stream.flows(), &self.probes.bursts, end)
     }
 
     fn control_plane_measures(&self, end: SimTime) -> Vec<Measure> {

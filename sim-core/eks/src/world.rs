@@ -21,6 +21,7 @@ use crate::stations::control_plane::Requests;
 use crate::stations::network::{Addresses, Connections, Vpc, Zones};
 use crate::stations::services::bill::{Bill, Standing};
 use crate::stations::services::creation::Creation;
+use crate::stations::services::serving::Serving;
 use api::Api;
 use clients::Clients;
 use etcd::EtcdCluster;
@@ -56,6 +57,8 @@ pub struct World {
     pub(crate) clients: Clients,
     /// Nodes, pods, deployments, node groups and the controllers that act on them.
     pub(crate) cluster: ClusterState,
+    /// The requests of applications, where the plan has traffic.
+    pub(crate) serving: Option<Box<Serving>>,
     /// The tasks of its creation, where it is created in the run.
     pub(crate) creation: Option<Creation>,
     /// What the steps of the plan have struck.
@@ -87,6 +90,7 @@ impl World {
             etcd: EtcdCluster::new(&plan, placement, runaways, key),
             clients: Clients::new(&plan, externals, future),
             cluster: ClusterState::new(&plan, |group, zone| vpc.lets_join(&plan, group, zone)),
+            serving: None,
             creation: tasks(&plan),
             faults: Faults::new(&plan),
             bill: bill(&plan),
@@ -137,6 +141,7 @@ impl World {
         self.pod_trace_begins(future);
         self.churn_begins(future);
         self.node_autoscaler_begins(future);
+        self.traffic_begins(future);
         self.await_step(0, future);
         self.etcd_storage_begins(future);
         self.etcd_turn(SimTime::ZERO, None, future, |etcd, turn| etcd.begin(turn));
@@ -395,6 +400,7 @@ impl Model for World {
             Event::GroupUpdate(update, step) => self.group_update(now, update, step, future),
             Event::Creation(task, step) => self.creation(now, task, step, future),
             Event::Fargate(generation, step) => self.fargate(now, generation, step, future),
+            Event::Traffic(step) => self.traffic(now, step, future),
             Event::FargatePatch(step) => self.fargate_patch(now, step, future),
         }
     }

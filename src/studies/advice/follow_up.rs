@@ -52,7 +52,7 @@ pub fn follow_up(
         document.follow_up.missed_runs.extend(record.map(|record| Record { series: Vec::new(), ..record }));
     }
     let Some(mut run) = run_within(&plan, 0, EVENTS / 2, &study)? else { return Ok(()) };
-    let affordable = (EVENTS / work(&mut run).max(1)) as u32;
+    let affordable = (EVENTS / run.work().max(1)) as u32;
     document.follow_up.other_zones = other_zones(elsewhere, affordable, &study)?;
     if !missed.is_empty() && affordable > RUNS {
         document.follow_up.fix = fix(&plan, &document.findings, resolve, affordable - RUNS, &study)?;
@@ -83,16 +83,11 @@ fn run_within(plan: &Arc<Plan>, replication: u32, events: u64, study: &Study<'_>
             return Err(StudyError::Interrupted);
         }
         run.run_until(until).map_err(|stuck| StudyError::Stuck { replication, stuck })?;
-        if work(&mut run) > events {
+        if run.work() > events {
             return Ok(None);
         }
     }
     Ok(Some(run))
-}
-
-/// What a run has cost so far, in events.
-fn work(run: &mut Run) -> u64 {
-    run.costs().events
 }
 
 fn trial(plan: &Arc<Plan>, runs: u32, study: &Study<'_>) -> Result<Trial, StudyError> {

@@ -2,6 +2,7 @@
 
 mod network;
 mod nodes;
+mod traffic;
 mod workloads;
 
 use sim_eks::Plan;
@@ -18,6 +19,13 @@ pub struct Remedy {
 
 /// Every kind of remedy; each says whether it applies. The most common ones come first.
 const KINDS: &[fn(&Plan) -> Option<Remedy>] = &[
+    traffic::pre_stop_and_gate,
+    traffic::retry_budget,
+    traffic::keep_alive_pings,
+    traffic::client_retries,
+    traffic::twice_the_pods,
+    traffic::faster_checks,
+    traffic::prefer_close,
     network::nat_in_each_zone,
     network::both_endpoints,
     nodes::one_more_in_each_zone,

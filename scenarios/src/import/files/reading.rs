@@ -12,6 +12,7 @@ pub(super) enum Place {
     Spec,
     Status,
     Container,
+    Variable,
     Volume,
     Elsewhere,
 }
@@ -35,7 +36,9 @@ impl Place {
             (Status, "phase" | "allocatable" | "capacity" | "nodeInfo") => Some(Elsewhere),
             (Status, _) => None,
             (Spec | Elsewhere, "containers" | "initContainers" | "ephemeralContainers") => Some(Container),
-            (Container, "env" | "envFrom" | "volumeMounts" | "securityContext") => None,
+            (Container, "env") => Some(Variable),
+            (Variable, "valueFrom") => None,
+            (Container, "envFrom" | "volumeMounts" | "securityContext") => None,
             (Container, "terminationMessagePath" | "terminationMessagePolicy") => None,
             (Spec | Elsewhere, "volumes") => Some(Volume),
             (Volume, "projected" | "configMap" | "secret" | "downwardAPI") => None,

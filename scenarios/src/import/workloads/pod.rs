@@ -7,6 +7,7 @@ use super::placing::{Neighbour, neighbours, placing};
 use super::remarks::Remarks;
 use super::resources::{Requests, show_bytes};
 use super::selectors::Labels;
+use super::serving::{Links, serving};
 use super::start::start;
 use super::storage::Claim;
 use crate::scenario::quantity::show_cpu;
@@ -26,6 +27,7 @@ pub(super) struct Pod {
     pub priority_class: Option<(String, Line)>,
     /// The image and the arguments of their first container.
     pub program: Program,
+    pub links: Links,
     pub remarks: Remarks,
 }
 
@@ -74,6 +76,7 @@ impl Pod {
             neighbours: neighbours(spec, namespace, &mut remarks),
             claims: claims(spec),
             program: program(spec),
+            links: serving(spec, &mut table),
             requests,
             labels,
             table,
@@ -90,6 +93,9 @@ fn set_requests(requests: Requests, spec: Part<'_>, table: &mut Table) {
     // An init container may request more than the limits of the containers after it.
     if let Some(limit) = requests.memory_limit.filter(|limit| *limit > 0 && *limit >= requests.memory) {
         table.text("memory_limit", line, show_bytes(limit));
+    }
+    if let Some(limit) = requests.milli_cpu_limit.filter(|limit| *limit > 0 && *limit >= requests.milli_cpu) {
+        table.text("cpu_limit", line, show_cpu(limit));
     }
     if requests.gpus > 0 {
         table.count("gpus", line, requests.gpus);

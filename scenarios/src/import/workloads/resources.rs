@@ -14,6 +14,8 @@ pub(super) struct Requests {
     pub memory: u64,
     /// Bytes, if each of its containers has a limit.
     pub memory_limit: Option<u64>,
+    /// Thousandths of a core, if each of its containers has a limit.
+    pub milli_cpu_limit: Option<u64>,
     pub gpus: u64,
 }
 
@@ -30,7 +32,8 @@ impl Requests {
         Requests {
             milli_cpu: whole(pod_sum(spec, "cpu", request)),
             memory: bytes(pod_sum(spec, "memory", request)),
-            memory_limit: is_limited(spec).then(|| bytes(pod_sum(spec, "memory", limit))),
+            memory_limit: is_limited(spec, "memory").then(|| bytes(pod_sum(spec, "memory", limit))),
+            milli_cpu_limit: is_limited(spec, "cpu").then(|| whole(pod_sum(spec, "cpu", limit))),
             gpus: whole(pod_sum(spec, "nvidia.com/gpu", request) / 1_000),
         }
     }
@@ -80,9 +83,9 @@ fn quantity(amounts: Part<'_>, resource: &str) -> Option<u128> {
     parse(amounts.get(resource)?.node.text()?).map(|(thousandths, _)| thousandths)
 }
 
-fn is_limited(spec: Part<'_>) -> bool {
+fn is_limited(spec: Part<'_>, resource: &str) -> bool {
     let mut lasting = spec.items("containers").chain(spec.items("initContainers").filter(|init| is_sidecar(*init)));
-    limit(spec, "memory").is_some() || lasting.all(|container| limit(container, "memory").is_some())
+    limit(spec, resource).is_some() || lasting.all(|container| limit(container, resource).is_some())
 }
 
 /// Notes amounts that are none, or hardly meant, and containers without requests.

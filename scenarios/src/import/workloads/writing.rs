@@ -6,6 +6,7 @@ use super::BUILT_IN;
 use super::owners::{Key, Kind, Owners, Source, Workload};
 use super::placing::Neighbour;
 use super::selectors::Labels;
+use super::traffic::Traffic;
 use crate::scenario::tree::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,15 +24,15 @@ const PLACING: [(&str, &str); 9] = [
 ];
 
 /// Lists of a scenario, in its order.
-const LISTS: [&str; 3] = ["deployments", "jobs", "daemon_sets"];
+const LISTS: [&str; 6] = ["deployments", "jobs", "daemon_sets", "services", "load_balancers", "calls"];
 
 /// Writes all workloads, in the order of the files.
-pub(super) fn write(owners: Owners, scenario: &mut Table, told: &mut Told) {
+pub(super) fn write(owners: Owners, traffic: &Traffic, scenario: &mut Table, told: &mut Told) {
     let mut workloads: Vec<(Key, Workload)> = owners.workloads.into_iter().collect();
     workloads.sort_by_key(|(_, workload)| workload.pod.table.line());
     let names = names(&workloads);
     let neighbourhood = Neighbourhood::of(&workloads, &names);
-    let mut lists: BTreeMap<&str, Vec<Table>> = BTreeMap::new();
+    let mut lists = BTreeMap::from(traffic.tables(&workloads, &neighbourhood, told));
     for (index, ((key, mut workload), name)) in workloads.into_iter().zip(names).enumerate() {
         neighbourhood.place(index, &key, &mut workload);
         let table = table(&key, name, &mut workload);
@@ -39,7 +40,7 @@ pub(super) fn write(owners: Owners, scenario: &mut Table, told: &mut Told) {
         workload.pod.remarks.tell(told);
     }
     for list in LISTS {
-        if let Some(tables) = lists.remove(list) {
+        if let Some(tables) = lists.remove(list).filter(|tables| !tables.is_empty()) {
             let line = tables[0].line();
             scenario.tables(list, line, tables);
         }
@@ -92,17 +93,17 @@ fn leave_out(kind: Kind, other: &Entry, workload: &mut Workload) {
     }
 }
 
-/// A Deployment or StatefulSet that affinities may be about.
-struct Home {
-    index: usize,
+/// A Deployment or StatefulSet that affinities and Services may be about.
+pub(super) struct Home {
+    pub index: usize,
     namespace: String,
     labels: Labels,
     /// Its name, with its namespace where that is not unique.
-    name: String,
+    pub name: String,
 }
 
 /// All of them, and the places of those that have a label: a large cluster has thousands, each with affinities.
-struct Neighbourhood {
+pub(super) struct Neighbourhood {
     homes: Vec<Home>,
     by_label: BTreeMap<(String, String), Vec<usize>>,
 }
@@ -127,6 +128,16 @@ impl Neighbourhood {
             }
         }
         Neighbourhood { homes, by_label }
+    }
+
+    /// The workloads whose pods a Service selects; none without a selector.
+    pub fn selected(&self, namespace: &str, selector: &Labels) -> Vec<&Home> {
+        let with = |(key, value): (&String, &String)| self.by_label.get(&(key.clone(), value.clone()));
+        let fewest = selector.iter().filter_map(with).min_by_key(|places| places.len());
+        let is_selected = |home: &&Home| {
+            home.namespace == namespace && selector.iter().all(|(key, value)| home.labels.get(key) == Some(value))
+        };
+        fewest.into_iter().flatten().map(|place| &self.homes[*place]).filter(is_selected).collect()
     }
 
     /// The workloads whose pods an affinity is about.

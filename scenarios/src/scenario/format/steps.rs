@@ -135,6 +135,33 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
         },
     ),
     (
+        "load_balancer.controller_down",
+        &Shape {
+            about: "With traffic: no target of a load balancer is registered or deregistered, and no readiness gate opens.",
+            keys: &[AT, LASTS],
+        },
+    ),
+    (
+        "load_balancer.checks_fail",
+        &Shape {
+            about: "With traffic: health checks of all load balancers fail at random.",
+            keys: &[key("share", Text, Refused, "The share of checks that fail, such as \"50%\"."), AT, LASTS],
+        },
+    ),
+    (
+        "deployment.impair",
+        &Shape {
+            about: "With traffic: the pods of a Deployment are slow, or answer with errors.",
+            keys: &[
+                key("deployment", Text, Refused, "Its name, with its namespace where that is not unique."),
+                key("slowdown", Text, Default("1x"), "The factor on its service times, 1x to 1000x."),
+                key("errors", Text, Default("0%"), "The share of its requests that end in a 500."),
+                AT,
+                LASTS,
+            ],
+        },
+    ),
+    (
         "sts.slow",
         &Shape {
             about: "The Security Token Service of the region is slow.",

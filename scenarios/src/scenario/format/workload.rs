@@ -2,6 +2,7 @@
 
 use super::Absent::{Default, Refused, Then};
 use super::Kind::*;
+use super::traffic::PROBE;
 use super::{Key, MANY, Shape, key};
 
 const PRIORITY: Key = key(
@@ -222,8 +223,80 @@ pub(super) static DEPLOYMENT: Shape = Shape {
             Then("as controllers.max_unavailable says"),
             "Rolling update: pods of the wanted number that need not be available, \"1\" or \"25%\" of replicas; \"100%\" beside a max_surge of \"0\" for the strategy Recreate.",
         ),
+        key(
+            "workers",
+            Count(1, 10_000),
+            Then("as server.workers says"),
+            "With traffic: requests that a pod works on at once.",
+        ),
+        key(
+            "queue",
+            Count(0, MANY),
+            Then("as server.queue says"),
+            "With traffic: requests that may wait for a worker.",
+        ),
+        key(
+            "service_time",
+            Text,
+            Then("as server.service_time says"),
+            "With traffic: a request's own time in a pod, such as \"20ms\" or \"lognormal(median 20ms, p95 80ms)\".",
+        ),
+        key(
+            "cpu_per_request",
+            Duration,
+            Then("load divided by the first rate, or as server.cpu_per_request says"),
+            "With traffic: the mean CPU time of a request, as part of its service time.",
+        ),
+        key(
+            "cpu_limit",
+            Cpu,
+            Then("the CPU of its node"),
+            "With traffic: the CPU limit of one pod, which throttles it.",
+        ),
+        key(
+            "blocking",
+            Flag,
+            Default("false"),
+            "With traffic: whether a worker stays busy during its calls, as in a thread pool.",
+        ),
+        key("keep_alive", Duration, Then("for ever"), "With traffic: how long the server keeps an idle connection."),
+        key(
+            "request_bytes",
+            Count(0, 1_000_000_000),
+            Then("as server.request_bytes says"),
+            "With traffic: bytes of a request and its response together.",
+        ),
+        key(
+            "on_sigterm",
+            OneOf(&["drain", "exit", "ignore"]),
+            Default("drain"),
+            "With traffic: whether on SIGTERM the server closes its port and finishes its requests, drops them, or keeps accepting until the pod ends.",
+        ),
+        key(
+            "readiness_probe",
+            Table(&PROBE),
+            Then("load does not matter"),
+            "With traffic: the probe that makes an overloaded pod unready.",
+        ),
+        key(
+            "liveness_probe",
+            Table(&PROBE),
+            Then("load does not matter"),
+            "With traffic: the probe that restarts an overloaded pod.",
+        ),
+        key(
+            "credentials",
+            OneOf(&["irsa", "pod-identity"]),
+            Then("none"),
+            "With traffic: where a new pod gets the AWS credentials that it needs before it serves.",
+        ),
         key("load", Cpu, Then("no matter"), "CPU that all its pods use together, spread evenly."),
-        key("hpa_max", Count(1, MANY), Then("no autoscaler"), "HorizontalPodAutoscaler: most pods; it needs a load."),
+        key(
+            "hpa_max",
+            Count(1, MANY),
+            Then("no autoscaler"),
+            "HorizontalPodAutoscaler: most pods; it needs a load, or traffic.",
+        ),
         key("hpa_min", Count(1, MANY), Default("1"), "HorizontalPodAutoscaler: fewest pods."),
         key(
             "hpa_target",

@@ -29,6 +29,7 @@ impl World {
         if !self.zones.lose_power(zone, now, cause) {
             return;
         }
+        self.traffic_follows_surroundings(now);
         self.zone_power_lost(now, zone, cause, future);
         self.hosts_die(now, zone);
         if self.api.nlb.has_node(zone) {

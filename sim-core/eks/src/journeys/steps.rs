@@ -50,6 +50,7 @@ impl World {
             let change = self.plan.steps[index as usize].change.clone();
             self.aws_may_notice(now, index, &change, false, future);
             self.step_ends(now, index, future);
+            self.traffic_follows_surroundings(now);
         }
     }
 
@@ -61,7 +62,10 @@ impl World {
         self.bill_stands(now);
         self.faults.first = self.faults.first.or(change.is_fault().then_some(now));
         self.aws_may_notice(now, index, change, true, future);
+        let known = self.probes.timeline.count_of_facts();
         self.takes_place(now, index, change, future);
+        self.faults.latest = self.probes.timeline.fact_at(known).or(self.faults.latest);
+        self.traffic_follows_surroundings(now);
     }
 
     /// The API server rejects the write of an administrator, who keeps trying if the step is the plan's.
@@ -140,6 +144,7 @@ impl World {
             Change::ForceDeletePods { deployment } => {
                 self.force_delete(now, index, DeploymentId(deployment as u32), future);
             }
+            Change::Traffic { what, .. } => self.traffic_fault_begins(now, index, what),
             Change::WebhookTrouble { webhook, trouble, .. } => self.webhook_fails(now, index, webhook, trouble),
             Change::StartWorkload { workload } => self.workload_is_deployed(now, index, workload as u32, future),
             Change::RestartWorkload { workload } => self.workload_restarts(now, workload as u32, future),
@@ -213,6 +218,7 @@ impl World {
             Change::ZoneImpairment { .. } => self.zone_cleared(now, index),
             Change::ZoneCut { zone, internet, .. } => self.zone_reached_again(now, index, zone, internet, future),
             Change::CapacityShortage { .. } => self.capacity_returns(now, index),
+            Change::Traffic { .. } => self.traffic_fault_ends(now, index),
             Change::WebhookTrouble { webhook, .. } => self.webhook_recovers(now, index, webhook),
         }
     }

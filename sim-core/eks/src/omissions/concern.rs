@@ -43,6 +43,9 @@ pub(super) enum Concern {
     /// Security groups are not those that EKS and eksctl make.
     Rules,
     SelfManagedNodes,
+    /// Applications get requests, or get none.
+    Traffic,
+    NoTraffic,
     Upgrades,
     Volumes,
     Webhooks,
@@ -94,6 +97,8 @@ impl Concern {
                     || changes(|it| matches!(it, Change::SecurityRule { .. }))
             }
             Concern::SelfManagedNodes => groups(|group| !group.managed && group.pool.is_none()),
+            Concern::Traffic => plan.has_traffic(),
+            Concern::NoTraffic => !plan.has_traffic(),
             Concern::Upgrades => {
                 changes(|it| matches!(it, Change::UpgradeControlPlane | Change::UpdateNodeGroup { .. }))
             }

@@ -1,5 +1,6 @@
 //! What can be made to happen to a cluster while it runs: faults, and what people change.
 
+use crate::plan::traffic::TrafficFault;
 use crate::plan::{AwsService, Deployment, EndpointAccess, Plan, Rule, StorageChange, WebhookTrouble, ZoneId};
 use crate::quantity::{Tier, counted};
 use serde::{Deserialize, Serialize};
@@ -198,6 +199,13 @@ pub enum Change {
         /// How long; `None` is for good.
         lasts: Option<SimDuration>,
     },
+    /// Something goes wrong that only the requests of applications notice.
+    Traffic {
+        /// What.
+        what: TrafficFault,
+        /// How long; `None` is for good.
+        lasts: Option<SimDuration>,
+    },
     /// A Deployment is scaled.
     ScaleDeployment {
         /// Index in [`Plan::deployments`].
@@ -362,6 +370,7 @@ impl Change {
             | Change::ZoneImpairment { lasts, .. }
             | Change::ZoneCut { lasts, .. }
             | Change::WebhookTrouble { lasts, .. }
+            | Change::Traffic { lasts, .. }
             | Change::EtcdMemberLoss { lasts, .. }
             | Change::OutOfService { lasts, .. }
             | Change::EtcdStorage { lasts, .. }
@@ -449,6 +458,7 @@ impl Change {
             | Change::CapacityShortage { .. }
             | Change::ServiceEndpointLoss { .. }
             | Change::WebhookTrouble { .. }
+            | Change::Traffic { .. }
             | Change::LeakMemory { .. } => true,
             Change::ZonalShift { .. }
             | Change::ShiftCluster { .. }
@@ -591,6 +601,7 @@ impl Plan {
                 let how = if *force { ", by force" } else { "" };
                 format!("managed node group {name} is updated, {max_unavailable} of its nodes at a time{how}")
             }
+            Change::Traffic { what, .. } => what.describe(self),
             Change::PatchFargate => "EKS patches Fargate, zone by zone".to_owned(),
             Change::NewAmi { node_pool } => format!("Karpenter finds a new AMI{}", group("for", node_pool)),
             Change::DrainNodes { node_group, nodes } => {

@@ -80,11 +80,23 @@ impl Plan {
         things.extend(agents.map(|agent| Thing::of(format!("client {}", agent.name), "yes".to_owned(), agent)));
         let webhooks = self.webhooks.iter();
         things.extend(webhooks.map(|hook| Thing::of(format!("webhook {}", hook.name), "yes".to_owned(), hook)));
+        things.extend(self.traffic.things());
         things.extend(self.steps.iter().map(|step| {
             let at = show_duration(step.at - SimTime::ZERO);
             Thing::new(format!("{} at {at}", self.describe(&step.change)), "yes")
         }));
         things
+    }
+}
+
+impl super::traffic::Traffic {
+    fn things(&self) -> impl Iterator<Item = Thing> {
+        let sources = self.sources.iter().map(|it| Thing::of(format!("traffic {}", it.name), it.demand.describe(), it));
+        let servers = self.servers.iter().map(|it| Thing::of(format!("service {}", it.name), "yes".to_owned(), it));
+        let balancers = self.load_balancers.iter();
+        let balancers =
+            balancers.map(|it| Thing::of(format!("load balancer {}", it.name), it.kind.name().to_owned(), it));
+        sources.chain(servers).chain(balancers)
     }
 }
 

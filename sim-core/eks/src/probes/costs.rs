@@ -2,6 +2,8 @@
 //!
 //! A sum is not known where one of its lines has no price. Idle cost is a part of the instances' cost, not beside it.
 
+mod traffic;
+
 use crate::measures::measure;
 use crate::parameters::CostParameters;
 use crate::plan::{AwsService, NodeGroup, Offering, Plan};

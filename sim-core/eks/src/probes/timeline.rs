@@ -68,6 +68,21 @@ impl Timeline {
         known
     }
 
+    /// When the newest fact first happened.
+    pub(crate) fn newest(&self) -> SimTime {
+        self.facts.last().map_or(SimTime::ZERO, |fact| fact.first)
+    }
+
+    /// The number of facts so far.
+    pub(crate) fn count_of_facts(&self) -> usize {
+        self.facts.len()
+    }
+
+    /// The fact at an index, if there is one yet.
+    pub(crate) fn fact_at(&self, index: usize) -> Cause {
+        self.facts.get(index).map(|fact| FactId::at(fact.id))
+    }
+
     /// How much the latest fact of one of these kinds about a subject weighs.
     pub fn weight_of_latest(&self, subject: u64, kinds: &[&str]) -> Option<Weight> {
         let all = self.last_of.iter().filter(|((_, of, kind), _)| *of == subject && kinds.contains(kind));

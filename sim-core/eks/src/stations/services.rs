@@ -16,4 +16,5 @@ pub mod pods;
 pub mod registry;
 pub mod replica_set;
 pub mod service;
+pub(crate) mod serving;
 pub mod stateful_set;

@@ -18,6 +18,8 @@ pub(crate) struct Faults {
     pub stories: Vec<Cause>,
     /// When the first fault struck.
     pub first: Option<SimTime>,
+    /// The first fact of the latest fault, change or surge of traffic.
+    pub latest: Cause,
 }
 
 impl Faults {
@@ -29,6 +31,7 @@ impl Faults {
             held_down: Vec::new(),
             stories: vec![None; plan.cluster.zones.len()],
             first: None,
+            latest: None,
         }
     }
 }

@@ -78,6 +78,7 @@ pub fn story(nodes: u32) -> Story {
         }],
     };
     let plan = Plan {
+        traffic: Default::default(),
         scenario: "story".to_owned(),
         title: "A story".to_owned(),
         question: "What happens?".to_owned(),

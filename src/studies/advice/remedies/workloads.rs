@@ -100,7 +100,7 @@ pub(super) fn webhooks_fail_open(plan: &Plan) -> Option<Remedy> {
 }
 
 /// A remedy that sets keys of the workloads that it applies to; its name ends with them.
-fn for_each(
+pub(super) fn for_each(
     plan: &Plan,
     name: &str,
     applies: impl Fn(&Deployment) -> bool,
@@ -134,6 +134,6 @@ fn must_spread(of: &Deployment) -> bool {
     of.spread_zones || of.control.placing.zone_skew.is_some()
 }
 
-fn set(of: &Deployment, key: &str) -> String {
+pub(super) fn set(of: &Deployment, key: &str) -> String {
     format!("deployments.{}.{key}", quoted(&format!("{}/{}", of.namespace, of.name)))
 }

@@ -52,7 +52,9 @@ registry = "public"
 image_pull_policy = "Always"
 readiness_initial_delay = "20s"
 readiness_period = "15s"
-termination_grace = "5s""#;
+termination_grace = "5s"
+cpu_limit = "300m"
+readiness_probe = { "period" = "15s", "timeout" = "1s" }"#;
     assert_eq!(first, expected);
     assert_eq!(
         imported.told(),

@@ -70,7 +70,8 @@ impl World {
         let bounds = planned.control.autoscaler?;
         let hpa = &self.plan.parameters.hpa;
         let phase = hpa.metrics_period.scaled(self.key.draw(SCRAPE, 0, 0).uniform());
-        let used_milli_cpu = self.cluster.loads[deployment.index()].known(now, hpa.metrics_period, phase)?;
+        let load = self.cluster.loads[deployment.index()].known(now, hpa.metrics_period, phase);
+        let used_milli_cpu = self.cpu_with_traffic(deployment, load)?;
         let state = &self.cluster.deployments[deployment.index()];
         let sets = state.sets().iter();
         let ready = sets.map(|set| self.cluster.replica_sets[set.index()].has().ready).sum();

@@ -68,6 +68,7 @@ impl World {
             let mut draw = self.key.draw(ENDPOINT, entity, ordinal);
             let propagation = self.plan.parameters.pod.endpoint_propagation.duration(&mut draw);
             future.schedule(now + propagation, Event::Pod(pod, life, step));
+            self.traffic_follows_endpoint(now, pod);
         }
     }
 

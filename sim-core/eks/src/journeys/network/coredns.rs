@@ -9,7 +9,7 @@ use crate::ids::PodId;
 use crate::parameters::CorednsParameters;
 use crate::probes::coredns::Names;
 use crate::record::Weight;
-use crate::stations::services::coredns::{DnsSettings, Offered, Replica, serve_repeated};
+use crate::stations::services::coredns::{DnsSettings, Offered, Replica, Served, serve_repeated};
 use crate::stations::services::pod::Containers;
 use crate::world::World;
 use sim_kernel::SimTime;
@@ -45,6 +45,29 @@ impl World {
         }
     }
 
+    /// The replicas that are listed, and what they make of so many names a second.
+    fn dns_serves(&self, names: f64) -> (Vec<Replica>, Served) {
+        let parameters = &self.plan.parameters.coredns;
+        let replicas = self.network.coredns.listed().iter().filter_map(|pod| {
+            let state = &self.cluster.pods[pod.index()];
+            let answers = matches!(state.containers(), Containers::Running | Containers::Stopping);
+            Some(Replica { node: state.node?, answers })
+        });
+        let replicas: Vec<Replica> = replicas.collect();
+        let (first, attempts) = (offered(names, parameters), parameters.client_attempts as u32);
+        let served = serve_repeated(first, &replicas, &dns_settings(parameters), attempts);
+        (replicas, served)
+    }
+
+    /// The share of the queries for the cluster's own names that get no answer now.
+    pub(crate) fn dns_loss(&self) -> f64 {
+        let Some(coredns) = self.network.coredns.deployment() else { return 0.0 };
+        let all: u32 = self.cluster.deployments.iter().map(|of| of.serving).sum();
+        let askers = all - self.cluster.deployments[coredns.index()].serving;
+        let names = f64::from(askers) * self.plan.parameters.coredns.names_per_second;
+        self.dns_serves(names.max(1.0)).1.lost_by_replicas
+    }
+
     /// Once in a window: what CoreDNS made of the queries since the last look.
     pub(crate) fn look_at_dns(&mut self, now: SimTime) {
         let Some(coredns) = self.network.coredns.deployment() else { return };
@@ -57,14 +80,7 @@ impl World {
             return; // nobody is served who would tell
         }
         let names = f64::from(askers) * parameters.names_per_second;
-        let replicas = self.network.coredns.listed().iter().filter_map(|pod| {
-            let state = &self.cluster.pods[pod.index()];
-            let answers = matches!(state.containers(), Containers::Running | Containers::Stopping);
-            Some(Replica { node: state.node?, answers })
-        });
-        let replicas: Vec<Replica> = replicas.collect();
-        let (first, attempts) = (offered(names, parameters), parameters.client_attempts as u32);
-        let served = serve_repeated(first, &replicas, &dns_settings(parameters), attempts);
+        let (replicas, served) = self.dns_serves(names);
         let names = names_by_answer(names, parameters);
         let Some(loses) = self.probes.coredns.look(now, names, served) else { return };
         let living = replicas.iter().filter(|replica| replica.answers).count();

@@ -9,7 +9,7 @@
 //! it expires, or the zone has recovered -> all of that is taken back
 //! ```
 //!
-//! Fargate and the control plane have no part in it. Left out: load balancers of applications.
+//! Fargate and the control plane have no part in it. The load balancers of applications follow (`journeys/traffic`).
 
 use crate::aim::Aim;
 use crate::cause::Cause;

@@ -297,6 +297,7 @@ impl World {
 
     /// The kubelet and the containers of an instance that ends.
     pub(crate) fn leave_no_life(&mut self, now: SimTime, node: NodeId, lived: bool) {
+        self.traffic_follows_node(now, node);
         if lived {
             self.kubelet_dies(now, node);
         }

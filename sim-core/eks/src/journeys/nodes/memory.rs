@@ -164,6 +164,11 @@ impl World {
         self.probes.timeline.note(now, Weight::Step, cause, kind, u64::from(workload.0), note);
         self.cluster.pods[pod.index()].story = cause; // so that further kills are counted with this one
         self.cluster.memory.killed += 1;
+        self.container_restarts(now, pod, future);
+    }
+
+    /// A pod's container is killed; its kubelet starts it again, after a pause that doubles each time.
+    pub(crate) fn container_restarts(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
         self.change_pod(now, pod, Pod::crashes);
         let parameters = &self.plan.parameters.pod;
         let (base, max) = (parameters.restart_backoff_base, parameters.restart_backoff_max);

@@ -84,6 +84,7 @@ impl World {
             let stop = self.plan.pod_start(state.deployment).stop;
             let stopped = told + stop.takes(self.plan.parameters.pod.termination_grace).min(grace);
             self.change_pod(now, pod, Pod::stops);
+            self.pre_stop_begins(now + told, pod, future);
             future.schedule(now + stopped, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Stopped));
             last = last.max(stopped);
         }

@@ -41,6 +41,7 @@ impl World {
             PodStep::Started => self.pod_changes(now, pod, PodChange::Started, None, future),
             PodStep::FinishSeen => self.finish_is_seen(now, pod, future),
             PodStep::Ungated => self.gate_is_lifted(now, pod, future),
+            PodStep::Ready if self.waits_for_credentials(now, pod, future) => {}
             PodStep::Ready => self.pod_changes(now, pod, PodChange::Runs, None, future),
             PodStep::Stopped => self.pod_changes(now, pod, PodChange::Stopped, None, future),
             PodStep::Published | PodStep::Withdrawn => self.rules_change(now, pod),
@@ -77,6 +78,10 @@ impl World {
             (Object::Bound, Containers::Stopped) => {
                 self.report(now, pod, node, Aim::ReportPodFinished(pod), future);
             }
+            (Object::Bound, Containers::Running) if self.is_kept_unready(pod) => match state.is_ready() {
+                true => self.report(now, pod, node, Aim::ReportPodUnready(pod), future),
+                false => self.containers_are_ready(now, pod),
+            },
             (Object::Bound, Containers::Running) if !state.is_ready() => {
                 self.report(now, pod, node, Aim::ReportPodReady(pod), future);
             }
@@ -85,6 +90,7 @@ impl World {
             }
             (Object::Terminating, Containers::Starting | Containers::Started | Containers::Running) => {
                 self.change_pod(now, pod, Pod::stops);
+                self.pre_stop_begins(now, pod, future);
                 let state = &self.cluster.pods[pod.index()];
                 let life = state.life();
                 let stop = self.plan.pod_start(state.deployment).stop;

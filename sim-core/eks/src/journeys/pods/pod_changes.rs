@@ -55,6 +55,8 @@ impl World {
         let state = &mut self.cluster.pods[pod.index()];
         let before = state.standing();
         change(state);
+        self.traffic_follows_pod(now, pod);
+        let state = &mut self.cluster.pods[pod.index()];
         let zone = state.node.map_or(ZoneId(0), |node| self.cluster.nodes[node.index()].zone);
         state.is_cut_off = self.cluster.cut_off.contains(zone);
         let after = state.standing();

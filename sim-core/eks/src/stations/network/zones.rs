@@ -173,6 +173,12 @@ impl Zones {
         crossed.fold(self.mean(a, b), |way, impairment| way + SimDuration::from_secs_f64(impairment.latency.mean()))
     }
 
+    /// The mean latency that impaired zones add to a leg.
+    pub(crate) fn mean_added_latency(&self, leg: Leg) -> SimDuration {
+        let crossed = self.impairments.iter().filter(|impairment| crosses(leg, impairment.zone));
+        crossed.fold(SimDuration::ZERO, |sum, impairment| sum + SimDuration::from_secs_f64(impairment.latency.mean()))
+    }
+
     /// Mean delay over a leg that nothing impairs.
     pub fn mean_of(&self, leg: Leg) -> SimDuration {
         self.delay_of(leg).mean

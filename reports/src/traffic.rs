@@ -1,0 +1,190 @@
+//! What the users of services saw: the table of requests, and why they failed or were slow.
+
+use crate::Document;
+use crate::numbers::{NONE, show};
+use crate::reason::Reason;
+use crate::story::{self, clock};
+use crate::table::{Side, Table, Tone};
+use crate::text::harmless;
+use sim_eks::record::{FailedRequests, FailureCause, Symptom, failure_in_words, is_about_requests, request_measures};
+use sim_eks::{Plan, Record};
+use sim_study::Unit;
+use std::cmp::Reverse;
+
+/// The ends of the measures in the table, with their headings.
+const COLUMNS: [(&str, &str); 6] = [
+    ("availability", "answered"),
+    ("failed", "failed"),
+    ("worst_minute", "worst minute"),
+    ("latency.p50", "p50"),
+    ("latency.p95", "p95"),
+    ("latency.p99", "p99"),
+];
+/// The most sources, and the most called services, in the summary.
+const ROWS: usize = 3;
+/// The most causes in a reason.
+const CAUSES: usize = 2;
+/// The share of requests that have to wait for it to show in the 99th percentile.
+const TELLING: f64 = 0.01;
+
+/// The headings and rows of the table of requests: sources, the parts of the run, then the called services that failed most.
+/// `most` limits the sources and the services. No rows without traffic.
+pub(crate) fn rows(document: &Document, most: usize) -> (Vec<String>, Vec<Vec<String>>) {
+    let traffic = &document.plan.traffic;
+    let mean = |name: String| story::measure(&document.findings.total, &name).and_then(|it| Some((it.unit, it.mean?)));
+    let row = |label: String, whose: &str, phase: &str| {
+        mean(format!("{whose}.failed{phase}"))?;
+        let cells = COLUMNS.map(|(what, _)| match mean(format!("{whose}.{what}{phase}")) {
+            Some((unit, value)) => show(unit, value),
+            None => NONE.to_owned(),
+        });
+        Some(std::iter::once(label).chain(cells).collect())
+    };
+    let sources = traffic.sources.iter().take(most).map(|source| {
+        let way = source.load_balancer.and_then(|index| traffic.load_balancers.get(index));
+        let label = format!("{}, {}", harmless(&source.name), way.map_or("ClusterIP", |balancer| balancer.kind.name()));
+        row(label, &format!("traffic.{}", source.name), "")
+    });
+    let of = if traffic.sources.len() > 1 { "all, " } else { "  " };
+    let phases =
+        ["before", "during", "after"].map(|phase| row(format!("{of}{phase}"), "traffic", &format!(".{phase}")));
+    let called = traffic.servers.iter().enumerate().filter(|(index, _)| traffic.calls().any(|call| call.to == *index));
+    let mut called: Vec<&str> = called.map(|(_, server)| server.name.as_str()).collect();
+    called.sort_by_cached_key(|name| Reverse(mean(format!("service.{name}.failed")).map(|(_, failed)| failed as u64)));
+    let called = called
+        .iter()
+        .take(most)
+        .map(|name| row(format!("calls to {}", harmless(name)), &format!("service.{name}"), ""));
+    let heads = std::iter::once("Requests (mean of the runs)").chain(COLUMNS.map(|(_, heading)| heading));
+    (heads.map(str::to_owned).collect(), sources.chain(phases).chain(called).flatten().collect())
+}
+
+/// The table for the summary; `None` without traffic.
+pub(crate) fn table(document: &Document) -> Option<Table> {
+    let (heads, rows) = Some(rows(document, ROWS)).filter(|(_, rows)| !rows.is_empty())?;
+    let mut table = Table::new(&[&[Side::Left][..], &[Side::Right; COLUMNS.len()]].concat());
+    table.head(heads);
+    rows.into_iter().for_each(|row| table.row(row.into_iter().map(|cell| (Tone::Plain, cell)).collect()));
+    Some(table)
+}
+
+/// Why a measure about requests is what it is; `None` for other measures, and where nothing failed.
+pub(crate) fn reason(plan: &Plan, record: &Record, measure: &str) -> Option<Reason> {
+    let split = |what| Some((measure.strip_suffix(what)?.strip_suffix('.')?, what));
+    let (whose, what) = request_measures().find_map(split).filter(|_| is_about_requests(measure))?;
+    if what.starts_with("latency") || ["queued", "throttled"].contains(&what) {
+        return Some(why_slow(plan, record));
+    }
+    let is_meant = |failed: &&FailedRequests| match whose.strip_prefix("service.") {
+        Some(name) => name == name_of(plan, failed.to),
+        None => failed.sender == whose || whose == "traffic" && failed.sender.starts_with("traffic."),
+    };
+    let causes = by_cause(record.failed_requests.iter().filter(is_meant));
+    let (main, all) = (causes.first()?, causes.iter().map(|failed| failed.count).sum::<u64>());
+    let told = || causes.iter().take(CAUSES).filter(|failed| failed.count * 20 >= main.count);
+    let why = |failed: &FailedRequests| failure_in_words(failed.cause, name_of(plan, failed.at));
+    let clause = |failed: &FailedRequests| {
+        let part =
+            if failed.count == all { String::new() } else { format!("{} ", show(Unit::Count, failed.count as f64)) };
+        format!(
+            "{part}because {} ({}, {} to {})",
+            why(failed),
+            seen(failed.symptom),
+            clock(failed.first),
+            clock(failed.last)
+        )
+    };
+    let clauses = told().map(clause).collect::<Vec<_>>().join("; ");
+    let sentence = format!(
+        "in one run, {} failed{} {clauses}",
+        story::counted(all, "request"),
+        if causes.len() > 1 { ":" } else { "" }
+    );
+    let facts = told().flat_map(|failed| {
+        root(record, failed).into_iter().chain(failed.fact).chain(turning_facts(plan, record, failed))
+    });
+    Some(Reason::new(why(main), sentence).resting_on(facts))
+}
+
+fn name_of(plan: &Plan, server: usize) -> &str {
+    plan.traffic.servers.get(server).map_or("?", |server| &server.name)
+}
+
+/// Sums failures by cause and service, the most first; each has its most common symptom.
+fn by_cause<'r>(failures: impl Iterator<Item = &'r FailedRequests>) -> Vec<FailedRequests> {
+    let mut all: Vec<FailedRequests> = failures.cloned().collect();
+    all.sort_by_key(|failed| (failed.cause, failed.at, Reverse(failed.count)));
+    all.dedup_by(|next, sum| {
+        let is_same = (next.cause, next.at) == (sum.cause, sum.at);
+        if is_same {
+            (sum.count, sum.first, sum.last) =
+                (sum.count + next.count, sum.first.min(next.first), sum.last.max(next.last));
+        }
+        is_same
+    });
+    all.sort_by_key(|failed| Reverse(failed.count));
+    all
+}
+
+/// The fault or change that failures go back to.
+fn root(record: &Record, failed: &FailedRequests) -> Option<u32> {
+    std::iter::successors(failed.fact, |id| record.timeline.get(*id as usize)?.cause.filter(|cause| cause < id)).last()
+}
+
+/// The facts that start and end this kind of failure.
+fn turning_facts(plan: &Plan, record: &Record, failed: &FailedRequests) -> Vec<u32> {
+    let kinds: &[&str] = match failed.cause {
+        FailureCause::PortClosed | FailureCause::PodGone | FailureCause::PodKilled => {
+            &["traffic/sigterm", "traffic/restarted", "traffic/out-of-rotation"]
+        }
+        FailureCause::ZoneDark | FailureCause::NodeUnreachable | FailureCause::Network => {
+            &["traffic/unhealthy", "node/not-ready", "traffic/endpoint-removed"]
+        }
+        FailureCause::BalancerUnreachable => &["traffic/left-dns"],
+        FailureCause::NoTarget | FailureCause::NoEndpoint => {
+            &["traffic/endpoint-removed", "pod/evicted", "traffic/endpoint-added"]
+        }
+        FailureCause::QueueFull | FailureCause::Queueing | FailureCause::Throttled => &["traffic/endpoint-added"],
+        _ => &[],
+    };
+    let since =
+        root(record, failed).and_then(|id| record.timeline.get(id as usize)).map_or(failed.first, |fact| fact.first);
+    let own = format!("pod of {} ", name_of(plan, failed.at));
+    let facts =
+        || record.timeline.iter().filter(|fact| !fact.text.starts_with("pod of ") || fact.text.starts_with(&own));
+    kinds.iter().filter_map(|kind| Some(facts().find(|fact| fact.kind == *kind && fact.last >= since)?.id)).collect()
+}
+
+fn seen(symptom: Symptom) -> &'static str {
+    match symptom {
+        Symptom::Http500 => "HTTP 500",
+        Symptom::Http502 => "HTTP 502",
+        Symptom::Http503 => "HTTP 503",
+        Symptom::Http504 => "HTTP 504",
+        Symptom::Refused => "connection refused",
+        Symptom::Reset => "connection reset",
+        Symptom::ConnectTimeout => "connect time-out",
+        Symptom::Timeout => "time-out",
+        Symptom::NameNotResolved => "name not resolved",
+    }
+}
+
+/// Names the service where most requests waited, or else retries.
+fn why_slow(plan: &Plan, record: &Record) -> Reason {
+    let value = |name: &str| record.measures.iter().find(|it| it.name == name).and_then(|it| it.value).unwrap_or(0.0);
+    let waits = plan.traffic.servers.iter().flat_map(|server| {
+        let kinds = [("queued", "a worker"), ("throttled", "CPU")];
+        kinds.map(|(measure, what)| (value(&format!("service.{}.{measure}", server.name)), &server.name, what))
+    });
+    let retries = value("traffic.retries");
+    Reason::plain(match waits.max_by(|one, other| one.0.total_cmp(&other.0)).filter(|(share, ..)| *share >= TELLING) {
+        Some((share, name, what)) => format!("{:.0} % of the requests to {name} waited for {what}", share * 100.0),
+        None if retries > TELLING * value("traffic.answered") => {
+            format!("clients retried {} times", show(Unit::Count, retries))
+        }
+        None => {
+            "hardly any request waited for a worker or for CPU: the time goes to service times, calls and the network"
+                .to_owned()
+        }
+    })
+}

@@ -1,0 +1,244 @@
+//! Services and Ingresses, the workloads behind them, and the calls that the environments of pods suggest.
+
+mod annotations;
+mod calls;
+
+use super::super::Told;
+use super::super::table::Table;
+use super::owners::{Key, Workload};
+use super::part::Part;
+use super::remarks::{Remarks, about};
+use super::selectors::Labels;
+use super::writing::{Home, Neighbourhood};
+use crate::scenario::tree::Line;
+use annotations::Balancer;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A namespace and a name.
+type Name = (String, String);
+
+/// The most tables that a scenario takes in a list.
+const TABLES_MAX: usize = 10_000;
+
+/// What is known of Services and Ingresses so far.
+#[derive(Debug, Default)]
+pub(super) struct Traffic {
+    services: BTreeMap<Name, Service>,
+    ingresses: BTreeMap<Name, Ingress>,
+    /// The namespaces whose pods get readiness gates.
+    gated: BTreeSet<String>,
+    /// The ServiceAccounts that have an IAM role.
+    roles: BTreeMap<Name, Line>,
+}
+
+#[derive(Debug)]
+struct Service {
+    line: Line,
+    selector: Labels,
+    distribution: Option<String>,
+    is_local: bool,
+    is_grpc: bool,
+    balancer: Option<Balancer>,
+    /// Its annotations for an ALB, which win over those of the Ingress.
+    for_alb: annotations::Annotations,
+}
+
+#[derive(Debug)]
+struct Ingress {
+    line: Line,
+    annotations: annotations::Annotations,
+    backends: BTreeSet<String>,
+}
+
+impl Traffic {
+    /// Takes an object if it tells of traffic alone.
+    pub fn take(&mut self, kind: &str, object: Part<'_>, told: &mut Told) -> bool {
+        let namespace = object.text("metadata.namespace").unwrap_or("default");
+        let Some(name) = object.text("metadata.name").filter(|name| is_name(name) && is_name(namespace)) else {
+            return false;
+        };
+        let name = (namespace.to_owned(), name.to_owned());
+        let entry = |path: &str, key: &str| object.at(path)?.get(key);
+        match kind {
+            "Service" => _ = self.services.insert(name.clone(), Service::read(object, &name, told)),
+            "Ingress" => self.ingresses.extend(Ingress::read(object, told).map(|ingress| (name, ingress))),
+            "ServiceAccount" => match entry("metadata.annotations", "eks.amazonaws.com/role-arn") {
+                Some(role) => _ = self.roles.insert(name, role.line()),
+                None => return false,
+            },
+            _ => {
+                let label = entry("metadata.labels", "elbv2.k8s.aws/pod-readiness-gate-inject");
+                self.gated.extend(label.filter(|label| label.node.text() == Some("enabled")).map(|_| name.1));
+            }
+        }
+        true
+    }
+
+    /// Gives the pods of ServiceAccounts with an IAM role their credentials.
+    pub fn give_credentials(&self, key: &Key, workload: &mut Workload) {
+        let role = self.roles.get(&(key.namespace.clone(), workload.pod.links.service_account.clone()));
+        if let Some(line) = role.filter(|_| !workload.pod.table.has("credentials")) {
+            workload.pod.table.text("credentials", *line, "irsa");
+        }
+    }
+
+    /// The lists `services`, `load_balancers` and `calls` of a scenario.
+    pub fn tables(
+        &self,
+        workloads: &[(Key, Workload)],
+        all: &Neighbourhood,
+        told: &mut Told,
+    ) -> [(&'static str, Vec<Table>); 3] {
+        let served = self
+            .services
+            .iter()
+            .filter_map(|(name, service)| Some((name, service.workload(name, workloads, all, told)?)));
+        let served: BTreeMap<&Name, &Home> = served.collect();
+        let services = served.iter().filter_map(|(name, home)| self.services[*name].table(name, home)).collect();
+        let balancers = self.load_balancers(&served, workloads, told);
+        let calls = calls::tables(self, &served, workloads, told);
+        [("services", services), ("load_balancers", balancers), ("calls", calls)].map(
+            |(list, mut tables): (_, Vec<Table>)| {
+                for table in tables.drain(tables.len().min(TABLES_MAX)..) {
+                    told.leave_out(format!("{list} beyond the first {TABLES_MAX}"), table.line());
+                }
+                (list, tables.into_iter().map(|table| table.shaped(list).0).collect())
+            },
+        )
+    }
+
+    fn load_balancers(
+        &self,
+        served: &BTreeMap<&Name, &Home>,
+        workloads: &[(Key, Workload)],
+        told: &mut Told,
+    ) -> Vec<Table> {
+        let own =
+            served.keys().filter_map(|name| Some((name.1.clone(), *name, self.services[*name].balancer.clone()?)));
+        let mut all: Vec<(String, &Name, Balancer)> = own.collect();
+        for ((namespace, name), ingress) in &self.ingresses {
+            let mut remarks = Remarks::new(about("Ingress", namespace, name));
+            let is_shared = ingress.backends.len() > 1;
+            for backend in &ingress.backends {
+                let Some((service, _)) = served.get_key_value(&(namespace.clone(), backend.clone())) else {
+                    remarks.leave_out("Ingress backend without a workload in the files", ingress.line);
+                    continue;
+                };
+                let mut annotations = ingress.annotations.clone();
+                annotations.extend(self.services[*service].for_alb.clone());
+                let group = is_shared.then(|| format!("{namespace}/{name}"));
+                let balancer = annotations::of_ingress(annotations, group, ingress.line, &mut remarks);
+                all.push((if is_shared { format!("{name}-{backend}") } else { name.clone() }, service, balancer));
+            }
+            remarks.tell(told);
+        }
+        let mut taken = BTreeSet::new();
+        let table = |(name, service, Balancer { mut table, has_ip_targets }): (String, &Name, Balancer)| {
+            let (line, namespace) = (table.line(), service.0.as_str());
+            table.text("name", line, unique(&name, namespace, &mut taken)).text("namespace", line, namespace);
+            table.text("service", line, reference(service));
+            if has_ip_targets {
+                let has_gate = workloads[served[service].index].1.pod.links.has_gate;
+                table.flag("readiness_gate", line, has_gate || self.gated.contains(namespace));
+            } else if self.services[service].is_local {
+                table.text("external_traffic_policy", line, "Local");
+            }
+            table
+        };
+        all.into_iter().map(table).collect()
+    }
+}
+
+fn is_name(name: &str) -> bool {
+    !name.is_empty() && name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-._".contains(letter))
+}
+
+fn reference((namespace, name): &Name) -> String {
+    format!("{namespace}/{name}")
+}
+
+/// The name, with a number if it is taken in its scope.
+fn unique(name: &str, scope: &str, taken: &mut BTreeSet<Name>) -> String {
+    let mut names = std::iter::once(name.to_owned()).chain((2..).map(|number| format!("{name}-{number}")));
+    names.find(|name| taken.insert((scope.to_owned(), name.clone()))).expect("numbers do not end")
+}
+
+impl Service {
+    fn read(object: Part<'_>, (namespace, name): &Name, told: &mut Told) -> Service {
+        let mut remarks = Remarks::new(about("Service", namespace, name));
+        for (path, value) in [
+            ("spec.sessionAffinity", "ClientIP"),
+            ("spec.internalTrafficPolicy", "Local"),
+            ("spec.clusterIP", "None"),
+            ("spec.publishNotReadyAddresses", "true"),
+        ] {
+            if let Some(part) = object.at(path).filter(|part| part.node.text() == Some(value)) {
+                remarks.leave_out(format!("Service.{path}: {value}"), part.line());
+            }
+        }
+        if let Some((_, line)) = annotations::read(object, "service.kubernetes.io/topology-").into_values().next() {
+            remarks.leave_out("Service: topology-aware hints", line);
+        }
+        let is_known = |word: &&str| ["PreferClose", "PreferSameZone", "PreferSameNode"].contains(word);
+        let protocol =
+            object.items("spec.ports").next().and_then(|port| port.text("appProtocol").or(port.text("name")));
+        let service = Service {
+            line: object.line(),
+            selector: object.texts("spec.selector"),
+            distribution: object.text("spec.trafficDistribution").filter(is_known).map(str::to_owned),
+            is_local: object.text("spec.externalTrafficPolicy") == Some("Local"),
+            is_grpc: protocol.is_some_and(|protocol| protocol.starts_with("grpc") || protocol.ends_with("h2c")),
+            balancer: annotations::of_service(object, &mut remarks),
+            for_alb: annotations::read(object, annotations::ALB),
+        };
+        remarks.tell(told);
+        service
+    }
+
+    /// The workload whose pods it selects; of several, the largest.
+    fn workload<'h>(
+        &self,
+        name: &Name,
+        workloads: &[(Key, Workload)],
+        all: &'h Neighbourhood,
+        told: &mut Told,
+    ) -> Option<&'h Home> {
+        let selected = all.selected(&name.0, &self.selector);
+        match selected.len() {
+            0 => told.leave_out("Service without a Deployment or StatefulSet in the files", self.line),
+            1 => {}
+            _ => told.leave_out("Service of several workloads: all but the largest", self.line),
+        }
+        selected.into_iter().rev().max_by_key(|home| workloads[home.index].1.replicas.unwrap_or(1))
+    }
+
+    /// Its table, unless its Deployment's name says it all.
+    fn table(&self, (namespace, name): &Name, home: &Home) -> Option<Table> {
+        let (line, mut table) = (self.line, Table::new(self.line));
+        table.text("name", line, name).text("namespace", line, namespace).text("deployment", line, &home.name);
+        if let Some(distribution) = &self.distribution {
+            table.text("traffic_distribution", line, distribution);
+        }
+        (self.distribution.is_some() || *name != home.name).then_some(table)
+    }
+}
+
+impl Ingress {
+    /// Reads one that an ALB serves.
+    fn read(object: Part<'_>, told: &mut Told) -> Option<Ingress> {
+        let annotations = annotations::read(object, annotations::ALB);
+        let annotated = || object.at("metadata.annotations")?.get("kubernetes.io/ingress.class")?.node.text();
+        let class = object.text("spec.ingressClassName").or_else(annotated);
+        if annotations.is_empty() && !class.is_some_and(|class| class.contains("alb")) {
+            told.leave_out("Ingress of another class than alb", object.line());
+            return None;
+        }
+        let paths = object.items("spec.rules").flat_map(|rule| rule.items("http.paths"));
+        let backends = paths
+            .filter_map(|path| path.get("backend"))
+            .chain(object.at("spec.defaultBackend"))
+            .chain(object.at("spec.backend"));
+        let backends = backends.filter_map(|backend| backend.text("service.name").or(backend.text("serviceName")));
+        Some(Ingress { line: object.line(), annotations, backends: backends.map(str::to_owned).collect() })
+    }
+}

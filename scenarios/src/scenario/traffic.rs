@@ -1,0 +1,171 @@
+//! The requests of applications: traffic, and the load balancers, workloads and calls that it reaches.
+
+mod calls;
+mod demand;
+pub(super) mod faults;
+mod load_balancers;
+mod names;
+mod rates_file;
+mod servers;
+pub(super) mod stand_in;
+mod values;
+
+use super::fields::{Errors, Fields, Leaf};
+use super::tree::{quoted, shortened};
+use crate::problem::did_you_mean;
+use names::{Directory, Names};
+use sim_eks::Plan;
+use sim_eks::plan::traffic::{Demand, LoadBalancer, Source};
+use sim_eks::plan::{Note, NoteKind};
+use sim_eks::record::{is_about_requests, request_measures, traffic_measures};
+use std::path::Path;
+
+/// The most sources of traffic: each has its own measures.
+const SOURCES_MAX: usize = 100;
+/// The most requests and calls of a run, at peak rates: some hours of CPU time.
+const REQUESTS_MAX: f64 = 5e10;
+/// The objective of traffic that has none.
+const USUAL_OBJECTIVE: (&str, &str) = ("traffic.availability", ">= 99.9%");
+
+/// Adds a scenario's traffic to its plan; what is wrong is noted. Without traffic, Services, load balancers and calls are unused.
+pub(super) fn resolve(file: &Fields, folder: &Path, plan: &mut Plan, errors: &mut Errors) {
+    let listed = tables(file, "traffic");
+    if listed.len() > SOURCES_MAX {
+        let problem = format!("found {}; at most {SOURCES_MAX} are allowed", listed.len());
+        return errors.add(file.line_of("traffic"), "traffic", problem);
+    }
+    if !listed.is_empty() {
+        read(file, folder, plan, errors);
+    }
+    if listed.is_empty() && !file.is_spoilt("traffic") || errors.are_none() {
+        servers::check_unreached(file, plan, errors);
+        check_objectives(file, plan, errors);
+    }
+    if plan.has_traffic() && errors.are_none() {
+        add_objective(plan, errors);
+        check_limits(file, plan, errors);
+    }
+}
+
+fn tables<'f>(file: &'f Fields, key: &str) -> &'f [Fields] {
+    file.tables(key).map_or(&[], Vec::as_slice)
+}
+
+fn assume(notes: &mut Vec<Note>, field: impl Into<String>, text: String) {
+    notes.push(Note { kind: NoteKind::Filled, place: String::new(), field: field.into(), text });
+}
+
+/// Sources, load balancers and calls first refer to Deployments; then only what is reached is kept, and numbered anew.
+fn read(file: &Fields, folder: &Path, plan: &mut Plan, errors: &mut Errors) {
+    let directory = Directory::of(file, &plan.deployments, errors);
+    let (names, listed) = load_balancers::read(file, &directory, errors);
+    let calls = calls::read(file, &directory, errors);
+    for fields in tables(file, "traffic") {
+        let demand = demand::read(fields, folder, plan.duration, errors);
+        let client = values::client(fields, errors);
+        let target = target(fields, &directory, (&names, &listed), errors);
+        let (Some(name), Some((demand, surge)), Some((server, listed))) = (fields.text("name"), demand, target) else {
+            continue;
+        };
+        if plan.traffic.sources.iter().any(|other| other.name == *name) {
+            values::refuse(fields, "name", format!("there is other traffic named {}", quoted(name)), errors);
+        }
+        let is_outside = fields.text("via").is_some_and(|via| via == "load-balancer");
+        let load_balancer = is_outside.then(|| use_load_balancer(listed, server, &directory, plan));
+        plan.traffic.sources.push(Source { name: name.clone(), server, load_balancer, demand, surge, client });
+    }
+    let entries = plan.traffic.sources.iter().map(|source| source.server);
+    let Some(reached) = calls::reached(entries, &calls, errors) else { return };
+    let place = |deployment: usize| reached.iter().position(|own| *own == deployment).expect("it is reached");
+    plan.traffic.sources.iter_mut().for_each(|source| source.server = place(source.server));
+    plan.traffic.load_balancers.iter_mut().for_each(|balancer| balancer.server = place(balancer.server));
+    for &deployment in &reached {
+        let mut server = servers::read(file, deployment, &directory, plan, errors);
+        server.calls = calls.iter().filter(|call| call.from == deployment).map(|call| call.call.clone()).collect();
+        server.calls.iter_mut().for_each(|call| call.to = place(call.to));
+        plan.traffic.servers.push(server);
+    }
+    servers::complete(plan, &rates(plan, |[first, _]| first));
+}
+
+/// The Deployment that traffic goes to, and the listed load balancer in front of it.
+fn target<'l>(
+    fields: &Fields,
+    directory: &Directory,
+    (names, listed): (&Names, &'l [LoadBalancer]),
+    errors: &mut Errors,
+) -> Option<(usize, Option<&'l LoadBalancer>)> {
+    let key = if fields.has("to") { "to" } else { "name" };
+    if let [index] = names.find(fields.text(key)?, None)[..] {
+        return Some((listed[index].server, Some(&listed[index])));
+    }
+    let deployment = directory.service(fields, key, errors)?;
+    Some((deployment, listed.iter().find(|balancer| balancer.server == deployment)))
+}
+
+/// The index of a load balancer in the plan. A workload without one gets an ALB.
+fn use_load_balancer(listed: Option<&LoadBalancer>, server: usize, directory: &Directory, plan: &mut Plan) -> usize {
+    let assumed = LoadBalancer { name: directory.name(server), server, ..LoadBalancer::default() };
+    let (wanted, used) = (listed.unwrap_or(&assumed), &mut plan.traffic.load_balancers);
+    used.iter().position(|known| known == wanted).unwrap_or_else(|| {
+        if listed.is_none() {
+            let text = format!("an ALB with ip targets in front of {}, which has no load balancer", assumed.name);
+            assume(&mut plan.notes, "load_balancers", text);
+        }
+        used.push(wanted.clone());
+        used.len() - 1
+    })
+}
+
+/// Requests a second at each server, by one of the [`Demand::rates`] of the sources.
+fn rates(plan: &Plan, which: fn([f64; 2]) -> f64) -> Vec<f64> {
+    let servers = &plan.traffic.servers;
+    let mut rates = vec![0.0; servers.len()];
+    for source in &plan.traffic.sources {
+        let service_time = servers[source.server].service_time.as_ref().unwrap_or(&plan.parameters.server.service_time);
+        rates[source.server] += which(Demand::rates(&source.demand, service_time.mean()));
+    }
+    for (index, server) in servers.iter().enumerate() {
+        server.calls.iter().for_each(|call| rates[call.to] += rates[index] * call.fan_out);
+    }
+    rates
+}
+
+fn check_limits(file: &Fields, plan: &Plan, errors: &mut Errors) {
+    let requests = rates(plan, |[_, peak]| peak).iter().sum::<f64>() * plan.duration.as_secs_f64();
+    if let Err(error) = plan.traffic_layout().check() {
+        errors.add(file.line_of("traffic"), "traffic", error.to_string());
+    } else if requests > REQUESTS_MAX {
+        let problem = format!(
+            "makes up to {requests:.1e} requests and calls in a run; at most {REQUESTS_MAX:e} are allowed: lower the rate or the duration"
+        );
+        errors.add(file.line_of("traffic"), "traffic", problem);
+    }
+}
+
+fn check_objectives(file: &Fields, plan: &Plan, errors: &mut Errors) {
+    let measures = traffic_measures(&plan.traffic);
+    for leaf in file.leaves("objectives").into_iter().flatten().filter(|leaf| is_about_requests(&leaf.path)) {
+        let problem = match did_you_mean(&leaf.path, measures.iter().map(String::as_str)) {
+            _ if !plan.has_traffic() => "needs traffic: list [[traffic]], or give --traffic NAME=200/s".to_owned(),
+            _ if measures.contains(&leaf.path) => continue,
+            near if !near.is_empty() => format!("is no measure of a run{near}"),
+            _ => {
+                let ends = request_measures().collect::<Vec<_>>().join(", ");
+                format!("is no measure of a run; traffic, traffic.NAME, service.NAME and call.NAME have {ends}")
+            }
+        };
+        errors.add(leaf.line, format!("objectives.{}", shortened(&leaf.path)), problem);
+    }
+}
+
+/// Whoever sends traffic asks what becomes of it.
+fn add_objective(plan: &mut Plan, errors: &mut Errors) {
+    if plan.objectives.iter().any(|objective| is_about_requests(&objective.measure)) {
+        return;
+    }
+    let (path, text) = USUAL_OBJECTIVE;
+    let leaf = Leaf { line: 0.into(), path: path.to_owned(), text: text.to_owned() };
+    plan.objectives.splice(..0, super::objectives::resolve(&[leaf], (&[], &[]), errors));
+    assume(&mut plan.notes, "objectives", format!("{path} {text}, as no objective is about requests"));
+}

@@ -1,0 +1,112 @@
+//! When clients send: a rate and its shape, a file of rates, or users in a closed loop.
+
+use super::rates_file;
+use super::values::{
+    MILLISECOND, MONTH, SECOND, ZERO, count, is_rate, law, parse_rate, parsed, rate, refuse, refuse_any, time, word,
+};
+use crate::scenario::fields::{Errors, Fields};
+use sim_eks::plan::traffic::Demand;
+use sim_kernel::{SimDuration, SimTime};
+use std::path::Path;
+
+/// The start of a spike or ramp, and the end of a spike.
+type Surge = Option<(SimTime, Option<SimTime>)>;
+
+/// Rates over time.
+#[derive(Default)]
+struct Curve {
+    rates: Vec<(SimDuration, f64)>,
+    period: Option<SimDuration>,
+    surge: Surge,
+}
+
+const OF_SHAPES: [&str; 6] = ["shape", "peak", "at", "over", "lasts", "period"];
+
+pub(super) fn read(
+    fields: &Fields,
+    folder: &Path,
+    duration: SimDuration,
+    errors: &mut Errors,
+) -> Option<(Demand, Surge)> {
+    if fields.has("users") {
+        return Some((closed_loop(fields, errors)?, None));
+    }
+    refuse_any(fields, &["think_time"], "has no meaning without users", errors);
+    let Curve { rates, period, surge } = if fields.has("file") {
+        refuse_any(
+            fields,
+            &[&OF_SHAPES[..], &["rate"]].concat(),
+            "cannot stand beside file, which has the rates",
+            errors,
+        );
+        let rates = rates_file::read(&folder.join(fields.text("file")?), duration, errors)?;
+        Curve { rates, ..Curve::default() }
+    } else {
+        curve(fields, duration, errors)?
+    };
+    let poisson = word(fields, "arrivals")? == "poisson";
+    Some((Demand::Open { rates, period, poisson, clients: count(fields, "clients") }, surge))
+}
+
+fn closed_loop(fields: &Fields, errors: &mut Errors) -> Option<Demand> {
+    let others = [&OF_SHAPES[..], &["file", "arrivals", "clients"]].concat();
+    refuse_any(fields, &others, "cannot stand beside users, who send when they have their answer", errors);
+    let users = count(fields, "users")?;
+    let pace_s = rate(fields, "rate", 0.001, errors).map(|rate| (f64::from(users) / rate).min(MONTH.as_secs_f64()));
+    Some(Demand::Closed {
+        users,
+        think: law(fields, "think_time", errors)?,
+        pace: pace_s.map_or(MILLISECOND, SimDuration::from_secs_f64),
+    })
+}
+
+/// Notes the keys that a shape lacks, and those that it has no use for.
+fn check_keys(fields: &Fields, shape: &str, errors: &mut Errors) {
+    let (needed, unused): (&[&str], &[&str]) = match shape {
+        "ramp" => (&["peak", "at"], &["lasts", "period"]),
+        "spike" => (&["peak", "at", "lasts"], &["period"]),
+        "daily" => (&["peak"], &["over", "lasts"]),
+        _ => (&[], &OF_SHAPES[1..]),
+    };
+    if !fields.has("rate") {
+        refuse(fields, "rate", "is missing: give a rate such as \"200/s\", or file, or users", errors);
+    }
+    for key in needed.iter().filter(|key| !fields.has(key)) {
+        refuse(fields, key, format!("is missing: the shape {shape} needs {}", needed.join(", ")), errors);
+    }
+    refuse_any(fields, unused, &format!("has no meaning for the shape {shape}"), errors);
+}
+
+fn curve(fields: &Fields, duration: SimDuration, errors: &mut Errors) -> Option<Curve> {
+    let shape = word(fields, "shape")?;
+    check_keys(fields, shape, errors);
+    let base = rate(fields, "rate", 0.0, errors)?;
+    if shape == "constant" {
+        return Some(Curve { rates: vec![(ZERO, base)], ..Curve::default() });
+    }
+    let peak = peak(fields, base, errors)?;
+    if shape == "daily" {
+        let period = time(fields, "period", SECOND..=MONTH, errors)?;
+        let at = time(fields, "at", ZERO..=period, errors).unwrap_or(period / 2);
+        return Some(Curve { rates: Demand::wave([base, peak], period, at), period: Some(period), surge: None });
+    }
+    let at = time(fields, "at", ZERO..=duration.min(MONTH), errors)?;
+    let over = time(fields, "over", ZERO..=MONTH, errors).unwrap_or(ZERO);
+    let falls = time(fields, "lasts", MILLISECOND..=MONTH, errors).map(|lasts| at + over + lasts);
+    let mut rates = vec![(at, base), (at + over, peak)];
+    rates.extend(falls.into_iter().flat_map(|falls| [(falls, peak), (falls + over, base)]));
+    Some(Curve {
+        rates,
+        period: None,
+        surge: Some((SimTime::ZERO + at, falls.map(|falls| SimTime::ZERO + falls + over))),
+    })
+}
+
+fn peak(fields: &Fields, base: f64, errors: &mut Errors) -> Option<f64> {
+    let parse = |text: &str| match text.strip_suffix('x') {
+        Some(factor) => Some(factor.trim().parse::<f64>().ok()? * base).filter(is_rate),
+        None => parse_rate(text),
+    };
+    let wanted = format!("a rate such as 600/s or a factor such as 3x, up to {}/s", Demand::RATE_MAX);
+    parsed(fields, "peak", &wanted, parse, errors)
+}

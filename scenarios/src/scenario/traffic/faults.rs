@@ -1,0 +1,25 @@
+//! Faults that only requests notice.
+
+use super::values::{parsed, refuse, share};
+use crate::scenario::fields::{Errors, Fields};
+use crate::scenario::steps;
+use sim_eks::plan::Deployment;
+use sim_eks::plan::traffic::TrafficFault;
+
+pub(crate) fn read(fields: &Fields, deployments: &[Deployment], errors: &mut Errors) -> Option<TrafficFault> {
+    match fields.variant {
+        "load_balancer.controller_down" => Some(TrafficFault::ControllerDown),
+        "load_balancer.checks_fail" => share(fields, "share", errors).map(TrafficFault::ChecksFail),
+        _ => impairment(fields, deployments, errors),
+    }
+}
+
+fn impairment(fields: &Fields, deployments: &[Deployment], errors: &mut Errors) -> Option<TrafficFault> {
+    if !fields.has("slowdown") && !fields.has("errors") {
+        refuse(fields, "slowdown", "is missing: give slowdown, errors, or both", errors);
+    }
+    let factor = |text: &str| text.trim_end_matches('x').parse().ok().filter(|factor| (1.0..=1000.0).contains(factor));
+    let slowdown = parsed(fields, "slowdown", "a factor from 1x to 1000x", factor, errors);
+    let (failing, deployment) = (share(fields, "errors", errors), steps::deployment(fields, deployments, errors));
+    Some(TrafficFault::Impairment { deployment: deployment?, slowdown: slowdown?, errors: failing? })
+}

@@ -1,0 +1,83 @@
+//! Load balancers, and which settings each type has.
+
+use super::names::{Directory, Names};
+use super::tables;
+use super::values::{HOUR, SECOND, ZERO, count, rate, refuse, refuse_any, time, word};
+use crate::scenario::fields::{Errors, Fields};
+use sim_eks::plan::traffic::{Algorithm, LoadBalancer, LoadBalancerKind, TargetType};
+use sim_kernel::SimDuration;
+
+/// Reads the load balancers; `server` is the index of each one's Deployment.
+pub(super) fn read(file: &Fields, directory: &Directory, errors: &mut Errors) -> (Names, Vec<LoadBalancer>) {
+    let (mut names, mut all) = (Names::default(), Vec::new());
+    for fields in tables(file, "load_balancers") {
+        if let Some(read) = load_balancer(fields, directory, errors) {
+            names.add(fields, all.len(), errors);
+            all.push(read);
+        }
+    }
+    (names, all)
+}
+
+fn load_balancer(fields: &Fields, directory: &Directory, errors: &mut Errors) -> Option<LoadBalancer> {
+    let minutes = SimDuration::from_mins;
+    let kind = match word(fields, "type")? {
+        "alb" => LoadBalancerKind::Alb,
+        "nlb" => LoadBalancerKind::Nlb,
+        "nlb-in-tree" => LoadBalancerKind::NlbInTree,
+        "classic" => LoadBalancerKind::Classic,
+        _ => LoadBalancerKind::ClassicHttp,
+    };
+    if kind != LoadBalancerKind::Alb {
+        refuse_any(fields, &["group", "algorithm", "slow_start"], "is a setting of an ALB only", errors);
+    }
+    Some(LoadBalancer {
+        kind,
+        group: fields.text("group").cloned(),
+        target_type: target_type(fields, kind, errors),
+        algorithm: word(fields, "algorithm").map(|word| match word {
+            "round_robin" => Algorithm::RoundRobin,
+            "least_outstanding_requests" => Algorithm::LeastOutstanding,
+            _ => Algorithm::Random,
+        }),
+        cross_zone: fields.flag("cross_zone").copied(),
+        readiness_gate: fields.flag("readiness_gate") == Some(&true),
+        check_http: word(fields, "check_protocol").map(|word| word == "HTTP"),
+        check_interval: time(fields, "check_interval", SECOND..=minutes(5), errors),
+        check_timeout: time(fields, "check_timeout", SECOND..=minutes(2), errors),
+        healthy_threshold: count(fields, "healthy_threshold"),
+        unhealthy_threshold: count(fields, "unhealthy_threshold"),
+        deregistration_delay: time(fields, "deregistration_delay", ZERO..=HOUR, errors),
+        idle_timeout: time(fields, "idle_timeout", SECOND..=minutes(100), errors),
+        slow_start: time(fields, "slow_start", ZERO..=minutes(15), errors).unwrap_or(ZERO),
+        capacity: rate(fields, "capacity", 1.0, errors),
+        server: directory.service(fields, if fields.has("service") { "service" } else { "name" }, errors)?,
+        name: fields.text("name")?.clone(),
+    })
+}
+
+/// The kind of node targets; `None` for pods.
+fn target_type(fields: &Fields, kind: LoadBalancerKind, errors: &mut Errors) -> Option<TargetType> {
+    let has_pods = word(fields, "target_type").map_or(!kind.is_in_tree(), |word| word == "ip");
+    let is_local = word(fields, "external_traffic_policy") == Some("Local");
+    if has_pods && kind.is_in_tree() {
+        refuse(fields, "target_type", "found \"ip\"; only the types alb and nlb can have pods as targets", errors);
+    }
+    if has_pods && is_local {
+        refuse(
+            fields,
+            "external_traffic_policy",
+            "has no effect on ip targets; set target_type to \"instance\"",
+            errors,
+        );
+    }
+    if !has_pods && fields.flag("readiness_gate") == Some(&true) {
+        refuse(
+            fields,
+            "readiness_gate",
+            "needs ip targets: with instance targets the load balancer knows no pods",
+            errors,
+        );
+    }
+    (!has_pods).then_some(if is_local { TargetType::InstanceLocal } else { TargetType::Instance })
+}

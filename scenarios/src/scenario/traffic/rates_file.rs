@@ -1,0 +1,70 @@
+//! Rates over time as CSV, with the columns `time_s` and `requests_per_s`. The run starts at the first row, so the times
+//! may be Unix times. Other columns are ignored.
+
+use super::values::{is_rate, parse_rate};
+use crate::pod_trace::table::{Table, plain};
+use crate::scenario::fields::Errors;
+use crate::scenario::tree::quoted;
+use crate::source;
+use sim_eks::plan::traffic::Demand;
+use sim_eks::quantity::parse_duration;
+use sim_kernel::SimDuration;
+use std::path::Path;
+
+const MIB_MAX: u64 = 64;
+/// The most rows within a run: they are part of its plan.
+const ROWS_MAX: usize = 100_000;
+/// The latest time, in seconds: the Unix time of the year 2065.
+const SECONDS_MAX: f64 = 3e9;
+const TIMES: [&str; 4] = ["time_s", "time", "timestamp", "seconds"];
+const RATES: [&str; 4] = ["requests_per_s", "requests_per_second", "rate", "rps"];
+
+/// Reads the rows up to the end of the run; `None` after an error.
+pub(super) fn read(path: &Path, duration: SimDuration, errors: &mut Errors) -> Option<Vec<(SimDuration, f64)>> {
+    let text = source::read(path, MIB_MAX, "a CSV file of rates")
+        .map_err(|it| errors.add_for(path, it.line, "", it.why))
+        .ok()?;
+    let table = Table::open(&text, |name| TIMES.iter().chain(&RATES).any(|known| *known == plain(name)));
+    let column = |names: [&str; 4]| table.names.iter().position(|name| names.contains(&plain(name).as_str()));
+    let (Some(time), Some(rate)) = (column(TIMES), column(RATES)) else {
+        let problem =
+            format!("found the columns {}; wanted are time_s and requests_per_s", quoted(&table.names.join(", ")));
+        errors.add_for(path, table.line, "", problem);
+        return None;
+    };
+    let (mut points, mut is_right) = (Vec::<(f64, f64)>::new(), true);
+    table.each_row(|line, row| {
+        let cells = [time, rate].map(|column| row.get(column).unwrap_or_default());
+        let read = match row.iter().skip(table.names.len()).any(|cell| !cell.is_empty()) {
+            true => Err(("", format!("has more cells than the {} columns", table.names.len()))),
+            false => point(cells, table.separator, points.last().map_or(0.0, |last| last.0)),
+        };
+        is_right &=
+            read.map(|point| points.push(point)).map_err(|(field, why)| errors.add_for(path, line, field, why)).is_ok();
+        points.len() <= ROWS_MAX && points.last().is_none_or(|last| last.0 - points[0].0 <= duration.as_secs_f64())
+    });
+    if is_right && !(1..=ROWS_MAX).contains(&points.len()) {
+        let found = if points.is_empty() { "no" } else { "too many" };
+        errors.add_for(path, 0, "", format!("has {found} rows; allowed are 1 to {ROWS_MAX} within the run"));
+        return None;
+    }
+    is_right.then(|| points.iter().map(|(at, rate)| (SimDuration::from_secs_f64(at - points[0].0), *rate)).collect())
+}
+
+/// The seconds and the rate of a row, or the column that is wrong and why.
+fn point([time, rate]: [&str; 2], separator: u8, before: f64) -> Result<(f64, f64), (&'static str, String)> {
+    // Spreadsheets that separate by semicolons write decimal commas.
+    let number =
+        |cell: &str| if separator == b';' { cell.replace(',', ".").parse().ok() } else { cell.parse::<f64>().ok() };
+    let seconds = number(time).or_else(|| parse_duration(time).ok().map(SimDuration::as_secs_f64));
+    let Some(seconds) = seconds.filter(|seconds| (before..=SECONDS_MAX).contains(seconds)) else {
+        return Err((
+            TIMES[0],
+            format!("found {}; allowed are seconds in ascending order, here {before} to {SECONDS_MAX}", quoted(time)),
+        ));
+    };
+    match number(rate).filter(is_rate).or_else(|| parse_rate(rate)) {
+        Some(rate) => Ok((seconds, rate)),
+        None => Err((RATES[0], format!("found {}; allowed is a number from 0 to {}", quoted(rate), Demand::RATE_MAX))),
+    }
+}

@@ -1,0 +1,123 @@
+//! How the pods of a Deployment serve requests.
+
+use super::names::Directory;
+use super::values::{HOUR, MILLISECOND, MONTH, SECOND, ZERO, count, law, refuse, time, word};
+use super::{assume, tables};
+use crate::scenario::fields::{Errors, Fields};
+use crate::scenario::quantity::show_cpu;
+use sim_eks::Plan;
+use sim_eks::plan::Deployment;
+use sim_eks::plan::traffic::{Credentials, OnSigterm, Probe, Server};
+use sim_eks::quantity::show_duration;
+use sim_kernel::SimDuration;
+
+/// Reads what a Deployment says of its server, without its calls.
+pub(super) fn read(
+    file: &Fields,
+    deployment: usize,
+    directory: &Directory,
+    plan: &Plan,
+    errors: &mut Errors,
+) -> Server {
+    let (planned, unlisted) = (&plan.deployments[deployment], Fields::default());
+    let fields = tables(file, "deployments").iter().find(|fields| describes(fields, planned)).unwrap_or(&unlisted);
+    let server = Server {
+        name: directory.name(deployment),
+        deployment,
+        workers: count(fields, "workers"),
+        queue: count(fields, "queue"),
+        service_time: law(fields, "service_time", errors),
+        cpu_per_request: time(fields, "cpu_per_request", ZERO..=HOUR, errors),
+        cpu_limit_milli: fields.count("cpu_limit").copied().filter(|limit| *limit > 0),
+        replaces_load_milli: planned.control.load_milli_cpu.unwrap_or(0),
+        blocking: fields.flag("blocking") == Some(&true),
+        keep_alive: time(fields, "keep_alive", MILLISECOND..=MONTH, errors),
+        bytes: count(fields, "request_bytes"),
+        on_sigterm: match word(fields, "on_sigterm") {
+            Some("exit") => OnSigterm::Exit,
+            Some("ignore") => OnSigterm::Ignore,
+            _ => OnSigterm::Drain,
+        },
+        readiness_probe: probe(fields, "readiness_probe", errors),
+        liveness_probe: probe(fields, "liveness_probe", errors),
+        credentials: word(fields, "credentials")
+            .map(|word| if word == "irsa" { Credentials::Irsa } else { Credentials::PodIdentity }),
+        distribution: directory.distributions.get(&deployment).copied(),
+        calls: Vec::new(),
+    };
+    check_cpu(fields, &server, plan, errors);
+    server
+}
+
+fn describes(fields: &Fields, deployment: &Deployment) -> bool {
+    fields.text("name") == Some(&deployment.name) && fields.text("namespace") == Some(&deployment.namespace)
+}
+
+fn probe(deployment: &Fields, key: &str, errors: &mut Errors) -> Option<Probe> {
+    let fields = deployment.table(key)?;
+    let [period, timeout] = ["period", "timeout"].map(|key| time(fields, key, SECOND..=HOUR, errors));
+    Some(Probe { period: period?, timeout: timeout?, failures: count(fields, "failures")? })
+}
+
+fn check_cpu(fields: &Fields, server: &Server, plan: &Plan, errors: &mut Errors) {
+    let mean = server.service_time.as_ref().unwrap_or(&plan.parameters.server.service_time).mean();
+    if let Some(cpu) = server.cpu_per_request.filter(|cpu| *cpu > SimDuration::from_secs_f64(mean)) {
+        let problem = format!(
+            "{} is more than the mean service_time, {:.1}ms, which includes it",
+            show_duration(cpu),
+            mean * 1e3
+        );
+        refuse(fields, "cpu_per_request", problem, errors);
+    }
+    let requested = plan.deployments[server.deployment].requests.milli_cpu;
+    if let Some(limit) = server.cpu_limit_milli.filter(|limit| *limit < requested) {
+        refuse(fields, "cpu_limit", format!("{} is less than cpu, {}", show_cpu(limit), show_cpu(requested)), errors);
+    }
+}
+
+/// Derives the CPU time of a request from a workload's `load` and its first rate, and notes what is assumed.
+pub(super) fn complete(plan: &mut Plan, rates: &[f64]) {
+    let usual = &plan.parameters.server;
+    for (server, rate) in
+        plan.traffic.servers.iter_mut().zip(rates).filter(|(server, _)| server.cpu_per_request.is_none())
+    {
+        if server.replaces_load_milli > 0 && *rate > 0.0 {
+            let most = server.service_time.as_ref().unwrap_or(&usual.service_time).mean();
+            let cpu = (server.replaces_load_milli as f64 / 1000.0 / rate).min(most);
+            server.cpu_per_request = Some(SimDuration::from_secs_f64(cpu));
+            server.replaces_load_milli = (cpu * rate * 1000.0).round() as u64;
+            let text = format!("{:.2}ms for {}, from its load and its first rate of requests", cpu * 1e3, server.name);
+            assume(&mut plan.notes, "cpu_per_request", text);
+        }
+    }
+    let mut note = |key: &str, lacks: fn(&Server) -> bool| {
+        let mut lacking = plan.traffic.servers.iter().filter(|server| lacks(server));
+        let Some(first) = lacking.next() else { return };
+        let more =
+            Some(lacking.count()).filter(|more| *more > 0).map_or(String::new(), |more| format!(" and {more} more"));
+        let value = plan.parameters.get(&format!("server.{key}")).expect("each of these keys has a parameter");
+        assume(
+            &mut plan.notes,
+            key,
+            format!("{value} for {}{more} (server.{key}); capacity depends on it", first.name),
+        );
+    };
+    note("service_time", |server| server.service_time.is_none());
+    note("workers", |server| server.workers.is_none());
+    note("cpu_per_request", |server| server.cpu_per_request.is_none());
+}
+
+/// Two keys need a companion in a Deployment that gets no requests.
+pub(super) fn check_unreached(file: &Fields, plan: &Plan, errors: &mut Errors) {
+    let is_reached = |fields: &Fields| {
+        plan.traffic.servers.iter().any(|server| describes(fields, &plan.deployments[server.deployment]))
+    };
+    for fields in tables(file, "deployments").iter().filter(|fields| !is_reached(fields)) {
+        if fields.count("hpa_max").is_some() && !fields.has("load") {
+            refuse(fields, "hpa_max", "an autoscaler on CPU needs the load of its pods: give the key load", errors);
+        }
+        if fields.duration("pre_stop").is_some() && !fields.has("ends_after") {
+            refuse(fields, "pre_stop", "has no effect without ends_after: the pod takes its whole grace", errors);
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! The values that the tables of traffic share: rates, shares, laws, bounded times, and a client's policy.
+
+use crate::scenario::fields::{Errors, Fields};
+use crate::scenario::tree::quoted;
+use sim_eks::parameters::Value;
+use sim_eks::plan::traffic::{ClientPolicy, Demand, Reuse};
+use sim_eks::quantity::show_duration;
+use sim_kernel::{Law, SimDuration};
+use std::ops::RangeInclusive;
+
+pub(super) const ZERO: SimDuration = SimDuration::ZERO;
+pub(super) const MILLISECOND: SimDuration = SimDuration::from_millis(1);
+pub(super) const SECOND: SimDuration = SimDuration::from_secs(1);
+pub(super) const HOUR: SimDuration = SimDuration::from_mins(60);
+pub(super) const MONTH: SimDuration = SimDuration::from_secs(31 * 86_400);
+
+pub(super) fn refuse(fields: &Fields, key: &str, problem: impl Into<String>, errors: &mut Errors) {
+    errors.add(fields.line_of(key), fields.field(key), problem);
+}
+
+/// Refuses those of the keys that are given.
+pub(super) fn refuse_any(fields: &Fields, keys: &[&str], problem: &str, errors: &mut Errors) {
+    keys.iter().filter(|key| fields.has(key)).for_each(|key| refuse(fields, key, problem, errors));
+}
+
+/// Reads a text, if it is given; `wanted` says what it should be.
+pub(super) fn parsed<T>(
+    fields: &Fields,
+    key: &str,
+    wanted: &str,
+    parse: impl Fn(&str) -> Option<T>,
+    errors: &mut Errors,
+) -> Option<T> {
+    let text = fields.text(key)?;
+    let read = parse(text);
+    if read.is_none() {
+        refuse(fields, key, format!("found {}; allowed is {wanted}", quoted(text)), errors);
+    }
+    read
+}
+
+pub(super) fn time(
+    fields: &Fields,
+    key: &str,
+    allowed: RangeInclusive<SimDuration>,
+    errors: &mut Errors,
+) -> Option<SimDuration> {
+    let found = *fields.duration(key)?;
+    if !allowed.contains(&found) {
+        let [found, low, high] = [found, *allowed.start(), *allowed.end()].map(show_duration);
+        refuse(fields, key, format!("found {found}; allowed is {low} to {high}"), errors);
+        return None;
+    }
+    Some(found)
+}
+
+/// A count whose range in the format fits 32 bits.
+pub(super) fn count(fields: &Fields, key: &str) -> Option<u32> {
+    fields.count(key).map(|count| *count as u32)
+}
+
+/// Reads `200/s`, `600/m` or `200 rps` as requests a second; a bare number is a rate a second.
+pub(super) fn parse_rate(text: &str) -> Option<f64> {
+    let units = [("/s", 1.0), ("rps", 1.0), ("/m", 60.0), ("/min", 60.0), ("rpm", 60.0), ("/h", 3600.0), ("", 1.0)];
+    let (amount, seconds) =
+        units.into_iter().find_map(|(unit, seconds)| Some((text.strip_suffix(unit)?.trim(), seconds)))?;
+    let (amount, times) = amount.strip_suffix('k').map_or((amount, 1.0), |amount| (amount, 1000.0));
+    Some(amount.parse::<f64>().ok()? * times / seconds).filter(is_rate)
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "it is a filter")]
+pub(super) fn is_rate(rate: &f64) -> bool {
+    (0.0..=Demand::RATE_MAX).contains(rate)
+}
+
+pub(super) fn rate(fields: &Fields, key: &str, least: f64, errors: &mut Errors) -> Option<f64> {
+    let wanted = format!("a rate from {least}/s to {}/s, such as 200/s or 600/m", Demand::RATE_MAX);
+    parsed(fields, key, &wanted, |text| parse_rate(text).filter(|rate| *rate >= least), errors)
+}
+
+pub(super) fn share(fields: &Fields, key: &str, errors: &mut Errors) -> Option<f64> {
+    let parse = |text: &str| <f64 as Value>::parse(text).ok().filter(|share| (0.0..=1.0).contains(share));
+    parsed(fields, key, "a share from 0% to 100%", parse, errors)
+}
+
+pub(super) fn law(fields: &Fields, key: &str, errors: &mut Errors) -> Option<Law> {
+    let text = fields.text(key)?;
+    let problem = match Law::parse(text) {
+        Ok(law) if (0.0..=HOUR.as_secs_f64()).contains(&law.mean()) => return Some(law),
+        Ok(_) => format!("found {}; allowed is a mean of 0s to 1h", quoted(text)),
+        Err(error) => error.to_string(),
+    };
+    refuse(fields, key, problem, errors);
+    None
+}
+
+pub(super) fn word<'f>(fields: &'f Fields, key: &str) -> Option<&'f str> {
+    fields.text(key).map(String::as_str)
+}
+
+pub(super) fn client(fields: &Fields, errors: &mut Errors) -> ClientPolicy {
+    ClientPolicy {
+        timeout: time(fields, "timeout", MILLISECOND..=HOUR, errors),
+        retries: count(fields, "retries"),
+        backoff: time(fields, "backoff", ZERO..=HOUR, errors),
+        retry_budget: share(fields, "retry_budget", errors),
+        connections: match word(fields, "connections") {
+            Some("per-request") => Reuse::PerRequest,
+            Some("multiplexed") => Reuse::Multiplexed,
+            _ => Reuse::Pooled,
+        },
+    }
+}

@@ -1,0 +1,68 @@
+//! The traffic of a plan, with the defaults filled in.
+
+use super::Page;
+use crate::scenario::quantity::show_cpu;
+use sim_eks::Plan;
+use sim_eks::plan::traffic::TargetType;
+use sim_eks::quantity::{counted, show_duration};
+
+pub(super) fn show_traffic(page: &mut Page, plan: &Plan) {
+    if plan.has_traffic() {
+        for (title, rows) in
+            [("Traffic", sources(plan)), ("Load balancers", load_balancers(plan)), ("Servers", servers(plan))]
+        {
+            page.section(title);
+            page.rows(&rows);
+        }
+    }
+}
+
+fn sources(plan: &Plan) -> Vec<Vec<String>> {
+    let traffic = &plan.traffic;
+    let rows = traffic.sources.iter().zip(plan.traffic_layout().sources).map(|(source, filled)| {
+        let way =
+            source.load_balancer.map_or("its ClusterIP".to_owned(), |index| traffic.load_balancers[index].title());
+        vec![
+            source.name.clone(),
+            source.demand.describe(),
+            format!("to {} through {way}", traffic.servers[source.server].name),
+            format!("time-out {}, retries {}", show_duration(filled.client.timeout), filled.client.retries),
+        ]
+    });
+    rows.collect()
+}
+
+fn load_balancers(plan: &Plan) -> Vec<Vec<String>> {
+    let rows = plan.traffic.load_balancers.iter().zip(plan.traffic_layout().groups).map(|(planned, group)| {
+        let targets = match group.target_type {
+            TargetType::Ip if planned.readiness_gate => "ip targets, readiness gate",
+            TargetType::Ip => "ip targets",
+            TargetType::Instance => "instance targets",
+            TargetType::InstanceLocal => "instance targets, policy Local",
+        };
+        let (interval, threshold) = (show_duration(group.check.interval), group.check.unhealthy_threshold);
+        vec![
+            planned.title(),
+            targets.to_owned(),
+            format!("cross-zone {}", if group.cross_zone { "on" } else { "off" }),
+            format!("checks every {interval}, unhealthy after {threshold}"),
+        ]
+    });
+    rows.collect()
+}
+
+fn servers(plan: &Plan) -> Vec<Vec<String>> {
+    let servers = &plan.traffic.servers;
+    let rows = servers.iter().zip(plan.traffic_layout().services).map(|(server, filled)| {
+        let called: Vec<&str> = server.calls.iter().map(|call| servers[call.to].name.as_str()).collect();
+        let mean_ms = filled.service_time.mean() * 1e3;
+        vec![
+            server.name.clone(),
+            format!("{}, queue {}", counted(filled.workers as usize, "worker"), filled.queue),
+            format!("{mean_ms:.1}ms a request, {:.2}ms of it CPU", mean_ms * filled.cpu_share),
+            server.cpu_limit_milli.map_or("no CPU limit".to_owned(), |limit| format!("CPU limit {}", show_cpu(limit))),
+            if called.is_empty() { String::new() } else { format!("calls {}", called.join(", ")) },
+        ]
+    });
+    rows.collect()
+}

@@ -1,0 +1,75 @@
+//! Where the cluster meets the requests of applications. No request is an event: `sim-traffic` keeps them as a stream, which
+//! catches up whenever the cluster tells it or asks it something.
+//!
+//! ```text
+//! pods, endpoints, nodes, zones, CoreDNS --states--> the stream --readings--> probes, gates, HPA, timeline
+//! ```
+
+mod credentials;
+mod faults;
+mod pods;
+mod readings;
+mod surroundings;
+mod timeline;
+
+use crate::event::{Event, Future, TrafficStep};
+use crate::ids::PodId;
+use crate::plan::ZoneId;
+use crate::stations::services::serving::Serving;
+use crate::world::World;
+use sim_kernel::{Purpose, SimTime};
+use sim_traffic::{Change, Traffic};
+
+const PHASE: Purpose = Purpose::new("traffic/sync-phase");
+
+impl World {
+    /// Traffic starts in its steady state: the pods that run are endpoints and healthy targets.
+    pub(crate) fn traffic_begins(&mut self, future: &mut Future) {
+        if !self.plan.has_traffic() {
+            return;
+        }
+        let (now, parameters) = (SimTime::ZERO, &self.plan.parameters);
+        let mut layout = self.plan.traffic_layout();
+        layout.network.round_trip_in_zone = self.zones.mean(ZoneId(0), ZoneId(0)) * 2;
+        layout.network.round_trip_across_zones = self.zones.mean(ZoneId(0), ZoneId(1)) * 2;
+        let stream = Traffic::new(layout, self.key).expect("a plan's traffic has been checked");
+        let mut draw = self.key.draw(PHASE, 0, 0);
+        future.schedule(now + draw.part_of(parameters.server.sync_period), Event::Traffic(TrafficStep::Sync));
+        let scrape = now + parameters.server.sync_period + draw.part_of(parameters.hpa.metrics_period);
+        self.serving = Some(Box::new(Serving::new(&self.plan, stream, scrape)));
+        self.traffic_follows_nodes(now);
+        for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
+            self.traffic_follows_pod(now, pod);
+            self.traffic_follows_endpoint(now, pod);
+        }
+        let stream = &mut self.serving().stream;
+        stream.change(now, Change::Settled);
+        stream.take_moments(now);
+        self.traffic_follows_surroundings(now);
+    }
+
+    /// Something is due between the cluster and its traffic.
+    #[cold]
+    pub(crate) fn traffic(&mut self, now: SimTime, step: TrafficStep, future: &mut Future) {
+        match step {
+            TrafficStep::Sync => self.traffic_syncs(now, future),
+            TrafficStep::Sigterm(pod, life) => self.server_gets_sigterm(now, pod, life),
+        }
+    }
+
+    fn traffic_syncs(&mut self, now: SimTime, future: &mut Future) {
+        self.note_surges(now);
+        self.traffic_follows_nodes(now);
+        self.traffic_follows_surroundings(now);
+        self.note_load_balancers(now);
+        self.note_failed_requests(now);
+        self.controller_checks_gates(now, future);
+        self.kubelets_probe(now, future);
+        self.metrics_server_scrapes(now);
+        future.schedule(now + self.plan.parameters.server.sync_period, Event::Traffic(TrafficStep::Sync));
+    }
+
+    fn serving(&mut self) -> &mut Serving {
+        self.serving.as_mut().expect("the plan has traffic")
+    }
+}

@@ -1,0 +1,165 @@
+//! A pod as a server. Its deletion starts two chains, and neither waits for the other:
+//!
+//! ```text
+//! deleted -> kubelet -> preStop -> SIGTERM: the port closes -> exit or SIGKILL: the address is gone
+//!         -> EndpointSlice -> kube-proxies; controller -> load balancer: no new traffic
+//! ```
+
+use crate::cause::Cause;
+use crate::event::{Event, Future, TrafficStep};
+use crate::ids::{NodeId, PodId};
+use crate::plan::traffic::OnSigterm;
+use crate::record::Weight;
+use crate::stations::services::pod::{Containers, Object};
+use crate::stations::services::serving::{Gate, Prober, ServingPod};
+use crate::world::World;
+use sim_kernel::{Purpose, SimTime};
+use sim_traffic::{Change, Endpoint, Process, ServiceId};
+
+const PROBE_PHASE: Purpose = Purpose::new("traffic/probe-phase");
+
+impl World {
+    /// A pod has changed: its server may have started or stopped.
+    #[inline]
+    pub(crate) fn traffic_follows_pod(&mut self, now: SimTime, pod: PodId) {
+        let Some(serving) = &self.serving else { return };
+        let state = &self.cluster.pods[pod.index()];
+        if let (Some(server), Some(node)) = (serving.server_of(state.deployment), state.node) {
+            self.server_follows_pod(now, pod, server, node);
+        }
+    }
+
+    fn server_follows_pod(&mut self, now: SimTime, pod: PodId, server: usize, node: NodeId) {
+        let state = &self.cluster.pods[pod.index()];
+        let (object, containers) = (state.object(), state.containers());
+        let known = self.serving().pods.get(&pod).map(|known| (known.process, known.endpoint));
+        let (before, endpoint) = known.unwrap_or((Process::Gone, Endpoint::Absent));
+        let process = match (object, containers) {
+            (Object::Gone, _) | (_, Containers::Stopped) => Process::Gone,
+            (_, Containers::Running) => Process::Serving,
+            (_, Containers::Stopping) => before,
+            // A dead node resets no connection.
+            _ if before == Process::Gone || !self.cluster.nodes[node.index()].lives() => before,
+            _ => Process::Down,
+        };
+        if before == Process::Gone && process != Process::Gone {
+            self.add_server(now, pod, server, node);
+        }
+        if before != Process::Serving && process == Process::Serving {
+            self.probes_start(now, pod, server);
+        }
+        let runs = (object, containers) == (Object::Bound, Containers::Running);
+        if before == Process::Serving && !runs {
+            self.serving().stories[server] = self.why_pod_leaves(pod, node);
+        }
+        // These two leave the EndpointSlice without a change of their Ready condition.
+        if endpoint == Endpoint::Gated && !runs || endpoint == Endpoint::Terminating && process == Process::Gone {
+            self.serving().set_endpoint(now, pod, Endpoint::Absent);
+        }
+        self.serving().set_process(now, pod, process);
+    }
+
+    fn why_pod_leaves(&self, pod: PodId, node: NodeId) -> Cause {
+        let (state, host) = (&self.cluster.pods[pod.index()], &self.cluster.nodes[node.index()]);
+        match state.containers() {
+            _ if !host.lives() || !host.is_schedulable() => host.story,
+            Containers::Restarting => state.story,
+            _ => self.cluster.deployments[state.deployment.index()].story,
+        }
+    }
+
+    fn add_server(&mut self, now: SimTime, pod: PodId, server: usize, node: NodeId) {
+        self.traffic_follows_node(now, node);
+        let traffic = &self.plan.traffic;
+        let has_gate = traffic.load_balancers.iter().any(|each| each.server == server && each.readiness_gate);
+        let gate = if has_gate && !self.cluster.pods[pod.index()].is_ready() { Gate::Closed } else { Gate::Open };
+        let of_node = self.cpu_for_pod(pod, node);
+        let limit = traffic.servers[server].cpu_limit_milli.map_or(of_node, |limit| limit.min(of_node));
+        let added = Change::PodAdded {
+            pod: sim_traffic::PodId(pod.0),
+            service: ServiceId(server as u16),
+            node: sim_traffic::NodeId(node.0),
+            cpu_limit_milli: Some(limit.max(1)),
+        };
+        self.serving().stream.change(now, added);
+        self.serving().pods.insert(pod, ServingPod::new(now, server, node, gate));
+    }
+
+    /// The CPU of a pod's node, in thousandths of a core.
+    fn cpu_for_pod(&self, pod: PodId, node: NodeId) -> u64 {
+        match self.is_micro_vm(node) {
+            true => {
+                self.cluster.fargate.size_of(self.cluster.pods[pod.index()].deployment).map_or(0, |size| size.milli_cpu)
+            }
+            false => self.plan.cluster.offering(self.cluster.nodes[node.index()].offering).allocatable.milli_cpu,
+        }
+    }
+
+    fn probes_start(&mut self, now: SimTime, pod: PodId, server: usize) {
+        let (state, planned) = (&self.cluster.pods[pod.index()], &self.plan.traffic.servers[server]);
+        let mut draw = self.key.draw(PROBE_PHASE, state.entity(), u64::from(state.life()));
+        let probes = [planned.readiness_probe, planned.liveness_probe];
+        let probers = probes.map(|probe| Prober::starting(now, probe, draw.uniform()));
+        let known = self.serving().pods.get_mut(&pod).expect("the stream knows a pod that starts to serve");
+        [known.readiness, known.liveness] = probers;
+    }
+
+    /// A pod's entry in its EndpointSlice has been written.
+    pub(crate) fn traffic_follows_endpoint(&mut self, now: SimTime, pod: PodId) {
+        let Some(known) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else { return };
+        let (state, server, node, before) = (&self.cluster.pods[pod.index()], known.server, known.node, known.endpoint);
+        let still_serves = before != Endpoint::Absent && known.process != Process::Gone;
+        let endpoint = match state.object() {
+            _ if state.is_ready() && !state.is_left_out => Endpoint::Ready,
+            Object::Terminating if still_serves => Endpoint::Terminating,
+            _ => Endpoint::Absent,
+        };
+        self.serving().set_endpoint(now, pod, endpoint);
+        if before == Endpoint::Ready && endpoint != Endpoint::Ready {
+            let cause = self.trouble_of_server(server, Some(node));
+            self.note_server(now, server, cause, "traffic/endpoint-removed", "is no longer a ready endpoint");
+        } else if before != Endpoint::Ready && endpoint == Endpoint::Ready && now > SimTime::ZERO {
+            let cause = self.cluster.pods[pod.index()].story;
+            self.note_server(now, server, cause, "traffic/endpoint-added", "becomes a ready endpoint");
+        }
+    }
+
+    /// A kubelet starts a pod's preStop hook at `from`, and sends SIGTERM after it.
+    pub(crate) fn pre_stop_begins(&mut self, from: SimTime, pod: PodId, future: &mut Future) {
+        if self.serving.as_ref().is_some_and(|serving| serving.pods.contains_key(&pod)) {
+            let state = &self.cluster.pods[pod.index()];
+            let hook = self.plan.pod_start(state.deployment).stop.pre_stop;
+            future.schedule(from + hook, Event::Traffic(TrafficStep::Sigterm(pod, state.life())));
+        }
+    }
+
+    pub(super) fn server_gets_sigterm(&mut self, now: SimTime, pod: PodId, life: u32) {
+        let is_current = self.cluster.pods[pod.index()].life() == life;
+        let known = self.serving().pods.get(&pod).filter(|known| is_current && known.process == Process::Serving);
+        let Some(server) = known.map(|known| known.server) else { return };
+        let process = match self.plan.traffic.servers[server].on_sigterm {
+            OnSigterm::Drain => Process::Closing,
+            OnSigterm::Exit => Process::Down,
+            OnSigterm::Ignore => return,
+        };
+        self.serving().set_process(now, pod, process);
+        let cause = self.serving().stories[server];
+        self.note_server(now, server, cause, "traffic/sigterm", "gets SIGTERM and closes its port");
+    }
+
+    /// Notes what a pod does. Pods that only other pods call are a detail.
+    pub(super) fn note_server(
+        &mut self,
+        now: SimTime,
+        server: usize,
+        cause: Cause,
+        kind: &'static str,
+        what: &str,
+    ) -> Cause {
+        let traffic = &self.plan.traffic;
+        let is_front = traffic.sources.iter().any(|source| source.server == server);
+        let weight = if is_front { Weight::Step } else { Weight::Detail };
+        let text = || format!("pod of {} {what}", traffic.servers[server].name);
+        self.probes.timeline.note(now, weight, cause, kind, server as u64, text)
+    }
+}

@@ -1,0 +1,102 @@
+//! How traffic acts on the cluster: through those who ask on a schedule of their own.
+//!
+//! ```text
+//! controller: is the target healthy? -> the readiness gate opens -> the kubelet reports the pod Ready
+//! kubelet: a probe waits too long    -> the pod is not Ready, or its container restarts
+//! metrics-server: CPU time           -> the HorizontalPodAutoscaler
+//! ```
+
+use crate::event::Future;
+use crate::ids::{DeploymentId, PodId};
+use crate::stations::services::pod::{Containers, Object};
+use crate::stations::services::serving::Gate;
+use crate::world::World;
+use sim_kernel::SimTime;
+use sim_traffic::Endpoint;
+
+impl World {
+    /// Whether a running pod may not be Ready: its gate is closed, or its readiness probe fails.
+    pub(crate) fn is_kept_unready(&self, pod: PodId) -> bool {
+        let Some(known) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else { return false };
+        known.gate != Gate::Open || known.readiness.fails(self.plan.traffic.servers[known.server].readiness_probe)
+    }
+
+    /// A kubelet says that a pod's containers are ready. If its gate is closed, the controller registers it all the same.
+    pub(crate) fn containers_are_ready(&mut self, now: SimTime, pod: PodId) {
+        let asked = now + self.plan.parameters.lb_controller.gate_period;
+        let known = self.serving().pods.get_mut(&pod);
+        if let Some(known) = known.filter(|known| known.gate != Gate::Open && known.endpoint == Endpoint::Absent) {
+            known.gate = Gate::Asked(asked);
+            self.serving().set_endpoint(now, pod, Endpoint::Gated);
+        }
+    }
+
+    pub(super) fn controller_checks_gates(&mut self, now: SimTime, future: &mut Future) {
+        if !self.plan.traffic.load_balancers.iter().any(|each| each.readiness_gate) || !self.lb_controller_works() {
+            return;
+        }
+        let again = Gate::Asked(now + self.plan.parameters.lb_controller.gate_period);
+        let (serving, mut opened) = (self.serving(), Vec::new());
+        for (pod, known) in &mut serving.pods {
+            if matches!(known.gate, Gate::Asked(due) if due <= now) {
+                let is_open = serving.stream.at(now).gate_is_open(sim_traffic::PodId(pod.0));
+                known.gate = if is_open { Gate::Open } else { again };
+                opened.extend(is_open.then_some((*pod, known.server)));
+            }
+        }
+        for (pod, server) in opened {
+            let cause = self.cluster.pods[pod.index()].story;
+            self.note_server(now, server, cause, "traffic/gate-open", "passes its readiness gate");
+            self.kubelet_turns_to(now, pod, future);
+        }
+    }
+
+    pub(super) fn kubelets_probe(&mut self, now: SimTime, future: &mut Future) {
+        let Some(serving) = self.serving.as_deref_mut() else { return };
+        let (mut dead, mut unready, mut to_report) = (Vec::new(), Vec::new(), Vec::new());
+        for (&pod, known) in &mut serving.pods {
+            let (planned, state) = (&self.plan.traffic.servers[known.server], &self.cluster.pods[pod.index()]);
+            if (state.object(), state.containers()) != (Object::Bound, Containers::Running) {
+                continue;
+            }
+            let mut wait = || serving.stream.at(now).pod(sim_traffic::PodId(pod.0))?.probe;
+            let turns = known.readiness.run(now, planned.readiness_probe, &mut wait);
+            let fails = known.readiness.fails(planned.readiness_probe);
+            unready.extend((turns && fails).then_some(known.server));
+            to_report.extend((turns || fails && state.is_ready()).then_some(pod));
+            dead.extend(known.liveness.run(now, planned.liveness_probe, wait).then_some((pod, known.server)));
+        }
+        for server in unready {
+            let (cause, what) = (self.faults.latest, "answers its readiness probe too late, and is not Ready");
+            self.serving().stories[server] = self.note_server(now, server, cause, "traffic/unready", what);
+        }
+        to_report.into_iter().for_each(|pod| self.kubelet_turns_to(now, pod, future));
+        for (pod, server) in dead {
+            let (cause, what) = (self.faults.latest, "answers its liveness probe too late, and is restarted");
+            self.cluster.pods[pod.index()].story = self.note_server(now, server, cause, "traffic/restarted", what);
+            self.container_restarts(now, pod, future);
+        }
+    }
+
+    pub(super) fn metrics_server_scrapes(&mut self, now: SimTime) {
+        let Some(serving) = self.serving.as_deref_mut().filter(|serving| serving.next_scrape <= now) else { return };
+        serving.next_scrape += self.plan.parameters.hpa.metrics_period;
+        let mut cores = vec![0.0; serving.used_milli_cpu.len()];
+        for (pod, known) in serving.pods.iter_mut().filter(|(_, known)| known.scraped.0 < now) {
+            let Some(load) = serving.stream.at(now).pod(sim_traffic::PodId(pod.0)) else { continue };
+            let (since, before) = std::mem::replace(&mut known.scraped, (now, load.cpu));
+            if self.cluster.pods[pod.index()].is_ready() {
+                cores[known.server] += (load.cpu.as_secs_f64() - before.as_secs_f64()) / (now - since).as_secs_f64();
+            }
+        }
+        serving.used_milli_cpu = cores.into_iter().map(|cores| Some((cores * 1000.0).round() as u64)).collect();
+    }
+
+    /// The CPU that a workload's pods used at the last scrape: for requests, and the part of its `load` that is not for them.
+    pub(crate) fn cpu_with_traffic(&self, workload: DeploymentId, load: Option<u64>) -> Option<u64> {
+        let Some(serving) = &self.serving else { return load };
+        let Some(server) = serving.server_of(workload) else { return load };
+        let other = load.unwrap_or(0).saturating_sub(self.plan.traffic.servers[server].replaces_load_milli);
+        Some(serving.used_milli_cpu[server]?.saturating_add(other))
+    }
+}

@@ -1,0 +1,115 @@
+//! What load balancers do and what clients see, as facts of the timeline.
+
+use crate::cause::Cause;
+use crate::ids::{NodeId, PodId};
+use crate::quantity::show_duration;
+use crate::record::{Weight, failure_in_words};
+use crate::world::World;
+use sim_kernel::SimTime;
+use sim_traffic::{BalancerId, Cause as Failed, GroupHealth, GroupId, Moment, Target, TargetEvent, ZoneId};
+
+impl World {
+    /// Notes what load balancers have done since the last look.
+    pub(super) fn note_load_balancers(&mut self, now: SimTime) {
+        for (at, moment) in self.serving().stream.take_moments(now) {
+            // The timeline stays in order, so a fact may be late by less than a sync period.
+            let at = at.max(self.probes.timeline.newest());
+            match moment {
+                Moment::Target(group, target, event) => self.note_target_event(at, group, target, event),
+                Moment::Group(group, health) => self.note_group_health(at, group, health),
+                Moment::LeftDns(balancer, zone) => self.note_address(at, balancer, zone, "traffic/left-dns", "leaves"),
+                Moment::JoinedDns(balancer, zone) => {
+                    self.note_address(at, balancer, zone, "traffic/joined-dns", "returns to")
+                }
+            }
+        }
+    }
+
+    fn note_target_event(&mut self, at: SimTime, group: GroupId, target: Target, event: TargetEvent) {
+        let (what, node, birth) = match target {
+            Target::Node(node) => ("node", Some(NodeId(node.0)), self.cluster.nodes[node.index()].story),
+            Target::Pod(pod) => {
+                let node = self.serving().pods.get(&PodId(pod.0)).map(|known| known.node);
+                ("pod", node, self.cluster.pods[pod.index()].story)
+            }
+        };
+        let planned = &self.plan.traffic.load_balancers[group.index()];
+        let trouble = self.trouble_of_server(planned.server, node);
+        let (kind, weight, cause, does) = match event {
+            TargetEvent::Registered => ("traffic/registered", Weight::Detail, birth, "is registered"),
+            TargetEvent::Healthy => ("traffic/healthy", Weight::Step, birth, "passes its health checks"),
+            TargetEvent::Unhealthy => ("traffic/unhealthy", Weight::Step, trouble, "fails its health checks"),
+            TargetEvent::Deregistered => ("traffic/deregistered", Weight::Detail, trouble, "is deregistered"),
+            TargetEvent::OutOfRotation => ("traffic/out-of-rotation", Weight::Step, trouble, "gets no new traffic"),
+        };
+        let text = || format!("{}: a {what} {does}", planned.title());
+        self.probes.timeline.note(at, weight, cause, kind, u64::from(group.0), text);
+    }
+
+    fn note_group_health(&mut self, at: SimTime, group: GroupId, health: GroupHealth) {
+        let planned = &self.plan.traffic.load_balancers[group.index()];
+        let (kind, has) = match health {
+            GroupHealth::Serving => ("traffic/has-targets", "a healthy target again"),
+            GroupHealth::NoneHealthy => ("traffic/none-healthy", "no healthy target"),
+            GroupHealth::Empty => ("traffic/no-target", "no target"),
+        };
+        let (cause, text) = (self.trouble_of_server(planned.server, None), || format!("{} has {has}", planned.title()));
+        self.probes.timeline.note(at, Weight::Turn, cause, kind, u64::from(group.0), text);
+    }
+
+    fn note_address(&mut self, at: SimTime, balancer: BalancerId, zone: ZoneId, kind: &'static str, does: &str) {
+        let planned = self.plan.traffic.distinct_load_balancers().nth(balancer.index()).expect("it is the plan's");
+        let cause = self.faults.stories[zone.index()].or(self.trouble_of_server(planned.server, None));
+        let text =
+            || format!("{}: its address in {} {does} DNS", planned.title(), self.plan.cluster.zones[zone.index()].name);
+        self.probes.timeline.note(at, Weight::Step, cause, kind, u64::from(balancer.0) << 8 | u64::from(zone.0), text);
+    }
+
+    /// Notes when clients start to see a kind of failure, and when they no longer see any.
+    pub(super) fn note_failed_requests(&mut self, now: SimTime) {
+        let (plan, disturbance) = (self.plan.clone(), self.faults.latest);
+        let quiet = plan.parameters.app_client.quiet_time;
+        for (index, source) in plan.traffic.sources.iter().enumerate() {
+            let Some(serving) = &mut self.serving else { return };
+            let burst = &mut self.probes.bursts[index];
+            let mut weight = if burst.lasts() { Weight::Step } else { Weight::Turn };
+            for (failed, service) in burst.new_failures(now, &serving.stream.at(now).flows()[index]) {
+                let of_zone =
+                    matches!(failed, Failed::ZoneDark | Failed::Network | Failed::BalancerUnreachable | Failed::Dns);
+                let cause = self.trouble_of_server(service.index(), None).filter(|_| !of_zone).or(disturbance);
+                let why = failure_in_words(failed, &plan.traffic.servers[service.index()].name);
+                let text = || format!("requests to {} fail: {why}", source.name);
+                let subject = (index as u64) << 32 | u64::from(service.0) << 8 | failed as u64;
+                let fact = self.probes.timeline.note(now, weight, cause, "traffic/failing", subject, text);
+                self.probes.bursts[index].is_noted((failed, service), fact);
+                weight = Weight::Step;
+            }
+            if let Some(cause) = self.probes.bursts[index].ends(now, quiet) {
+                let text = || format!("no request to {} has failed for {}", source.name, show_duration(quiet));
+                self.probes.timeline.note(now, Weight::Outcome, cause, "traffic/recovered", index as u64, text);
+            }
+        }
+    }
+
+    /// Notes the spikes and ramps that have begun. Like a change, each ends the time of the cluster as it stands.
+    pub(super) fn note_surges(&mut self, now: SimTime) {
+        for (index, source) in self.plan.clone().traffic.sources.iter().enumerate() {
+            let Some((from, _)) = source.surge.filter(|(from, _)| *from <= now) else { continue };
+            if !std::mem::replace(&mut self.probes.bursts[index].surge_is_noted, true) {
+                let text = || format!("traffic to {} starts to change: {}", source.name, source.demand.describe());
+                let at = from.max(self.probes.timeline.newest());
+                let fact = self.probes.timeline.note(at, Weight::Turn, None, "traffic/surge", index as u64, text);
+                self.cluster.loads[self.plan.traffic.servers[source.server].deployment].story = fact;
+                self.faults.latest = fact;
+                self.bill_stands(now);
+            }
+        }
+    }
+
+    /// Why a server is in trouble: what happened to its node, if that is unwell, or else to its pods.
+    pub(super) fn trouble_of_server(&self, server: usize, node: Option<NodeId>) -> Cause {
+        let host = node.map(|node| &self.cluster.nodes[node.index()]);
+        let of_node = host.filter(|host| !host.lives() || !host.is_schedulable()).and_then(|host| host.story);
+        of_node.or(self.serving.as_ref()?.stories[server]).or(self.faults.latest)
+    }
+}

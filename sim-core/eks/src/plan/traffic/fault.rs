@@ -1,0 +1,41 @@
+//! Faults that only requests notice.
+
+use crate::plan::Plan;
+use serde::{Deserialize, Serialize};
+
+/// What goes wrong between clients and pods. It has no effect on a plan without traffic.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum TrafficFault {
+    /// No target is registered or deregistered, and no readiness gate opens.
+    ControllerDown,
+    /// This share of all health checks fails, 0 to 1, whatever the target does.
+    ChecksFail(f64),
+    /// The pods of a workload are slow, or answer with errors.
+    Impairment {
+        /// Index in [`Plan::deployments`].
+        deployment: usize,
+        /// The factor on service times, at least 1.
+        slowdown: f64,
+        /// The share of requests that end in a 500, 0 to 1.
+        errors: f64,
+    },
+}
+
+impl TrafficFault {
+    /// What it does, for people.
+    pub fn describe(&self, plan: &Plan) -> String {
+        let percent = |share: f64| (share * 1e4).round() / 100.0;
+        match *self {
+            Self::ControllerDown => "the targets of load balancers cannot be changed".to_owned(),
+            Self::ChecksFail(share) => format!("{} % of the health checks of load balancers fail", percent(share)),
+            Self::Impairment { deployment, slowdown, errors } => {
+                let slow = (slowdown > 1.0).then(|| format!("takes {slowdown} times as long"));
+                let fails =
+                    (errors > 0.0 || slow.is_none()).then(|| format!("fails {} % of its requests", percent(errors)));
+                let does: Vec<String> = slow.into_iter().chain(fails).collect();
+                format!("{} {}", plan.workload_name(deployment), does.join(" and "))
+            }
+        }
+    }
+}

@@ -1,0 +1,222 @@
+//! What became of the requests of applications: measures, series and failures from the stream's counts.
+
+use super::bursts::Bursts;
+use crate::balance::Balance;
+use crate::cause::FactId;
+use crate::measures::measure;
+use crate::measures::traffic::TOTAL;
+use crate::plan::Plan;
+use crate::record::{FailedRequests, request_measures, senders};
+use sim_kernel::{SimDuration, SimTime};
+use sim_study::{Measure, Series, Unit};
+use sim_traffic::{Counts, Flow, Symptom};
+use std::ops::Range;
+
+/// What a record tells of traffic.
+#[derive(Default)]
+pub(crate) struct TrafficResults {
+    pub measures: Vec<Measure>,
+    /// The measures of bursts that were not over at the end.
+    pub unfinished: Vec<String>,
+    pub series: Vec<Series>,
+    pub failed: Vec<FailedRequests>,
+}
+
+impl TrafficResults {
+    /// The results of a run that ends at `end`. The flows are those of the plan's sources, then those of its calls.
+    pub fn of(plan: &Plan, flows: &[Flow], bursts: &[Bursts], end: SimTime) -> Self {
+        let all = Requests::of(plan, &flows[..plan.traffic.sources.len()], end);
+        let mut results = TrafficResults { series: all.series(), ..TrafficResults::default() };
+        results.measure("traffic", &all);
+        for (index, (sender, flow)) in senders(&plan.traffic).zip(flows).enumerate() {
+            let requests = Requests::of(plan, [flow], end);
+            results.measure(&sender, &requests);
+            results.failed.extend(requests.total.losses.iter().map(|loss| {
+                FailedRequests {
+                    sender: sender.clone(),
+                    to: flow.service.index(),
+                    at: loss.failure.at.index(),
+                    cause: loss.failure.cause,
+                    symptom: loss.failure.symptom,
+                    count: loss.count,
+                    first: loss.first,
+                    last: loss.last,
+                    fact: bursts
+                        .get(index)
+                        .and_then(|seen| seen.fact((loss.failure.cause, loss.failure.at)))
+                        .map(FactId::index),
+                }
+            }));
+        }
+        for (index, server) in plan.traffic.servers.iter().enumerate() {
+            let own = flows.iter().filter(|flow| flow.service.index() == index);
+            results.measure(&format!("service.{}", server.name), &Requests::of(plan, own, end));
+        }
+        results
+    }
+
+    /// Adds all measures of sources. Of services and calls, which may be hundreds: the main ones, and those with an objective.
+    fn measure(&mut self, whose: &str, requests: &Requests<'_>) {
+        for (place, what) in request_measures().enumerate() {
+            let name = format!("{whose}.{what}");
+            let is_bound = || requests.plan.objectives.iter().any(|objective| objective.measure == name);
+            if whose.starts_with("traffic") || place < TOTAL[0].len() || is_bound() {
+                self.unfinished.extend((what == "error_burst" && requests.longest_burst_lasts()).then(|| name.clone()));
+                self.measures.push(measure(name, requests.value(what)));
+            }
+        }
+    }
+}
+
+/// Conservation of requests and calls; the stream counts those in flight apart.
+pub(crate) fn balance(flows: &[Flow], inside: u64) -> Balance {
+    let all: Counts = flows.iter().flat_map(|flow| &flow.windows).sum();
+    let station = "requests of applications".to_owned();
+    Balance { station, arrived: all.sent, left: all.answered(), refused: 0, lost: all.failed(), inside }
+}
+
+/// The windows that overlap a time.
+pub(super) fn windows_of(plan: &Plan, from: SimTime, to: SimTime) -> Range<usize> {
+    let window = plan.window().as_nanos();
+    (from.min(to).as_nanos() / window) as usize..to.as_nanos().div_ceil(window) as usize
+}
+
+/// The requests of some flows together, by window.
+struct Requests<'p> {
+    plan: &'p Plan,
+    end: SimTime,
+    windows: Vec<Counts>,
+    /// The windows after the warm-up, and their sum.
+    counted: Range<usize>,
+    total: Counts,
+}
+
+impl<'p> Requests<'p> {
+    fn of<'f>(plan: &'p Plan, flows: impl IntoIterator<Item = &'f Flow>, end: SimTime) -> Self {
+        let counted = windows_of(plan, SimTime::ZERO + plan.warm_up, end);
+        let mut windows = vec![Counts::default(); counted.end];
+        for flow in flows {
+            windows.iter_mut().zip(&flow.windows).for_each(|(sum, part)| sum.merge(part));
+        }
+        Requests { plan, end, total: windows[counted.clone()].iter().sum(), windows, counted }
+    }
+
+    /// The value of a measure, by the end of its name.
+    fn value(&self, what: &str) -> Option<f64> {
+        match (what, what.rsplit_once('.')) {
+            ("worst_minute", _) => self.worst_minute(),
+            ("error_burst", _) => Some(self.longest_burst().map_or(0.0, |(from, to)| (to - from).as_secs_f64())),
+            (_, Some((what, phase @ ("before" | "during" | "after")))) => {
+                let windows = self.phase(phase).filter(|windows| !windows.is_empty())?;
+                value_of(&self.windows[windows].iter().sum(), what)
+            }
+            _ => value_of(&self.total, what),
+        }
+    }
+
+    /// A fault strikes requests that were sent just before it, so their window counts as "during".
+    fn phase(&self, phase: &str) -> Option<Range<usize>> {
+        let (from, to) = self.plan.disturbance()?;
+        let during = windows_of(self.plan, SimTime::from_nanos(from.as_nanos().saturating_sub(1)), to);
+        let [start, end] = [during.start, during.end].map(|window| window.clamp(self.counted.start, self.counted.end));
+        Some(match phase {
+            "before" => self.counted.start..start,
+            "during" => start..end,
+            _ => end..self.counted.end,
+        })
+    }
+
+    fn worst_minute(&self) -> Option<f64> {
+        let counted = &self.windows[self.counted.clone()];
+        let length = (60.0 / self.plan.window().as_secs_f64()) as usize;
+        let answered = |minute: &[Counts]| {
+            let [answered, failed] =
+                [Counts::answered, Counts::failed].map(|count| minute.iter().map(count).sum::<u64>());
+            share(answered, answered + failed)
+        };
+        counted.windows(length.min(counted.len()).max(1)).filter_map(answered).reduce(f64::min)
+    }
+
+    /// When the first and the last failed request of the longest burst were sent.
+    fn longest_burst(&self) -> Option<(SimTime, SimTime)> {
+        let losses = self.windows[self.counted.clone()].iter().flat_map(|window| &window.losses);
+        let mut bursts: Vec<(SimTime, SimTime)> = losses.map(|loss| (loss.first, loss.last)).collect();
+        bursts.sort_unstable();
+        bursts.dedup_by(|next, burst| {
+            let continues = next.0 < burst.1 + self.plan.parameters.app_client.quiet_time;
+            if continues {
+                burst.1 = burst.1.max(next.1);
+            }
+            continues
+        });
+        bursts.into_iter().max_by_key(|(from, to)| *to - *from)
+    }
+
+    /// Whether that burst reaches the end of the run, or requests whose fate is still open.
+    fn longest_burst_lasts(&self) -> bool {
+        let open = self.windows.iter().position(|window| window.sent > window.answered() + window.failed());
+        let known = open.map_or(self.end, |window| SimTime::ZERO + self.plan.window() * window as u64);
+        self.longest_burst().is_some_and(|(_, to)| to + self.plan.parameters.app_client.quiet_time >= known)
+    }
+
+    fn series(&self) -> Vec<Series> {
+        let window_s = self.plan.window().as_secs_f64();
+        let series = |(name, what, unit, definition): (&str, &str, Unit, &str)| {
+            let value = |(index, counts): (usize, &Counts)| {
+                let length = (self.end.as_secs_f64() - index as f64 * window_s).min(window_s);
+                value_of(counts, what).map(|value| if unit == Unit::PerSecond { value / length } else { value })
+            };
+            let values = self.windows.iter().enumerate().map(value).collect();
+            Series { name: format!("traffic.{name}"), unit, window_s, values, definition: definition.to_owned() }
+        };
+        let all = [
+            (
+                "availability",
+                "availability",
+                Unit::Share,
+                "Share of the requests sent in the window that were answered.",
+            ),
+            ("rate.answered", "answered", Unit::PerSecond, "Requests sent each second that were answered."),
+            ("rate.failed", "failed", Unit::PerSecond, "Requests sent each second that failed."),
+            ("latency.p50", "latency.p50", Unit::Seconds, "Median latency of the answered requests."),
+            ("latency.p99", "latency.p99", Unit::Seconds, "99th percentile of the latency of the answered requests."),
+        ];
+        all.map(series).into()
+    }
+}
+
+fn value_of(counts: &Counts, what: &str) -> Option<f64> {
+    let latency = |quantile| counts.latencies.quantile(quantile).map(SimDuration::as_secs_f64);
+    match what {
+        "availability" => share(counts.answered(), counts.answered() + counts.failed()),
+        "answered" => Some(counts.answered() as f64),
+        "failed" => Some(counts.failed() as f64),
+        "retries" => Some(counts.retries as f64),
+        "queued" => share(counts.queued, counts.sent + counts.retries),
+        "throttled" => share(counts.throttled, counts.sent + counts.retries),
+        "latency.p50" => latency(0.5),
+        "latency.p95" => latency(0.95),
+        "latency.p99" => latency(0.99),
+        _ => {
+            let kind = what.strip_prefix("failed.").expect("every other row counts a kind of failure");
+            let own = counts.losses.iter().filter(|loss| kind_of(loss.failure.symptom) == kind);
+            Some(own.map(|loss| loss.count).sum::<u64>() as f64)
+        }
+    }
+}
+
+fn kind_of(symptom: Symptom) -> &'static str {
+    match symptom {
+        Symptom::Http500 => "http_500",
+        Symptom::Http502 => "http_502",
+        Symptom::Http503 => "http_503",
+        Symptom::Http504 => "http_504",
+        Symptom::Refused | Symptom::Reset => "connection",
+        Symptom::ConnectTimeout | Symptom::Timeout => "timeout",
+        Symptom::NameNotResolved => "dns",
+    }
+}
+
+fn share(part: u64, whole: u64) -> Option<f64> {
+    (whole > 0).then(|| part as f64 / whole as f64)
+}

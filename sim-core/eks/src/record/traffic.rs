@@ -1,0 +1,80 @@
+//! Why the requests of applications failed, and the names of their measures.
+
+use crate::measures::traffic::TOTAL;
+use crate::plan::traffic::Traffic;
+use serde::{Deserialize, Serialize};
+use sim_kernel::SimTime;
+pub use sim_traffic::{Cause as FailureCause, Symptom};
+
+/// Requests of one source or call that failed for the same reason, after the warm-up.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailedRequests {
+    /// The sender, as its measures begin: `traffic.web`, `call.web-cart`.
+    pub sender: String,
+    /// The workload that they were sent to: an index in the plan's servers.
+    pub to: usize,
+    /// The workload at which they failed, which may be further down the chain of calls.
+    pub at: usize,
+    /// The root cause.
+    pub cause: FailureCause,
+    /// What the sender saw.
+    pub symptom: Symptom,
+    /// How many there were.
+    pub count: u64,
+    /// When the first was sent.
+    pub first: SimTime,
+    /// When the last was sent.
+    pub last: SimTime,
+    /// The fact of the timeline that tells of them.
+    pub fact: Option<u32>,
+}
+
+/// Why requests fail at a service, as a clause.
+pub fn failure_in_words(cause: FailureCause, service: &str) -> String {
+    match cause {
+        FailureCause::PortClosed => format!("pods of {service} still get traffic after closing their port"),
+        FailureCause::PodGone => format!("pods of {service} still get traffic after they are gone"),
+        FailureCause::PodKilled => format!("pods of {service} end with requests in flight"),
+        FailureCause::PodFrozen => format!("pods of {service} hang"),
+        FailureCause::NodeUnreachable => format!("traffic for {service} still goes to dead nodes"),
+        FailureCause::ZoneDark => format!("traffic for {service} still goes to the dark zone"),
+        FailureCause::Network => format!("the network loses packets on the way to {service}"),
+        FailureCause::BalancerUnreachable => {
+            "clients still use the load balancer's address in the lost zone".to_owned()
+        }
+        FailureCause::BalancerOverloaded => "the load balancer has not grown enough".to_owned(),
+        FailureCause::NoTarget => format!("the load balancer has no target for {service}"),
+        FailureCause::NoEndpoint => format!("{service} has no ready endpoint"),
+        FailureCause::ConnectionCut => format!("the load balancer cuts connections to former targets of {service}"),
+        FailureCause::IdleClosed => format!("idle connections to {service} are reused after they were closed"),
+        FailureCause::QueueFull => format!("pods of {service} are overloaded and reject requests"),
+        FailureCause::Queueing => format!("pods of {service} are overloaded and answer after the time-out"),
+        FailureCause::Throttled => format!("pods of {service} run out of CPU and answer after the time-out"),
+        FailureCause::Slow => format!("{service} takes longer than the time-out"),
+        FailureCause::Application => format!("{service} answers with errors"),
+        FailureCause::Dns => format!("CoreDNS does not resolve {service}"),
+    }
+}
+
+/// What is measured of any set of requests: the ends of the measures' names, such as `latency.p99`.
+pub fn request_measures() -> impl Iterator<Item = &'static str> + Clone {
+    TOTAL.iter().copied().flatten().map(|row| &row.name["traffic.".len()..])
+}
+
+/// Whether a name is in one of the families of measures about requests.
+pub fn is_about_requests(measure: &str) -> bool {
+    ["traffic.", "service.", "call."].iter().any(|family| measure.starts_with(family))
+}
+
+/// How the measures of each source and then of each call begin.
+pub fn senders(traffic: &Traffic) -> impl Iterator<Item = String> {
+    let sources = traffic.sources.iter().map(|source| format!("traffic.{}", source.name));
+    sources.chain(traffic.calls().map(|call| format!("call.{}", call.name)))
+}
+
+/// The names of all measures about requests that objectives may bound.
+pub fn traffic_measures(traffic: &Traffic) -> Vec<String> {
+    let services = traffic.servers.iter().map(|server| format!("service.{}", server.name));
+    let whose = std::iter::once("traffic".to_owned()).chain(senders(traffic)).chain(services);
+    whose.flat_map(|whose| request_measures().map(move |what| format!("{whose}.{what}"))).collect()
+}

@@ -1,0 +1,111 @@
+//! Remedies for failed requests: preStop hooks, readiness gates, health checks, retries, more pods.
+
+use super::workloads::{for_each, set};
+use super::{Remedy, drains, happens, quoted, remedy, strikes_a_zone};
+use sim_eks::Plan;
+use sim_eks::plan::traffic::{LoadBalancer, Reuse, Source, TargetType};
+use sim_eks::plan::{Change, Deployment};
+
+/// The quantile of each delay that a preStop hook has to outlast.
+const NEARLY_ALL: f64 = 0.999;
+
+/// Pods keep accepting until no traffic arrives any more, and old ones stay until new ones are healthy targets.
+pub(super) fn pre_stop_and_gate(plan: &Plan) -> Option<Remedy> {
+    let hooks = plan.traffic.servers.iter().enumerate().flat_map(|(index, server)| {
+        let (of, needed) = (&plan.deployments[server.deployment], seconds_until_traffic_ends(plan, index));
+        let stop = of.control.start.stop;
+        let grace = stop.grace.unwrap_or(plan.parameters.pod.termination_grace).as_secs_f64();
+        let keys = [format!("pre_stop={needed}s"), format!("termination_grace={}s", needed + grace)];
+        keys.into_iter().filter(move |_| stop.pre_stop.as_secs_f64().min(grace) < needed).map(|key| set(of, &key))
+    });
+    let hooks: Vec<String> = hooks.collect();
+    let ungated = plan.traffic.load_balancers.iter().filter(|it| it.targets() == TargetType::Ip && !it.readiness_gate);
+    let gates: Vec<String> = ungated.map(|it| of_balancer(it, "readiness_gate=true")).collect();
+    let name = match (hooks.is_empty(), gates.is_empty()) {
+        (false, false) => "a preStop sleep and a readiness gate",
+        (false, true) => "a longer preStop sleep",
+        (true, _) => "a readiness gate",
+    };
+    let pods_leave = drains(plan) || happens(plan, |change| matches!(change, Change::UpdateDeployment { .. }));
+    remedy(name, hooks.into_iter().chain(gates)).filter(|_| pods_leave)
+}
+
+/// From a pod's deletion to its last new request, rounded up to 5 s.
+fn seconds_until_traffic_ends(plan: &Plan, server: usize) -> f64 {
+    let layout = plan.traffic_layout();
+    let direct =
+        layout.groups.iter().filter(|group| group.service.index() == server && group.target_type == TargetType::Ip);
+    let reconcile = layout.controller.reconcile.quantile(NEARLY_ALL);
+    let times =
+        direct.map(|group| reconcile + layout.balancers[group.balancer.index()].deregistration.quantile(NEARLY_ALL));
+    ((times.fold(layout.network.proxy_delay.quantile(NEARLY_ALL), f64::max) + 1.0) / 5.0).ceil() * 5.0
+}
+
+pub(super) fn retry_budget(plan: &Plan) -> Option<Remedy> {
+    let unlimited = plan.traffic.sources.iter().filter(|it| retries(plan, it) && it.client.retry_budget.is_none());
+    remedy("a retry budget of 10 %", unlimited.map(|it| of_source(it, "retry_budget=10%")))
+}
+
+pub(super) fn client_retries(plan: &Plan) -> Option<Remedy> {
+    let without = plan.traffic.sources.iter().filter(|it| strikes_a_zone(plan) && !retries(plan, it));
+    remedy(
+        "clients that retry after 2 s",
+        without.flat_map(|it| ["timeout=2s", "retries=3"].map(|key| of_source(it, key))),
+    )
+}
+
+pub(super) fn faster_checks(plan: &Plan) -> Option<Remedy> {
+    let keys = ["check_interval=5s", "check_timeout=2s", "unhealthy_threshold=2"];
+    let usual = plan.traffic.load_balancers.iter().filter(|it| strikes_a_zone(plan) && it.check_interval.is_none());
+    remedy("health checks every 5 s", usual.flat_map(|it| keys.map(|key| of_balancer(it, key))))
+}
+
+pub(super) fn keep_alive_pings(plan: &Plan) -> Option<Remedy> {
+    let has_grpc = plan.traffic.calls().any(|call| call.client.connections == Reuse::Multiplexed);
+    let applies = has_grpc && strikes_a_zone(plan) && plan.parameters.app_client.dead_after.as_secs_f64() > 30.0;
+    remedy("keep-alive pings on gRPC connections", applies.then_some("app_client.dead_after=30s"))
+}
+
+pub(super) fn twice_the_pods(plan: &Plan) -> Option<Remedy> {
+    let serves = |of: &Deployment| {
+        plan.traffic.servers.iter().any(|server| std::ptr::eq(&plan.deployments[server.deployment], of))
+    };
+    for_each(plan, "twice the replicas of", serves, |of| {
+        let twice = of.replicas * 2;
+        let bounds = of
+            .control
+            .autoscaler
+            .iter()
+            .flat_map(|hpa| [format!("hpa_min={twice}"), format!("hpa_max={}", hpa.max.max(twice))]);
+        bounds.chain([format!("replicas={twice}")]).collect()
+    })
+}
+
+/// Where an objective is about cost.
+pub(super) fn prefer_close(plan: &Plan) -> Option<Remedy> {
+    let traffic = &plan.traffic;
+    let is_proxied = |index: usize| {
+        traffic.calls().any(|call| call.to == index)
+            || traffic.load_balancers.iter().any(|it| it.server == index && it.targets() == TargetType::Instance)
+    };
+    let servers = traffic
+        .servers
+        .iter()
+        .enumerate()
+        .filter(|(index, server)| server.distribution.is_none() && is_proxied(*index));
+    let sets = servers.map(|(_, server)| format!("services.{}.traffic_distribution=PreferClose", quoted(&server.name)));
+    remedy("trafficDistribution: PreferClose", sets)
+        .filter(|_| plan.objectives.iter().any(|it| it.measure.starts_with("cost.")))
+}
+
+fn retries(plan: &Plan, source: &Source) -> bool {
+    source.client.retries.map_or(plan.parameters.app_client.retries, u64::from) > 0
+}
+
+fn of_source(source: &Source, key: &str) -> String {
+    format!("traffic.{}.{key}", quoted(&source.name))
+}
+
+fn of_balancer(balancer: &LoadBalancer, key: &str) -> String {
+    format!("load_balancers.{}.{key}", quoted(&balancer.name))
+}

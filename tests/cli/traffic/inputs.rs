@@ -1,0 +1,108 @@
+//! What users write about traffic, rightly and wrongly.
+
+use super::{Place, run, written};
+use sim_kernel::{Purpose, RunKey};
+
+const TABLES: &str = r#"warm_up = "0s"
+deployments = [{ name = "web", replicas = 2 }, { name = "cart" }]
+calls = [{ from = "web", to = "cart" }]
+"#;
+
+#[test]
+fn each_shape_sends_the_area_under_its_curve() {
+    for (keys, requests) in [
+        (r#"rate = "600/m""#, 3000.0),
+        (r#"rate = "10/s", shape = "ramp", peak = "30/s", at = "100s", over = "100s""#, 6000.0),
+        (r#"rate = "10/s", shape = "spike", peak = "3x", at = "1m", over = "10s", lasts = "40s""#, 4000.0),
+        (r#"rate = "0/s", shape = "daily", peak = "20/s", period = "150s""#, 3000.0),
+    ] {
+        let plan = written(TABLES, &format!(r#"traffic=[{{ name = "web", arrivals = "even", {keys} }}]"#));
+        run(&plan.expect("a plan")).has("traffic.answered", requests - 5.0..=requests + 1.0);
+    }
+    // Little's law: 10 users, each with a request in 1.5 s + 2 x 0.24 s + 0.02 s.
+    let users = written(TABLES, "traffic.web.users=10; traffic.web.think_time=1.5s; server.service_time=240ms");
+    run(&users.expect("a plan")).has("traffic.answered", 1480.0..1510.0);
+}
+
+#[test]
+fn a_file_of_rates_is_read_as_people_save_it() {
+    let place = Place::new();
+    let read = |text: &str| {
+        place.write("rates.csv", text);
+        written(TABLES, &format!("traffic.web.file={}", place.path().join("rates.csv").display()))
+            .map(|plan| plan.traffic)
+    };
+    let plain = read("time_s,requests_per_s\n0,10.5\n60,20\n").expect("a plan");
+    assert_eq!(plain.sources[0].demand.describe(), "10.5/s, peak 20/s");
+    for text in [
+        "\u{feff}Monday\r\n\r\nRPS;Time\r\n10,5;0s\r\n;\r\n\"20\";1m\r\n",
+        "timestamp\trate\n1700000000\t10.5\n1700000060\t20",
+    ] {
+        assert_eq!(read(text).as_ref(), Ok(&plain));
+    }
+    for (text, told) in [
+        ("time_s,rps\n9,1\n8,1\n", "rates.csv:3: time_s: found \"8\""),
+        ("time_s,rps\n0,NaN\n", "rates.csv:2: requests_per_s: found \"NaN\""),
+        ("time_s,rps\n0,1,200\n", "rates.csv:2: has more cells"),
+        ("time_s,rps\n", "has no rows"),
+        ("", "wanted are time_s and requests_per_s"),
+    ] {
+        let errors = read(text).expect_err(text);
+        assert!(errors.contains(told), "{errors}");
+    }
+}
+
+#[test]
+fn what_is_wrong_is_named_with_what_is_allowed() {
+    for (sets, told) in [
+        ("traffic.web.rate=fast", "found \"fast\"; allowed is a rate from 0/s"),
+        ("traffic.wep.rate=1/s", "did you mean web"),
+        ("traffic.web.shape=spike", "the shape spike needs peak, at, lasts"),
+        ("traffic.web.peak=2x", "has no meaning for the shape constant"),
+        ("traffic.web.timeout=0s", "allowed is 1ms to 1h"),
+        ("traffic.web.rate=10000k/s; duration=1d", "lower the rate or the duration"),
+        ("calls.0.to=web", "closes a cycle"),
+        ("load_balancers.web.type=classic; load_balancers.web.target_type=ip", "only the types alb and nlb"),
+        ("load_balancers.web.type=classic; load_balancers.web.readiness_gate=true", "needs ip targets"),
+        ("deployments.web.cpu_per_request=1s", "more than the mean service_time"),
+        ("deployments.web.cpu_limit=10m", "10m is less than cpu, 100m"),
+        ("objectives.service.card.failed=<1", "did you mean service.cart.failed"),
+        ("traffic=[]; objectives.traffic.failed=<1", "needs traffic"),
+    ] {
+        let errors = written(TABLES, &format!("traffic.web.rate=1/s; {sets}")).map(|_| ()).expect_err(sets);
+        assert!(errors.contains(told), "{sets}: {errors}");
+    }
+}
+
+#[test]
+fn any_mix_of_extreme_settings_is_refused_or_runs() {
+    let choices = [
+        (
+            "traffic.web.",
+            "rate=0/s|rate=1e-300|rate=nan|users=2|via=cluster-ip|retries=5|timeout=1ms|backoff=0s|clients=1|connections=multiplexed|retry_budget=0%",
+        ),
+        (
+            "deployments.web.",
+            "replicas=0|workers=1|queue=0|service_time=0s|service_time=1h|keep_alive=1ms|blocking=true|pre_stop=1h|hpa_max=3|load=900|credentials=irsa|liveness_probe.failures=1|kind=StatefulSet|termination_grace=0s",
+        ),
+        (
+            "load_balancers.web.",
+            "type=nlb|type=classic|type=classic-http|type=nlb-in-tree|target_type=instance|readiness_gate=true|cross_zone=false|capacity=1/s|slow_start=15m|deregistration_delay=0s",
+        ),
+        ("calls.0.", "fan_out=5|share=0%|timeout=1ms|connections=per-request|retries=2"),
+        ("faults.0.", "lasts=1h|lasts=1s|zone=b|at=0s"),
+    ];
+    let steps = r#"faults = [{ kind = "zone.power_loss", zone = "a", at = "20s", lasts = "1m" }]
+        changes = [{ kind = "deployment.update", deployment = "web", at = "15s" }]"#;
+    let runs = (0..120).filter_map(|case| {
+        let mut draw = RunKey::new(1, 0).draw(Purpose::new("test/settings"), case, 0);
+        let mut sets = "traffic.web.rate=3/s".to_owned();
+        for (table, keys) in choices.iter().chain(&choices[..3]) {
+            let keys: Vec<&str> = keys.split('|').collect();
+            sets += &format!("; {table}{}", keys[(draw.uniform() * keys.len() as f64) as usize]);
+        }
+        println!("{sets}");
+        written(&format!("{TABLES}{steps}"), &sets).ok().map(|plan| run(&plan))
+    });
+    assert!(runs.count() > 40);
+}

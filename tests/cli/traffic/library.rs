@@ -1,0 +1,122 @@
+//! Each built-in scenario about traffic shows what it is there to show.
+
+use super::{Place, Seen, load, plan, run, shop};
+use sim_eks::plan::{Change, Modes};
+use sim_eks::{Plan, Run};
+use sim_kernel::{SimDuration, SimTime};
+use sim_study::Subject;
+use std::sync::Arc;
+
+/// A run of a scenario, and one of each of its variants.
+fn columns<const N: usize>(scenario: &str) -> [Seen; N] {
+    let plan = plan(scenario, "");
+    assert_eq!(plan.variants.len() + 1, N);
+    std::array::from_fn(|column| run(column.checked_sub(1).map_or(&plan, |variant| &plan.variants[variant].plan)))
+}
+
+#[test]
+fn an_alb_needs_a_pre_stop_of_seconds_and_an_nlb_one_of_minutes() {
+    let failed = columns("rollout-by-preStop").map(|seen| seen.value("traffic.failed"));
+    let [none, short, enough, nlb_short, nlb_enough] = failed;
+    assert!(none > short && short > 0.0 && enough == 0.0 && nlb_short > 0.0 && nlb_enough == 0.0, "{failed:?}");
+}
+
+#[test]
+fn a_disruption_budget_alone_loses_requests_in_a_node_update() {
+    let [budget, hooked, _] = columns("node-update-with-traffic");
+    budget.has("traffic.failed.http_502", 50.0..);
+    hooked.has("traffic.failed", ..=0.0).has("node_groups.update", ..1400.0);
+}
+
+#[test]
+fn only_unlimited_retries_on_a_long_queue_keep_a_service_down() {
+    let [storm, cures @ ..] = columns::<4>("retry-storm");
+    storm.has("traffic.availability.after", ..0.05);
+    cures.iter().for_each(|cure| _ = cure.has("traffic.availability.after", 0.95..));
+}
+
+#[test]
+fn a_scale_out_ends_the_errors_sooner_with_fresh_metrics() {
+    let [cold, fresh, _] = columns("cold-scale-out");
+    cold.has("traffic.error_burst", 90.0..480.0).has("nodes.launched", 1.0..);
+    fresh.has("traffic.failed", ..cold.value("traffic.failed"));
+}
+
+#[test]
+fn two_of_three_hops_cross_zones_and_are_billed_on_both_sides() {
+    let [instance, ip, close] = columns("cross-zone-bill");
+    let gb_a_month = |bytes: f64| 200.0 * bytes * 730.0 * 3600.0 / f64::from(1 << 30);
+    let (calls, rest) = (gb_a_month(100_000.0) * 2.0 / 3.0 * 0.02, close.value("cost.month.cross_zone"));
+    assert!(rest < 15.0, "{rest}");
+    ip.has("cost.month.cross_zone", rest + 0.97 * calls..rest + 1.03 * calls);
+    instance.has("cost.month.cross_zone", rest + 1.25 * calls..rest + 1.75 * calls);
+    let alb = 730.0 * 0.0252 + gb_a_month(50_000.0) * 0.008;
+    ip.has("cost.month.load_balancers", 0.97 * alb..1.03 * alb);
+}
+
+#[test]
+fn incidents_have_their_shapes() {
+    let [stale, gated] = columns("stale-targets");
+    stale
+        .has("traffic.worst_minute", ..=0.0)
+        .has("workload.availability", 0.99..)
+        .has("traffic.error_burst", 540.0..620.0);
+    gated.has("traffic.failed", ..=0.0).has("deployments.rollout", 585.0..);
+    let [few, many] = columns("flapping-health-checks");
+    few.has("traffic.failed.before", ..=0.0).has("traffic.availability.during", 0.5..0.99);
+    many.has("traffic.failed", ..few.value("traffic.failed") / 2.0);
+    let [new, kept] = columns("dns-outage");
+    new.has("traffic.worst_minute", ..=0.0).has("traffic.error_burst", 280.0..330.0);
+    kept.has("traffic.failed", ..=0.0);
+}
+
+#[test]
+fn a_rate_is_enough_for_every_built_in_scenario() {
+    for scenario in scenarios::library() {
+        let plan = plan(scenario.name, "traffic.api.rate=200/s");
+        for plan in plan.variants.iter().map(|variant| &variant.plan).chain([&plan]) {
+            assert_eq!(
+                (plan.traffic.sources.len(), plan.traffic.servers[0].name.as_str()),
+                (1, "api"),
+                "{}",
+                scenario.name
+            );
+            assert!(plan.objectives.iter().any(|objective| objective.measure.starts_with("traffic.")));
+        }
+    }
+}
+
+#[test]
+fn a_scenario_about_traffic_is_about_the_workload_that_the_user_names() {
+    let plan = load("rollout-by-preStop", &shop(), "traffic.frontend-external.rate=9/s").expect("a plan");
+    let deployment = plan.traffic.servers[0].deployment;
+    assert_eq!(plan.deployments[deployment].name, "frontend");
+    assert_eq!(plan.steps[0].change, Change::UpdateDeployment { deployment });
+    assert_eq!(plan.variants[0].plan.deployments[deployment].control.start.stop.pre_stop, SimDuration::from_secs(5));
+    assert!(plan.deployments.iter().all(|each| each.name != "web"));
+}
+
+#[test]
+fn traffic_is_the_same_in_a_clone_without_probes_and_with_shuffled_ties() {
+    let plan = plan("rollout", "traffic.web.rate=20/s");
+    let (usual, with) = (run(&plan).0, |modes| run(&Plan { modes, ..plan.clone() }).0);
+    assert_eq!(with(Modes { probes_off: true, ..Modes::default() }).digest, usual.digest);
+    assert_eq!(with(Modes { shuffle_ties: true, ..Modes::default() }).failed_requests, usual.failed_requests);
+    let mut original = Run::start(&Arc::new(plan.clone()), 1, 0);
+    original.run_until(SimTime::ZERO + SimDuration::from_secs(65)).expect("it runs");
+    let mut clone = original.clone();
+    clone.run_until(plan.end()).expect("it runs");
+    assert_eq!(clone.finish(), usual);
+}
+
+#[test]
+fn the_first_screen_says_why_requests_failed() {
+    let place = Place::new();
+    let (_, out, _) = place.run("run rollout --replications 2 --out out");
+    let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
+    for told in ["because pods of web still get traffic after closing their port (HTTP 502", "web, ALB", "gets SIGTERM"]
+    {
+        assert!(words.contains(told), "{told}: {out}");
+    }
+    assert!(place.read("out/plots/traffic.svg").contains("Requests a second"));
+}
