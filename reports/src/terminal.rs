@@ -413,6 +413,11 @@ impl Screen {
             more => format!("{most} of {}; <- because of", most + more),
         };
         let what = format!("What happened{of_case} ({legend})");
+        let what = if width(&what) > self.style.width {
+            format!("What happened in case {} ({legend})", telling + 1)
+        } else {
+            what
+        };
         self.line(Tone::Strong, &cut(&harmless(&what), self.style.width));
         for line in lines {
             self.text.push_str(&line);

@@ -1,20 +1,169 @@
-//! The first lines of the summary name what a verdict hangs on: the mechanism at work, whatever the scenario.
+//! The first lines of the summary name the mechanism that a verdict hangs on, and `advise` the change that answers it.
 
-use crate::support::Place;
+use crate::support::{Place, data};
+use serde_json::Value;
+
+/// A small cluster that misses its objective for one cause.
+fn cause(name: &str) -> String {
+    format!("'{}'", data(&format!("causes/{name}.toml")))
+}
+
+/// The exit code of a command, and what it prints before the first empty line, as one line.
+fn answer(place: &Place, command: &str) -> (i32, String) {
+    let (code, out, err) = place.run(command);
+    assert!(code == 0 || code == 99, "{command}: {err}");
+    (code, out.lines().take_while(|line| !line.is_empty()).map(str::trim).collect::<Vec<_>>().join(" "))
+}
+
+fn says(text: &str, parts: &[&str]) {
+    parts.iter().for_each(|part| assert!(text.contains(part), "no {part:?} in: {text}"));
+}
+
+/// `advise` gives the reason and puts a remedy first, whose settings meet the objective when they are pasted into `run`.
+fn is_explained_and_mended(name: &str, reason: &str, remedy: &str) {
+    let place = Place::new();
+    let (_, advice) = answer(&place, &format!("advise {} --replications 1", cause(name)));
+    says(&advice, &[&format!(" changes: {remedy}"), "as it is: MISSED", "never", reason, " %"]);
+    let sets = advice.split("change: ").nth(1).and_then(|rest| rest.split(" as it is:").next()).expect("settings");
+    let (code, mended) = answer(&place, &format!("run {} --replications 1 {sets}", cause(name)));
+    assert!(code == 0 && mended.contains("MET") && mended.contains(" to spare"), "{mended}");
+}
 
 #[test]
-fn a_reason_names_the_mechanism_that_held_back_the_last_pod() {
+fn a_single_nat_gateway_calls_for_one_in_each_zone() {
+    is_explained_and_mended("nat", "why: the way out lies in the lost zone", "a NAT gateway in each zone");
+}
+
+#[test]
+fn no_capacity_calls_for_spare_nodes() {
+    is_explained_and_mended("capacity", "EC2 has insufficient capacity", "one more node in each zone");
+}
+
+#[test]
+fn a_budget_that_allows_no_eviction_calls_for_a_looser_one() {
+    is_explained_and_mended("budget", "refused by its disruption budget", "a looser disruption budget for web");
+}
+
+#[test]
+fn a_lack_of_addresses_calls_for_larger_subnets() {
+    is_explained_and_mended("addresses", "has no address", "a larger VPC");
+}
+
+#[test]
+fn the_limit_of_a_registry_calls_for_ecr() {
+    is_explained_and_mended("registry", "the public registry answers 429", "images from ECR for web");
+}
+
+/// Both a standby and Karpenter, which has two pods, keep an autoscaler alive.
+#[test]
+fn a_lost_autoscaler_calls_for_one_that_survives() {
+    is_explained_and_mended(
+        "healer",
+        "Cluster Autoscaler does nothing for pods without room: its pod does not run",
+        "",
+    );
+    let (_, out, _) = Place::new().run(&format!("advise {} --replications 1", cause("healer")));
+    says(&out, &["a standby autoscaler on any node: --set autoscaler.replicas=2"]);
+}
+
+#[test]
+fn nothing_brings_back_a_pod_whose_volume_lies_in_the_lost_zone() {
+    let (_, advice) = answer(&Place::new(), &format!("advise {} --replications 1", cause("volume")));
+    says(&advice, &["Nothing here helps", "its volume lies in eu-west-1a", "db: never"]);
+}
+
+#[test]
+fn a_missed_run_has_its_reason_in_three_lines_and_a_fix_that_a_report_repeats() {
     let place = Place::new();
-    for (scenario, reason) in [
-        ("single-nat-zone-loss", "the NAT gateway in eu-west-1a lets nothing through"),
-        ("zone-loss-no-capacity", "finds no capacity"),
-        ("registry-throttle", "the public registry answers 429"),
-        ("webhook-down", "webhook guard does not answer"),
-        ("az-failure", "pods of a lost node are evicted after 5m"),
-    ] {
-        let (_, out, err) = place.run(&format!("run {scenario} --replications 1 --quiet --out {scenario}"));
-        let first =
-            out.lines().skip(1).take_while(|line| !line.is_empty()).map(str::trim).collect::<Vec<_>>().join(" ");
-        assert!(err.is_empty() && first.contains("why: ") && first.contains(reason), "{scenario}: {first}");
+    let (_, out, _) = place.run(&format!("run {} --replications 6 --out out", cause("nat")));
+    says(out.lines().nth(2).expect("a third line"), &["why: the way out lies in the lost zone: the NAT gateway"]);
+    says(&out, &["fix: a NAT gateway in each zone, for 68 USD a month more", "evictions stop"]);
+    says(&answer(&place, "report out").1, &["--set network.nat=HighlyAvailable", "in eu-west-1c (6 runs each)"]);
+}
+
+#[test]
+fn the_loss_of_a_harmless_zone_names_the_one_that_would_hurt() {
+    let run =
+        |runs| answer(&Place::new(), &format!("run {} --set faults.0.zone=b --replications {runs}", cause("nat")));
+    says(&run(6).1, &["but: MISSED if eu-west-1a is struck instead of eu-west-1b", "the NAT gateway in eu-west-1a"]);
+    says(&run(1).1, &["MET", "eu-west-1a holds the only NAT gateway"]);
+}
+
+#[test]
+fn each_missed_objective_has_a_reason_of_its_own() {
+    let sets = [
+        "network.nat=HighlyAvailable",
+        "deployments.web.evicted_after=45s",
+        "objectives.workload.web.recovery=<1m",
+        "objectives.nodes.not_ready=<1",
+        "objectives.cost.month.total=<100",
+        "objectives.api.availability=>=100%",
+    ];
+    let (_, told) =
+        answer(&Place::new(), &format!("run {} --replications 1 --set {}", cause("nat"), sets.join(" --set ")));
+    says(
+        &told,
+        &["evicted after 45s", "node NotReady, eu-west-1a (zone", "the largest item is", "failed requests ended"],
+    );
+}
+
+#[test]
+fn a_quorum_survives_one_of_three_zones_but_not_one_of_two() {
+    let run = |zones: &str| {
+        let objectives = r#"'objectives={"workload.db.serving"=">= 2 of 3"}'"#;
+        answer(
+            &Place::new(),
+            &format!("run {} --replications 1 --set {objectives} --set cluster.zones={zones}", cause("volume")),
+        )
+    };
+    says(&run("a,b,c").1, &["MET", "66.67 % in the worst run", "a majority always serves"]);
+    says(&run("a,b").1, &["MISSED", "33.33 % in the worst run", "no majority serves for 28m"]);
+}
+
+#[test]
+fn the_objective_of_a_variant_counts_for_the_exit_code() {
+    let place = Place::new();
+    let scenario = include_str!("../data/causes/nat.toml").split("[objectives]").next().expect("a scenario");
+    for (bound, code, word) in [("10m", 0, "MET"), ("1m", 99, "MISSED")] {
+        let own = format!("network.nat = 'HighlyAvailable'\nobjectives.'workload.recovery' = '<= {bound}'");
+        place.write("mine.toml", &format!("{scenario}[[variants]]\nname = 'three'\n{own}"));
+        let (found, told) = answer(&place, "run mine.toml --replications 1");
+        assert_eq!(found, code, "{told}");
+        says(&told, &[word, "in the variant \"three\"", "why: pods of a lost node"]);
     }
+    place.write("mine.toml", scenario);
+    says(&answer(&place, "run mine.toml --replications 1").1, &["until all replicas serve: never", "why: the way out"]);
+}
+
+#[test]
+fn a_wait_that_does_not_end_is_never_and_meets_no_objective() {
+    let second = r#"'faults=[{kind="zone.power_loss",zone="a",at="2m"},{kind="zone.power_loss",zone="b",at="2m"}]'"#;
+    for (measure, set) in [("pods.ready.p99_without_room", "title=healer"), ("etcd.election", second)] {
+        let sets = format!("--set {set} --set 'objectives={{\"{measure}\"=\"<= 1h\"}}'");
+        says(
+            &answer(&Place::new(), &format!("run {} --replications 1 {sets}", cause("healer"))).1,
+            &["MISSED", ": never, wanted <= 1h"],
+        );
+    }
+}
+
+/// The variance of a difference of independent runs is the sum of their variances.
+#[test]
+fn paired_differences_have_twenty_times_less_variance_than_independent_ones() {
+    let recoveries = |set: &str| -> Vec<f64> {
+        let (_, out, _) =
+            Place::new().run(&format!("run az-failure --replications 18 --format json --set objectives={{}} {set}"));
+        let record: Value = serde_json::from_str(&out).expect("a record");
+        let list = |key: &str| record["findings"][key].as_array().expect("a list").iter();
+        let column = list("total").position(|of| of["name"] == "workload.recovery").expect("a measure");
+        list("runs").map(|run| run["values"][column].as_f64().expect("a time")).collect()
+    };
+    let variance = |values: &[f64]| {
+        let mean = values.iter().sum::<f64>() / values.len() as f64;
+        values.iter().map(|value| (value - mean).powi(2)).sum::<f64>() / (values.len() - 1) as f64
+    };
+    let (usual, sooner) = (recoveries(""), recoveries("--set node_lifecycle.grace_period=40s"));
+    let differences: Vec<f64> = usual.iter().zip(&sooner).map(|(usual, sooner)| sooner - usual).collect();
+    let (paired, independent) = (variance(&differences), variance(&usual) + variance(&sooner));
+    assert!(paired > 0.0 && independent >= 20.0 * paired, "{independent} against {paired}");
 }

@@ -26,10 +26,7 @@ const LOST_PODS: &[&str] = &[
     "group/shift",
     "node/drained",
     "node/emptied",
-    "karpenter/drifts",
-    "karpenter/expires",
-    "karpenter/consolidates",
-    "karpenter/drifted",
+    "karpenter/ends",
     "fargate/patch",
     "deployment/updated",
 ];
@@ -106,14 +103,22 @@ pub(super) fn reason(plan: &Plan, record: &Record, measure: &str) -> Option<Reas
     {
         return Some(Reason { sentence: format!("{}, for {}", why.cause, of_the_run(plan, time)), ..why });
     }
+    if let Some(why) = super::pods::lost_together(plan, record, measure) {
+        return Some(why);
+    }
     let row = BEHIND.iter().find(|(names, _)| names.iter().any(|name| measure.starts_with(name)));
     let mut kinds = row.into_iter().flat_map(|(_, kinds)| kinds.iter().copied().flatten());
     let of_kind = |kind: &&str| {
-        lasting(plan, record, &record.timeline.iter().filter(|fact| fact.kind == *kind).collect::<Vec<_>>())
+        lasting(plan, record, &record.timeline.iter().filter(|fact| kind_of(fact) == *kind).collect::<Vec<_>>())
     };
     // The facts of release 0.1.0 have no kinds.
     let has_kinds = record.timeline.iter().all(|fact| !fact.kind.is_empty());
     kinds.find_map(of_kind).or_else(|| has_kinds.then(|| untraced(plan)))
+}
+
+/// The kind of a fact. When Karpenter ends a node, the kind is its reason in words; here all of those are one.
+fn kind_of(fact: &Fact) -> &str {
+    if fact.kind.contains(' ') { "karpenter/ends" } else { &fact.kind }
 }
 
 /// The rule by which a kind of fact does harm, where its text does not say so.
@@ -129,7 +134,7 @@ fn rule(plan: &Plan, record: &Record, kind: &str) -> Option<String> {
             let refusals = record.timeline.iter().filter(|fact| fact.kind == "pod/refused");
             refusals.max_by_key(|fact| fact.count).map(|fact| format!("the drain did not end in time: {}", fact.text))
         }
-        "node/drained" | "node/emptied" | "karpenter/drifts" | "karpenter/expires" | "karpenter/consolidates" => {
+        "node/drained" | "node/emptied" | "karpenter/ends" => {
             Some("a drain evicts pods before their replacements serve".to_owned())
         }
         _ => None,
@@ -146,7 +151,7 @@ pub(super) fn lasting(plan: &Plan, record: &Record, facts: &[&Fact]) -> Option<R
         (None, 1) => when(plan, facts),
         (None, times) => format!("{} {}", counted(times, "time"), when(plan, facts)),
     };
-    let rule = rule(plan, record, &commonest.kind).map_or_else(String::new, |rule| format!("; {rule}"));
+    let rule = rule(plan, record, kind_of(commonest)).map_or_else(String::new, |rule| format!("; {rule}"));
     let follows = record.timeline.iter().find(|fact| fact.cause == Some(commonest.id) && fact.weight >= Weight::Turn);
     Some(Reason { sentence: format!("{}, {time}{rule}", why.cause), ..why }.resting_on(follows.map(|fact| fact.id)))
 }
@@ -180,6 +185,8 @@ fn spared(plan: &Plan, record: &Record, measure: &str) -> Option<Reason> {
     };
     match (measure, first("evictions/stop")) {
         ("pods.evicted", Some(stop)) => Some(told(plan, record, stop)),
+        _ if measure.ends_with(".quorum") => super::pods::lost_together(plan, record, measure)
+            .or_else(|| Some(Reason::plain("a majority always serves"))),
         ("pods.pending.end", _) if record.creation.is_some() => creation(record),
         ("pods.pending.end", _) => Some(Reason::plain("every pod has found a node and started by the end")),
         _ if measure.starts_with("nodes.not_ready") => Some(Reason::plain(nodes)),

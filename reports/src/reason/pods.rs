@@ -27,6 +27,9 @@ enum Stage {
     Endpoint,
 }
 
+/// Measures of a workload that ask how many of its pods are missed at a time, not for how long.
+const AT_A_TIME: [&str; 2] = ["serving", "quorum"];
+
 /// Kinds of facts that say why a pod has no node, the most telling first.
 pub(super) const NO_ROOM: &[&str] = &[
     "autoscaler/idle",
@@ -71,7 +74,7 @@ impl Stage {
             Stage::Room => NO_ROOM,
             Stage::Belongings => &["pod/no-address", "volume/wait", "volume/forced", "pod/no-service"],
             Stage::Image => &["pod/no-image", "pod/no-service"],
-            Stage::Start | Stage::Endpoint => &["etcd/no-quorum", "webhook/unanswered"],
+            Stage::Start | Stage::Endpoint => &["traffic/no-credentials", "etcd/no-quorum", "webhook/unanswered"],
         }
     }
 }
@@ -121,6 +124,27 @@ pub(super) fn reason(plan: &Plan, record: &Record, measure: &str) -> Option<Reas
     )
 }
 
+/// What took the pods of a workload out of service at one time, if nodes did.
+pub(super) fn lost_together(plan: &Plan, record: &Record, measure: &str) -> Option<Reason> {
+    let (name, _) = measure.strip_prefix("workload.")?.rsplit_once('.').filter(|(_, what)| AT_A_TIME.contains(what))?;
+    let [serving, quorum] = AT_A_TIME.map(|what| value(record, &format!("workload.{name}.{what}")));
+    let losses = [
+        ("pods/dead", "pods die with their nodes"),
+        ("node/not-ready-falsely", "living nodes turn NotReady, and services drop their pods"),
+    ];
+    let happened = |(kind, words)| Some((record.timeline.iter().find(|fact| fact.kind == kind)?, words));
+    let (facts, words): (Vec<&Fact>, Vec<&str>) = losses.into_iter().filter_map(happened).unzip();
+    let cause = format!("{} ({})", words.join("; "), causes(record, facts.first()?).last()?.text);
+    let measured = plan.end().saturating_since(SimTime::ZERO + plan.warm_up);
+    let majority = match measured.scaled((1.0 - quorum?).clamp(0.0, 1.0)) {
+        SimDuration::ZERO => "a majority always serves".to_owned(),
+        time => format!("no majority serves for {}", chain::of_the_run(plan, time)),
+    };
+    let sentence =
+        format!("{cause}; {name} misses {} of its pods at once, and {majority}", percent(1.0 - serving?, 1.0));
+    Some(Reason::new(cause, sentence).resting_on(facts.into_iter().flat_map(|fact| chain::ids(record, fact))))
+}
+
 /// The pod that a measure waited for; of several, the one that was missed for longest.
 fn last_pod<'r>(plan: &Plan, record: &'r Record, measure: &str) -> Option<&'r LastPod> {
     let (lost, added) = (record.last_pod.as_ref(), record.last_pods.get("workload.growth"));
@@ -134,7 +158,8 @@ fn last_pod<'r>(plan: &Plan, record: &'r Record, measure: &str) -> Option<&'r La
         }
         "pods.pending.end" if value(record, measure)? > 0.0 => both.rfind(|pod| pod.missing > 0),
         _ => {
-            let (name, _) = measure.strip_prefix("workload.")?.rsplit_once('.')?;
+            let (name, _) =
+                measure.strip_prefix("workload.")?.rsplit_once('.').filter(|(_, what)| !AT_A_TIME.contains(what))?;
             let is_own = |pod: &&LastPod| pod.workload == name || own_name(pod) == name;
             record.last_pods.get(&format!("workload.{name}.recovery")).or_else(|| both.rfind(is_own))
         }

@@ -143,6 +143,7 @@ impl Subject for Run {
             measures.extend(world.cluster.karpenter.refused.measures(now, counted_from));
         }
         measures.extend(world.cluster.probe.own_measures(now, &world.cluster.pods));
+        let open_waits = world.count_open_waits(now, &mut measures);
         let mut last_pods = world.last_pods(now);
         measures.extend(traffic.measures);
         series.extend(traffic.series);
@@ -165,7 +166,7 @@ impl Subject for Run {
             measures,
             last_pod: last_pods.remove("workload.recovery"),
             last_pods,
-            unfinished: [world.cluster.probe.unfinished(), &traffic.unfinished].concat(),
+            unfinished: [world.cluster.probe.unfinished(), &open_waits, &traffic.unfinished].concat(),
             failed_requests: traffic.failed,
             series,
             balances,

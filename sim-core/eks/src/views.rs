@@ -2,5 +2,6 @@
 
 mod creation;
 mod last_pod;
+mod open_waits;
 mod paths;
 mod ways;

@@ -111,6 +111,11 @@ impl ScalingProbe {
         }
     }
 
+    /// Pods that found no room at first and have become Ready.
+    pub(crate) fn pods_ready(&self) -> u64 {
+        self.ready.count()
+    }
+
     /// The results.
     pub fn measures(&mut self, end: SimTime) -> Vec<Measure> {
         self.autoscaler_acts(end, false, true);

@@ -290,6 +290,11 @@ impl Fargate {
         self.ready.record(took);
     }
 
+    /// Pods that have become Ready.
+    pub(crate) fn pods_ready(&self) -> u64 {
+        self.ready.count()
+    }
+
     /// The results of a run, in the order of [`crate::record::FARGATE_MEASURES`].
     pub fn measures(&self) -> Vec<Measure> {
         let vcpus = self.used_most as f64 / MILLI as f64;
