@@ -301,6 +301,8 @@ fn workload(workload: &sim_eks::plan::WorkloadClient) -> Vec<String> {
         WorkloadCall::Watch => "watches all pods".to_owned(),
         WorkloadCall::Get => "reads an object".to_owned(),
         WorkloadCall::Apply => "changes an object".to_owned(),
+        WorkloadCall::Create => "creates an object".to_owned(),
+        WorkloadCall::Update => "replaces an object".to_owned(),
     };
     let each = format!(
         "{does} every {} by {} workers, at most {} requests/s, {} at once{}{}",

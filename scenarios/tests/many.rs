@@ -187,6 +187,14 @@ const WEBHOOK: Keys = &[
 
 /// What may fail for a while or for good.
 const FAULTS: &[&str] = &[
+    "[[faults]]\nkind = \"dns.upstream_loss\"",
+    "[[faults]]\nkind = \"aws_api.outage\"\nservice = \"ec2\"",
+    "[[faults]]\nkind = \"node.never_joins\"",
+    "[[faults]]\nkind = \"node.never_initialises\"\nshare = \"50%\"",
+    "[[faults]]\nkind = \"kubelet.stop\"\nshare = \"50%\"",
+    "[[faults]]\nkind = \"node.credentials_loss\"\nwithin = \"2m\"",
+    "[[faults]]\nkind = \"volume.stuck\"",
+    "[[faults]]\nkind = \"pod.crash_loop\"\ndeployment = \"coredns\"",
     "[[faults]]\nkind = \"zone.power_loss\"\nzone = \"first\"",
     "[[faults]]\nkind = \"apiserver.member_loss\"\nzone = \"leader\"",
     "[[faults]]\nkind = \"etcd.member_loss\"\nzone = \"leader\"",
@@ -205,6 +213,8 @@ const FAULTS: &[&str] = &[
 
 /// What happens at a moment.
 const STEPS: &[&str] = &[
+    "[[faults]]\nkind = \"node.terminate\"\nshare = \"50%\"",
+    "[[faults]]\nkind = \"pod.kill\"\ndeployment = \"coredns\"",
     "[[faults]]\nkind = \"apiserver.crash\"\nzone = \"a\"",
     "[[faults]]\nkind = \"spot.reclaim\"\nshare = \"50%\"",
     "[[faults]]\nkind = \"workload.leak\"\ndeployment = \"web\"\nper_minute = \"500Mi\"",

@@ -4,7 +4,7 @@ use super::{deciding_run, figure, heading, labelled, named, price};
 use crate::reason::reason;
 use crate::{Document, Judged, Sentence, VariantFindings, Verdict, story};
 use sim_eks::Plan;
-use sim_eks::plan::{Change, StorageChange};
+use sim_eks::plan::{Change, Disturbance as Fault, StorageChange};
 use sim_study::{Better, Estimate, Unit};
 
 /// Figures in the sentence on effects, and in that on a variant.
@@ -156,6 +156,10 @@ fn shown_by(change: &Change) -> &'static [&'static str] {
         | DeleteCluster { .. } => &["client.*.outage", "api.outage.kubelet", "nodes.not_ready"],
         NatLoss { .. } | ServiceEndpointLoss { .. } => &["pods.image_backoff", "api.outage.kubelet", "client.*.outage"],
         ShiftCluster { .. } => &["pods.ready.p99_without_room", "workload.availability"],
+        Disturbance { what: Fault::UpstreamDnsLoss, .. } => &["dns.names.failed", "pods.image_backoff"],
+        Disturbance { what: Fault::RevokedRole(_), .. } => &["client.*.outage"],
+        Disturbance { what: Fault::SlowWebhook(..), .. } => &["slo.mutating", "api.availability"],
+        Disturbance { .. } => &["workload.recovery", "workload.availability", "nodes.not_ready", "pods.pending.end"],
         CapacityShortage { .. } => &["nodes.limited.capacity"],
         UpgradeControlPlane | ChangeTier { .. } | RestartApiServers => {
             &["control_plane.update", "api.availability", "api.latency.p99.admin"]

@@ -29,6 +29,7 @@ const LOST_PODS: &[&str] = &[
     "karpenter/ends",
     "fargate/patch",
     "deployment/updated",
+    "fault/begins",
 ];
 
 /// The kinds of facts behind the measures whose names begin so, the most telling first. The first row that matches counts.
@@ -48,6 +49,7 @@ const BEHIND: &[(&[&str], &[&[&str]])] = &[
         &["nodes.start"],
         &[&["pod/no-service", "ec2/unreached", "ec2/throttled", "node/ready", "node/replacement-ready"]],
     ),
+    (&["nodes.addresses"], &[]),
     (&["nodes."], &[NEW_NODES]),
     (&["node_groups.update"], &[&["pod/refused", "group/no-capacity", "update/fails", "node/emptied"]]),
     (&["control_plane.update"], &[&["control-plane/returns", "control-plane/refused", "server/stopping"]]),
@@ -68,6 +70,7 @@ const BEHIND: &[(&[&str], &[&[&str]])] = &[
     (&["dns."], &[&["dns/loses", "pods/dead"]]),
     (&["etcd.election"], &[&["etcd/no-quorum", "etcd/elected", "etcd/leader-lost"]]),
     (&["etcd.writes_lost"], &[&["etcd/write-lost"]]),
+    (&["etcd.write.", "etcd.read."], &[&["etcd/disk", "zone/impaired", "etcd/defragmentation", "etcd/waited"]]),
     (&["etcd."], &[&["etcd/no-space", "etcd/alarm", "etcd/fill"]]),
     (&["controllers.failover"], &[&["etcd/no-quorum", "leadership/gives-up", "leadership/acts"]]),
     (&["ci.jobs"], &[&["ci/failed"]]),

@@ -2,7 +2,7 @@
 
 use super::chain::{self, brief, by_id, causes, leaderless, nodes_cut_off, percent, told};
 use super::{Reason, value};
-use sim_eks::plan::{Deployment, WorkloadKind};
+use sim_eks::plan::{Change, Deployment, Disturbance, Step, WorkloadKind};
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{Fact, LastPod};
 use sim_eks::{Plan, Record};
@@ -33,6 +33,8 @@ const AT_A_TIME: [&str; 2] = ["serving", "quorum"];
 /// Kinds of facts that say why a pod has no node, the most telling first.
 pub(super) const NO_ROOM: &[&str] = &[
     "autoscaler/idle",
+    "node/never-joins",
+    "node/never-initialises",
     "autoscaler/unhealthy",
     "autoscaler/phantoms",
     "karpenter/no-capacity",
@@ -65,14 +67,19 @@ impl Stage {
     /// Kinds of facts that say why, the most telling first.
     fn kinds(self) -> &'static [&'static str] {
         match self {
-            Stage::Return => {
-                &["etcd/no-quorum", "node/not-ready-falsely", "evictions/stop", "memory/limit", "memory/none-left"]
-            }
+            Stage::Return => &[
+                "pod/crash-loop",
+                "etcd/no-quorum",
+                "node/not-ready-falsely",
+                "evictions/stop",
+                "memory/limit",
+                "memory/none-left",
+            ],
             Stage::Replacement => {
                 &["etcd/no-quorum", "evictions/stop", "etcd/no-space", "webhook/unanswered", "change/refused"]
             }
             Stage::Room => NO_ROOM,
-            Stage::Belongings => &["pod/no-address", "volume/wait", "volume/forced", "pod/no-service"],
+            Stage::Belongings => &["volume/stuck", "pod/no-address", "volume/wait", "volume/forced", "pod/no-service"],
             Stage::Image => &["pod/no-image", "pod/no-service"],
             Stage::Start | Stage::Endpoint => &["traffic/no-credentials", "etcd/no-quorum", "webhook/unanswered"],
         }
@@ -177,7 +184,8 @@ fn workload<'p>(plan: &'p Plan, pod: &LastPod) -> Option<&'p Deployment> {
 
 /// The facts that ended a pod's wait: that it serves, and the end of a fault while it was held back.
 fn endings(record: &Record, pod: &LastPod, span: Span) -> Vec<u32> {
-    const RELIEFS: [&str; 8] = [
+    const RELIEFS: [&str; 9] = [
+        "fault/ends",
         "zone/lit",
         "zone/reached",
         "capacity/back",
@@ -240,7 +248,7 @@ fn why(plan: &Plan, record: &Record, pod: &LastPod, span: Span) -> Reason {
     let pinned = || own_fact(record, pod, span, "pod/bound-to-zone").filter(is_early);
     match kept_by.or_else(pinned).or_else(|| obstacle(record, span)) {
         Some(fact) => told(plan, record, fact),
-        None => unhindered(plan, record, pod, span),
+        None => slowed(plan, record, span).unwrap_or_else(|| unhindered(plan, record, pod, span)),
     }
 }
 
@@ -265,6 +273,22 @@ fn obstacle(record: &Record, span: Span) -> Option<&Fact> {
     let is_passing =
         |fact: &Fact| ["etcd/no-quorum", "webhook/unanswered", "autoscaler/idle"].contains(&fact.kind.as_str());
     lasting.or_else(|| found.iter().find(|fact| !is_passing(fact))).copied()
+}
+
+/// A fault that makes a stage slow without making anything fail.
+fn slowed(plan: &Plan, record: &Record, span: Span) -> Option<Reason> {
+    let slows = |step: &&Step| {
+        let Change::Disturbance { what, lasts } = step.change else { return false };
+        let is_then = step.at <= span.until() && lasts.is_none_or(|lasts| step.at + lasts > span.from);
+        let delay = match (what, span.stage) {
+            (Disturbance::SlowLaunch(by), Stage::Room) | (Disturbance::SlowVolumes(_, by), Stage::Belongings) => by,
+            _ => return false,
+        };
+        is_then && delay * 4 > span.took && delay <= span.took
+    };
+    let step = plan.steps.iter().find(slows)?;
+    let begins = record.timeline.iter().filter(|fact| fact.kind == "fault/begins" && fact.first == step.at);
+    Some(Reason::plain(plan.describe(&step.change)).resting_on(begins.map(|fact| fact.id)))
 }
 
 /// Why a stage takes its time where nothing is in the way.

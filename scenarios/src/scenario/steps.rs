@@ -1,5 +1,7 @@
 //! What fails and what is changed, and when, on the plan's own cluster.
 
+mod disturbances;
+
 use super::fields::{Errors, Fields, not_one_of};
 use super::network;
 use super::quantity::show_memory;
@@ -214,8 +216,22 @@ fn change(fields: &Fields, stage: &Stage<'_>, notes: &mut Vec<Note>, errors: &mu
             workload(fields, stage.workloads, errors).map(|workload| Change::RestartWorkload { workload })
         }
         "node_group.scale" => scale_node_group(fields, stage.cluster, errors),
-        other => unreachable!("the format has the kind {other}, and nothing reads it"),
+        "deployment.priority" => {
+            let deployment = deployment(fields, stage.deployments, errors)?;
+            Some(Change::SetPriority { deployment, priority: super::workload::priority(fields, errors)? })
+        }
+        "parameter.set" => parameter(fields, errors),
+        _ => Some(Change::Disturbance { what: disturbances::read(fields, stage, errors)?, lasts }),
     }
+}
+
+fn parameter(fields: &Fields, errors: &mut Errors) -> Option<Change> {
+    let (path, value) = (fields.text("parameter")?.clone(), fields.text("value")?.clone());
+    if let Err(error) = Parameters::default().set(&path, &value) {
+        errors.add(fields.line_of("value"), fields.field("value"), error.to_string());
+        return None;
+    }
+    Some(Change::SetParameter { path, value })
 }
 
 fn new_ami(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Change> {
@@ -590,9 +606,14 @@ fn webhook_down(
     lasts: Option<SimDuration>,
     errors: &mut Errors,
 ) -> Option<Change> {
-    let name = fields.text("webhook")?;
     let refuses = fields.text("answer")? == "refuses";
     let trouble = if refuses { WebhookTrouble::Refuses } else { WebhookTrouble::Silent };
+    Some(Change::WebhookTrouble { webhook: webhook(fields, webhooks, errors)?, trouble, lasts })
+}
+
+/// The webhook that a step names.
+fn webhook(fields: &Fields, webhooks: &[Webhook], errors: &mut Errors) -> Option<usize> {
+    let name = fields.text("webhook")?;
     let found = webhooks.iter().position(|webhook| webhook.name == *name);
     if found.is_none() {
         let problem = if webhooks.is_empty() {
@@ -602,7 +623,7 @@ fn webhook_down(
         };
         errors.add(fields.line_of("webhook"), fields.field("webhook"), problem);
     }
-    found.map(|webhook| Change::WebhookTrouble { webhook, trouble, lasts })
+    found
 }
 
 /// The agents or the operator that a step names.

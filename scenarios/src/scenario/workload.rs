@@ -428,6 +428,8 @@ fn workload_client(fields: &Fields, errors: &mut Errors) -> Option<WorkloadClien
         Some("list") => WorkloadCall::List,
         Some("watch") => WorkloadCall::Watch,
         Some("apply") => WorkloadCall::Apply,
+        Some("create") => WorkloadCall::Create,
+        Some("update") => WorkloadCall::Update,
         None if agents => WorkloadCall::List,
         _ => WorkloadCall::Get,
     };

@@ -160,6 +160,10 @@ pub enum Call {
     Get,
     /// Changes one object.
     Apply,
+    /// Creates one object.
+    Create,
+    /// Replaces one object.
+    Update,
 }
 
 /// What an API server and etcd have to do for a request.
@@ -294,11 +298,13 @@ impl Aim {
             Aim::UntrackPod(_) => (48, "untrack pod"),
             Aim::ReportJob(_) => (49, "report Job status"),
             Aim::DeleteJob(_) => (50, "delete Job"),
+            Aim::Workload(Call::Create, _) => (51, "create"),
+            Aim::Workload(Call::Update, _) => (52, "update"),
         }
     }
 
     /// Number of verbs.
-    pub const VERBS: usize = 51;
+    pub const VERBS: usize = 53;
 
     /// The class of clients that sends it.
     pub fn class(self) -> ClientClass {

@@ -149,6 +149,11 @@ pub const OMISSIONS: &[Omission] = &[
         effect: "each new connection in the cluster needs an answer from CoreDNS, whose load is coredns.names_per_second whatever the traffic",
     },
     Omission {
+        concern: Concern::Disturbances,
+        what: "in faults of dependencies: the name of the API endpoint when outside names fail, calls to AWS that fail in part, Fargate in an outage of EC2, the I/O of volumes, a node's other calls to AWS once its credentials are gone; the kube-proxy and agents that outlive a stopped kubelet",
+        effect: "kubelets keep finding the API, running pods keep their volumes, and nodes without credentials still pull images",
+    },
+    Omission {
         concern: Concern::Volumes,
         what: "the EBS CSI driver as pods on nodes, with its requests and EC2's limits; claims as objects; volumes of other kinds, of Deployments and of bare pods; OnDelete and partitions of StatefulSets",
         effect: "a volume is created, attached and detached whenever its zone has power, however many others are; a StatefulSet has at most one volume for each pod, and only an EBS volume",

@@ -9,6 +9,7 @@ pub mod creation;
 pub mod flow;
 pub mod gauge;
 pub mod images;
+mod inner;
 pub mod limits;
 pub mod requests;
 pub mod slo;
@@ -34,6 +35,7 @@ pub use creation::CreationProbe;
 pub use flow::FlowProbe;
 pub use gauge::Gauge;
 pub use images::ImageProbe;
+pub use inner::InnerProbe;
 pub use limits::{LimitProbe, Resource, Wanted};
 pub use requests::RequestProbe;
 use sim_kernel::SimTime;
@@ -71,6 +73,8 @@ pub struct Probes {
     pub coredns: CoreDnsProbe,
     /// Images of pods.
     pub images: ImageProbe,
+    /// The latency of etcd alone, and the lag of watches.
+    pub inner: InnerProbe,
 }
 
 impl Probes {
@@ -91,6 +95,7 @@ impl Probes {
             addresses: AddressProbe::default(),
             creation: CreationProbe::default(),
             coredns: CoreDnsProbe::new(counted_from, Repeats::of(&plan.parameters.coredns)),
+            inner: InnerProbe::new(counted_from, off),
             images: ImageProbe::new(counted_from, off),
         }
     }

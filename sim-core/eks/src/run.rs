@@ -121,6 +121,7 @@ impl Subject for Run {
         measures.extend(world.probes.addresses.measures(world.network.ec2.throttled()));
         measures.extend(world.probes.images.measures(world.network.registries.throttled()));
         measures.extend(world.probes.coredns.measures());
+        measures.extend(world.probes.inner.measures());
         measures.extend(world.control_plane_measures(now));
         let mut series = world.probes.requests.series(now);
         series.push(world.database_series(now));

@@ -25,7 +25,7 @@ use crate::stations::services::serving::Serving;
 use api::Api;
 use clients::Clients;
 use etcd::EtcdCluster;
-use faults::Faults;
+pub(crate) use faults::{Faults, Lasting};
 use network::Network;
 use sim_kernel::{Calendar, Law, Model, Purpose, RunKey, SimTime};
 use std::sync::Arc;

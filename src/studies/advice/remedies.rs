@@ -6,7 +6,7 @@ mod traffic;
 mod workloads;
 
 use sim_eks::Plan;
-use sim_eks::plan::Change;
+use sim_eks::plan::{Change, Disturbance};
 
 /// One change to a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,6 +79,15 @@ fn strikes_a_zone(plan: &Plan) -> bool {
     happens(plan, |change| change.zone().is_some() || matches!(change, Change::ShiftCluster { .. }))
 }
 
+/// Whether nodes may turn NotReady with pods on them.
+fn loses_nodes(plan: &Plan) -> bool {
+    use Disturbance::{KubeletStop, NodeCredentials, Termination};
+    happens(plan, |change| match change {
+        Change::Disturbance { what, .. } => matches!(what, Termination(_) | KubeletStop(_) | NodeCredentials(..)),
+        other => other.zone().is_some() || matches!(other, Change::NatLoss { .. }),
+    })
+}
+
 /// Whether nodes are drained, so that disruption budgets count.
 fn drains(plan: &Plan) -> bool {
     use Change::*;
@@ -104,6 +113,7 @@ fn needs_room(plan: &Plan) -> bool {
         || comes_by_itself
         || grows
         || strikes_a_zone(plan)
+        || loses_nodes(plan)
         || drains(plan)
 }
 

@@ -3,6 +3,7 @@
 use super::Absent::{Default, Refused, Then};
 use super::Kind::*;
 use super::{Key, MANY, Shape, key};
+use sim_eks::plan::Change;
 
 const AT: Key =
     key("at", Duration, Then("when `after` says"), "When it happens, from the start of the run; before its end.");
@@ -29,6 +30,13 @@ const ETCD_MEMBER: Key = key(
     Default("leader"),
     "Whose disk: \"leader\", \"follower\" (the first living member that does not lead), or a zone.",
 );
+
+const ANY_ZONE: Key = key("zone", Text, Then("every zone"), "The zone.");
+const ANY_GROUP: Key = key("node_group", Text, Then("every node group"), "The node group or NodePool.");
+const WORKLOAD: Key =
+    key("deployment", Text, Refused, "The Deployment or StatefulSet, with its namespace where its name is not unique.");
+const SHARE: Key = key("share", Text, Default("100%"), "The share of them, in percent; which ones is drawn.");
+const BY: Key = key("by", Duration, Refused, "How much longer it takes.");
 
 /// The faults by kind.
 pub(crate) static FAULTS: &[(&str, &Shape)] = &[
@@ -367,6 +375,130 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
             ],
         },
     ),
+    (
+        "dns.upstream_loss",
+        &Shape {
+            about: "Names outside the cluster stop resolving: for pods, image pulls and calls to AWS.",
+            keys: &[AT, LASTS],
+        },
+    ),
+    (
+        "aws_api.outage",
+        &Shape {
+            about: "The regional API of an AWS service fails every call; what runs is not touched.",
+            keys: &[
+                key(
+                    "service",
+                    OneOf(&["ec2", "ecr.api", "ecr.dkr", "s3", "autoscaling"]),
+                    Refused,
+                    "Without ec2 there are no new instances, addresses or attachments; without ECR or S3 no images; without autoscaling the Cluster Autoscaler does nothing.",
+                ),
+                AT,
+                LASTS,
+            ],
+        },
+    ),
+    (
+        "registry.outage",
+        &Shape { about: "The registries on the internet serve no image; ECR works.", keys: &[AT, LASTS] },
+    ),
+    (
+        "launch.slow",
+        &Shape {
+            about: "Instances that boot meanwhile take longer until their kubelet starts.",
+            keys: &[BY, AT, LASTS],
+        },
+    ),
+    (
+        "node.never_joins",
+        &Shape {
+            about: "Instances that come up meanwhile never register, not even after the fault.",
+            keys: &[ANY_ZONE, ANY_GROUP, SHARE, AT, LASTS],
+        },
+    ),
+    (
+        "node.never_initialises",
+        &Shape {
+            about: "Nodes that come up meanwhile register and stay NotReady, even after the fault.",
+            keys: &[ANY_ZONE, ANY_GROUP, SHARE, AT, LASTS],
+        },
+    ),
+    (
+        "node.terminate",
+        &Shape {
+            about: "Instances are terminated without a drain; their groups replace them at once.",
+            keys: &[ANY_ZONE, ANY_GROUP, SHARE, AT],
+        },
+    ),
+    (
+        "kubelet.stop",
+        &Shape {
+            about: "Kubelets stop; their instances and containers run on.",
+            keys: &[ANY_ZONE, ANY_GROUP, SHARE, AT, LASTS],
+        },
+    ),
+    (
+        "node.credentials_loss",
+        &Shape {
+            about: "The API servers refuse the credentials of nodes: all at once, as for a revoked role, or one by one as they expire.",
+            keys: &[
+                ANY_ZONE,
+                ANY_GROUP,
+                SHARE,
+                key(
+                    "within",
+                    Duration,
+                    Default("0s"),
+                    "The time over which the moments of the nodes are spread evenly.",
+                ),
+                AT,
+                LASTS,
+            ],
+        },
+    ),
+    (
+        "role.revoke",
+        &Shape {
+            about: "The API servers refuse the IAM role of an administrator or a CI system.",
+            keys: &[key("client", Text, Refused, "The name of a client that logs in by IAM."), AT, LASTS],
+        },
+    ),
+    (
+        "volume.slow",
+        &Shape { about: "EBS takes longer to create, attach and detach volumes.", keys: &[ANY_ZONE, BY, AT, LASTS] },
+    ),
+    (
+        "volume.stuck",
+        &Shape {
+            about: "EBS creates, attaches and detaches no volume; mounted ones work on.",
+            keys: &[ANY_ZONE, AT, LASTS],
+        },
+    ),
+    (
+        "pod.kill",
+        &Shape {
+            about: "Pods are deleted with their usual grace, whatever their disruption budget says.",
+            keys: &[WORKLOAD, SHARE, AT],
+        },
+    ),
+    (
+        "container.kill",
+        &Shape { about: "Containers are killed once; their kubelets restart them.", keys: &[WORKLOAD, SHARE, AT] },
+    ),
+    (
+        "pod.crash_loop",
+        &Shape {
+            about: "The containers of running pods crash, and again at each restart; their kubelets back off.",
+            keys: &[WORKLOAD, SHARE, AT, LASTS],
+        },
+    ),
+    (
+        "webhook.slow",
+        &Shape {
+            about: "An admission webhook takes longer; beyond its timeout it has failed.",
+            keys: &[key("webhook", Text, Refused, "Its name."), BY, AT, LASTS],
+        },
+    ),
 ];
 
 /// The changes by kind.
@@ -619,6 +751,33 @@ pub(crate) static CHANGES: &[(&str, &Shape)] = &[
                 ),
                 key("min", Count(0, MANY), Then("as before"), "The fewest nodes that it may have from then on."),
                 key("max", Count(0, MANY), Then("as before"), "The most nodes that it may have from then on."),
+                AT,
+            ],
+        },
+    ),
+    (
+        "deployment.priority",
+        &Shape {
+            about: "The pods that a workload creates from then on have another priority; running ones keep theirs.",
+            keys: &[
+                WORKLOAD,
+                key(
+                    "priority",
+                    Text,
+                    Refused,
+                    "The value of their PriorityClass, or system-cluster-critical or system-node-critical.",
+                ),
+                AT,
+            ],
+        },
+    ),
+    (
+        "parameter.set",
+        &Shape {
+            about: "A parameter of the model has another value from then on.",
+            keys: &[
+                key("parameter", OneOf(Change::PARAMETERS), Refused, "Its path."),
+                key("value", Text, Refused, "Its value, as --set takes it."),
                 AT,
             ],
         },

@@ -419,9 +419,9 @@ pub(super) static CLIENT: Shape = Shape {
         ),
         key(
             "does",
-            OneOf(&["list", "watch", "get", "apply"]),
+            OneOf(&["list", "watch", "get", "apply", "create", "update"]),
             Then("list for agents, get for an operator"),
-            "What agents or an operator do: list or watch all pods, read or change one object.",
+            "What agents or an operator do: list or watch all pods; read, patch, create or replace (PUT) one object.",
         ),
         key(
             "interval",

@@ -70,6 +70,8 @@ impl Aim {
             Aim::ReadMetrics(_) | Aim::Workload(Call::Get, _) => Verb::Get,
             Aim::List(_) | Aim::ListWatched(_) | Aim::FillInformers(..) => Verb::List,
             Aim::Workload(Call::List | Call::Fill, _) => Verb::List,
+            Aim::Workload(Call::Create, _) => Verb::Create,
+            Aim::Workload(Call::Update, _) => Verb::Update,
             Aim::BeginWatches(_) | Aim::Workload(Call::Watch, _) => Verb::Watch,
             Aim::RegisterNode(_)
             | Aim::CreatePod(_)
@@ -146,7 +148,9 @@ impl Aim {
             Aim::ReadMetrics(_) | Aim::ScaleDeployment(..) | Aim::ReportDaemonSet(_) => Resource::Workloads,
             Aim::UpdateEndpointSlice(..) => Resource::EndpointSlices,
             Aim::AttachVolume(..) | Aim::DetachVolume(..) => Resource::Applied,
-            Aim::Apply(_) | Aim::Workload(Call::Get | Call::Apply, _) => Resource::Applied,
+            Aim::Apply(_) | Aim::Workload(Call::Get | Call::Apply | Call::Create | Call::Update, _) => {
+                Resource::Applied
+            }
             _ => Resource::Pods,
         }
     }

@@ -11,6 +11,7 @@ use crate::record::Weight;
 use crate::stations::control_plane::ApiServer;
 use crate::world::World;
 use sim_kernel::SimTime;
+use std::sync::Arc;
 
 impl World {
     /// Sets the time of a step of the plan, if there is one: steps of one instant keep the plan's order.
@@ -135,6 +136,12 @@ impl World {
             Change::DrainNodes { node_group, nodes } => {
                 self.drain_nodes(now, index, GroupId(node_group as u16), nodes, future);
             }
+            Change::Disturbance { what, .. } => self.disturbance_begins(now, index, what, future),
+            Change::SetPriority { deployment, priority } => {
+                self.note_change(now, index, change);
+                self.priority_changes(now, DeploymentId(deployment as u32), priority);
+            }
+            Change::SetParameter { ref path, ref value } => self.parameter_changes(now, index, change, (path, value)),
             Change::PatchFargate => self.patch_fargate(now, index, future),
             Change::NewAmi { node_pool } => {
                 self.ami_is_found(now, node_pool.map(|pool| GroupId(pool as u16)), None);
@@ -158,6 +165,20 @@ impl World {
                 self.resize_node_group(now, index, GroupId(node_group as u16), (desired, min, max), future);
             }
         }
+    }
+
+    /// This run goes on with a copy of the plan that has another value.
+    fn parameter_changes(&mut self, now: SimTime, index: u32, change: &Change, (path, value): (&str, &str)) {
+        match Change::PARAMETERS.contains(&path) && Arc::make_mut(&mut self.plan).parameters.set(path, value).is_ok() {
+            true => self.note_change(now, index, change),
+            false => self.no_target(now, index, "the parameter cannot get this value during a run: nothing happens"),
+        }
+    }
+
+    fn note_change(&mut self, now: SimTime, index: u32, change: &Change) {
+        self.probes
+            .timeline
+            .note(now, Weight::Turn, None, "change/made", u64::from(index), || self.plan.describe(change));
     }
 
     /// Whether the API takes writes: an API server lives, and etcd has its quorum.
@@ -213,7 +234,10 @@ impl World {
             | Change::UpdateDaemonSet { .. }
             | Change::StartWorkload { .. }
             | Change::RestartWorkload { .. }
+            | Change::SetPriority { .. }
+            | Change::SetParameter { .. }
             | Change::ScaleNodeGroup { .. } => {}
+            Change::Disturbance { .. } => self.disturbance_ends(now, index, future),
             Change::OutOfService { zone, .. } => self.put_out_of_service(now, index, zone, false, future),
             Change::ZoneImpairment { .. } => self.zone_cleared(now, index),
             Change::ZoneCut { zone, internet, .. } => self.zone_reached_again(now, index, zone, internet, future),

@@ -15,6 +15,7 @@ pub(super) enum Concern {
     /// The cluster is created or deleted.
     Creation,
     CutZones,
+    Disturbances,
     /// Something happens to etcd, or to a zone that holds a member.
     EtcdFaults,
     Fargate,
@@ -71,6 +72,7 @@ impl Concern {
                 .is_some_and(|scaler| matches!(scaler.kind, AutoscalerKind::ClusterAutoscaler { .. })),
             Concern::Creation => plan.creation.is_some() || changes(|it| matches!(it, Change::DeleteCluster { .. })),
             Concern::CutZones => changes(|it| matches!(it, Change::ZoneCut { .. })),
+            Concern::Disturbances => changes(|change| matches!(change, Change::Disturbance { .. })),
             Concern::EtcdFaults => changes(hits_etcd),
             Concern::Fargate => !plan.cluster.fargate_profiles.is_empty(),
             Concern::Faults => !plan.steps.is_empty(),

@@ -31,6 +31,7 @@ groups! {
         gzip_mb_per_s: f64 = "300", "1..10000", Measured, "kubernetes/kubernetes pull request 141586 (480 MB/s, equal pods at level 1) and issue 104071 (150 MB/s, level 4): between the two", "Megabytes that a core compresses per second.";
         gzip_from_bytes: u64 = "131072", "0..1000000000000", Documented, "kubernetes/apiserver pkg/endpoints/handlers/responsewriters/writers.go: defaultGzipThresholdBytes", "Bytes above which an answer is compressed.";
         readyz_etcd_timeout: SimDuration = "2s", "10ms..1m", Documented, "kubernetes/apiserver pkg/storage/storagebackend/config.go: DefaultReadinessTimeout", "How long `/readyz` waits for etcd before it fails.";
+        lists_from_cache: bool = "true", "", Documented, "https://www.kubernetes.dev/resources/keps/2340/", "Whether the watch cache answers consistent LISTs, as since Kubernetes 1.31. If not, etcd reads every object and the API server decodes it, whatever the LIST selects.";
         list_progress: Law = "100ms", "0s..10s", Documented, "kubernetes/apiserver pkg/storage/cacher/progress/watch_progress.go: progressRequestPeriod", "Pause of an API server between two questions to etcd how far the cache of a resource is: a consistent list waits for the next one where the last write was of another resource.";
         list_freshness_wait: SimDuration = "3s", "10ms..1m", Documented, "kubernetes/apiserver pkg/storage/cacher/watch_cache.go: blockTimeout", "How long a consistent list waits for a cache that is fresh enough before it fails.";
         request_timeout: SimDuration = "60s", "1s..1h", Documented, "kubernetes/apiserver pkg/server/config.go", "Time after which the API server gives up a request, counted from its start at the client.";
@@ -113,6 +114,7 @@ groups! {
 
     /// API Priority and Fairness: who is admitted to an API server.
     flow_control: FlowControlParameters {
+        enabled: bool = "true", "", Documented, "https://kubernetes.io/docs/concepts/cluster-administration/flow-control/", "Whether API Priority and Fairness is on; EKS does not let you turn it off. If not, reads have two thirds of the seats and writes one third, one each and without queues, as with max-requests-inflight; measures by level count them as workload-low and workload-high.";
         seats: u64 = "600", "1..100000", Documented, "kubernetes/apiserver pkg/server/config.go: 400 reads + 200 writes; aws/aws-eks-best-practices latest/bpg/scalability/control-plane.adoc", "Requests that one API server serves at a time, over all levels.";
         system_shares: u64 = "30", "0..1000", Documented, "kubernetes/apiserver pkg/apis/flowcontrol/bootstrap/default.go", "Shares of the level `system` (the kubelets' other requests).";
         system_lendable: f64 = "0.33", "0..1", Documented, "kubernetes/apiserver pkg/apis/flowcontrol/bootstrap/default.go", "Share of its nominal seats that the level `system` lends.";

@@ -71,6 +71,7 @@ groups! {
         detach_time: Law = "lognormal(median 5s, p95 15s)", "0s..1h", Inferred, "kubernetes-sigs/aws-ebs-csi-driver issue 861: about a minute for a pod that moves to another node in good order", "Time from the end of the attachment in the API to a volume that is attached nowhere.";
         mount_time: Law = "lognormal(median 1s, p95 3s)", "0s..1h", Inferred, "assumed: a file system check and two mounts; not measured", "Time in which a kubelet mounts a volume that is attached.";
         unmount_time: Law = "lognormal(median 0.3s, p95 1s)", "0s..1h", Inferred, "assumed: quicker than the mount; not measured", "Time in which a kubelet unmounts a volume after its pod's containers have stopped.";
+        stuck_retry: SimDuration = "10s", "1s..1h", Inferred, "assumed: the CSI driver polls EC2 every few seconds; its back-off is left out", "Pause after which an operation on a volume is tried again while EBS or the EC2 API fails.";
         unmount_wait: SimDuration = "6m", "0s..1d", Documented, "kubernetes/kubernetes pkg/controller/volume/attachdetach/attach_detach_controller.go: ReconcilerMaxWaitForUnmountDuration", "How long a volume is left to a node that is not Ready and has not unmounted it, before it is detached by force.";
         per_node: u64 = "25", "1..1000", Inferred, "https://docs.aws.amazon.com/ebs/latest/userguide/volume_limits.html: 28 attachments shared by volumes and network interfaces on many Nitro types, less the root volume and two interfaces", "Volumes that the scheduler places on a node at most.";
     }

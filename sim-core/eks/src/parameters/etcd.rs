@@ -6,6 +6,7 @@ groups! {
     /// The etcd cluster: three members, one in each zone of the control plane.
     etcd: EtcdParameters {
         heartbeat_interval: SimDuration = "100ms", "1ms..10s", Documented, "etcd-io/website content/en/docs/v3.6/tuning.md", "Time between two heartbeats of the leader, and one tick of a follower's clock.";
+        election_spread: f64 = "1", "0..10", Documented, "etcd-io/raft raft.go: resetRandomizedElectionTimeout", "Width of the random part of a follower's patience, as a multiple of the election time-out; a narrow one makes votes split.";
         election_timeout: SimDuration = "1s", "10ms..50s", Documented, "etcd-io/website content/en/docs/v3.6/tuning.md", "Base of the followers' randomised patience: they wait for one to two of it.";
         request_timeout: SimDuration = "5s", "100ms..10m", Documented, "etcd-io/etcd server/config/config.go: ReqTimeout, which is this plus two election timeouts", "How long a member waits for the fate of a request that it took, before two election timeouts are added.";
         fsync: Law = "mixture(0.9999: lognormal(median 0.55ms, p95 0.85ms), 0.0001: uniform(2ms, 12.7ms))", "0s..10m", Measured, "buildkite/elastic-ci-stack-for-aws pull request 682: small write on a general-purpose volume, median 0.55 ms, mean 0.59, sd 0.16, largest 12.7; older gp2 volumes have a far longer tail (etcd-io/etcd issue 9544). The volume that EKS uses is not published", "Time of one fsync of a member's log.";

@@ -1,7 +1,9 @@
 //! What can be made to happen to a cluster while it runs: faults, and what people change.
 
 use crate::plan::traffic::TrafficFault;
-use crate::plan::{AwsService, Deployment, EndpointAccess, Plan, Rule, StorageChange, WebhookTrouble, ZoneId};
+use crate::plan::{
+    AwsService, Deployment, Disturbance, EndpointAccess, Plan, Rule, StorageChange, WebhookTrouble, ZoneId,
+};
 use crate::quantity::{Tier, counted};
 use serde::{Deserialize, Serialize};
 use sim_kernel::{Law, SimDuration, SimTime};
@@ -206,6 +208,27 @@ pub enum Change {
         /// How long; `None` is for good.
         lasts: Option<SimDuration>,
     },
+    /// Something fails that the cluster depends on, or single nodes or pods do.
+    Disturbance {
+        /// What.
+        what: Disturbance,
+        /// How long; `None` is for good, or has no end.
+        lasts: Option<SimDuration>,
+    },
+    /// The pods that a workload creates from then on have another priority; those that exist keep theirs.
+    SetPriority {
+        /// Index in [`Plan::deployments`].
+        deployment: usize,
+        /// The value of their PriorityClass.
+        priority: i32,
+    },
+    /// A parameter has another value from then on.
+    SetParameter {
+        /// One of [`Change::PARAMETERS`].
+        path: String,
+        /// The value, as `--set` takes it.
+        value: String,
+    },
     /// A Deployment is scaled.
     ScaleDeployment {
         /// Index in [`Plan::deployments`].
@@ -324,6 +347,23 @@ pub enum PartitionTarget {
 }
 
 impl Change {
+    /// The parameters that may change during a run: the model reads them anew at each use.
+    pub const PARAMETERS: &[&str] = &[
+        "api_server.watch_delay",
+        "authentication.sts_latency",
+        "coredns.names_per_second",
+        "image.request_time",
+        "node_group.cni_time",
+        "node_group.impaired_detection",
+        "node_group.launch_time",
+        "pod.readiness_delay",
+        "pod.sandbox_time",
+        "pod.start_time",
+        "volumes.attach_time",
+        "volumes.detach_time",
+        "webhook.latency",
+    ];
+
     /// A node group is scaled, within its bounds.
     pub fn scaled_to(node_group: usize, desired: u32) -> Change {
         Change::ScaleNodeGroup { node_group, desired: Some(desired), min: None, max: None }
@@ -350,6 +390,8 @@ impl Change {
                 | Change::DrainNodes { .. }
                 | Change::OutOfService { .. }
                 | Change::ForceDeletePods { .. }
+                | Change::SetPriority { .. }
+                | Change::Disturbance { what: Disturbance::PodKill(_), .. }
         )
     }
 
@@ -373,6 +415,7 @@ impl Change {
             | Change::Traffic { lasts, .. }
             | Change::EtcdMemberLoss { lasts, .. }
             | Change::OutOfService { lasts, .. }
+            | Change::Disturbance { lasts, .. }
             | Change::EtcdStorage { lasts, .. }
             | Change::SpotReclaim { recommended: lasts, .. } => *lasts,
             Change::ApiServerCrash { .. }
@@ -395,6 +438,8 @@ impl Change {
             | Change::UpdateDaemonSet { .. }
             | Change::StartWorkload { .. }
             | Change::RestartWorkload { .. }
+            | Change::SetPriority { .. }
+            | Change::SetParameter { .. }
             | Change::ScaleNodeGroup { .. } => None,
         }
     }
@@ -428,6 +473,7 @@ impl Change {
             | Change::NatLoss { zone, .. }
             | Change::CapacityShortage { zone, .. }
             | Change::SpotReclaim { zone, .. } => zone.as_mut(),
+            Change::Disturbance { what, .. } => what.zone_mut(),
             _ => None,
         };
         match zone {
@@ -459,6 +505,7 @@ impl Change {
             | Change::ServiceEndpointLoss { .. }
             | Change::WebhookTrouble { .. }
             | Change::Traffic { .. }
+            | Change::Disturbance { .. }
             | Change::LeakMemory { .. } => true,
             Change::ZonalShift { .. }
             | Change::ShiftCluster { .. }
@@ -480,6 +527,8 @@ impl Change {
             | Change::PatchFargate
             | Change::StartWorkload { .. }
             | Change::RestartWorkload { .. }
+            | Change::SetPriority { .. }
+            | Change::SetParameter { .. }
             | Change::ScaleNodeGroup { .. } => false,
         }
     }
@@ -602,6 +651,12 @@ impl Plan {
                 format!("managed node group {name} is updated, {max_unavailable} of its nodes at a time{how}")
             }
             Change::Traffic { what, .. } => what.describe(self),
+            Change::Disturbance { what, .. } if what.is_momentary() => return what.describe(self),
+            Change::Disturbance { what, .. } => what.describe(self),
+            Change::SetPriority { deployment, priority } => {
+                format!("new pods of {} get the priority {priority}", self.workload_name(*deployment))
+            }
+            Change::SetParameter { path, value } => format!("{path} becomes {value}"),
             Change::PatchFargate => "EKS patches Fargate, zone by zone".to_owned(),
             Change::NewAmi { node_pool } => format!("Karpenter finds a new AMI{}", group("for", node_pool)),
             Change::DrainNodes { node_group, nodes } => {

@@ -438,6 +438,10 @@ pub enum WorkloadCall {
     Get,
     /// Changes one object.
     Apply,
+    /// Creates one object, which stays in etcd.
+    Create,
+    /// Replaces one object (PUT).
+    Update,
 }
 
 fn webhook_port() -> u16 {

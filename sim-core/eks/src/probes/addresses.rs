@@ -10,6 +10,7 @@ pub struct AddressProbe {
     most_waiting: u64,
     waited: u64,
     least: Option<u32>,
+    most_held: Option<u32>,
 }
 
 impl AddressProbe {
@@ -29,12 +30,18 @@ impl AddressProbe {
         self.least = Some(self.least.map_or(free, |least| least.min(free)));
     }
 
+    /// A node holds so many addresses of its subnet.
+    pub fn node_holds(&mut self, addresses: u32) {
+        self.most_held = self.most_held.max(Some(addresses));
+    }
+
     /// What it tells.
     pub fn measures(&self, throttled: u64) -> Vec<Measure> {
         vec![
             count("pods.without_address", self.waited),
             count("pods.without_address.peak", self.most_waiting),
             measure("subnet.free.min", self.least.map(f64::from)),
+            measure("nodes.addresses.max", self.most_held.map(f64::from)),
             count("ec2.throttled", throttled),
         ]
     }

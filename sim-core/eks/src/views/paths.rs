@@ -2,14 +2,14 @@
 //! moment. The same questions that a dial asks are asked here, so what is shown is what requests experience.
 
 use crate::ids::ApiServerId;
-use crate::plan::{AwsService, Family, Network};
+use crate::plan::{AwsService, Disturbance, Family, Network};
 use crate::probes::{Flow, NodesAt, Path};
 use crate::stations::network::Breach;
 use crate::stations::network::vpc::Target;
 use crate::stations::network::{
     Address, Addressed, Addresses, Closure, DnsView, Hop, NO_NAMES, Origin, Owner, Place, SiteAt, SiteId, Trace,
 };
-use crate::world::World;
+use crate::world::{Lasting, World};
 use sim_kernel::SimDuration;
 use std::collections::BTreeSet;
 
@@ -238,6 +238,15 @@ impl World {
             };
             trace.closed = Some(Closure::Dead { what });
         }
+        if let Some(fault) =
+            self.outage_of(service).filter(|_| trace.closed.is_none() && self.vpc.zone_of(site).is_some())
+        {
+            let what = match fault.what {
+                Disturbance::UpstreamDnsLoss => "the VPC's resolver".to_owned(),
+                _ => format!("AWS {}", service.name()),
+            };
+            trace.closed = Some(Closure::Dead { what });
+        }
         self.path(Flow::Aws, site, &format!("AWS {}", service.name()), trace, None)
     }
 
@@ -245,12 +254,18 @@ impl World {
     pub(crate) fn unreached(&self, site: SiteId, services: &[AwsService]) -> Option<AwsService> {
         let ways = self.vpc.ways(site);
         let way_out = self.vpc.zone_of(site).is_none_or(|zone| self.way_out_is_whole(zone, ways.nat));
-        services.iter().copied().find(|service| !ways.reaches(*service, way_out))
+        services.iter().copied().find(|service| !ways.reaches(*service, way_out) || self.outage_of(*service).is_some())
+    }
+
+    /// The fault that keeps every caller from a service, whatever its way there.
+    pub(crate) fn outage_of(&self, service: AwsService) -> Option<&Lasting> {
+        self.faults.lasting(&[Disturbance::AwsOutage(service), Disturbance::UpstreamDnsLoss])
     }
 
     /// Why a site does not reach a service.
     pub(crate) fn why_unreached(&self, site: SiteId, service: AwsService) -> String {
-        self.path_to_aws(site, service).decided_by
+        self.outage_of(service)
+            .map_or_else(|| self.path_to_aws(site, service).decided_by, |fault| fault.what.describe(&self.plan))
     }
 
     /// From the API servers to the nodes that hold pods of admission webhooks.

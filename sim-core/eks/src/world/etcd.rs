@@ -48,6 +48,8 @@ pub(crate) struct EtcdCluster {
     pub election_time: Option<SimDuration>,
     /// Writes that died with a leader.
     pub writes_lost: u64,
+    /// Objects that agents and operators have created.
+    pub created: u64,
 }
 
 impl EtcdCluster {
@@ -73,6 +75,7 @@ impl EtcdCluster {
             repairing: None,
             election_time: None,
             writes_lost: 0,
+            created: 0,
         }
     }
 }

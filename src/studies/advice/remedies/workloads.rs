@@ -1,6 +1,6 @@
 //! Remedies in manifests: replicas, spread, budgets, tolerations, images, limits, webhooks.
 
-use super::{Remedy, drains, happens, quoted, remedy, strikes_a_zone};
+use super::{Remedy, drains, happens, loses_nodes, quoted, remedy, strikes_a_zone};
 use sim_eks::Plan;
 use sim_eks::plan::{Change, Deployment, DisruptionBudget, Registry, WorkloadKind};
 use sim_eks::quantity::counted;
@@ -16,8 +16,7 @@ pub(super) fn shorter_toleration(plan: &Plan) -> Option<Remedy> {
     let of_all = is_long.then(|| format!("node_lifecycle.toleration={TOLERATION_S}s"));
     let own = chosen(plan, |of| of.control.evicted_after.is_some_and(|after| after.as_secs_f64() > TOLERATION_S));
     let own = own.into_iter().map(|of| set(of, &format!("evicted_after={TOLERATION_S}s")));
-    let loses_nodes = happens(plan, |change| change.zone().is_some() || matches!(change, Change::NatLoss { .. }));
-    remedy(format!("tolerationSeconds of {TOLERATION_S}"), of_all.into_iter().chain(own)).filter(|_| loses_nodes)
+    remedy(format!("tolerationSeconds of {TOLERATION_S}"), of_all.into_iter().chain(own)).filter(|_| loses_nodes(plan))
 }
 
 /// For single pods, and for what an objective names.

@@ -13,7 +13,7 @@ use crate::aim::{Aim, Outcome, Work};
 use crate::cause::Cause;
 use crate::event::{Future, RequestStep};
 use crate::ids::{ApiServerId, DeploymentId, PodId};
-use crate::plan::{WebhookRules, WebhookTrouble};
+use crate::plan::{Disturbance, WebhookRules, WebhookTrouble};
 use crate::record::Weight;
 use crate::stations::control_plane::webhooks::{Backend, Reply};
 use crate::stations::network::SiteId;
@@ -88,7 +88,8 @@ impl World {
     fn call_webhook(&self, slot: u32, webhook: usize) -> Reply {
         let request = self.requests.at(slot);
         let mut draw = self.key.draw(WEBHOOK, request.entity, request.ordinal << 8 | webhook as u64);
-        let latency = self.plan.parameters.webhook.latency.duration(&mut draw);
+        let latency = self.plan.parameters.webhook.latency.duration(&mut draw)
+            + self.added_delay(|fault| delay_of(webhook, fault));
         let share = draw.uniform();
         let planned = &self.plan.webhooks[webhook];
         let is_heard = match self.api.webhooks.backend(webhook, share) {
@@ -116,7 +117,14 @@ impl World {
     fn note_webhook_failure(&mut self, now: SimTime, webhook: usize) -> Cause {
         let deployment = self.plan.webhooks[webhook].deployment;
         let behind = deployment.and_then(|index| self.cluster.deployments[index].story);
-        let cause = self.api.webhooks.cause(webhook).or(behind).or(self.network.vpc_story);
+        let slow = self.faults.disturbances.iter().find(|fault| delay_of(webhook, fault.what).is_some());
+        let cause = self
+            .api
+            .webhooks
+            .cause(webhook)
+            .or(slow.and_then(|fault| fault.cause))
+            .or(behind)
+            .or(self.network.vpc_story);
         let name = self.plan.webhooks[webhook].name.clone();
         let note = || format!("webhook {name} does not answer an API server");
         self.probes.timeline.note(now, Weight::Step, cause, "webhook/unanswered", webhook as u64, note).or(cause)
@@ -155,5 +163,13 @@ impl World {
         let note = || format!("webhook {name} answers again");
         self.probes.timeline.note(now, Weight::Turn, cause, "webhook/well", u64::from(index), note);
         self.api.webhooks.recovers(webhook);
+    }
+}
+
+/// What a fault adds to the latency of a webhook.
+fn delay_of(webhook: usize, fault: Disturbance) -> Option<SimDuration> {
+    match fault {
+        Disturbance::SlowWebhook(slow, by) if slow == webhook => Some(by),
+        _ => None,
     }
 }

@@ -42,10 +42,11 @@ impl World {
         let parameters = &self.plan.parameters.authentication;
         let latency = parameters.sts_latency.duration(&mut self.draw_for(slot, STS));
         let verdict = self.api.sts.ask(latency, parameters.webhook_timeout);
-        let cause = self.api.sts.cause();
+        let refusal = self.credentials_are_refused(now, self.requests.at(slot).caller);
+        let cause = refusal.unwrap_or(self.api.sts.cause());
         let request = self.requests.at_mut(slot);
         request.trouble = request.trouble.or(cause);
-        let step = if verdict.known { RequestStep::Authenticated } else { RequestStep::Refused };
+        let step = if verdict.known && refusal.is_none() { RequestStep::Authenticated } else { RequestStep::Refused };
         future.schedule(now + verdict.after, self.at_step(slot, step));
     }
 

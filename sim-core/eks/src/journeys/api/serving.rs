@@ -10,6 +10,7 @@ use crate::aim::{Aim, Call, Level, Outcome, Resource, Verb, Work};
 use crate::event::{Event, Future};
 use crate::ids::{ApiServerId, Component, RequestRef};
 use crate::record::Weight;
+use crate::stations::control_plane::flow_control::FlowControl;
 use crate::stations::control_plane::{Admission, Job, Listed, Request, Seat, Standing, Width};
 use crate::world::World;
 use sim_kernel::{Purpose, SimDuration, SimTime};
@@ -25,7 +26,11 @@ impl World {
         }
         let life = self.requests.life(slot);
         let Request { caller, aim, server, .. } = *self.requests.at(slot);
-        let level = aim.flow_schema(caller).level();
+        let level = match aim.flow_schema(caller).level() {
+            level if self.plan.parameters.flow_control.enabled || level == Level::Exempt => level,
+            _ if aim.work() == Work::Write => FlowControl::WRITES,
+            _ => FlowControl::READS,
+        };
         let (flow, width) = (self.flow_of(slot), self.width_of(slot, level));
         let patience = self.clients.lanes.patience(caller, aim);
         if !patience.is_clients {
@@ -55,6 +60,7 @@ impl World {
         let parameters = &self.plan.parameters;
         let most = self.api.servers[server.index()].flow_control.widest(level);
         match aim.work() {
+            _ if !parameters.flow_control.enabled => Width::ONE,
             Work::QuorumRead | Work::Stream => Width::ONE,
             Work::Cached if aim.verb_kind() != Verb::List => Width::ONE,
             Work::List | Work::Cached => {
@@ -427,13 +433,30 @@ impl World {
         if self.is_streamed(aim, server) {
             return aim.cpu_uncompressed(caller, (objects, bytes), parameters, draw);
         }
-        let cpu = aim.cpu(caller, (objects, bytes), parameters, draw);
+        let mut cpu = aim.cpu(caller, (objects, bytes), parameters, draw);
+        if let Some(bytes) = self.listed_by_etcd(slot) {
+            cpu += SimDuration::from_secs_f64(bytes as f64 * 1e-6 / parameters.api_server.cache_mb_per_s);
+        }
         match aim {
             Aim::Workload(Call::List, _) => {
                 cpu + parameters.api_server.list_skip_cpu * self.pods_listed(caller).skipped
             }
             _ => cpu,
         }
+    }
+
+    /// Bytes that etcd reads for a consistent LIST, where the watch cache does not answer those.
+    pub(crate) fn listed_by_etcd(&self, slot: u32) -> Option<u64> {
+        let Request { aim, caller, .. } = *self.requests.at(slot);
+        if self.plan.parameters.api_server.lists_from_cache || aim.work() != Work::List {
+            return None;
+        }
+        let objects = if matches!(aim, Aim::Workload(..)) {
+            self.cluster.pod_objects()
+        } else {
+            self.answer_objects(caller, aim)
+        };
+        Some(objects * aim.object_bytes(&self.plan.parameters))
     }
 
     /// A seated request is done: whoever waits gets its seats, and the answer goes out.

@@ -193,7 +193,11 @@ impl World {
         };
         let mut draw = self.key.draw(purpose, entity, ordinal);
         let way = self.plan.parameters.api_server.watch_delay.duration(&mut draw);
-        way + self.wait_of_watcher(watcher, draw.uniform())
+        let lag = way + self.wait_of_watcher(watcher, draw.uniform());
+        if !matches!(watcher, Watcher::Heartbeat(_)) {
+            self.probes.inner.watcher_hears(lag);
+        }
+        lag
     }
 
     /// How long a change waits at the API server that sends it to its watcher: for the cores, and for its turn among the

@@ -222,6 +222,8 @@ impl World {
             (WorkloadCall::List, _) => Call::List,
             (WorkloadCall::Get, _) => Call::Get,
             (WorkloadCall::Apply, _) => Call::Apply,
+            (WorkloadCall::Create, _) => Call::Create,
+            (WorkloadCall::Update, _) => Call::Update,
             (WorkloadCall::Watch, Next::List) => Call::Fill,
             (WorkloadCall::Watch, Next::Watch) => Call::Watch,
         };

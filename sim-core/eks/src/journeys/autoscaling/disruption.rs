@@ -194,7 +194,7 @@ impl World {
     fn stakes_of(&self, node: &Node) -> Stakes {
         let pods = node.pods().iter().map(|pod| &self.cluster.pods[pod.index()]);
         let moved = pods.filter(|pod| pod.is_active() && !pod.is_daemon());
-        Stakes::of(self.price_of(node.offering), moved.map(|pod| self.plan.priority(pod.deployment.index())))
+        Stakes::of(self.price_of(node.offering), moved.map(|pod| self.admitted_priority(pod)))
     }
 
     /// All nodes of each NodePool together, by node group; nothing where no pool is weighed.

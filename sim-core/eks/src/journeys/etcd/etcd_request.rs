@@ -44,7 +44,7 @@ impl World {
         };
         let parameters = &self.plan.parameters;
         let mut way = self.zones.delay(from.zone, self.member_zone(member), &mut draw);
-        if work == Work::List {
+        if work == Work::List && parameters.api_server.lists_from_cache {
             let pause = parameters.api_server.list_progress.duration(&mut draw);
             let (resource, server) = (self.requests.at(slot).aim.resource(), self.requests.at(slot).server);
             if let Some(asks) = self.etcd.revisions.asks(now, server, resource, pause) {
@@ -118,7 +118,8 @@ impl World {
     pub(crate) fn etcd_pace(&self, slot: u32) -> Pace {
         let etcd = &self.plan.parameters.etcd;
         let rate = if self.is_put(slot) { etcd.write_mb_per_s } else { etcd.read_mb_per_s };
-        let copying = SimDuration::from_secs_f64(self.body_bytes(slot) as f64 * 1e-6 / rate);
+        let bytes = self.listed_by_etcd(slot).unwrap_or_else(|| self.body_bytes(slot));
+        let copying = SimDuration::from_secs_f64(bytes as f64 * 1e-6 / rate);
         self.etcd.machines.pace(&mut self.draw_for_try(slot, PACE), copying)
     }
 
@@ -306,6 +307,7 @@ impl World {
     /// The request is done; one that has read the object that it deletes goes on.
     fn done_in_etcd(&mut self, now: SimTime, slot: u32, future: &mut Future) {
         let request = self.requests.at_mut(slot);
+        self.probes.inner.etcd_answers(now, request.at_member, request.asks == Work::Write);
         let wants = request.aim.work();
         if request.asks == wants {
             return self.leave_server(now, slot, Outcome::Succeeded, future);

@@ -8,7 +8,7 @@
 //!    -> the alarm is taken back
 //! ```
 
-use crate::aim::{Aim, Caller};
+use crate::aim::{Aim, Call, Caller};
 use crate::cause::Cause;
 use crate::event::{Event, Future, Part, StorageStep};
 use crate::ids::MemberId;
@@ -237,6 +237,7 @@ impl World {
     pub(crate) fn revision_written(&mut self, now: SimTime, slot: u32) {
         self.etcd.revisions.write(now, self.requests.at(slot).aim.resource());
         self.etcd.database.write(self.revision_bytes(slot));
+        self.etcd.created += u64::from(matches!(self.requests.at(slot).aim, Aim::Workload(Call::Create, _)));
         if let Some(runaway) = self.runaway_of(self.requests.at(slot).caller) {
             self.etcd.runaways[runaway].objects += 1;
         }
@@ -250,6 +251,7 @@ impl World {
             (nodes, bytes.node),
             (nodes + self.api.leases.len() as u64, bytes.lease),
             (self.cluster.pod_objects(), bytes.pod),
+            (self.etcd.created, bytes.applied),
         ];
         let all = kinds.into_iter().chain(self.etcd.runaways.iter().map(|runaway| (runaway.objects, runaway.bytes)));
         bytes.other + all.map(|(count, size)| count * (size + bytes.revision)).sum::<u64>()

@@ -7,6 +7,7 @@
 
 use crate::ids::PodId;
 use crate::parameters::CorednsParameters;
+use crate::plan::Disturbance;
 use crate::probes::coredns::Names;
 use crate::record::Weight;
 use crate::stations::services::coredns::{DnsSettings, Offered, Replica, Served, serve_repeated};
@@ -45,9 +46,18 @@ impl World {
         }
     }
 
+    /// The parameters of CoreDNS. Without its upstream every packet to the resolver is lost, and its cache soon holds no outside name.
+    fn coredns_now(&self) -> CorednsParameters {
+        let usual = self.plan.parameters.coredns.clone();
+        match self.faults.lasting(&[Disturbance::UpstreamDnsLoss]) {
+            Some(_) => CorednsParameters { resolver_packets: 0, cache_hits: 0.0, ..usual },
+            None => usual,
+        }
+    }
+
     /// The replicas that are listed, and what they make of so many names a second.
     fn dns_serves(&self, names: f64) -> (Vec<Replica>, Served) {
-        let parameters = &self.plan.parameters.coredns;
+        let parameters = &self.coredns_now();
         let replicas = self.network.coredns.listed().iter().filter_map(|pod| {
             let state = &self.cluster.pods[pod.index()];
             let answers = matches!(state.containers(), Containers::Running | Containers::Stopping);
@@ -73,7 +83,7 @@ impl World {
         let Some(coredns) = self.network.coredns.deployment() else { return };
         let window = self.plan.window().as_nanos(); // its grid: when its first event is depends on what is elided
         let now = SimTime::from_nanos(now.as_nanos() / window * window);
-        let parameters = &self.plan.parameters.coredns;
+        let parameters = &self.coredns_now();
         let all: u32 = self.cluster.deployments.iter().map(|of| of.serving).sum();
         let askers = all - self.cluster.deployments[coredns.index()].serving;
         if askers == 0 {
@@ -84,12 +94,14 @@ impl World {
         let names = names_by_answer(names, parameters);
         let Some(loses) = self.probes.coredns.look(now, names, served) else { return };
         let living = replicas.iter().filter(|replica| replica.answers).count();
-        let cause = self.cluster.deployments[coredns.index()].story;
+        let upstream = self.faults.lasting(&[Disturbance::UpstreamDnsLoss]).map(|fault| fault.cause);
+        let cause = upstream.unwrap_or(self.cluster.deployments[coredns.index()].story);
         self.probes.timeline.note(now, Weight::Turn, cause, "dns/loses", u64::from(loses), || match loses {
             true if replicas.is_empty() => "DNS queries are lost: no replica of CoreDNS is listed".to_owned(),
             true if living < replicas.len() => {
                 format!("DNS queries are lost: {living} of {} replicas of CoreDNS that are listed live", replicas.len())
             }
+            true if upstream.is_some() => "DNS queries for names outside the cluster are lost".to_owned(),
             true if served.dropped > 0.0 => {
                 "DNS queries are lost: the VPC's resolver drops packets of CoreDNS, beyond its limit for a network interface"
                     .to_owned()

@@ -200,6 +200,7 @@ impl World {
         let (life, has_network) = (state.life(), state.has_network());
         let settings = self.pool_settings_of(node);
         let pool = &mut self.cluster.pools[node.index()];
+        self.probes.addresses.node_holds(pool.addresses_of_subnet(&settings));
         let Some(due) = pool.due(now, &settings).filter(|_| has_network) else { return };
         if pool.alarm.is_some_and(|alarm| alarm > now && alarm <= due) {
             return;

@@ -9,7 +9,7 @@
 use crate::cause::Cause;
 use crate::event::{Event, Future, InstanceStep, PodStep};
 use crate::ids::{NodeId, PodId};
-use crate::plan::{AmiFamily, ZoneId};
+use crate::plan::{AmiFamily, Disturbance, ZoneId};
 use crate::record::Weight;
 use crate::stations::compute::boot::boot_time;
 use crate::stations::compute::node::{Arrival, Instance, Node, Ready};
@@ -34,6 +34,7 @@ impl World {
                 self.cluster.nodes[node.index()].launched = Some(now);
                 self.boot(now, node, future);
             }
+            InstanceStep::KubeletStarts if self.bootstrap_fails(now, node, Arrival::Registered) => {}
             InstanceStep::KubeletStarts => self.kubelet_begins(now, node, future),
             InstanceStep::NetworkReady => self.network_is_ready(now, node, future),
             InstanceStep::FoundImpaired => self.instance_is_found_impaired(now, node, future),
@@ -64,7 +65,8 @@ impl World {
         let family = self.plan.cluster.offering(state.offering).label("karpenter.k8s.aws/instance-family");
         let mut draw = self.key.draw(BOOT, u64::from(node.0), u64::from(life));
         let time = boot_time(&self.plan.parameters.node_group, ami, &family.unwrap_or_default(), &mut draw);
-        future.schedule(now + time, Event::Instance(node, life, InstanceStep::KubeletStarts));
+        let delay = self.added_delay(|fault| if let Disturbance::SlowLaunch(by) = fault { Some(by) } else { None });
+        future.schedule(now + time + delay, Event::Instance(node, life, InstanceStep::KubeletStarts));
     }
 
     /// Schedules the next step of an instance after a time that is drawn for this life of it.
@@ -147,6 +149,9 @@ impl World {
     }
 
     fn network_is_ready(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+        if self.bootstrap_fails(now, node, Arrival::Initialised) {
+            return;
+        }
         self.note_on_the_way(now, node, "node/initialised", "network of a node is up");
         self.node_comes(now, node, Arrival::Initialised);
         let state = &mut self.cluster.nodes[node.index()];

@@ -288,7 +288,7 @@ impl World {
                 uses: self.usage_of(pod),
                 requests: bytes(self.cluster.placement.needs_of(state.deployment)[1].unsigned_abs()),
                 limit: self.limit_of(state.deployment),
-                priority: self.plan.priority(state.deployment.index()),
+                priority: self.admitted_priority(state),
                 is_leaving: state.object() != Object::Bound || state.containers() == Containers::Stopping,
             }
         };

@@ -3,7 +3,7 @@
 use crate::cause::Cause;
 use crate::event::{Event, Future, InstanceStep};
 use crate::ids::{GroupId, NodeId, OfferingId};
-use crate::plan::ZoneId;
+use crate::plan::{AwsService, Disturbance, ZoneId};
 use crate::quantity::counted;
 use crate::record::Weight;
 use crate::stations::compute::node::{Instance, Launch, Node, Ready};
@@ -105,6 +105,7 @@ impl World {
         let short = |shortage: &Shortage| shortage.holds(group, zone, self.plan.cluster.offering(offering));
         self.keeps_out_of(group) == Some(zone)
             || !self.zones.has_power(zone)
+            || self.faults.lasting(&[Disturbance::AwsOutage(AwsService::Ec2)]).is_some()
             || self.cluster.shortages.iter().any(short)
             || !self.has_address_for_node(group.index(), zone)
     }
@@ -139,6 +140,9 @@ impl World {
 
     /// What a group lacks in each of these zones, and the fact that brought it.
     pub(crate) fn why_no_launch(&self, group: GroupId, zones: &[ZoneId]) -> (Cause, &'static str) {
+        if let Some(outage) = self.faults.lasting(&[Disturbance::AwsOutage(AwsService::Ec2)]) {
+            return (outage.cause, "working EC2 API");
+        }
         let is_short = |shortage: &&Shortage| zones.iter().any(|zone| shortage.concerns(group, *zone));
         let short = self.cluster.shortages.iter().find(is_short);
         let dark = zones.iter().find_map(|zone| self.zones.dark_since(*zone)).and_then(|(_, cause)| cause);

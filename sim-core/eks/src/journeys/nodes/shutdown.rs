@@ -34,9 +34,8 @@ impl World {
         self.kubelet_reports_ready(now, node, story.or(cause), future);
         let parameters = &self.plan.parameters.node_group;
         let (all, last, end) = (parameters.shutdown_grace, parameters.shutdown_grace_critical, parameters.shutdown_end);
-        let is_critical = |pod: &PodId| {
-            self.plan.priority(self.cluster.pods[pod.index()].deployment.index()) >= SYSTEM_CLUSTER_CRITICAL
-        };
+        let is_critical =
+            |pod: &PodId| self.admitted_priority(&self.cluster.pods[pod.index()]) >= SYSTEM_CLUSTER_CRITICAL;
         let (critical, others): (Vec<PodId>, Vec<PodId>) = pods.into_iter().partition(is_critical);
         let first = SimDuration::from_nanos(all.as_nanos().saturating_sub(last.as_nanos()));
         let stopped = self.pods_stop(now, SimDuration::ZERO, (node, &others), first, future);
@@ -62,7 +61,7 @@ impl World {
         let kubelet = self.cluster.groups[state.group.index()].kubelet;
         let since = if group.ami == AmiFamily::AmazonLinux2023 { WAITS_SINCE } else { u32::MAX };
         let waits = self.plan.parameters.node_group.graceful_shutdown.holds(kubelet, since);
-        waits && state.lives() && !state.is_shutting_down()
+        waits && state.lives() && self.kubelet_runs(node) && !state.is_shutting_down()
     }
 
     /// Pods are told to stop after `pause`, and killed after `grace`: how long it takes until the last has stopped. They have

@@ -19,6 +19,7 @@ use crate::record::Weight;
 use crate::stations::control_plane::placement::Found;
 use crate::stations::control_plane::preemption::{Candidate, Resident, Search, covers};
 use crate::stations::services::disruption_budget::disruptions_allowed;
+use crate::stations::services::pod::Pod;
 use crate::stations::services::pod::{Object, Owner};
 use crate::world::World;
 use sim_kernel::{Purpose, SimDuration, SimTime};
@@ -28,7 +29,20 @@ const OFFSET: Purpose = Purpose::new("scheduler/preemption");
 impl World {
     /// The priority of a pod.
     pub(crate) fn priority_of(&self, pod: PodId) -> i32 {
-        self.plan.priority(self.cluster.pods[pod.index()].deployment.index())
+        self.admitted_priority(&self.cluster.pods[pod.index()])
+    }
+
+    /// The priority that a pod got when it was created.
+    pub(crate) fn admitted_priority(&self, pod: &Pod) -> i32 {
+        let changed =
+            self.faults.priorities.iter().rfind(|(since, of, _)| *of == pod.deployment && *since < pod.created);
+        changed.map_or_else(|| self.plan.priority(pod.deployment.index()), |(.., priority)| *priority)
+    }
+
+    /// The pods that a workload creates from now on have this priority.
+    pub(crate) fn priority_changes(&mut self, now: SimTime, workload: DeploymentId, priority: i32) {
+        self.faults.priorities.push((now, workload, priority));
+        self.cluster.lowest_priority = self.cluster.lowest_priority.min(priority);
     }
 
     /// The search for a node as `search` does it, while only the room is kept that is kept from this pod.

@@ -14,6 +14,7 @@
 use crate::aim::Aim;
 use crate::event::{Event, Future, PodStep, VolumeStep};
 use crate::ids::{Controller, DeploymentId, NodeId, PodId, VolumeId};
+use crate::plan::Disturbance;
 use crate::record::Weight;
 use crate::stations::compute::node::Ready;
 use crate::stations::compute::volumes::{Attachment, Host, Reconciliation};
@@ -279,12 +280,18 @@ impl World {
         let (entity, life) = (u64::from(volume.deployment.0) << 32 | u64::from(volume.ordinal), volume.life());
         let ordinal = volume.next_draw();
         let time = law.duration(&mut self.key.draw(STEP, entity, ordinal));
-        future.schedule(now + time, Event::Volume(id, life, step));
+        let (zone, is_of_ebs) = (volume.zone, !matches!(step, VolumeStep::Mounted | VolumeStep::Unmounted));
+        let delay = self.added_delay(|fault| match fault {
+            Disturbance::SlowVolumes(slow, by) if is_of_ebs && (slow.is_none() || slow == zone) => Some(by),
+            _ => None,
+        });
+        future.schedule(now + time + delay, Event::Volume(id, life, step));
     }
 
     /// A volume has come a step further.
     pub(crate) fn volume(&mut self, now: SimTime, id: VolumeId, life: u32, step: VolumeStep, future: &mut Future) {
         let is_dark = self.cluster.volumes.at(id).zone.is_some_and(|zone| !self.zones.has_power(zone));
+        let stuck = self.volumes_are_stuck(self.cluster.volumes.at(id).zone);
         let is_stale = self.cluster.volumes.at(id).life() != life;
         match step {
             VolumeStep::Mounted | VolumeStep::Unmounted if is_stale => {}
@@ -300,6 +307,11 @@ impl World {
                     self.status_differs(now, node, None, future);
                 }
                 self.pod_of_volume_goes_on(now, id, future);
+            }
+            _ if stuck.is_some() => {
+                let text = || "a volume waits for EBS to create, attach or detach it".to_owned();
+                self.probes.timeline.note(now, Weight::Step, stuck.flatten(), "volume/stuck", 0, text);
+                future.schedule(now + self.plan.parameters.volumes.stuck_retry, Event::Volume(id, life, step));
             }
             _ if is_dark => {
                 let law = self.plan.parameters.volumes.attach_time.clone();

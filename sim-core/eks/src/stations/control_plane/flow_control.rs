@@ -62,6 +62,10 @@ pub struct FlowControl {
 }
 
 impl FlowControl {
+    /// The levels that hold all reads and all writes where priority and fairness is off.
+    pub(crate) const READS: Level = Level::WorkloadLow;
+    pub(crate) const WRITES: Level = Level::WorkloadHigh;
+
     /// Levels with their nominal seats, which lend as they do after a long calm.
     pub fn new(parameters: &FlowControlParameters) -> Self {
         let mut flow = FlowControl {
@@ -70,7 +74,7 @@ impl FlowControl {
             period: parameters.borrowing_period,
             next_period: SimTime::ZERO + parameters.borrowing_period,
             alarm: false,
-            top_of_ladder: parameters.retry_after_max.as_secs_f64() as u64,
+            top_of_ladder: if parameters.enabled { parameters.retry_after_max.as_secs_f64() as u64 } else { 1 },
             seated: VecDeque::new(),
         };
         flow.resize(parameters.seats);
@@ -246,6 +250,10 @@ impl FlowControl {
 fn config(level: Level, parameters: &FlowControlParameters) -> LevelConfig {
     let p = parameters;
     let (shares, lendable, queues, hand_size) = match level {
+        // max-requests-inflight and max-mutating-requests-inflight: 400 and 200.
+        FlowControl::READS if !p.enabled => (2, 0.0, 0, 1),
+        FlowControl::WRITES if !p.enabled => (1, 0.0, 0, 1),
+        _ if !p.enabled => (0, 0.0, 0, 1),
         Level::Exempt => (0, 0.0, 0, 1),
         Level::LeaderElection => (
             p.leader_election_shares,

@@ -103,6 +103,8 @@ pub(super) struct Rules {
     tick: SimDuration,
     /// Ticks of silence after which a follower may be a candidate; its own patience is one to two times that.
     patience_ticks: u64,
+    /// Ticks over which the random part of that patience is spread.
+    spread_ticks: u64,
     pre_vote: bool,
     check_quorum: bool,
     snapshot_count: u64,
@@ -312,6 +314,7 @@ impl Rules {
             majority: true,
             tick,
             patience_ticks,
+            spread_ticks: ((patience_ticks as f64 * parameters.election_spread).round() as u64).max(1),
             pre_vote: parameters.pre_vote,
             check_quorum: parameters.check_quorum,
             snapshot_count: parameters.snapshot_count,

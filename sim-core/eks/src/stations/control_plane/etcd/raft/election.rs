@@ -21,7 +21,7 @@ impl Raft {
         state.clock += 1;
         state.heard = from;
         let clock = state.clock;
-        let more = key.draw(PATIENCE, u64::from(member.0), u64::from(clock)).below(patience);
+        let more = key.draw(PATIENCE, u64::from(member.0), u64::from(clock)).below(self.rules.spread_ticks);
         let ends = self.next_tick(member, from) + self.rules.tick * (patience + more - 1);
         turn.effects.push(Effect::Patience(ends.max(turn.now), member, clock));
     }

@@ -1,0 +1,63 @@
+//! Faults of what a cluster depends on, and of single nodes and pods.
+
+use super::{Stage, deployment, instances, share, webhook, zone};
+use crate::scenario::fields::{Errors, Fields, not_one_of};
+use crate::scenario::tree::quoted;
+use sim_eks::plan::{AwsService, Client, Disturbance, NodeChoice, PodChoice, ZoneId};
+
+/// Reads such a fault; what is wrong is noted.
+pub(super) fn read(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<Disturbance> {
+    let time = |key: &str| fields.duration(key).copied();
+    Some(match fields.variant {
+        "dns.upstream_loss" => Disturbance::UpstreamDnsLoss,
+        "aws_api.outage" => {
+            let name = fields.text("service")?;
+            Disturbance::AwsOutage(AwsService::ALL.into_iter().find(|service| service.name() == name)?)
+        }
+        "registry.outage" => Disturbance::RegistryOutage,
+        "launch.slow" => Disturbance::SlowLaunch(time("by")?),
+        "node.never_joins" => Disturbance::NeverJoins(nodes(fields, stage, errors)?),
+        "node.never_initialises" => Disturbance::NeverInitialises(nodes(fields, stage, errors)?),
+        "node.terminate" => Disturbance::Termination(nodes(fields, stage, errors)?),
+        "kubelet.stop" => Disturbance::KubeletStop(nodes(fields, stage, errors)?),
+        "node.credentials_loss" => Disturbance::NodeCredentials(nodes(fields, stage, errors)?, time("within")?),
+        "role.revoke" => Disturbance::RevokedRole(client_with_role(fields, stage.clients, errors)?),
+        "volume.slow" => Disturbance::SlowVolumes(any_zone(fields, stage, errors)?, time("by")?),
+        "volume.stuck" => Disturbance::StuckVolumes(any_zone(fields, stage, errors)?),
+        "pod.kill" => Disturbance::PodKill(pods(fields, stage, errors)?),
+        "container.kill" => Disturbance::ContainerKill(pods(fields, stage, errors)?),
+        "pod.crash_loop" => Disturbance::CrashLoop(pods(fields, stage, errors)?),
+        "webhook.slow" => Disturbance::SlowWebhook(webhook(fields, stage.webhooks, errors)?, time("by")?),
+        other => unreachable!("the format has the kind {other}, and nothing reads it"),
+    })
+}
+
+fn nodes(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<NodeChoice> {
+    let (place, share) = (instances(fields, stage.cluster, errors), share(fields, errors));
+    let (zone, node_group) = place?;
+    Some(NodeChoice { zone, node_group, share: share? })
+}
+
+fn pods(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<PodChoice> {
+    let (deployment, share) = (deployment(fields, stage.deployments, errors), share(fields, errors));
+    Some(PodChoice { deployment: deployment?, share: share? })
+}
+
+/// The zone that a fault names, if it names one.
+fn any_zone(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<Option<ZoneId>> {
+    match fields.text("zone") {
+        Some(_) => zone(fields, stage.cluster, stage.cluster.zones.len(), errors).map(Some),
+        None => (!fields.is_spoilt("zone")).then_some(None),
+    }
+}
+
+fn client_with_role(fields: &Fields, clients: &[Client], errors: &mut Errors) -> Option<usize> {
+    let name = fields.text("client")?;
+    let problem = match clients.iter().position(|client| client.name == *name) {
+        Some(found) if !clients[found].oidc => return Some(found),
+        Some(_) => format!("{} logs in by OIDC and has no IAM role", quoted(name)),
+        None => not_one_of(name, clients.iter().map(|client| client.name.as_str())),
+    };
+    errors.add(fields.line_of("client"), fields.field("client"), problem);
+    None
+}

@@ -1,0 +1,173 @@
+//! Faults of what a cluster depends on, and of single nodes and pods.
+
+use crate::story::{Story, deployment, fact, measure, story};
+use sim_eks::Record;
+use sim_eks::plan::{
+    AwsService, Change, Disturbance, NodeChoice, PodChoice, Registry, Webhook, WebhookRules, WorkloadKind, ZoneId,
+};
+use sim_kernel::SimDuration;
+use std::ops::Range;
+
+const ALL_NODES: NodeChoice = NodeChoice { zone: None, node_group: None, share: 1.0 };
+const ONE_NODE: NodeChoice = NodeChoice { zone: Some(ZoneId(0)), node_group: Some(0), share: 0.5 };
+const HALF: PodChoice = PodChoice { deployment: 0, share: 0.5 };
+const TWO_MINUTES: SimDuration = SimDuration::from_mins(2);
+
+/// Six nodes with sixty pods for 25 minutes; the fault lasts from minute 6 to 16.
+fn with(what: Disturbance) -> Story {
+    let lasts = (!what.is_momentary()).then_some(SimDuration::from_mins(10));
+    story(6).minutes(25).at(6, Change::Disturbance { what, lasts })
+}
+
+/// The same, and three more nodes are wanted at minute 7.
+fn growing(what: Disturbance) -> Record {
+    with(what).at(7, Change::scaled_to(0, 9)).record()
+}
+
+fn minute(record: &Record, kind: &str) -> f64 {
+    fact(record, kind).unwrap_or_else(|| panic!("no {kind}: {:#?}", record.timeline)).first.as_secs_f64() / 60.0
+}
+
+#[track_caller]
+fn within(found: f64, range: Range<f64>) {
+    assert!(range.contains(&found), "{found} is not in {range:?}");
+}
+
+#[test]
+fn without_upstream_dns_outside_names_fail_and_no_image_comes() {
+    let mut story = with(Disturbance::UpstreamDnsLoss);
+    story.plan.deployments.push(deployment("coredns", 2));
+    story.plan.deployments[1].namespace = "kube-system".to_owned();
+    // 60 pods ask for a name a second, a fifth of them outside, for 600 s.
+    within(measure(&story.record(), "dns.names.failed"), 7_080.0..7_321.0);
+    let record = story.at(7, Change::UpdateDeployment { deployment: 0 }).record();
+    within(minute(&record, "pod/no-service resolve"), 7.0..7.5);
+}
+
+#[test]
+fn an_outage_of_ec2_stops_launches_and_spares_what_runs() {
+    let record = growing(Disturbance::AwsOutage(AwsService::Ec2));
+    within(minute(&record, "group/no-capacity EC2"), 7.0..7.1);
+    within(minute(&record, "instance/launched"), 16.0..17.1);
+    assert_eq!((measure(&record, "workload.availability"), measure(&record, "nodes.end")), (1.0, 9.0));
+}
+
+#[test]
+fn an_outage_of_a_registry_holds_only_the_rollouts_that_pull_from_it() {
+    let rollout = |what, registry| {
+        let mut story = with(what).at(7, Change::UpdateDeployment { deployment: 0 });
+        story.plan.deployments[0].control.start.image.registry = registry;
+        minute(&story.record(), "deployment/rolled-out")
+    };
+    within(rollout(Disturbance::RegistryOutage, Registry::Ecr), 7.0..10.0);
+    within(rollout(Disturbance::RegistryOutage, Registry::Internet), 16.0..24.0);
+    within(rollout(Disturbance::AwsOutage(AwsService::EcrDkr), Registry::Ecr), 16.0..24.0);
+}
+
+#[test]
+fn slow_launches_delay_new_nodes_by_as_much() {
+    let ready = |by| minute(&growing(Disturbance::SlowLaunch(by)), "node/ready");
+    within(ready(TWO_MINUTES) - ready(SimDuration::ZERO), 1.95..2.05);
+}
+
+#[test]
+fn nodes_that_fail_to_come_up_stay_so_and_later_ones_are_sound() {
+    for (what, kind, objects) in [
+        (Disturbance::NeverJoins(ALL_NODES), "node/never-joins", 7),
+        (Disturbance::NeverInitialises(ALL_NODES), "node/never-initialises", 10),
+    ] {
+        let record = with(what).at(7, Change::scaled_to(0, 9)).at(18, Change::scaled_to(0, 10)).record();
+        assert_eq!((fact(&record, kind).map(|fact| fact.count), measure(&record, "nodes.end")), (Some(3), 7.0));
+        let nodes = record.balances.iter().find(|balance| balance.station == "Nodes").expect("the Node objects");
+        assert_eq!(nodes.inside, objects, "{kind}");
+    }
+}
+
+#[test]
+fn a_terminated_instance_is_replaced_and_its_pods_wait_for_no_toleration() {
+    let record = with(Disturbance::Termination(ONE_NODE)).record();
+    assert_eq!(["nodes.replaced", "nodes.deleted", "nodes.end"].map(|name| measure(&record, name)), [1.0, 1.0, 6.0]);
+    within(measure(&record, "workload.recovery"), 1.0..200.0);
+}
+
+#[test]
+fn a_node_without_its_kubelet_loses_its_pods_but_is_not_replaced() {
+    let record = with(Disturbance::KubeletStop(ONE_NODE)).record();
+    within(minute(&record, "pod/evicted"), 11.6..12.1);
+    within(minute(&record, "node/ready-again"), 16.0..16.3);
+    assert_eq!(
+        ["nodes.not_ready", "pods.evicted", "nodes.replaced"].map(|name| measure(&record, name)),
+        [1.0, 10.0, 0.0]
+    );
+}
+
+#[test]
+fn nodes_whose_credentials_expire_turn_not_ready_one_by_one() {
+    let last = |minutes| {
+        let record = with(Disturbance::NodeCredentials(ALL_NODES, SimDuration::from_mins(minutes)))
+            .set("authentication.cache_ttl", "10s")
+            .record();
+        assert_eq!((measure(&record, "nodes.not_ready_falsely"), measure(&record, "nodes.end")), (6.0, 6.0));
+        measure(&record, "nodes.last_not_ready")
+    };
+    within(last(0), 40.0..70.0);
+    within(last(8), 240.0..550.0);
+}
+
+#[test]
+fn a_revoked_role_locks_out_its_client_alone() {
+    let record = with(Disturbance::RevokedRole(0)).with_externals().record();
+    within(measure(&record, "api.outage.admin"), 560.0..660.0);
+    assert_eq!((measure(&record, "api.availability.ci"), measure(&record, "api.availability.kubelet")), (1.0, 1.0));
+}
+
+#[test]
+fn a_pod_that_moves_waits_for_slow_or_stuck_volumes() {
+    let back = |what| {
+        let mut story = with(what).at(7, Change::DrainNodes { node_group: 0, nodes: 1 });
+        let database = &mut story.plan.deployments[0];
+        (database.replicas, database.control.kind, database.control.volume_gib) =
+            (6, WorkloadKind::StatefulSet, Some(20));
+        // One of six pods is missed, of twenty measured minutes.
+        7.0 + (1.0 - measure(&story.record(), "workload.availability")) * 6.0 * 20.0
+    };
+    let usual = back(Disturbance::SlowVolumes(None, SimDuration::ZERO));
+    within(back(Disturbance::SlowVolumes(None, TWO_MINUTES)) - usual, 3.8..4.2); // a detach and an attach
+    within(back(Disturbance::StuckVolumes(None)), 16.0..17.0);
+}
+
+#[test]
+fn killed_pods_are_replaced_and_killed_containers_restart_in_place() {
+    for (what, created) in [(Disturbance::PodKill(HALF), 30.0), (Disturbance::ContainerKill(HALF), 0.0)] {
+        let record = with(what).record();
+        assert_eq!(measure(&record, "pods.recreated"), created);
+        within(measure(&record, "workload.recovery"), 1.0..60.0);
+    }
+}
+
+#[test]
+fn a_crash_loop_outlasts_its_cause_by_at_most_the_longest_back_off() {
+    let record = with(Disturbance::CrashLoop(HALF)).record();
+    within(measure(&record, "workload.recovery"), 600.0..920.0);
+    // Pauses of 0, 10, 20, 40, 80 and 160 s fit into ten minutes.
+    assert_eq!(fact(&record, "pod/crash-loop").map(|fact| fact.count), Some(30 * 6));
+}
+
+#[test]
+fn a_slow_webhook_delays_new_pods_and_beyond_its_timeout_refuses_them() {
+    let growth = |seconds| {
+        let mut story = with(Disturbance::SlowWebhook(0, SimDuration::from_secs(seconds)));
+        story.plan.webhooks.push(Webhook {
+            name: "guard".to_owned(),
+            rules: WebhookRules::Pods,
+            deployment: None,
+            exempts_itself: false,
+            port: 443,
+            timeout: SimDuration::from_secs(10),
+            ignores_failure: false,
+        });
+        measure(&story.at(7, Change::ScaleDeployment { deployment: 0, replicas: 61 }).record(), "workload.growth")
+    };
+    within(growth(5) - growth(0), 4.0..6.0);
+    assert!(growth(11) > 540.0);
+}
