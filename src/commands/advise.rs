@@ -46,6 +46,9 @@ pub(super) fn remedies(plan: &Plan) -> Vec<(String, Vec<String>)> {
 
 /// The plan with a remedy; `None` if the cluster cannot have it, or has it already.
 fn with(asker: &Asker<'_>, plan: &Plan, remedy: &Remedy) -> Option<Plan> {
-    let other = Plan { variants: Vec::new(), ..asker.variation(plan, &remedy.sets).ok()? };
+    // A variant of the scenario may refuse what the scenario itself can have.
+    let alone = [&remedy.sets[..], &["variants=null".to_owned()]].concat();
+    let other = [&remedy.sets, &alone].into_iter().find_map(|sets| asker.variation(plan, sets).ok())?;
+    let other = Plan { variants: Vec::new(), ..other };
     (other.cluster != plan.cluster || !plan.differences(&other).is_empty()).then_some(other)
 }

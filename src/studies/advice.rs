@@ -8,7 +8,7 @@ pub use follow_up::follow_up;
 pub use remedies::{Remedy, remedies};
 
 use crate::{Document, Runs};
-use reports::{Answer, Judged, Sentence, choices, headline, set_flags};
+use reports::{Answer, Judged, Sentence, Tried, choices, headline, set_flags};
 use serde_json::json;
 use sim_eks::Plan;
 use sim_eks::quantity::counted;
@@ -45,6 +45,7 @@ pub fn advice(document: &Document, remedies: &[Remedy]) -> Answer {
     answer.sentences = vec![Sentence::answer(None, text)];
     answer.sentences.extend(best.map(|(remedy, _)| Sentence::change(set_flags(&remedy.sets))));
     answer.sentences.extend(as_it_is(document));
+    answer.sentences.extend(next_cause(document).filter(|_| order.is_empty() && outcome == Some(Judged::Missed)));
     (0..).zip(&mut answer.rows).for_each(|(at, row)| row.is_chosen = at == 1);
     answer.notes.splice(..0, notes(remedies, &worths, &order));
     let ranked = order.iter().map(|&at| json!({ "name": remedies[at].name, "set": remedies[at].sets }));
@@ -59,6 +60,16 @@ fn as_it_is(document: &Document) -> impl Iterator<Item = Sentence> {
         Some("why" | "but") => Some(sentence),
         Some(_) => None,
     })
+}
+
+/// The first change that trades the reason for another one: then it may take two changes.
+fn next_cause(document: &Document) -> Option<Sentence> {
+    let own = Tried::new("", &document.plan, &document.findings, &document.records).why?;
+    // Reasons of one kind begin alike, and differ in their zones and counts.
+    let is_other = |why: &&String| !why.split(' ').take(3).eq(own.split(' ').take(3));
+    let (name, why) = document.variants.iter().find_map(|of| Some((&of.name, of.why.as_ref().filter(is_other)?)))?;
+    let text = format!("with {name} the reason becomes: {why}; it may take two changes");
+    Some(Sentence { label: Some("next"), text, outcome: None })
 }
 
 /// How to make each change that helps, what it costs other objectives, and the changes that do not help.

@@ -73,6 +73,13 @@ fn nothing_brings_back_a_pod_whose_volume_lies_in_the_lost_zone() {
 }
 
 #[test]
+fn a_second_cause_behind_the_first_is_named() {
+    let private = "--set cluster.node_groups.general.private=true";
+    let (_, advice) = answer(&Place::new(), &format!("advise {} {private} --replications 1", cause("capacity")));
+    says(&advice, &["Nothing here helps", "why: the way out", "next: with a NAT gateway in each zone", "no capacity"]);
+}
+
+#[test]
 fn a_missed_run_has_its_reason_in_three_lines_and_a_fix_that_a_report_repeats() {
     let place = Place::new();
     let (_, out, _) = place.run(&format!("run {} --replications 6 --out out", cause("nat")));

@@ -89,8 +89,10 @@ fn effects(document: &Document, told: &[&str]) -> Option<String> {
 /// How what takes its own course ended, in the run that the summary tells.
 fn outcome(document: &Document) -> Option<Sentence> {
     let (record, _) = deciding_run(document)?;
-    let endings = record.timeline.iter().filter(|fact| ENDINGS.contains(&fact.kind.as_str())).take(OUTCOMES);
-    let told: Vec<String> = endings.map(|fact| format!("at {} {}", story::clock(fact.first), fact.text)).collect();
+    let mut endings: Vec<_> = record.timeline.iter().filter(|fact| ENDINGS.contains(&fact.kind.as_str())).collect();
+    endings.dedup_by_key(|fact| (fact.kind.clone(), fact.first));
+    let told: Vec<String> =
+        endings.iter().take(OUTCOMES).map(|fact| format!("at {} {}", story::clock(fact.first), fact.text)).collect();
     (!told.is_empty()).then(|| labelled("outcome", format!("in one run, {}", told.join("; "))))
 }
 

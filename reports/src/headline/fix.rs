@@ -30,7 +30,7 @@ impl Fix {
     /// The change, its price and what it achieves, in a sentence without a final period.
     pub fn told(&self) -> String {
         let figure = |figure: &Figure| match figure.outcome {
-            Judged::Missed => format!("{}, still missed", named(&figure.estimate)),
+            Judged::Missed => format!("{}, which misses its objective", named(&figure.estimate)),
             _ => named(&figure.estimate),
         };
         match self {

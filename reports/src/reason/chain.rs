@@ -30,6 +30,7 @@ pub(super) fn ids(record: &Record, fact: &Fact) -> Vec<u32> {
 pub(super) fn told(plan: &Plan, record: &Record, fact: &Fact) -> Reason {
     let root =
         causes(record, fact).last().filter(|root| !root.text.split(' ').take(4).eq(fact.text.split(' ').take(4)));
+    let root = root.filter(|root| !fact.text.contains(&root.text));
     let because =
         root.map_or_else(String::new, |root| format!(" ({})", root.text.split(": ").next().unwrap_or_default()));
     let text = bare(&fact.text);
@@ -78,7 +79,8 @@ pub(super) fn nodes_cut_off(
     });
     let (way, time) = ways.map(|way| (way, closed_for(way, from, until))).max_by_key(|(_, time)| *time)?;
     let text = format!("{}, so nodes do not reach the API", way.why);
-    let is_effect = |fact: &&Fact| fact.first >= from && fact.first <= until;
+    let is_effect =
+        |fact: &&Fact| way.closed.first().is_some_and(|(begins, _)| fact.first >= *begins) && fact.first <= until;
     let first = |kind: &str| record.timeline.iter().filter(is_effect).find(|fact| fact.kind == kind);
     let effects = ["node/not-ready-falsely", "evictions/stop"].into_iter().filter_map(first);
     let reason =

@@ -33,6 +33,7 @@ const AT_A_TIME: [&str; 2] = ["serving", "quorum"];
 /// Kinds of facts that say why a pod has no node, the most telling first.
 pub(super) const NO_ROOM: &[&str] = &[
     "autoscaler/idle",
+    "pod/no-service",
     "node/never-joins",
     "node/never-initialises",
     "autoscaler/unhealthy",
@@ -247,6 +248,10 @@ fn why(plan: &Plan, record: &Record, pod: &LastPod, span: Span) -> Reason {
     let is_early = |fact: &&Fact| needs_nodes && span.until().saturating_since(fact.first) * 2 > span.took;
     let pinned = || own_fact(record, pod, span, "pod/bound-to-zone").filter(is_early);
     match kept_by.or_else(pinned).or_else(|| obstacle(record, span)) {
+        Some(fact) if span.stage == Stage::Room && fact.kind == "pod/no-service" => {
+            let why = told(plan, record, fact);
+            Reason::plain(format!("{}, so new nodes do not become Ready", why.cause)).resting_on(why.facts)
+        }
         Some(fact) => told(plan, record, fact),
         None => slowed(plan, record, span).unwrap_or_else(|| unhindered(plan, record, pod, span)),
     }

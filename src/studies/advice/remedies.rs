@@ -45,6 +45,7 @@ const KINDS: &[fn(&Plan) -> Option<Remedy>] = &[
     network::fewer_warm_addresses,
     network::larger_vpc,
     workloads::one_more_replica,
+    workloads::capacity_buffer,
     workloads::spread,
     workloads::preferred_spread,
     workloads::budget,

@@ -7,7 +7,9 @@ use sim_study::Unit;
 #[test]
 fn a_record_has_exactly_the_listed_measures_in_their_order() {
     for (told, nodes) in [("an empty cluster", 0), ("a cluster", 6)] {
-        let story = story(nodes).zone_a_goes_dark();
+        let mut story = story(nodes).zone_a_goes_dark();
+        // A StatefulSet has the measures of a quorum too.
+        story.plan.deployments[0].control.kind = sim_eks::plan::WorkloadKind::StatefulSet;
         let of_clients = client_measures(&story.plan.clients, &story.plan.workloads);
         let of_workloads = workload_measures(&story.plan.deployments);
         let own = of_clients.iter().chain(&of_workloads).map(String::as_str);

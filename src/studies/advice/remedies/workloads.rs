@@ -1,8 +1,8 @@
 //! Remedies in manifests: replicas, spread, budgets, tolerations, images, limits, webhooks.
 
-use super::{Remedy, drains, happens, loses_nodes, quoted, remedy, strikes_a_zone};
+use super::{Remedy, drains, happens, loses_nodes, needs_room, quoted, remedy, strikes_a_zone};
 use sim_eks::Plan;
-use sim_eks::plan::{Change, Deployment, DisruptionBudget, Registry, WorkloadKind};
+use sim_eks::plan::{AutoscalerKind, Change, Deployment, DisruptionBudget, Registry, WorkloadKind};
 use sim_eks::quantity::counted;
 use sim_eks::stations::services::disruption_budget::disruptions_allowed;
 
@@ -35,6 +35,21 @@ pub(super) fn one_more_replica(plan: &Plan) -> Option<Remedy> {
                 .flat_map(|hpa| [format!("hpa_min={more}"), format!("hpa_max={}", hpa.max.max(more))]);
             bounds.chain([format!("replicas={more}")]).collect()
         },
+    )
+}
+
+/// Room that Karpenter keeps ready. Half as many pods again make up for one of three zones.
+pub(super) fn capacity_buffer(plan: &Plan) -> Option<Remedy> {
+    let applies = plan.autoscaler.as_ref()?.kind == AutoscalerKind::Karpenter
+        && plan.capacity_buffers.is_empty()
+        && needs_room(plan);
+    let buffer = |(at, of): (usize, &Deployment)| {
+        format!("{{name=\"spare-{at}\",deployment=\"{}/{}\",percentage=50}}", of.namespace, of.name)
+    };
+    let buffers: Vec<String> = chosen(plan, |_| applies).into_iter().enumerate().map(buffer).collect();
+    remedy(
+        "a capacity buffer of 50 %",
+        (!buffers.is_empty()).then(|| format!("capacity_buffers=[{}]", buffers.join(","))),
     )
 }
 
