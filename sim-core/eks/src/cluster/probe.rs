@@ -64,12 +64,15 @@ pub struct ClusterProbe {
 struct Serve {
     met: u64,
     wanted: u64,
+    /// Wanted pods whose Service has no endpoint at all.
+    unlisted: u64,
 }
 
 impl Serve {
     fn of(deployment: &Deployment) -> Self {
         let wanted = deployment.wanted();
-        Serve { met: deployment.serving.min(wanted).into(), wanted: wanted.into() }
+        let unlisted = if deployment.listed == 0 { wanted.into() } else { 0 };
+        Serve { met: deployment.serving.min(wanted).into(), wanted: wanted.into(), unlisted }
     }
 
     fn is_whole(self) -> bool {
@@ -590,8 +593,9 @@ impl ClusterProbe {
         let old = std::mem::replace(&mut self.serve[deployment.index()], new);
         self.all.met = self.all.met + new.met - old.met;
         self.all.wanted = self.all.wanted + new.wanted - old.wanted;
+        self.all.unlisted = self.all.unlisted + new.unlisted - old.unlisted;
         let is_missed = new.met < old.met;
-        if new != old {
+        if (new.met, new.wanted) != (old.met, old.wanted) {
             self.own.serve(now, deployment.index(), (new.met, new.wanted), lost_by.filter(|_| is_missed));
         }
         is_missed
@@ -605,7 +609,10 @@ impl ClusterProbe {
         self.pending.set(now, self.waiting as f64);
         self.available.set(now, self.all.met as f64 / self.all.wanted.max(1) as f64);
         let is_served = self.listed > 0 || self.all.wanted > 0;
-        self.failing.set(now, if is_served { self.reach.failing().unwrap_or(1.0) } else { 0.0 });
+        // Services get connections in proportion to their wanted pods, and one without endpoints refuses them all.
+        let refused = self.all.unlisted as f64 / self.all.wanted.max(1) as f64;
+        let failing = refused + (1.0 - refused) * self.reach.failing().unwrap_or(1.0);
+        self.failing.set(now, if is_served { failing } else { 0.0 });
     }
 
     fn add_ready(&mut self, now: SimTime, by: f64) {
