@@ -13,6 +13,7 @@ mod completions;
 mod create;
 mod explain;
 mod import;
+mod measured;
 mod merge;
 mod paths;
 mod reference;

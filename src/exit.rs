@@ -70,7 +70,7 @@ impl fmt::Display for Failure {
             Failure::Mistake(what) => {
                 write!(f, "{what}; this is a mistake of ekssim, not of your input, and nothing was written")
             }
-            Failure::Interrupted(_) => f.write_str("interrupted; nothing was written"),
+            Failure::Interrupted(_) => f.write_str("interrupted; no result was written"),
         }
     }
 }

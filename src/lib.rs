@@ -16,6 +16,9 @@ use std::sync::atomic::AtomicBool;
 pub use store::{Header, Store, StoreError};
 use trial::{Among, Column};
 
+/// The program and its version, as results name them.
+pub const PROGRAM: &str = concat!("ekssim ", env!("CARGO_PKG_VERSION"));
+
 /// How a plan is run.
 #[derive(Clone, Copy)]
 pub struct Study<'a> {
@@ -51,6 +54,11 @@ impl Study<'_> {
         self.cores().min(first as usize)
     }
 
+    /// An empty answer of a kind of study.
+    pub(crate) fn answer(&self, study: &str) -> reports::Answer {
+        reports::Answer { program: PROGRAM.to_owned(), study: study.to_owned(), seed: self.seed, ..Default::default() }
+    }
+
     /// The threads that it may use.
     pub(crate) fn cores(&self) -> usize {
         self.threads.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, usize::from))
@@ -81,8 +89,7 @@ pub fn study(plan: Plan, study: &Study<'_>) -> Result<Document, StudyError> {
     let mut told = columns.into_iter().map(Column::finish);
     let base = told.next().expect("the plan itself");
     let others: Vec<_> = told.collect();
-    let program = concat!("ekssim ", env!("CARGO_PKG_VERSION"));
-    let mut document = Document::new(program, study.seed, Arc::unwrap_or_clone(plan), base.findings, base.records);
+    let mut document = Document::new(PROGRAM, study.seed, Arc::unwrap_or_clone(plan), base.findings, base.records);
     for (at, other) in others.into_iter().enumerate() {
         let name = document.plan.variants[at].name.clone();
         document.add_variant(&name, other.findings, other.records);

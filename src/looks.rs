@@ -28,6 +28,12 @@ pub enum Runs {
     Exactly(u32),
 }
 
+impl Default for Runs {
+    fn default() -> Runs {
+        Runs::UntilDecided { limit: None }
+    }
+}
+
 impl Runs {
     /// Fewest replications that decide an objective.
     pub const FIRST: u32 = 18;
@@ -37,6 +43,11 @@ impl Runs {
     const PRECISE: u32 = 576;
     /// From so many nodes or pods on a run takes seconds to minutes: then nobody waits for eighteen without having asked.
     const LARGE: [u32; 2] = [500, 10_000];
+
+    /// The same with a study's own default for the limit of a close call.
+    pub(crate) fn or_limit(self, limit: u32) -> Runs {
+        if self == Runs::default() { Runs::UntilDecided { limit: Some(limit) } } else { self }
+    }
 
     /// When a study of a plan looks at its verdict.
     pub(crate) fn looks(self, plan: &Arc<Plan>) -> Looks {

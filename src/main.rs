@@ -20,7 +20,7 @@ use exit::{Ended, Failure};
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    let arguments = Arguments::parse();
+    let mut arguments = Arguments::parse();
     terminal::use_color(arguments.color);
     match mistake::caught(|| carry_out(&arguments.command)) {
         Ok(ended) => ended.code(),
@@ -56,7 +56,7 @@ fn carry_out(command: &Command) -> Result<Ended, Failure> {
         Command::Calibrate(calibrate) => commands::calibrate(calibrate),
         Command::Merge(merge) => commands::merge(merge),
         Command::Compare(compare) => commands::compare(compare),
-        Command::Schema => commands::schema(),
+        Command::Schema { of } => commands::schema(*of),
         Command::Reference { page } => commands::reference(*page),
         Command::Completions { shell } => commands::completions(*shell),
     }

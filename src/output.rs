@@ -1,9 +1,10 @@
 //! The files of a run, and what is printed when they are in place.
 
-use crate::arguments::{Asked, Format};
+use crate::arguments::Format;
 use crate::exit::{Ended, Failure};
+use crate::signals::Signals;
 use crate::terminal;
-use reports::{Answer, Document, Style, WriteError, Writing};
+use reports::{Answer, Document, Judged, Style, WriteError, Writing};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -52,6 +53,7 @@ pub fn print(document: &Document, format: Format, files: Option<(&PathBuf, &Vec<
         Format::Text => {
             reports::terminal(document, Style { colour: terminal::stdout_has_color(), width: terminal::width() })
         }
+        other => formatted(&Answer::of_run(document), other),
     };
     if let (Format::Text, Some((out, files))) = (format, files) {
         text.push_str(&reports::where_the_files_are(out, files));
@@ -61,15 +63,37 @@ pub fn print(document: &Document, format: Format, files: Option<(&PathBuf, &Vec<
     Ok(if missed { Ended::ObjectiveMissed } else { Ended::Fine })
 }
 
-/// Prints what a study of several plans answers.
+/// Prints the answer of a study, then writes its files into `out`: a full disk does not cost the answer.
 ///
 /// # Errors
-/// If stdout cannot be written.
-pub fn tell(answer: &Answer, asked: &Asked) -> Result<(), Failure> {
-    terminal::print(&match asked.format {
-        Format::Json => answer.to_json(concat!("ekssim ", env!("CARGO_PKG_VERSION"))),
-        Format::Text => {
-            answer.to_text(Style { colour: terminal::stdout_has_color(), width: terminal::width_up_to(160) })
+/// If stdout or the files cannot be written, or a signal came.
+pub fn deliver(
+    answer: &Answer,
+    format: Format,
+    out: Option<&Path>,
+    quiet: bool,
+    signals: &Signals,
+) -> Result<Ended, Failure> {
+    terminal::print(&formatted(answer, format))?;
+    if let Some(out) = out {
+        signals.hold();
+        let files = reports::write_answer(answer, out, Writing { log: None, stop: Some(&signals.stop) });
+        let files = files.map_err(|error| signals.failure().unwrap_or_else(|| failure(error)))?;
+        if !quiet {
+            terminal::tell(reports::where_the_files_are(out, &files).trim_end());
         }
-    })
+    }
+    Ok(if answer.verdict == Some(Judged::Missed) { Ended::ObjectiveMissed } else { Ended::Fine })
+}
+
+fn formatted(answer: &Answer, format: Format) -> String {
+    match format {
+        Format::Text => {
+            answer.to_text(Style { colour: terminal::stdout_has_color(), width: terminal::width_up_to(180) })
+        }
+        Format::Markdown => answer.to_markdown(),
+        Format::Csv => answer.to_csv(),
+        Format::Json => answer.to_json(),
+        Format::Junit => answer.to_junit(),
+    }
 }

@@ -1,10 +1,11 @@
 //! A part of a study, to be run by one of several processes.
 
-use crate::{Store, Study};
+use crate::studies::Runner;
+use crate::trial::Task;
+use crate::{PROGRAM, Store, Study};
 use sim_eks::{Plan, Run};
 use sim_kernel::Digest;
-use sim_study::{StudyError, run_some};
-use std::collections::BTreeSet;
+use sim_study::{StudyError, recorded};
 use std::str::FromStr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -25,55 +26,66 @@ impl FromStr for Shard {
         let parts = text.split_once('/').and_then(|(number, of)| Some((number.parse().ok()?, of.parse().ok()?)));
         match parts {
             Some((number, of)) if (1..=of).contains(&number) && of <= 100_000 => Ok(Shard { number, of }),
-            _ => Err("a shard is its number and how many there are, such as 3/16"),
+            _ => Err(
+                "a shard is its number and how many there are, such as 3/16; numbers begin at 1, and 100000 shards are allowed",
+            ),
         }
     }
 }
 
-/// All runs that a study of some plans may need, in an order that depends on the plans alone.
-pub struct Work<'p> {
-    plans: Vec<(&'p Arc<Plan>, u32)>,
-    hash: Digest,
+/// The runs of a study that are known before it begins, in an order that depends on its plans alone.
+pub struct Work {
+    tasks: Vec<Task>,
 }
 
-impl<'p> Work<'p> {
-    /// The work on some plans; equal ones are run once.
-    pub fn of(plans: impl IntoIterator<Item = &'p Arc<Plan>>, study: &Study<'_>) -> Work<'p> {
-        let (mut seen, mut all, mut told) = (BTreeSet::new(), Vec::new(), study.seed.to_string());
-        for plan in plans {
-            let hash = plan.hash().to_string();
-            let runs = study.runs.looks(plan).iter().last().map_or(0, |look| look.runs);
-            if seen.insert(hash.clone()) {
-                told.push_str(&format!(" {hash} {runs}"));
-                all.push((plan, runs));
-            }
-        }
-        Work { plans: all, hash: Digest::of_bytes(told.as_bytes()) }
+impl Work {
+    /// The work on a plan and its variants. They go on together until all are decided, which no shard can know: so each is run
+    /// up to the limit of the first.
+    pub fn together(plans: &[Arc<Plan>], study: &Study<'_>) -> Work {
+        let runs = plans.first().map_or(0, |first| Task::new(first, study).last_look());
+        Work { tasks: plans.iter().map(|plan| Task::new(plan, study).exactly(runs)).collect() }
     }
 
-    /// What tells it from other work.
+    /// The work on plans of which each is decided by itself.
+    pub(crate) fn apart(tasks: Vec<Task>) -> Work {
+        Work { tasks }
+    }
+
+    /// What tells it from other work, and from that of another version of the program.
     pub fn hash(&self) -> String {
-        self.hash.to_string()
+        let each = self.tasks.iter().map(|task| format!(" {} {} {:?}", task.plan.hash(), task.seed, task.runs));
+        Digest::of_bytes(each.fold(PROGRAM.to_owned(), |all, task| all + &task).as_bytes()).to_string()
     }
 
-    /// Runs the part of one shard. Each run is dealt to one shard, as cards are.
+    /// Runs the part of one shard into a store. The work is dealt out like cards: single replications where their number is
+    /// fixed, and whole plans where a verdict ends them.
     ///
     /// # Errors
     /// As [`crate::study`].
-    pub fn run(&self, shard: Shard, study: &Study<'_>) -> Result<Store, StudyError> {
-        let (store, mut before, done) = (Store::default(), 0_u64, AtomicU32::new(0));
-        let all: u64 = self.plans.iter().map(|(_, runs)| u64::from(*runs)).sum();
-        let mine = all.div_ceil(u64::from(shard.of)) as u32;
-        let progress = || (study.progress)(done.fetch_add(1, Ordering::Relaxed) + 1, mine);
-        for (plan, runs) in &self.plans {
-            let is_mine = |run: &u32| (before + u64::from(*run)) % u64::from(shard.of) == u64::from(shard.number - 1);
-            let replications: Vec<u32> = (0..*runs).filter(is_mine).collect();
-            let threads = study.cores().min(replications.len().max(1));
-            let kept = store.of(plan, study.seed);
-            run_some::<Run>((*plan, study.seed), &replications, threads, &kept, &progress, study.stop)?;
-            before += u64::from(*runs);
-        }
-        Ok(store)
+    pub fn run(&self, shard: Shard, store: &Store, study: &Study<'_>) -> Result<(), StudyError> {
+        let study = Study { finished: Some(store), ..*study };
+        let runner = Runner::new(&study)?;
+        let is_fixed = |task: &&Task| !task.is_screened && task.first_look() == task.last_look();
+        let (fixed, open): (Vec<&Task>, Vec<&Task>) = self.tasks.iter().partition(is_fixed);
+        runner.all(&shard.part(open.into_iter().cloned()), |_, _| ())?;
+        let kept: Vec<_> = fixed.into_iter().map(|task| (task, store.of(&task.plan, task.seed))).collect();
+        let runs = shard.part(kept.iter().flat_map(|of| (0..of.0.last_look()).map(move |run| (of, run))));
+        let done = AtomicU32::new(0);
+        runner.each(&runs, |((task, kept), run)| {
+            recorded::<Run>((&task.plan, task.seed), *run, Some(kept), study.stop)?;
+            (study.progress)(done.fetch_add(1, Ordering::Relaxed) + 1, runs.len() as u32);
+            Ok(())
+        })?;
+        Ok(())
+    }
+}
+
+impl Shard {
+    /// The whole of a study.
+    pub const WHOLE: Shard = Shard { number: 1, of: 1 };
+
+    fn part<T>(self, all: impl Iterator<Item = T>) -> Vec<T> {
+        all.skip(self.number.saturating_sub(1) as usize).step_by(self.of.max(1) as usize).collect()
     }
 }
 

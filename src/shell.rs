@@ -1,7 +1,5 @@
 //! Words as a shell reads them, for command lines that people copy.
 
-use std::sync::OnceLock;
-
 /// Joins words to a command line that a POSIX shell splits into the same words.
 pub fn line<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
     words.into_iter().map(word).collect::<Vec<_>>().join(" ")
@@ -13,29 +11,21 @@ pub fn typed() -> String {
     line(words.iter().map(String::as_str))
 }
 
-/// The words of a command that is carried out for another process: `ekssim merge` finishes what shards began.
-static IN_THE_NAME_OF: OnceLock<Vec<String>> = OnceLock::new();
-
 /// Options that say how a study is carried out, where its result goes and how it is printed: they change nothing in it. Each
 /// has a value.
 const HOW: [&str; 5] = ["--shard", "--out", "--threads", "--format", "--color"];
 /// Such options without a value.
 const QUIET: [&str; 2] = ["--quiet", "-q"];
 
-/// From now on the command line is this one.
-pub fn speak_for(words: Vec<String>) {
-    let _ = IN_THE_NAME_OF.set(words);
-}
-
 /// The arguments that decide what a study finds.
 pub fn arguments() -> Vec<String> {
-    let typed = || std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
-    without(&IN_THE_NAME_OF.get().cloned().unwrap_or_else(typed), &HOW, &QUIET)
+    let typed: Vec<String> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
+    without(&typed, &HOW, &QUIET)
 }
 
 /// The command line that gives the same result again, whatever the place of the program.
-pub fn again() -> String {
-    line(std::iter::once("ekssim").chain(arguments().iter().map(String::as_str)))
+pub fn again(arguments: &[String]) -> String {
+    line(std::iter::once("ekssim").chain(arguments.iter().map(String::as_str)))
 }
 
 /// Words without some options, `--out DIR` and `--out=DIR` alike.

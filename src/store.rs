@@ -1,27 +1,38 @@
 //! Runs that are finished: those of a study that was interrupted, or of the shards of one.
 //!
 //! A file of them is a header in JSON on the first line; then, for each run, a line with the hash of its plan, its replication
-//! and a length, and the record in so many bytes of compressed JSON.
+//! and a length, and the record in so many bytes of compressed JSON. The last line is a checksum of all runs.
 
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use serde::{Deserialize, Serialize};
 use sim_eks::{Plan, Record};
+use sim_kernel::Digest;
 use sim_study::Finished;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 /// Runs by their plans and replications.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Store {
     /// Compressed records.
     runs: Mutex<BTreeMap<(String, u32), Vec<u8>>>,
-    /// Whether nothing may be run beside what is here.
-    is_closed: bool,
+    /// Bytes of the runs that were added by this process.
+    added: AtomicUsize,
+    /// Beyond so many of them further runs are not kept.
+    bytes_max: AtomicUsize,
+}
+
+impl Default for Store {
+    /// An empty store that keeps every run.
+    fn default() -> Store {
+        Store { runs: Mutex::default(), added: AtomicUsize::new(0), bytes_max: AtomicUsize::new(usize::MAX) }
+    }
 }
 
 /// What runs a file holds.
@@ -67,11 +78,13 @@ pub enum StoreError {
 
 /// Most bytes of a line between two records.
 const LINE_MAX: u64 = 1 << 20;
+/// Most bytes of a record's JSON.
+const RECORD_MAX: u64 = 1 << 30;
 
 impl Store {
-    /// A store with the runs of all shards of a study: what it lacks may not be run.
-    pub fn closed(self) -> Store {
-        Store { is_closed: true, ..self }
+    /// From now on, new runs are kept only while all new ones together take fewer bytes than this.
+    pub fn limit(&self, bytes: usize) {
+        self.bytes_max.store(bytes, Ordering::Relaxed);
     }
 
     /// How many runs there are.
@@ -111,14 +124,17 @@ impl Store {
     fn write_to(&self, header: &Header, path: &Path) -> io::Result<()> {
         let mut file = BufWriter::new(File::create(path)?);
         writeln!(file, "{}", serde_json::to_string(header)?)?;
+        let mut sum = Checksum::default();
         for ((plan, replication), record) in &*self.runs() {
+            sum.add(plan, *replication, record);
             writeln!(file, "{plan} {replication} {}", record.len())?;
             file.write_all(record)?;
         }
+        writeln!(file, "{}", sum.line())?;
         file.into_inner()?.sync_all()
     }
 
-    /// Adds the runs of a file.
+    /// Adds the runs of a file, all or none.
     ///
     /// # Errors
     /// [`StoreError`] if it cannot be read, or is not a whole file of runs.
@@ -133,20 +149,35 @@ impl Store {
             let what = format!("holds runs in schema {}; this program reads schema {}", header.schema, Header::SCHEMA);
             return Err(damaged(&what));
         }
+        let (mut runs, mut sum) = (Vec::new(), Checksum::default());
         while let Some(line) = line(&mut file).map_err(failed)? {
-            let parts: Vec<&str> = line.split(' ').collect();
-            let [plan, replication, length] = parts[..] else { return Err(damaged("is damaged")) };
-            let (Ok(replication), Ok(length)) = (replication.parse(), length.parse::<u64>()) else {
-                return Err(damaged("is damaged"));
-            };
+            if line == sum.line() {
+                self.runs().extend(runs);
+                return Ok(header);
+            }
+            let [plan, replication, length] = line.split(' ').collect::<Vec<_>>()[..] else { break };
+            let (Ok(replication), Ok(length)) = (replication.parse(), length.parse()) else { break };
             let mut record = Vec::new();
             (&mut file).take(length).read_to_end(&mut record).map_err(failed)?;
-            if record.len() as u64 != length {
-                return Err(damaged("ends before its end: it was cut off"));
-            }
-            self.runs().insert((plan.to_owned(), replication), record);
+            sum.add(plan, replication, &record);
+            runs.push(((plan.to_owned(), replication), record));
         }
-        Ok(header)
+        Err(damaged("is damaged or cut off; run this shard again"))
+    }
+}
+
+/// What the runs of a file add up to.
+#[derive(Default)]
+struct Checksum(String);
+
+impl Checksum {
+    fn add(&mut self, plan: &str, replication: u32, record: &[u8]) {
+        let so_far = format!("{} {plan} {replication} {}", self.0, Digest::of_bytes(record));
+        self.0 = Digest::of_bytes(so_far.as_bytes()).to_string();
+    }
+
+    fn line(&self) -> String {
+        format!("end:{}", self.0)
     }
 }
 
@@ -165,29 +196,24 @@ pub(crate) struct OfPlan<'s> {
 }
 
 impl Finished<Record> for OfPlan<'_> {
-    fn find(&self, replication: u32) -> Result<Option<Record>, String> {
-        let found = self.store.runs().get(&(self.key.clone(), replication)).cloned();
-        match found {
-            Some(bytes) => unpacked(&bytes).map(Some).map_err(|error| format!("its record is damaged: {error}")),
-            None if self.store.is_closed => Err("no shard has it: what the study asks has changed since".to_owned()),
-            None => Ok(None),
-        }
+    /// A record that cannot be read is run again, which gives the same one.
+    fn find(&self, replication: u32) -> Option<Record> {
+        let packed = self.store.runs().get(&(self.key.clone(), replication)).cloned()?;
+        let mut json = Vec::new();
+        GzDecoder::new(&packed[..]).take(RECORD_MAX).read_to_end(&mut json).ok()?;
+        serde_json::from_slice(&json).ok()
     }
 
     fn keep(&self, replication: u32, record: &Record) {
-        let packed = packed(record);
+        let Store { added, bytes_max, .. } = self.store;
+        if added.load(Ordering::Relaxed) >= bytes_max.load(Ordering::Relaxed) {
+            return;
+        }
+        let json = serde_json::to_vec(record).expect("a record is plain data");
+        let mut packer = GzEncoder::new(Vec::new(), Compression::fast());
+        let mut packed = packer.write_all(&json).and_then(|()| packer.finish()).expect("memory takes it");
+        packed.shrink_to_fit();
+        added.fetch_add(packed.len(), Ordering::Relaxed);
         self.store.runs().insert((self.key.clone(), replication), packed);
     }
-}
-
-fn packed(record: &Record) -> Vec<u8> {
-    let mut packer = GzEncoder::new(Vec::new(), Compression::fast());
-    serde_json::to_writer(&mut packer, record).expect("a record is plain data, and memory takes it");
-    packer.finish().expect("memory takes it")
-}
-
-fn unpacked(bytes: &[u8]) -> Result<Record, serde_json::Error> {
-    let mut json = Vec::new();
-    GzDecoder::new(bytes).read_to_end(&mut json).map_err(serde_json::Error::io)?;
-    serde_json::from_slice(&json)
 }

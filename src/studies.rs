@@ -5,17 +5,36 @@ mod advice;
 mod availability;
 mod benchmark;
 mod calibrate;
-mod cell;
-mod load;
+mod combination;
+mod growth;
+mod runner;
 mod size;
+mod source;
 mod sweep;
 
 pub use advice::{Remedy, advice, follow_up, remedies, runs_of_advice};
-pub use availability::{Availability, Incident, RUNS as RUNS_OF_A_FORM, availability};
-pub use benchmark::{Benchmark, Question, RUNS_MAX as RUNS_OF_A_CELL, benchmark};
-pub use calibrate::{Calibration, Group, Knob, calibrate, scaled};
-pub use cell::{Cell, month};
-pub use load::Growth;
+pub use availability::{Availability, INCIDENTS, Incident, incidents};
+pub use benchmark::Benchmark;
+pub use calibrate::Calibration;
+pub use combination::Combination;
+pub use growth::{Growth, GrowthError};
 pub use reports::Answer;
-pub use size::{Candidate, Size, size};
-pub use sweep::{Sweep, sweep};
+pub(crate) use runner::Runner;
+pub use size::{Candidate, Size};
+pub use source::Source;
+pub use sweep::Sweep;
+
+use crate::{Study, Work};
+use sim_study::StudyError;
+
+/// A study of several plans.
+pub trait Inquiry {
+    /// The runs that shards can carry out ahead. What depends on their results is left to [`Inquiry::answer`].
+    fn work(&self, study: &Study<'_>) -> Work;
+
+    /// Runs what [`Study::finished`] does not hold yet, and answers. The answer does not depend on what it holds.
+    ///
+    /// # Errors
+    /// As [`crate::study`].
+    fn answer(&self, study: &Study<'_>) -> Result<Answer, StudyError>;
+}

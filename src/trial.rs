@@ -3,7 +3,7 @@
 use crate::store::OfPlan;
 use crate::{Runs, Study};
 use sim_eks::{Plan, Record, Run};
-use sim_study::{Decision, Findings, Finished, Judged, Look, Replicated, Replications, StudyError};
+use sim_study::{Decision, Findings, Finished, Judged, Look, Replicated, Replications, StudyError, misses_by_far};
 use std::sync::Arc;
 
 /// A plan or one of its variants: its runs, and what they say of each objective.
@@ -84,6 +84,24 @@ impl<'a> Column<'a> {
         ranked.into_iter().find(|outcome| self.decisions.iter().any(|decision| decision.outcome == *outcome))
     }
 
+    /// Whether the few runs so far miss an objective by far; the others then stay open.
+    fn reject(&mut self, plan: &Plan, error: f64) -> bool {
+        let findings = self.runs.findings();
+        let look = Look { runs: findings.replications, of: 1, is_last: false };
+        let decide = |objective| {
+            let outcome = if misses_by_far(objective, &findings, error) { Judged::Missed } else { Judged::Open };
+            Decision { outcome, ..Decision::at(look, objective, &findings) }
+        };
+        self.decisions = plan.objectives.iter().map(decide).collect();
+        self.outcome() == Some(Judged::Missed)
+    }
+
+    fn into_trial(self) -> Trial {
+        let outcome = self.outcome();
+        let sim_study::Study { findings, records } = self.finish();
+        Trial { outcome, findings, records }
+    }
+
     pub fn finish(self) -> sim_study::Study<Record> {
         let mut study = self.runs.finish();
         study.findings.decisions = self.decisions;
@@ -91,19 +109,75 @@ impl<'a> Column<'a> {
     }
 }
 
-/// Runs a plan until it is known whether it meets its objectives: one that is missed is enough for a no.
+/// Runs a plan until it is known whether it meets its objectives.
 pub(crate) fn ask(plan: &Arc<Plan>, study: &Study<'_>, among: Among) -> Result<Trial, StudyError> {
-    let finished = study.finished.map(|store| store.of(plan, study.seed));
-    let mut column = Column::new(plan, study.seed, finished.as_ref());
-    let missed = among.missed.saturating_mul(plan.objectives.len().max(1) as u32);
-    for look in study.runs.looks(plan).iter() {
-        column.run_to(look.runs, study, study.threads_for(plan), study.progress)?;
-        column.judge(plan, look, Among { missed, ..among });
-        if column.is_enough(study.runs) || column.outcome() == Some(Judged::Missed) {
-            break;
-        }
+    Task { among, ..Task::new(plan, study) }.run(study, study.threads_for(plan))
+}
+
+/// A plan, and how it is run until it is known whether it meets its objectives. One that is missed is enough for a no.
+#[derive(Clone, Debug)]
+pub(crate) struct Task {
+    pub plan: Arc<Plan>,
+    pub seed: u64,
+    pub runs: Runs,
+    pub among: Among,
+    /// Whether a miss by far ends it before the first look.
+    pub is_screened: bool,
+}
+
+/// Runs after which a screened plan may be rejected.
+const SCREENINGS: [u32; 4] = [2, 4, 6, 10];
+/// Screening and the looks each get half of the 2.5 % in which a plan that meets may be called missed.
+const SCREENING_ERROR: f64 = 0.0125;
+
+impl Task {
+    pub fn new(plan: &Arc<Plan>, study: &Study<'_>) -> Task {
+        Task { plan: Arc::clone(plan), seed: study.seed, runs: study.runs, among: Among::ALONE, is_screened: false }
     }
-    let outcome = column.outcome();
-    let sim_study::Study { findings, records } = column.finish();
-    Ok(Trial { outcome, findings, records })
+
+    pub fn exactly(self, runs: u32) -> Task {
+        Task { runs: Runs::Exactly(runs), ..self }
+    }
+
+    /// With its first look only.
+    pub fn briefly(self) -> Task {
+        Task { runs: Runs::Exactly(self.first_look()), ..self }
+    }
+
+    /// Screened, unless the user has asked for a number of runs or a precision.
+    pub fn screened(self) -> Task {
+        Task { is_screened: matches!(self.runs, Runs::UntilDecided { .. }), ..self }
+    }
+
+    pub fn first_look(&self) -> u32 {
+        self.runs.looks(&self.plan).iter().next().map_or(0, |look| look.runs)
+    }
+
+    pub fn last_look(&self) -> u32 {
+        self.runs.looks(&self.plan).iter().last().map_or(0, |look| look.runs)
+    }
+
+    /// Runs it on so many threads; 0 for those of the caller's pool.
+    pub fn run(&self, study: &Study<'_>, threads: usize) -> Result<Trial, StudyError> {
+        let plan = &self.plan;
+        let finished = study.finished.map(|store| store.of(plan, self.seed));
+        let mut column = Column::new(plan, self.seed, finished.as_ref());
+        let chances = self.among.missed.saturating_mul(plan.objectives.len().max(1) as u32);
+        for runs in SCREENINGS.into_iter().filter(|runs| self.is_screened && *runs < self.first_look()) {
+            column.run_to(runs, study, threads, study.progress)?;
+            if column.reject(plan, SCREENING_ERROR / f64::from(chances)) {
+                return Ok(column.into_trial());
+            }
+        }
+        let among = Among { missed: chances.saturating_mul(1 + u32::from(self.is_screened)), ..self.among };
+        for look in self.runs.looks(plan).iter() {
+            column.run_to(look.runs, study, threads, study.progress)?;
+            column.judge(plan, look, among);
+            let is_lost = column.outcome() == Some(Judged::Missed) && matches!(self.runs, Runs::UntilDecided { .. });
+            if is_lost || column.is_enough(self.runs) {
+                break;
+            }
+        }
+        Ok(column.into_trial())
+    }
 }

@@ -10,7 +10,7 @@ use crate::story;
 use serde::{Deserialize, Serialize};
 use sim_eks::record::{Fact, Weight};
 use sim_eks::{Plan, Record};
-use sim_study::{Estimate, Findings, Objective, Series};
+use sim_study::{Estimate, Findings, Series};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
@@ -81,12 +81,6 @@ pub enum ReadError {
     /// A record of this schema with something wrong in it.
     #[error("a damaged record: {0}")]
     Damaged(serde_json::Error),
-}
-
-/// The objective whose reason stands for all: the first one on pods, else the first.
-pub(crate) fn told_by(plan: &Plan) -> Option<&Objective> {
-    let objectives = &plan.objectives;
-    objectives.iter().find(|objective| crate::reason::is_of_pods(&objective.measure)).or(objectives.first())
 }
 
 /// What every schema of the format has.

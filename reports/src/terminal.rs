@@ -2,8 +2,6 @@
 
 mod answer;
 
-pub(crate) use crate::reason::why_in;
-
 use crate::headline::deciding_run;
 use crate::numbers::{NONE, never_in, no_interval, probability, show_estimate};
 use crate::places;
@@ -120,7 +118,7 @@ pub(crate) fn first_lines(text: &str, width: usize, most: usize) -> Vec<String> 
 /// One line that says where the files are, for the end of the summary.
 pub fn where_the_files_are(out: &Path, written: &[PathBuf]) -> String {
     let plots = written.iter().filter(|path| path.parent().is_some_and(|parent| parent.ends_with("plots"))).count();
-    let mut named: Vec<String> = ["report.html", "record.json", "summary.txt"]
+    let mut named: Vec<String> = ["report.html", "result.json", "record.json", "summary.txt"]
         .iter()
         .filter(|name| written.iter().any(|path| path.file_name().is_some_and(|found| found == **name)))
         .map(|name| (*name).to_owned())

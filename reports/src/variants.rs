@@ -124,7 +124,7 @@ fn amount(shown: &str) -> &str {
 
 /// Whether a comparison has a line for a measure: what summaries tell, and what each class of clients or each of several
 /// agents and operators saw.
-fn is_told(plan: &Plan, name: &str) -> bool {
+pub(crate) fn is_told(plan: &Plan, name: &str) -> bool {
     let is_of =
         |workload: &WorkloadClient| name.strip_prefix("client.").is_some_and(|own| own.starts_with(&workload.name));
     story::is_told(plan, name)

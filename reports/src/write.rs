@@ -3,7 +3,7 @@
 mod place;
 
 use crate::chart::{Figure, PngError, png, svg};
-use crate::{Document, Style, figures, html, story, terminal};
+use crate::{Answer, Document, Style, figures, html, story, terminal};
 pub use place::check_place;
 use place::replace_directory;
 use std::fs;
@@ -96,7 +96,7 @@ impl Writing<'_> {
     }
 }
 
-/// Writes `record.json`, `report.html`, `summary.txt`, the plots and `run.log` into the directory `out`, and says what
+/// Writes `record.json`, `result.json`, `report.html`, `summary.txt`, the plots and `run.log` into the directory `out`, and says what
 /// was written.
 ///
 /// An output of an earlier run is replaced as a whole; only where `out` is a mount point, or stands in a directory that
@@ -114,6 +114,7 @@ pub fn write_all(document: &Document, out: &Path, writing: Writing<'_>) -> Resul
             let painter = scope.spawn(|| paint(&plots, stop));
             let mut files = Files { directory, writing, written: Vec::new() };
             files.write("record.json", record.as_bytes())?;
+            files.write("result.json", Answer::of_run(&document).abridged().to_json().as_bytes())?;
             files.write("report.html", html(&document).as_bytes())?;
             let style = Style { colour: false, width: SUMMARY_WIDTH };
             files.write("summary.txt", terminal(&document, style).as_bytes())?;
@@ -130,6 +131,28 @@ pub fn write_all(document: &Document, out: &Path, writing: Writing<'_>) -> Resul
             }
             Ok(files.written)
         })
+    })
+}
+
+/// Writes `result.json`, `report.html`, `summary.txt` and the pictures of a study into the directory `out`, as [`write_all`]
+/// does for a run.
+///
+/// # Errors
+/// `WriteError`; then nothing was changed.
+pub fn write_answer(answer: &Answer, out: &Path, writing: Writing<'_>) -> Result<Vec<PathBuf>, WriteError> {
+    replace_directory(out, |directory| {
+        let mut files = Files { directory, writing, written: Vec::new() };
+        files.write("result.json", answer.to_json().as_bytes())?;
+        files.write("report.html", answer.to_html().as_bytes())?;
+        files.write("summary.txt", answer.to_text(Style { colour: false, width: SUMMARY_WIDTH }).as_bytes())?;
+        files.directory("plots")?;
+        for (number, picture) in (1..).zip(&answer.pictures) {
+            let name = format!("plots/picture-{number}");
+            let png = picture.png().map_err(|problem| WriteError::Picture { name: name.clone(), problem })?;
+            files.write(&format!("{name}.svg"), picture.svg().as_bytes())?;
+            files.write(&format!("{name}.png"), &png)?;
+        }
+        Ok(files.written)
     })
 }
 

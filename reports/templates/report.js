@@ -1,5 +1,12 @@
-"use strict";
 (function () {
+  // A link to a folded section opens it.
+  function unfold(hash) {
+    var section = hash && document.getElementById(hash.slice(1));
+    if (section && section.classList.contains("folded")) { section.firstElementChild.open = true; }
+  }
+  document.querySelectorAll("nav a").forEach(function (link) { link.addEventListener("click", function () { unfold(link.hash); }); });
+  unfold(location.hash);
+
   // One tab of charts at a time; without this script all are shown below each other.
   var buttons = Array.from(document.querySelectorAll("[data-tab]"));
   var panels = Array.from(document.querySelectorAll("[data-panel]"));

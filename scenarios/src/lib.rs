@@ -21,7 +21,9 @@ mod yaml;
 
 pub use explain::explain;
 pub use import::{Filenames, Imported, import, import_into};
-pub use library::{ARCHITECTURES, Architecture, BuiltIn, library, suite};
+pub use library::{
+    ARCHITECTURES, Architecture, BuiltIn, SUITE, applications, change_of, fitted, is_application, library, suite,
+};
 pub use problem::{InputError, InputErrors};
 pub use reference::{Page, reference};
 pub use scenario::{

@@ -2,7 +2,7 @@
 
 mod studies;
 
-pub use studies::{ARCHITECTURES, Architecture};
+pub use studies::{ARCHITECTURES, Architecture, SUITE, applications, change_of, fitted, is_application};
 
 /// A built-in scenario.
 #[derive(Clone, Copy, Debug)]
@@ -323,11 +323,11 @@ pub fn library() -> &'static [BuiltIn] {
 
 /// Looks up a built-in scenario by its exact name.
 pub fn built_in(name: &str) -> Option<&'static BuiltIn> {
-    let of_studies = studies::SUITE_1.iter().chain(studies::INCIDENTS);
+    let of_studies = studies::SUITE_1.iter().chain(studies::INCIDENTS.iter());
     LIBRARY.iter().chain(of_studies).find(|built_in| built_in.name == name)
 }
 
 /// The questions of the benchmark, suite 1.
 pub fn suite() -> &'static [BuiltIn] {
-    studies::SUITE_1
+    &studies::SUITE_1
 }

@@ -20,17 +20,16 @@ pub struct Written {
     pub value: String,
 }
 
-/// Keys of the size and the type of a group, in scenarios and in eksctl files.
-const SIZE: [&str; 2] = ["desired", "desiredCapacity"];
-const TYPE: [&str; 2] = ["instance_type", "instanceType"];
+/// The keys of a group's size, its bounds and its type: as scenarios call them, and as eksctl files do.
+const KEYS: [[&str; 2]; 4] =
+    [["instance_type", "instanceType"], ["min", "minSize"], ["desired", "desiredCapacity"], ["max", "maxSize"]];
 /// Largest file that is looked into, in MiB; it was read before.
 const MIB_MAX: u64 = 4;
 
 impl Written {
-    /// What the value has to be for so many nodes of a type; `None` if it is that already.
-    pub fn changed_to(&self, nodes: u32, instance_type: &str) -> Option<String> {
-        let wanted = if SIZE.contains(&self.key.as_str()) { nodes.to_string() } else { instance_type.to_owned() };
-        (wanted != self.value).then_some(wanted)
+    /// Whether it stands for a key of a scenario's node group, such as `desired`.
+    pub fn is(&self, key: &str) -> bool {
+        KEYS.iter().any(|names| names[0] == key && names.contains(&&*self.key))
     }
 }
 
@@ -57,8 +56,7 @@ pub fn size_of_group(request: &Request<'_>, extras: Extras<'_>, group: &str) -> 
 fn in_scenario(tables: &Item, file: impl Fn(u32) -> Option<PathBuf>, group: &str) -> Vec<Written> {
     let groups = tables.get("cluster").and_then(|cluster| cluster.list("node_groups")).unwrap_or_default();
     let Some(found) = groups.iter().find(|found| found.text("name") == Some(group)) else { return Vec::new() };
-    let told =
-        found.entries().iter().filter(|entry| SIZE.contains(&entry.key.as_str()) || TYPE.contains(&entry.key.as_str()));
+    let told = found.entries().iter().filter(|entry| KEYS.iter().any(|[key, _]| *key == entry.key));
     let written = |entry: &tree::Entry| {
         let value = match &entry.item.node {
             tree::Node::Integer(value) | tree::Node::Text(value) => value.clone(),
@@ -66,7 +64,9 @@ fn in_scenario(tables: &Item, file: impl Fn(u32) -> Option<PathBuf>, group: &str
         };
         // What a cluster was recognised from stands in no single line.
         let line = Some(entry.line.number as usize).filter(|line| *line > 0)?;
-        Some(Written { file: file(entry.line.file)?, line, key: entry.key.clone(), value })
+        let file = file(entry.line.file)
+            .filter(|file| file.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("toml")))?;
+        Some(Written { file, line, key: entry.key.clone(), value })
     };
     told.filter_map(written).collect()
 }
@@ -78,8 +78,7 @@ fn in_eksctl(path: &Path, text: &str, group: &str) -> Vec<Written> {
         let groups = lists.iter().filter_map(|list| root.get(list)).flat_map(|list| list.node.items());
         let is_meant = |node: &Node| node.get("name").and_then(|name| name.node.text()) == Some(group);
         let Some((_, found)) = groups.into_iter().find(|(_, node)| is_meant(node)) else { return Vec::new() };
-        let keys = [SIZE[1], TYPE[1]];
-        let told = keys.iter().filter_map(|key| found.get(key));
+        let told = KEYS.iter().filter_map(|[_, key]| found.get(key));
         let written = told.map(|entry| Written {
             file: path.to_owned(),
             line: entry.line,

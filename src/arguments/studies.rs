@@ -1,8 +1,8 @@
 //! What can be typed for studies of several plans.
 
-use super::{Asked, Format, named, threads};
+use super::{Asked, Format, named};
 use clap::{Args, ValueHint};
-use ekssim::Shard;
+use ekssim::studies::INCIDENTS;
 use sim_study::years::Rate;
 use std::path::PathBuf;
 
@@ -17,7 +17,7 @@ pub struct Size {
     #[arg(value_name = "PATH=VALUES")]
     pub paths: Vec<String>,
 
-    /// Numbers of nodes to choose from, such as 6..12 [default: around what the cluster has]
+    /// Numbers of nodes to choose from, such as 6..12 [default: up to twice what the group has, times the growth]
     #[arg(long, value_name = "A..B")]
     pub nodes: Option<String>,
 
@@ -74,18 +74,6 @@ pub struct Sweep {
     pub asked: Asked,
 }
 
-/// How a study is carried out: none of it changes the result.
-#[derive(Args, Clone, Copy, Debug, Default)]
-pub struct Sharing {
-    /// Run one part of so many, such as 3/16, and leave its runs in --out for `ekssim merge`
-    #[arg(long, value_name = "I/N")]
-    pub shard: Option<Shard>,
-
-    /// Threads to spread runs over; the result does not depend on it [default: one for each core]
-    #[arg(long, value_name = "N", value_parser = threads)]
-    pub threads: Option<usize>,
-}
-
 /// `ekssim merge`.
 #[derive(Args, Debug)]
 #[command(arg_required_else_help = true)]
@@ -97,6 +85,10 @@ pub struct Merge {
     /// Directory for the files of the result
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     pub out: Option<PathBuf>,
+
+    /// Print neither progress nor where the files are
+    #[arg(long, short)]
+    pub quiet: bool,
 
     /// What to print
     #[arg(long, value_name = "FORMAT", default_value = "text")]
@@ -119,12 +111,13 @@ pub struct Benchmark {
 #[derive(Args, Debug)]
 pub struct Availability {
     /// The share of a year that is to be available
-    #[arg(long, value_name = "PERCENT", default_value = "99.95%", value_parser = share)]
+    #[arg(long, visible_alias = "objective", value_name = "PERCENT", default_value = "99.95%", value_parser = share)]
     pub keep: f64,
 
-    /// The measure whose loss counts, a share over time: also workload.availability, api.availability
-    #[arg(long, value_name = "NAME", default_value = "workload.connections.failed")]
-    pub measure: String,
+    /// The measure whose loss counts, such as workload.web.availability [default: traffic.availability with --traffic, else
+    /// workload.connections.failed]
+    #[arg(long, value_name = "NAME")]
+    pub measure: Option<String>,
 
     /// How often you roll out a new version, a year
     #[arg(long, value_name = "N", value_parser = rate_a_year)]
@@ -146,8 +139,8 @@ pub struct Calibrate {
     #[arg(value_hint = ValueHint::FilePath, value_parser = named())]
     pub scenario: String,
 
-    /// What was measured, such as workload.recovery=7m30s
-    #[arg(value_name = "MEASURE=VALUE")]
+    /// The time until all pods served again, such as 7m30s, or another measure: nodes.start.p50=95s
+    #[arg(value_name = "[MEASURE=]VALUE")]
     pub measured: String,
 
     /// What the scenario is asked about.
@@ -155,10 +148,12 @@ pub struct Calibrate {
     pub asked: Asked,
 }
 
-/// A percentage between 0 and 100 as a share.
+/// A percentage from 50 to 100 as a share.
 fn share(text: &str) -> Result<f64, String> {
     let share = text.trim().trim_end_matches('%').trim().parse::<f64>().ok().map(|percent| percent / 100.0);
-    share.filter(|share| *share > 0.0 && *share <= 1.0).ok_or_else(|| "a percentage, such as 99.95%".to_owned())
+    share
+        .filter(|share| (0.5..=1.0).contains(share))
+        .ok_or_else(|| "a percentage from 50 to 100, such as 99.95%".to_owned())
 }
 
 fn rate_a_year(text: &str) -> Result<f64, String> {
@@ -170,6 +165,9 @@ fn rate_a_year(text: &str) -> Result<f64, String> {
 fn rate(text: &str) -> Result<(String, Rate), String> {
     let wanted = "an incident and its rate a year, such as zone-lost=0.1, or events in years, such as zone-lost=4/36";
     let (name, rate) = text.split_once('=').ok_or(wanted)?;
+    if !INCIDENTS.contains(&name.trim()) {
+        return Err(format!("there is no such incident; there are {}", INCIDENTS.join(", ")));
+    }
     let rate = match rate.split_once('/') {
         Some((events, years)) => {
             let years = years.trim().parse::<f64>().ok().filter(|years| (0.001..=1e6).contains(years)).ok_or(wanted)?;

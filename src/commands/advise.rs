@@ -39,16 +39,8 @@ pub(super) fn follow_up(asker: &Asker<'_>, document: &mut Document, settings: &S
     studies::follow_up(document, &|remedy| with(asker, &plan, remedy), settings)
 }
 
-/// What could help a cluster: each change by its name, and the `--set` that makes it.
-pub(super) fn remedies(plan: &Plan) -> Vec<(String, Vec<String>)> {
-    studies::remedies(plan).into_iter().map(|Remedy { name, sets }| (name, sets)).collect()
-}
-
 /// The plan with a remedy; `None` if the cluster cannot have it, or has it already.
 fn with(asker: &Asker<'_>, plan: &Plan, remedy: &Remedy) -> Option<Plan> {
-    // A variant of the scenario may refuse what the scenario itself can have.
-    let alone = [&remedy.sets[..], &["variants=null".to_owned()]].concat();
-    let other = [&remedy.sets, &alone].into_iter().find_map(|sets| asker.variation(plan, sets).ok())?;
-    let other = Plan { variants: Vec::new(), ..other };
+    let other = asker.variation(&remedy.sets).ok()?;
     (other.cluster != plan.cluster || !plan.differences(&other).is_empty()).then_some(other)
 }

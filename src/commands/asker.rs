@@ -1,9 +1,10 @@
-//! A question that is asked again and again with other settings; what people have is read once.
+//! A question that is asked again and again with other settings; the user's files are read once.
 
-use crate::arguments::{Question, variables};
+use crate::arguments::{Inputs, Question, variables};
 use crate::exit::Failure;
+use ekssim::studies::Source;
 use scenarios::price_file::{self, OwnPrices};
-use scenarios::{Extras, Imported, Request, TraceRequest, Written, size_of_group};
+use scenarios::{Extras, Imported, TraceRequest};
 use sim_eks::Plan;
 
 /// A question, and what its files hold.
@@ -11,69 +12,37 @@ pub(super) struct Asker<'q> {
     question: &'q Question,
     imported: Option<Imported>,
     prices: OwnPrices,
+    sets: Vec<String>,
 }
 
 impl<'q> Asker<'q> {
-    /// The question about something that was read before.
-    ///
-    /// # Errors
-    /// If the file of prices cannot be read.
-    pub fn about(question: &'q Question, imported: Imported) -> Result<Self, Failure> {
-        let prices = question.prices.as_deref().map(price_file::read).transpose()?.unwrap_or_default();
-        Ok(Asker { question, imported: Some(imported), prices })
+    /// Reads what the question names.
+    pub fn new(question: &'q Question) -> Result<Self, Failure> {
+        Asker::about(question, question.inputs.given.read(variables(question.inputs.env))?)
     }
 
-    /// Reads what the question names.
-    ///
-    /// # Errors
-    /// If a file cannot be read.
-    pub fn new(question: &'q Question) -> Result<Self, Failure> {
-        let prices = question.prices.as_deref().map(price_file::read).transpose()?.unwrap_or_default();
-        let imported = question.given.read(variables(question.env))?;
-        Ok(Asker { question, imported, prices })
+    /// The question about something that was read in the place of its `-f`.
+    pub fn about(question: &'q Question, imported: Option<Imported>) -> Result<Self, Failure> {
+        let inputs = &question.inputs;
+        let prices = inputs.prices.as_deref().map(price_file::read).transpose()?.unwrap_or_default();
+        Ok(Asker { question, imported, prices, sets: [inputs.sets_of_flags(), inputs.sets.clone()].concat() })
+    }
+
+    /// What plans of any scenario are made of.
+    pub fn source(&self) -> Source<'_> {
+        let Inputs { cluster, env, pods, pods_from, pods_for, still, .. } = &self.question.inputs;
+        let pods = TraceRequest { file: pods.as_deref(), from: *pods_from, length: *pods_for };
+        let extras = Extras { pods, variables: variables(*env), imported: self.imported.as_ref() };
+        Source { cluster: cluster.as_deref(), extras, sets: &self.sets, prices: Some(&self.prices), still: *still }
     }
 
     /// The plan with further settings, as `--set` has them.
-    ///
-    /// # Errors
-    /// All that is wrong with it.
     pub fn with(&self, sets: &[String]) -> Result<Plan, Failure> {
-        self.ask(&self.question.scenario, sets)
+        Ok(self.source().plan(&self.question.scenario, sets)?)
     }
 
-    /// The plan with other nodes or another cluster under the same workloads. Pods that stand for a cluster without any would
-    /// otherwise become more with its nodes. Settings that are about more than the cluster mean what they say.
-    ///
-    /// # Errors
-    /// All that is wrong with it.
-    pub fn variation(&self, base: &Plan, sets: &[String]) -> Result<Plan, Failure> {
-        let mut plan = self.with(sets)?;
-        let is_of_cluster = |set: &String| ["nodes=", "cluster."].iter().any(|start| set.starts_with(start));
-        if !sets.is_empty() && sets.iter().all(is_of_cluster) && base.pod_trace.is_none() {
-            plan.deployments.clone_from(&base.deployments);
-        }
-        Ok(plan)
-    }
-
-    /// Where the user's files say how large a node group is, and of which type.
-    pub fn size_of_group(&self, group: &str) -> Vec<Written> {
-        let Question { scenario, cluster, .. } = self.question;
-        let request = Request { scenario, cluster: cluster.as_deref(), sets: &[], still: false };
-        size_of_group(&request, Extras { imported: self.imported.as_ref(), ..Extras::default() }, group)
-    }
-
-    /// The plan of another scenario about the same cluster.
-    ///
-    /// # Errors
-    /// All that is wrong with it.
-    pub fn ask(&self, scenario: &str, sets: &[String]) -> Result<Plan, Failure> {
-        let question = self.question;
-        let sets = [&self.prices.sets[..], &question.sets_of_flags(), &question.sets, sets].concat();
-        let request = Request { scenario, cluster: question.cluster.as_deref(), sets: &sets, still: question.still };
-        let pods = TraceRequest { file: question.pods.as_deref(), from: question.pods_from, length: question.pods_for };
-        let extras = Extras { pods, variables: variables(question.env), imported: self.imported.as_ref() };
-        let mut plan = scenarios::load_with(&request, extras)?;
-        self.prices.clone().credit(&mut plan);
-        Ok(plan)
+    /// The same as an alternative to the plan: see [`Source::variation`].
+    pub fn variation(&self, sets: &[String]) -> Result<Plan, Failure> {
+        Ok(self.source().variation(&self.question.scenario, sets)?)
     }
 }

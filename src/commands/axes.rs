@@ -1,6 +1,9 @@
 //! What is varied: `PATH=A..B[:STEP]` or `PATH=a,b,c`, a path of `--set` and the values that it takes in turn.
 
 use crate::exit::Failure;
+use ekssim::studies::Combination;
+use sim_eks::quantity::{parse_duration, show_duration};
+use sim_kernel::SimDuration;
 
 /// A path of `--set` and its values.
 #[derive(Clone, Debug, PartialEq)]
@@ -9,8 +12,9 @@ pub(super) struct Axis {
     pub values: Vec<String>,
 }
 
-/// Values of one path, at most.
+/// Values of one path, and combinations of all paths, at most.
 const VALUES_MAX: usize = 200;
+const COMBINATIONS_MAX: usize = 1_000;
 
 impl Axis {
     /// Reads an argument.
@@ -28,14 +32,23 @@ impl Axis {
         let values = values_of(values).map_err(wrong)?;
         Ok(Axis { path: path.to_owned(), values })
     }
+
+    /// Reads the values of an option that stands for a path.
+    pub fn of_option(option: &str, path: &str, text: &str) -> Result<Axis, Failure> {
+        let values = values_of(text).map_err(|why| Failure::Usage(format!("{option} {text}: {why}")))?;
+        Ok(Axis { path: path.to_owned(), values })
+    }
 }
 
 /// The values that a text stands for: a range, or a list whose commas within brackets and quotes are its own.
-pub(super) fn values_of(text: &str) -> Result<Vec<String>, String> {
+fn values_of(text: &str) -> Result<Vec<String>, String> {
     let values = match text.split_once("..") {
-        Some((from, rest)) if !text.contains([',', '"', '{', '[']) => range(from, rest)?,
+        Some((from, rest)) if !text.contains([',', '"', '{', '[', '(']) => range(from, rest)?,
         _ => listed(text),
     };
+    if values.len() > VALUES_MAX {
+        return Err(format!("has more than {VALUES_MAX} values"));
+    }
     if values.iter().any(String::is_empty) {
         return Err("has an empty value".to_owned());
     }
@@ -50,8 +63,8 @@ fn listed(text: &str) -> Vec<String> {
     for c in text.chars() {
         match c {
             '"' => is_quoted = !is_quoted,
-            '[' | '{' if !is_quoted => depth += 1,
-            ']' | '}' if !is_quoted => depth -= 1,
+            '[' | '{' | '(' if !is_quoted => depth += 1,
+            ']' | '}' | ')' if !is_quoted => depth -= 1,
             _ => {}
         }
         match c {
@@ -65,6 +78,17 @@ fn listed(text: &str) -> Vec<String> {
 /// `6..12`, `10s..60s:10s`, `0.5..2:0.5`: both ends belong to it, as far as the steps reach.
 fn range(from: &str, rest: &str) -> Result<Vec<String>, String> {
     let (to, step) = rest.split_once(':').unwrap_or((rest, "1"));
+    in_one_unit(from, to, step).or_else(|problem| of_times([from, to, step]).unwrap_or(Err(problem)))
+}
+
+/// `30s..5m:30s`; `None` unless all three are times.
+fn of_times(parts: [&str; 3]) -> Option<Result<Vec<String>, String>> {
+    let [from, to, step] = parts.map(|part| Some(parse_duration(part.trim()).ok()?.as_nanos().to_string()));
+    let shown = |nanos: String| show_duration(SimDuration::from_nanos(nanos.parse().expect("a whole number")));
+    Some(in_one_unit(&from?, &to?, &step?).map(|all| all.into_iter().map(shown).collect()))
+}
+
+fn in_one_unit(from: &str, to: &str, step: &str) -> Result<Vec<String>, String> {
     let parts = [from, to, step].map(amount);
     let [Some((from, a)), Some((to, b)), Some((step, c))] = parts else {
         return Err("a range goes from one number to another, such as 6..12 or 10s..60s:10s".to_owned());
@@ -72,7 +96,7 @@ fn range(from: &str, rest: &str) -> Result<Vec<String>, String> {
     let units = [a, b, c].into_iter().filter(|unit| !unit.is_empty()).collect::<Vec<_>>();
     let unit = units.first().copied().unwrap_or_default();
     if units.iter().any(|other| *other != unit) {
-        return Err(format!("has several units; write all of it in {unit}"));
+        return Err(format!("has several units; write all of it in {unit}, or give times a step: 30s..5m:30s"));
     }
     if step.scaled <= 0 || to.scaled < from.scaled {
         return Err("a range goes upwards, by steps of more than 0".to_owned());
@@ -109,7 +133,7 @@ fn amount(text: &str) -> Option<(Decimal, &str)> {
     let (number, unit) = text.split_at(end);
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let scaled = format!("{whole}{fraction}").parse().ok()?;
-    let is_unit = unit.chars().all(|c| c.is_alphabetic() || c == '%');
+    let is_unit = unit.chars().all(|c| c.is_alphabetic() || c == '%' || c == '/');
     (is_unit && fraction.len() <= 9).then_some((Decimal { scaled, decimals: fraction.len() as u32 }, unit))
 }
 
@@ -124,14 +148,38 @@ fn written(value: i64, decimals: u32) -> String {
 }
 
 /// Every choice of one value from each axis, the last one changing fastest.
-pub(super) fn choices(axes: &[Axis]) -> Vec<Vec<(String, String)>> {
-    axes.iter().fold(vec![Vec::new()], |chosen, axis| {
+pub(super) fn combinations(axes: &[Axis]) -> Result<Vec<Vec<(String, String)>>, Failure> {
+    if let Some(at) = (0..axes.len()).find(|at| axes[..*at].iter().any(|other| other.path == axes[*at].path)) {
+        return Err(Failure::Usage(format!("{}: is varied twice", axes[at].path)));
+    }
+    let count = axes.iter().fold(1_usize, |count, axis| count.saturating_mul(axis.values.len()));
+    if count > COMBINATIONS_MAX {
+        return Err(Failure::Usage(format!("{count} combinations are too many; {COMBINATIONS_MAX} are allowed")));
+    }
+    Ok(axes.iter().fold(vec![Vec::new()], |chosen, axis| {
         let with = |before: &Vec<(String, String)>| {
             let each = axis.values.iter().map(|value| (axis.path.clone(), value.clone()));
             each.map(|set| before.iter().cloned().chain([set]).collect()).collect::<Vec<_>>()
         };
         chosen.iter().flat_map(with).collect()
-    })
+    }))
+}
+
+/// Settings as `--set` takes them.
+pub(super) fn sets(settings: &[(String, String)]) -> Vec<String> {
+    settings.iter().map(|(path, value)| format!("{path}={value}")).collect()
+}
+
+/// Refuses combinations that cannot share the columns of a table.
+pub(super) fn check_objectives<'c>(mut all: impl Iterator<Item = &'c Combination>) -> Result<(), Failure> {
+    let measures = |of: &'c Combination| of.plan.objectives.iter().map(|objective| &objective.measure);
+    let Some(first) = all.next() else { return Ok(()) };
+    match all.find(|other| measures(other).ne(measures(first))) {
+        Some(other) => {
+            Err(Failure::Usage(format!("{}: has objectives on other measures than {}", other.name, first.name)))
+        }
+        None => Ok(()),
+    }
 }
 
 #[cfg(test)]
@@ -148,12 +196,11 @@ mod tests {
             ("m5.large, m6i.large", &["m5.large", "m6i.large"]),
             ("Single,HighlyAvailable", &["Single", "HighlyAvailable"]),
             ("{ kind = \"karpenter\" },null", &["{ kind = \"karpenter\" }", "null"]),
-            ("uniform(1s..2s)", &["uniform(1s..2s)"]),
+            ("uniform(1s, 2s),3s", &["uniform(1s, 2s)", "3s"]),
+            ("30s..1m30s:30s", &["30s", "1m", "1m30s"]),
+            ("100/s..300/s:100", &["100/s", "200/s", "300/s"]),
         ] {
-            match values_of(text) {
-                Ok(values) => assert_eq!(values, wanted, "{text}"),
-                Err(why) => assert!(text.starts_with("uniform"), "{text}: {why}"),
-            }
+            assert_eq!(values_of(text).expect(text), wanted, "{text}");
         }
         for text in ["9..6", "1..5:0", "a..b", "1,,2", "1,1", "1s..2m", "1..1000000", "..", "1..99999999999999999999"] {
             assert!(values_of(text).is_err(), "{text}: {:?}", values_of(text));
@@ -163,10 +210,22 @@ mod tests {
     #[test]
     fn choices_are_all_combinations() {
         let axis = |text| Axis::parse(text).unwrap_or_else(|_| panic!("{text}"));
-        let found = choices(&[axis("a=1,2"), axis("b=x,y")]);
+        let found = combinations(&[axis("a=1,2"), axis("b=x,y")]).expect("four");
         let told: Vec<String> =
             found.iter().map(|sets| sets.iter().map(|(_, value)| value.as_str()).collect::<String>()).collect();
         assert_eq!(told, ["1x", "1y", "2x", "2y"]);
-        assert_eq!(choices(&[]), [vec![]]);
+    }
+
+    #[test]
+    fn any_text_is_refused_or_stands_for_a_few_values() {
+        const PARTS: [&str; 16] =
+            ["..", "..", ":", ",", "0", "1", "25", ".5", "9223372036854775807", "s", "m", "(", "]", "\"", "é", " "];
+        for case in 0..50_000 {
+            let mut draw = sim_kernel::RunKey::new(1, case).draw(sim_kernel::Purpose::new("axis"), 0, 0);
+            let text: String = (0..draw.below(9)).map(|_| PARTS[draw.below(16) as usize]).collect();
+            if let Ok(values) = values_of(&text) {
+                assert!((1..=VALUES_MAX).contains(&values.len()) && !values.contains(&String::new()), "{text}");
+            }
+        }
     }
 }

@@ -1,71 +1,81 @@
 //! `ekssim benchmark FILE...`: architectures side by side over a fixed suite of questions.
 
-use super::advise::remedies;
 use super::asker::Asker;
-use super::studying::carry_out;
-use crate::arguments::{Benchmark, Question, variables};
+use super::studying::inquire;
+use crate::arguments::{Benchmark, Inputs, variables};
 use crate::exit::{Ended, Failure};
-use ekssim::Runs;
-use ekssim::studies::{self, month};
-use scenarios::{ARCHITECTURES, Architecture, Filenames, Imported, import, import_into, suite};
-use sim_eks::Plan;
+use ekssim::studies;
+use scenarios::problem::did_you_mean;
+use scenarios::{ARCHITECTURES, Filenames, Imported, import, import_into};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
-/// Changes that are tried where an architecture misses.
-const REMEDIES: usize = 4;
+/// Columns of a scorecard, at most.
+const ARCHITECTURES_MAX: usize = 24;
 
 /// Asks architectures the questions of the suite.
 ///
 /// # Errors
-/// If the input is wrong, a signal came, or stdout cannot be written.
+/// If the input is wrong, a signal came, or the system fails.
 pub fn benchmark(arguments: &Benchmark) -> Result<Ended, Failure> {
+    let question = arguments.asked.of("");
     let columns = match &arguments.architectures[..] {
         [] => ARCHITECTURES.iter().map(|architecture| PathBuf::from(architecture.name)).collect(),
         named => named.to_vec(),
     };
-    let question = Question { scenario: suite()[0].name.to_owned(), ..arguments.asked.of("") };
-    let askers = columns.iter().map(|column| Asker::about(&question, read(column, arguments)?));
+    check(&columns, &question.inputs)?;
+    let askers = columns.iter().map(|column| Asker::about(&question, Some(architecture(column, &question.inputs)?)));
     let askers = askers.collect::<Result<Vec<_>, Failure>>()?;
-    let mut questions = Vec::new();
-    for asked in suite() {
-        let (mut plans, mut mended) = (Vec::new(), Vec::new());
-        for asker in &askers {
-            let mut plan = asker.ask(asked.name, &[])?;
-            plan.variants.clear();
-            let tried = remedies(&plan).into_iter().take(REMEDIES);
-            let tried = tried.filter_map(|(name, sets)| Some((name, asker.ask(asked.name, &sets).ok()?)));
-            let tried = tried.filter(|(_, other)| other.hash() != plan.hash());
-            mended.push(tried.map(|(name, plan)| (name, Arc::new(plan))).collect());
-            plans.push(Arc::new(plan));
+    let architectures: Vec<_> = names(&columns).into_iter().zip(askers.iter().map(Asker::source)).collect();
+    inquire(&arguments.asked, &studies::Benchmark::of(&architectures)?)
+}
+
+fn check(columns: &[PathBuf], inputs: &Inputs) -> Result<(), Failure> {
+    let has_cluster = || inputs.given.read(variables(inputs.env)).map(|given| given.is_some_and(|of| of.has_cluster()));
+    let twice = (0..columns.len().min(ARCHITECTURES_MAX)).find(|at| columns[..*at].contains(&columns[*at]));
+    Err(Failure::Usage(if columns.len() > ARCHITECTURES_MAX {
+        format!("{} architectures are too many; {ARCHITECTURES_MAX} are allowed", columns.len())
+    } else if let Some(twice) = twice {
+        format!("{}: is named twice", columns[twice].display())
+    } else if inputs.given.reads_stdin() {
+        "-f -: the workloads are read for each architecture; save the standard input to a file".to_owned()
+    } else if inputs.cluster.is_some() || has_cluster()? {
+        "a cluster given with -f or --cluster would replace every architecture; name it as one: \
+         ekssim benchmark cluster.yaml three-zones -f manifests/"
+            .to_owned()
+    } else {
+        return Ok(());
+    }))
+}
+
+/// The names of the files without their endings, or their whole paths where those are not distinct.
+fn names(columns: &[PathBuf]) -> Vec<String> {
+    let stem = |path: &Path| path.file_stem().unwrap_or(path.as_os_str()).to_string_lossy().into_owned();
+    let is_distinct = |path: &Path| columns.iter().filter(|other| stem(other) == stem(path)).count() == 1;
+    columns.iter().map(|path| if is_distinct(path) { stem(path) } else { path.display().to_string() }).collect()
+}
+
+/// A built-in architecture or a file, with the workloads of `-f`. A folder with a built-in name is meant by `./NAME`.
+fn architecture(column: &Path, inputs: &Inputs) -> Result<Imported, Failure> {
+    let given = Filenames {
+        paths: &inputs.given.filenames,
+        recursive: inputs.given.recursive,
+        variables: variables(inputs.env),
+    };
+    if let Some(architecture) = ARCHITECTURES.iter().find(|architecture| column.as_os_str() == architecture.name) {
+        return Ok(import_into(architecture, &given)?);
+    }
+    let (name, known) = (column.to_string_lossy(), ARCHITECTURES.iter().map(|architecture| architecture.name));
+    if !column.exists() {
+        let (hint, all) = (did_you_mean(&name, known.clone()), known.collect::<Vec<_>>().join(", "));
+        return Err(Failure::Usage(format!(
+            "{name}: is no file and no built-in architecture{hint}; built in are {all}"
+        )));
+    }
+    let imported = import(&Filenames { paths: &[&[column.to_owned()], given.paths].concat(), ..given })?;
+    match imported.has_cluster() {
+        true => Ok(imported),
+        false => {
+            Err(Failure::Usage(format!("{name}: describes no cluster; workloads for all architectures go after -f")))
         }
-        questions.push(studies::Question { title: asked.title.to_owned(), plans, remedies: mended });
     }
-    let price =
-        |plan: &Arc<Plan>| month(plan, arguments.asked.seed).map_err(|error| Failure::Mistake(error.to_string()));
-    let usd_a_month = questions[0].plans.iter().map(price).collect::<Result<Vec<_>, _>>()?;
-    let names = columns.iter().map(|path| name_of(path)).collect();
-    let plans: Vec<Arc<Plan>> = questions.iter().flat_map(|question| &question.plans).cloned().collect();
-    let asked = studies::Benchmark { suite: 1, columns: names, questions, usd_a_month };
-    let runs = Runs::UntilDecided { limit: Some(studies::RUNS_OF_A_CELL) };
-    carry_out(&arguments.asked, runs, &plans, |study| studies::benchmark(&asked, study))
-}
-
-/// What a column is called: a file by its name without the ending.
-fn name_of(path: &Path) -> String {
-    path.file_stem().unwrap_or(path.as_os_str()).to_string_lossy().into_owned()
-}
-
-/// An architecture that the program brings along, or a file, with what is to run on it.
-fn read(column: &Path, arguments: &Benchmark) -> Result<Imported, Failure> {
-    let given = &arguments.asked.given;
-    let variables = variables(arguments.asked.env);
-    let known: Option<&Architecture> =
-        ARCHITECTURES.iter().find(|architecture| Path::new(architecture.name) == column && !column.exists());
-    if let Some(architecture) = known {
-        let filenames = Filenames { paths: &given.filenames, recursive: given.recursive, variables };
-        return Ok(import_into(architecture, &filenames)?);
-    }
-    let paths: Vec<PathBuf> = std::iter::once(column.to_owned()).chain(given.filenames.iter().cloned()).collect();
-    Ok(import(&Filenames { paths: &paths, recursive: given.recursive, variables })?)
 }

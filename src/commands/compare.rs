@@ -2,11 +2,12 @@
 //! (`alternatives`).
 
 use super::alternatives::alternatives;
-use super::report::read;
-use crate::arguments::Compare;
+use super::report::{read, read_result, result_file};
+use crate::arguments::{Compare, Format};
 use crate::exit::{Ended, Failure};
-use crate::terminal;
-use reports::{Document, Style};
+use crate::signals::Signals;
+use crate::{output, shell, terminal};
+use reports::{Answer, Document, Style};
 use std::path::Path;
 
 /// Shows what several stored results have in another way than the first, and what differs surely.
@@ -21,6 +22,9 @@ pub fn compare(arguments: &Compare) -> Result<Ended, Failure> {
         let first = arguments.first.display();
         return Err(Failure::Usage(format!("{first}: name another stored run to compare it with")));
     }
+    if result_file(&arguments.first).is_some() {
+        return deliver(of_studies(arguments)?, arguments);
+    }
     let places: Vec<&Path> =
         std::iter::once(&arguments.first).chain(&arguments.others).map(|path| path.as_path()).collect();
     let names = names(&places);
@@ -28,7 +32,7 @@ pub fn compare(arguments: &Compare) -> Result<Ended, Failure> {
     base.variants.clear();
     base.plan.variants.clear();
     base.plan.base.clone_from(&names[0]);
-    let mut differences = Vec::new();
+    let mut differences: Vec<Vec<String>> = Vec::new();
     let mut is_judged_alike = true;
     for (name, other) in names.iter().zip(&places).skip(1) {
         let (_, document) = read(other)?;
@@ -39,9 +43,34 @@ pub fn compare(arguments: &Compare) -> Result<Ended, Failure> {
     if !is_judged_alike {
         base.plan.objectives.clear(); // a result is not judged by the objectives of another
     }
+    if arguments.asked.format != Format::Text || arguments.asked.out.is_some() || arguments.pairs {
+        let mut answer = reports::compared(&base);
+        answer.details.splice(..0, arguments.pairs.then(|| reports::pairs(&base)));
+        answer
+            .notes
+            .extend(names[1..].iter().zip(&differences).map(|(name, all)| format!("{name}: {}", all.join("; "))));
+        return deliver(answer, arguments);
+    }
     let style = Style { colour: terminal::stdout_has_color(), width: terminal::width() };
     terminal::print(&reports::comparison(&base, &differences, style))?;
     Ok(Ended::Fine)
+}
+
+/// What changed between the stored results of two studies, such as two benchmarks.
+fn of_studies(arguments: &Compare) -> Result<Answer, Failure> {
+    let (first, [second]) = (&arguments.first, &arguments.others[..]) else {
+        return Err(Failure::Usage("the results of studies are compared two at a time".to_owned()));
+    };
+    let changes = read_result(second)?.changes_since(&read_result(first)?);
+    changes.map_err(|why| {
+        Failure::Usage(format!("{} and {} cannot be compared: {why}", first.display(), second.display()))
+    })
+}
+
+/// Stored results are compared in a moment, so files are written only where `--out` asks for them.
+fn deliver(answer: Answer, Compare { asked, .. }: &Compare) -> Result<Ended, Failure> {
+    let answer = Answer { program: ekssim::PROGRAM.to_owned(), command: shell::again(&shell::arguments()), ..answer };
+    output::deliver(&answer, asked.format, asked.out.as_deref(), asked.quiet, &Signals::listen()?)
 }
 
 /// Whether this is a scenario to be run, and not a stored result.

@@ -1,20 +1,15 @@
 //! `ekssim merge`: the result of a study from the runs of its shards, as one process would have given it.
 
-use crate::arguments::{Arguments, Merge};
+use crate::arguments::{Arguments, Merge, Merged};
 use crate::exit::{Ended, Failure};
 use crate::{carry_out, shell};
-use clap::{Parser, ValueEnum};
-use ekssim::{Header, Store, StoreError};
+use clap::Parser;
+use ekssim::{Header, PROGRAM, Store};
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::path::PathBuf;
 
-static MERGED: OnceLock<Store> = OnceLock::new();
-
-/// The runs of all shards, if this process merges some.
-pub(super) fn merged() -> Option<&'static Store> {
-    MERGED.get()
-}
+/// Missing shards that are named.
+const NAMED: usize = 100;
 
 /// Checks that all shards of one study are there, and carries out its command with their runs.
 ///
@@ -24,32 +19,17 @@ pub fn merge(arguments: &Merge) -> Result<Ended, Failure> {
     let store = Store::default();
     let mut found: Vec<(PathBuf, Header)> = Vec::new();
     for path in files(&arguments.shards)? {
-        let header = store.read(&path).map_err(failure)?;
+        let header = store.read(&path).map_err(|error| Failure::Usage(error.to_string()))?;
         found.push((path, header));
     }
-    let command = one_study(&found).map_err(Failure::Usage)?;
-    let words = command.iter().cloned().chain(out(arguments)).collect::<Vec<_>>();
-    let typed = std::iter::once("ekssim".to_owned()).chain(words.iter().cloned());
-    let parsed = Arguments::try_parse_from(typed)
-        .map_err(|error| Failure::Usage(format!("the shards' command is not understood: {error}")))?;
-    shell::speak_for(words);
-    let _ = MERGED.set(store.closed());
-    carry_out(&parsed.command)
-}
-
-fn failure(error: StoreError) -> Failure {
-    match error {
-        StoreError::File { .. } => Failure::System(error.to_string()),
-        StoreError::Damaged { .. } => Failure::Usage(error.to_string()),
-    }
-}
-
-/// Where the result goes, and how it is printed.
-fn out(arguments: &Merge) -> impl Iterator<Item = String> {
-    let out = arguments.out.as_ref().map(|out| out.to_string_lossy().into_owned());
-    let format = arguments.format.to_possible_value().map(|format| format.get_name().to_owned());
-    let named = [("--out", out), ("--format", format)];
-    named.into_iter().filter_map(|(name, value)| Some([name.to_owned(), value?])).flatten()
+    let header = one_study(&found).map_err(Failure::Usage)?.clone();
+    let no_study = || Failure::Usage(format!("{}: its command is no study", found[0].0.display()));
+    let words = std::iter::once("ekssim").chain(header.arguments.iter().map(String::as_str));
+    let mut command = Arguments::try_parse_from(words).map_err(|_| no_study())?.command;
+    let asked = command.asked().ok_or_else(no_study)?;
+    (asked.out, asked.format, asked.quiet) = (arguments.out.clone(), arguments.format, arguments.quiet);
+    (asked.shard, asked.merged) = (None, Some(Merged { header, store }));
+    carry_out(&command)
 }
 
 /// The files that are named, and those of named directories.
@@ -75,30 +55,35 @@ fn files(named: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
     Ok(files)
 }
 
-/// The command of the study whose shards these are, if each of them is there once.
-fn one_study(found: &[(PathBuf, Header)]) -> Result<&[String], String> {
-    let Some(((first, wanted), others)) = found.split_first() else { return Err("no shard is named".to_owned()) };
-    let told = |header: &Header| shell::line(header.arguments.iter().map(String::as_str));
-    let is_alike = |header: &Header| {
-        header.study == wanted.study
-            && header.shard[1] == wanted.shard[1]
-            && header.program == wanted.program
-            && header.arguments == wanted.arguments
-    };
-    if let Some((path, header)) = others.iter().find(|(_, header)| !is_alike(header)) {
-        let [path, first] = [path, first].map(|path| Path::display(path));
-        let of = |header: &Header| format!("{} in {} shards by {}", told(header), header.shard[1], header.program);
-        return Err(format!("{path} is of another study than {first}: {}, not {}", of(header), of(wanted)));
+/// The header of the study whose shards these are, if each of them is there once.
+fn one_study(found: &[(PathBuf, Header)]) -> Result<&Header, String> {
+    let Some((first, wanted)) = found.first() else { return Err("no shard is named".to_owned()) };
+    let all = wanted.shard[1];
+    let told = |header: &Header| format!("`{}` in {} shards", shell::again(&header.arguments), header.shard[1]);
+    for (path, header) in found {
+        let problem = if header.program != PROGRAM {
+            format!("was run by {}, and this is {PROGRAM}", header.program)
+        } else if told(header) != told(wanted) {
+            format!("is of another study than {}: {}, not {}", first.display(), told(header), told(wanted))
+        } else if header.study != wanted.study {
+            format!("is of another study than {}: the same command read other input", first.display())
+        } else if !(1..=all).contains(&header.shard[0]) {
+            "is damaged; run this shard again".to_owned()
+        } else {
+            continue;
+        };
+        return Err(format!("{} {problem}", path.display()));
     }
     let mut numbers: Vec<u32> = found.iter().map(|(_, header)| header.shard[0]).collect();
     numbers.sort_unstable();
     if let Some(twice) = numbers.windows(2).find(|pair| pair[0] == pair[1]) {
         return Err(format!("shard {} is there twice", twice[0]));
     }
-    let missing: Vec<String> =
-        (1..=wanted.shard[1]).filter(|number| !numbers.contains(number)).map(|number| number.to_string()).collect();
-    match missing.len() {
-        0 => Ok(&wanted.arguments),
-        _ => Err(format!("{} of {} shards are missing: {}", missing.len(), wanted.shard[1], missing.join(", "))),
+    let missing = (1..=all).filter(|number| numbers.binary_search(number).is_err());
+    let named = missing.take(NAMED).map(|number| number.to_string()).collect::<Vec<_>>().join(",");
+    match all as usize - numbers.len() {
+        0 => Ok(wanted),
+        1 => Err(format!("1 of {all} shards is missing: {named}")),
+        more => Err(format!("{more} of {all} shards are missing: {named}{}", if more > NAMED { ",..." } else { "" })),
     }
 }

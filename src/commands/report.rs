@@ -4,13 +4,16 @@ use crate::arguments::Report;
 use crate::exit::{Ended, Failure};
 use crate::output;
 use crate::signals::Signals;
-use reports::{Document, Writing};
+use reports::{Answer, Document, Writing};
 use scenarios::InputError;
 use scenarios::source::{self, Unreadable};
+use serde::de::IgnoredAny;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// Largest record that is read, in MiB; those that are written are smaller.
 const MIB_MAX: u64 = 32;
+const RESULT: &str = "result.json";
 
 /// Renders the report of a stored record again.
 ///
@@ -18,8 +21,17 @@ const MIB_MAX: u64 = 32;
 /// If the file is no record that this program reads, or the system fails.
 pub fn report(arguments: &Report) -> Result<Ended, Failure> {
     let signals = Signals::listen()?;
+    if let Some(file) = result_file(&arguments.record) {
+        let answer = read_result(&file)?;
+        // The result of a run is a part of its record, and must not replace that.
+        let out = arguments
+            .out
+            .as_deref()
+            .or(Some(folder_of(&file)).filter(|_| answer.study != "run" && file.ends_with(RESULT)));
+        return output::deliver(&answer, arguments.format, out, false, &signals);
+    }
     let (file, document) = read(&arguments.record)?;
-    let beside = file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let beside = folder_of(&file);
     let out = arguments.out.clone().unwrap_or_else(|| beside.to_owned());
     output::check(&out)?;
     signals.hold();
@@ -42,6 +54,28 @@ pub(super) fn read(named: &Path) -> Result<(PathBuf, Document), Failure> {
     let document = Document::from_json(&text);
     let document = document.map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?;
     Ok((file, document))
+}
+
+/// The `result.json` that is meant, if no record is: that of a directory without one, or a file that names its study.
+pub(super) fn result_file(named: &Path) -> Option<PathBuf> {
+    if named.is_dir() {
+        return Some(named.join(RESULT)).filter(|file| file.exists() && !record_file(named).exists());
+    }
+    let text = named.is_file().then(|| source::read(named, MIB_MAX, RESULT).ok())??;
+    let keys: BTreeMap<String, IgnoredAny> = serde_json::from_str(&text).ok()?;
+    keys.contains_key("study").then(|| named.to_owned())
+}
+
+/// Reads the stored result of a study, by its directory or itself.
+pub(super) fn read_result(named: &Path) -> Result<Answer, Failure> {
+    let file = if named.is_dir() { named.join(RESULT) } else { named.to_owned() };
+    let wrong = |problem: Unreadable| InputError::new(&file, problem.line, "", problem.why);
+    let text = source::read(&file, MIB_MAX, "the result.json of a study").map_err(wrong)?;
+    Answer::from_json(&text).map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))
+}
+
+fn folder_of(file: &Path) -> &Path {
+    file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 fn record_file(named: &Path) -> PathBuf {

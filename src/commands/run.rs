@@ -1,23 +1,26 @@
 //! `ekssim run SCENARIO`: plan, study, document, files, summary.
 
 use super::advise::follow_up;
+use super::alternatives::plans;
 use super::asker::Asker;
-use super::merge::merged;
-use super::studying::{run_shard, shard_of};
+use super::studying::Execution;
 use crate::arguments::{Checking, Run, Switch, Timer};
 use crate::exit::{Ended, Failure};
-use crate::progress::Progress;
 use crate::run_log::{RunLog, Stopwatch};
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
-use ekssim::{Runs, Shard, Study, Work, study};
+use ekssim::{Runs, Work, study};
 use reports::{Document, Writing};
 use sim_eks::Plan;
 use sim_eks::plan::Modes;
 use sim_eks::quantity::show_duration;
-use sim_study::{StudyError, Subject};
+use sim_study::Subject;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
+
+/// A run that is interrupted so soon leaves nothing behind.
+const BRIEF: Duration = Duration::from_secs(2);
 
 /// Runs a scenario, writes the files and prints the summary.
 ///
@@ -26,27 +29,33 @@ use std::sync::Arc;
 pub fn run(arguments: &Run) -> Result<Ended, Failure> {
     let total = Stopwatch::start();
     let signals = Signals::listen()?;
-    let asker = Asker::new(&arguments.question)?;
+    let (asked, question) = (&arguments.asked, arguments.asked.of(&arguments.scenario));
+    let asker = Asker::new(&question)?;
     let mut plan = asker.with(&[])?;
     plan.modes = modes(&arguments.checking);
-    if arguments.precision.is_some() && plan.objectives.is_empty() {
+    if asked.precision.is_some() && plan.objectives.is_empty() {
         return Err(Failure::Usage(
             "--precision is about the measures of objectives, and the scenario has none".to_owned(),
         ));
     }
-    let is_as_written = arguments.replications.is_none_or(|count| count == plan.replications)
-        && arguments.max_replications.is_none()
-        && arguments.precision.is_none();
-    plan.replications = arguments.replications.unwrap_or(plan.replications);
-    if let Some(shard) = shard_of(&arguments.sharing) {
-        return shard_of_run(shard, arguments, plan, &signals);
+    let is_as_written = asked.replications.is_none_or(|count| count == plan.replications)
+        && asked.max_replications.is_none()
+        && asked.precision.is_none();
+    plan.replications = asked.replications.unwrap_or(plan.replications);
+    let execution = Execution::new(asked, &signals, Runs::default(), |study| Work::together(&plans(&plan), study))?;
+    if let Some(shard) = asked.shard {
+        return execution.shard(shard);
     }
-    let out = arguments.out.clone().unwrap_or_else(|| default_out(&plan, arguments, is_as_written));
+    let out = asked.out.clone().unwrap_or_else(|| default_out(&plan, arguments, is_as_written));
     output::check(&out)?;
     let before = output::standing(&out);
 
     let simulation = Stopwatch::start();
-    let (mut document, threads) = document(arguments, &asker, plan, &signals)?;
+    let threads = execution.study.threads_for(&Arc::new(plan.clone()));
+    let mut document = execution.whole(BRIEF, |settings| {
+        let mut document = study(plan, settings)?;
+        follow_up(&asker, &mut document, settings).map(|()| document)
+    })?;
     let simulated_in = simulation.elapsed();
     let replications = document.findings.replications;
     document.command = command_of(arguments);
@@ -56,7 +65,7 @@ pub fn run(arguments: &Run) -> Result<Ended, Failure> {
     let log = || RunLog {
         command: shell::typed(),
         plan: document.plan_hash.clone(),
-        seed: arguments.seed,
+        seed: asked.seed,
         replications,
         threads,
         simulated_in,
@@ -74,7 +83,7 @@ pub fn run(arguments: &Run) -> Result<Ended, Failure> {
     if arguments.checking.stats {
         terminal::tell(&stats(&document, &log())?);
     }
-    output::print(&document, arguments.format, (!arguments.quiet).then_some((&out, &files)))
+    output::print(&document, asked.format, (!asked.quiet).then_some((&out, &files)))
 }
 
 fn modes(checking: &Checking) -> Modes {
@@ -88,95 +97,51 @@ fn modes(checking: &Checking) -> Modes {
 
 /// A place of its own for each plan: one that is not the scenario's as it is has a part of its hash in the name.
 fn default_out(plan: &Plan, arguments: &Run, is_as_written: bool) -> PathBuf {
-    let question = &arguments.question;
-    let is_priced = question.prices.is_some() || !question.sets_of_flags().is_empty();
+    let (asked, inputs) = (&arguments.asked, &arguments.asked.inputs);
+    let is_priced = inputs.prices.is_some() || !inputs.sets_of_flags().is_empty();
     let is_own = is_priced
-        || question.cluster.is_some()
-        || !question.given.filenames.is_empty()
-        || question.pods.is_some()
-        || !question.sets.is_empty()
-        || question.still;
+        || inputs.cluster.is_some()
+        || !inputs.given.filenames.is_empty()
+        || inputs.pods.is_some()
+        || !inputs.sets.is_empty()
+        || inputs.still;
     let hash = if is_own || !is_as_written { format!("-{}", &plan.hash().to_string()[..6]) } else { String::new() };
-    PathBuf::from("ekssim-out").join(format!("{}-{}{hash}", plan.scenario, arguments.seed))
-}
-
-/// Runs the plan and its variants; says how many threads there were.
-fn document(arguments: &Run, asker: &Asker<'_>, plan: Plan, signals: &Signals) -> Result<(Document, usize), Failure> {
-    let progress = Progress::new(arguments.quiet);
-    let report = |done, of| progress.done(done, of);
-    let (seed, runs, stop) = (arguments.seed, runs(arguments), &*signals.stop);
-    let threads = arguments.sharing.threads;
-    let settings = Study { seed, runs, threads, progress: &report, stop, finished: merged() };
-    let threads = settings.threads_for(&Arc::new(plan.clone()));
-    let mut document = study(plan, &settings).map_err(|error| failure(&error, signals))?;
-    follow_up(asker, &mut document, &settings).map_err(|error| failure(&error, signals))?;
-    Ok((document, threads))
-}
-
-/// Runs a part of what the plan and its variants need.
-fn shard_of_run(shard: Shard, arguments: &Run, plan: Plan, signals: &Signals) -> Result<Ended, Failure> {
-    let progress = Progress::new(arguments.quiet);
-    let report = |done, of| progress.done(done, of);
-    let (seed, runs, stop, threads) = (arguments.seed, runs(arguments), &*signals.stop, arguments.sharing.threads);
-    let settings = Study { seed, runs, threads, progress: &report, stop, finished: None };
-    let variants = plan.variants.iter().map(|variant| Arc::new(plan.variant(variant))).collect::<Vec<_>>();
-    let plans: Vec<Arc<Plan>> = std::iter::once(Arc::new(plan)).chain(variants).collect();
-    run_shard(shard, &Work::of(&plans, &settings), &settings, arguments.out.as_deref(), signals)
-}
-
-/// How the program ends after a study that did not.
-pub(super) fn failure(error: &StudyError, signals: &Signals) -> Failure {
-    match error {
-        StudyError::Interrupted => signals.failure().unwrap_or(Failure::System(error.to_string())),
-        StudyError::NotFinished { .. } => Failure::Usage(error.to_string()),
-        StudyError::Contradiction { .. } | StudyError::Stuck { .. } => Failure::Mistake(error.to_string()),
-        _ => Failure::System(error.to_string()),
-    }
-}
-
-/// How often the plan is run.
-fn runs(arguments: &Run) -> Runs {
-    let limit = arguments.max_replications;
-    match (arguments.replications, arguments.precision) {
-        (Some(count), _) => Runs::Exactly(count),
-        (None, Some(share)) => Runs::UntilPrecise { share, limit },
-        (None, None) => Runs::UntilDecided { limit },
-    }
+    PathBuf::from("ekssim-out").join(format!("{}-{}{hash}", plan.scenario.replace('/', "-"), asked.seed))
 }
 
 /// The command that gives the same record again, without what does not matter to it.
 fn command_of(arguments: &Run) -> String {
-    let question = &arguments.question;
-    let seed = arguments.seed.to_string();
-    let counts = [("--replications", arguments.replications), ("--max-replications", arguments.max_replications)];
+    let (asked, inputs) = (&arguments.asked, &arguments.asked.inputs);
+    let seed = asked.seed.to_string();
+    let counts = [("--replications", asked.replications), ("--max-replications", asked.max_replications)];
     let counts = counts.map(|(flag, count)| Some((flag, count?.to_string())));
-    let precision = arguments.precision.map(|share| format!("{}%", share * 100.0));
-    let cluster = question.cluster.as_ref().map(|path| path.to_string_lossy());
-    let mut words = vec!["ekssim", "run", &question.scenario];
-    let given: Vec<_> = question.given.filenames.iter().map(|path| path.to_string_lossy()).collect();
+    let precision = asked.precision.map(|share| format!("{}%", share * 100.0));
+    let cluster = inputs.cluster.as_ref().map(|path| path.to_string_lossy());
+    let mut words = vec!["ekssim", "run", &arguments.scenario];
+    let given: Vec<_> = inputs.given.filenames.iter().map(|path| path.to_string_lossy()).collect();
     words.extend(given.iter().flat_map(|path| ["-f", path]));
-    if question.given.recursive {
+    if inputs.given.recursive {
         words.push("-R");
     }
     if let Some(cluster) = &cluster {
         words.extend(["--cluster", cluster]);
     }
-    if question.env {
+    if inputs.env {
         words.push("--env");
     }
-    let pods = question.pods.as_ref().map(|path| path.to_string_lossy());
+    let pods = inputs.pods.as_ref().map(|path| path.to_string_lossy());
     if let Some(pods) = &pods {
         words.extend(["--pods", pods]);
     }
-    let [from, length] = [question.pods_from, question.pods_for].map(|time| time.map(show_duration));
+    let [from, length] = [inputs.pods_from, inputs.pods_for].map(|time| time.map(show_duration));
     words.extend(from.iter().flat_map(|from| ["--pods-from", from]));
     words.extend(length.iter().flat_map(|length| ["--pods-for", length]));
-    let prices = question.prices.as_ref().map(|path| path.to_string_lossy());
+    let prices = inputs.prices.as_ref().map(|path| path.to_string_lossy());
     words.extend(prices.iter().flat_map(|prices| ["--prices", prices]));
-    let sets = question.sets_of_flags();
+    let sets = inputs.sets_of_flags();
     words.extend(sets.iter().flat_map(|set| ["--set", set]));
-    words.extend(question.sets.iter().flat_map(|set| ["--set", set]));
-    if question.still {
+    words.extend(inputs.sets.iter().flat_map(|set| ["--set", set]));
+    if inputs.still {
         words.push("--still");
     }
     words.extend(["--seed", &seed]);

@@ -1,13 +1,17 @@
 //! `ekssim schema`.
 
+use crate::arguments::SchemaOf;
 use crate::exit::{Ended, Failure};
 use crate::terminal;
 
-/// Prints the JSON schema of scenario files.
+/// Prints the JSON schema of scenario files, or of `result.json`.
 ///
 /// # Errors
 /// If stdout cannot be written.
-pub fn schema() -> Result<Ended, Failure> {
-    terminal::print(&format!("{:#}\n", scenarios::schema()))?;
+pub fn schema(of: SchemaOf) -> Result<Ended, Failure> {
+    match of {
+        SchemaOf::Scenario => terminal::print(&format!("{:#}\n", scenarios::schema()))?,
+        SchemaOf::Result => terminal::print(reports::RESULT_SCHEMA)?,
+    }
     Ok(Ended::Fine)
 }

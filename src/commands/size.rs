@@ -1,144 +1,159 @@
 //! `ekssim size SCENARIO`: the cheapest of many configurations that meets every objective.
 
 use super::asker::Asker;
-use super::axes::{Axis, choices, values_of};
-use super::studying::carry_out;
+use super::axes::{Axis, check_objectives, combinations, sets};
+use super::studying::inquire;
 use crate::arguments::Size;
 use crate::exit::{Ended, Failure};
-use ekssim::Runs;
-use ekssim::studies::{self, Candidate, Cell, Growth, month};
-use reports::harmless;
+use ekssim::studies::{self, Candidate, Combination, Growth};
 use scenarios::Written;
 use sim_eks::Plan;
 use sim_eks::plan::NodeGroup;
 use std::sync::Arc;
 
-/// Candidates that are looked at, at most.
-const CANDIDATES_MAX: usize = 1_000;
+/// Node counts that are tried without `--nodes`, at most.
+const COUNTS: u32 = 60;
 
 /// Looks for the cheapest configuration of a cluster that will do.
 ///
 /// # Errors
-/// If the input is wrong, a signal came, or stdout cannot be written.
+/// If the input is wrong, a signal came, or the system fails.
 pub fn size(arguments: &Size) -> Result<Ended, Failure> {
     let question = arguments.asked.of(&arguments.scenario);
     let asker = Asker::new(&question)?;
     let base = asker.with(&[])?;
     if base.objectives.is_empty() {
-        let problem = "has no objective that a size could meet; add one: [objectives]";
+        let problem = "has no objective that a size could meet; add one: --set 'objectives.workload.recovery=<= 10m'";
         return Err(Failure::Usage(format!("{}: {problem}", arguments.scenario)));
     }
-    let growth = Growth { all: arguments.traffic_grows, single: arguments.load.clone() };
-    if let Some(name) = growth.unknown(&base).next() {
-        return Err(Failure::Usage(format!("--load {}: the cluster runs no workload of this name", harmless(name))));
-    }
     let group = group(&base, arguments.group.as_deref())?;
-    let axes = axes(arguments, group, growth.all.unwrap_or(1.0))?;
-    let candidates = candidates(&asker, &base, group, &axes, &growth, arguments.asked.seed)?;
-
-    let plans: Vec<_> = candidates.iter().map(|candidate| Arc::clone(&candidate.cell.plan)).collect();
-    let asked = studies::Size { title: base.title.clone(), candidates };
-    let runs = Runs::UntilDecided { limit: Some(studies::Size::RUNS_MAX) };
-    carry_out(&arguments.asked, runs, &plans, |study| studies::size(&asked, study))
+    let growth = Growth { all: arguments.traffic_grows, single: arguments.load.clone() };
+    let sizing =
+        Sizing { written: asker.source().size_of_group(&arguments.scenario, &group.name), asker, group, growth };
+    let notes = sizing.notes(&base)?;
+    let candidates = combinations(&sizing.axes(arguments)?)?.into_iter().map(|settings| sizing.candidate(settings));
+    let candidates = candidates.collect::<Result<Vec<_>, _>>()?;
+    check_objectives(candidates.iter().map(|candidate| &candidate.combination))?;
+    inquire(&arguments.asked, &studies::Size { title: base.title.clone(), candidates, notes })
 }
 
-/// The node group that is sized.
+/// The node group that is sized: the named one, the only one, or the only one without taints.
 fn group<'p>(plan: &'p Plan, name: Option<&str>) -> Result<&'p NodeGroup, Failure> {
     let groups: Vec<&NodeGroup> = plan.cluster.node_groups.iter().filter(|group| group.pool.is_none()).collect();
-    let names = groups.iter().map(|group| harmless(&group.name)).collect::<Vec<_>>().join(", ");
-    let problem = match (name, &groups[..]) {
-        (_, []) => "the cluster has no node group whose size is given: its nodes follow its pods".to_owned(),
-        (None, [group]) => return Ok(group),
-        (None, _) => format!("the cluster has several node groups; name one with --group: {names}"),
-        (Some(name), _) => match groups.iter().find(|group| group.name == name) {
-            Some(group) => return Ok(group),
-            None => format!("--group {}: there is no such node group; there are {names}", harmless(name)),
-        },
-    };
-    Err(Failure::Usage(problem))
+    let is_meant =
+        |group: &&NodeGroup| name.map_or(groups.len() == 1 || group.taints.is_empty(), |name| group.name == name);
+    let names = groups.iter().map(|group| &*group.name).collect::<Vec<_>>().join(", ");
+    Err(Failure::Usage(match (&groups.iter().copied().filter(is_meant).collect::<Vec<_>>()[..], name) {
+        ([group], _) => return Ok(group),
+        _ if groups.is_empty() => "the cluster has no node group to size: its nodes follow its pods".to_owned(),
+        (_, Some(name)) => format!("--group {name}: there is no such node group; there are {names}"),
+        (_, None) => format!("the cluster has several node groups; name one with --group: {names}"),
+    }))
 }
 
-/// What may be chosen: numbers of nodes first, then types, then whatever else was named.
-fn axes(arguments: &Size, group: &NodeGroup, grows: f64) -> Result<Vec<Axis>, Failure> {
-    let around = || {
-        let most = (f64::from(group.desired.max(2)) * 2.0 * grows.max(1.0)).ceil() as u32;
-        (group.desired.div_ceil(2).max(1)..=most).map(|nodes| nodes.to_string()).collect()
-    };
-    let nodes: Vec<String> = match &arguments.nodes {
-        Some(nodes) => values_of(nodes).map_err(|why| Failure::Usage(format!("--nodes {nodes}: {why}")))?,
-        None => around(),
-    };
-    if let Some(wrong) = nodes.iter().find(|nodes| nodes.parse::<u32>().is_err()) {
-        return Err(Failure::Usage(format!("--nodes: found {wrong}; numbers of nodes are wanted, such as 6..12")));
-    }
-    let types = match &arguments.types[..] {
-        [] => group.offerings.first().map(|offering| offering.instance_type.clone()).into_iter().collect(),
-        types => types.to_vec(),
-    };
-    let mut axes = vec![
-        Axis { path: "nodes".to_owned(), values: nodes },
-        Axis { path: "instance_type".to_owned(), values: types },
-    ];
-    for path in &arguments.paths {
-        axes.push(Axis::parse(path)?);
-    }
-    let count = axes.iter().fold(1_usize, |count, axis| count.saturating_mul(axis.values.len()));
-    if count > CANDIDATES_MAX {
-        return Err(Failure::Usage(format!("{count} candidates are too many; {CANDIDATES_MAX} are allowed")));
-    }
-    Ok(axes)
+/// What candidates are made of.
+struct Sizing<'a> {
+    asker: Asker<'a>,
+    group: &'a NodeGroup,
+    growth: Growth,
+    /// Where the user's files describe the group.
+    written: Vec<Written>,
 }
 
-/// All that can be chosen, each with its plan and its price.
-fn candidates(
-    asker: &Asker<'_>,
-    base: &Plan,
-    group: &NodeGroup,
-    axes: &[Axis],
-    growth: &Growth,
-    seed: u64,
-) -> Result<Vec<Candidate>, Failure> {
-    let (chosen, written) = (choices(axes), asker.size_of_group(&group.name));
-    let mut chains: Vec<&[(String, String)]> = Vec::new();
-    let mut candidates = Vec::new();
-    for settings in &chosen {
-        let [(_, nodes), (_, instance_type), others @ ..] = &settings[..] else { continue };
-        let nodes: u32 = nodes.parse().expect("it was looked at");
-        let has_own_type = group.offerings.len() == 1 && group.offerings[0].instance_type == *instance_type;
-        let mut sets = sets(group, nodes, Some(instance_type).filter(|_| !has_own_type));
-        sets.extend(others.iter().map(|(path, value)| format!("{path}={value}")));
-        let mut plan = asker.variation(base, &sets)?;
-        growth.apply(&mut plan);
-        plan.variants.clear();
-        let usd_a_month = month(&plan, seed).map_err(|error| Failure::Mistake(error.to_string()))?;
-        let chain = chains.iter().position(|chain| *chain == &settings[1..]).unwrap_or_else(|| {
-            chains.push(&settings[1..]);
-            chains.len() - 1
-        });
-        let others: String = others.iter().map(|(path, value)| format!(", {path}={value}")).collect();
-        let name = format!("{nodes} × {instance_type}{others}");
-        let cell = Cell { name, settings: settings.clone(), plan: Arc::new(plan) };
-        let changes = written.iter().filter_map(|value| {
-            let Written { file, line, key, value: old } = value;
-            let new = value.changed_to(nodes, instance_type)?;
-            Some(format!("{}:{line}: {key} {old} → {new}", file.display()))
-        });
-        let changes = changes.collect();
-        candidates.push(Candidate { cell, chain, nodes, instance_type: instance_type.clone(), usd_a_month, changes });
+impl Sizing<'_> {
+    /// What may be chosen: numbers of nodes first, then types, then whatever else was named.
+    fn axes(&self, arguments: &Size) -> Result<Vec<Axis>, Failure> {
+        let factors = self.growth.single.iter().map(|(_, factor)| *factor).chain(self.growth.all);
+        let most = (f64::from(self.group.desired.max(3)) * 2.0 * factors.fold(1.0, f64::max)).min(10_000.0) as u32;
+        let step = most.div_ceil(COUNTS);
+        let nodes = Axis::of_option(
+            "--nodes",
+            "nodes",
+            &arguments.nodes.clone().unwrap_or_else(|| format!("{step}..{most}:{step}")),
+        )?;
+        let types = match &arguments.types[..] {
+            [] => Axis { path: "instance_type".to_owned(), values: vec![self.own_type()] },
+            types => Axis::of_option("--types", "instance_type", &types.join(","))?,
+        };
+        [Ok(nodes), Ok(types)].into_iter().chain(arguments.paths.iter().map(|path| Axis::parse(path))).collect()
     }
-    Ok(candidates)
-}
 
-/// What makes a group have so many nodes of a type; its bounds give way.
-fn sets(group: &NodeGroup, nodes: u32, instance_type: Option<&String>) -> Vec<String> {
-    let name = if group.name.contains(['.', '[', '"']) { format!("{:?}", group.name) } else { group.name.clone() };
-    let mut sets = vec![("desired", nodes.to_string())];
-    if group.min > nodes {
-        sets.push(("min", nodes.to_string()));
+    /// The type of the group; of a mixed one, all its types.
+    fn own_type(&self) -> String {
+        let mut types: Vec<&str> = Vec::new();
+        for offering in &self.group.offerings {
+            types.extend((!types.contains(&&*offering.instance_type)).then_some(&*offering.instance_type));
+        }
+        types.join("/")
     }
-    if group.max < nodes {
-        sets.push(("max", nodes.to_string()));
+
+    fn candidate(&self, settings: Vec<(String, String)>) -> Result<Candidate, Failure> {
+        let (count, instance_type, others) = (&settings[0].1, settings[1].1.clone(), sets(&settings[2..]));
+        let wrong = |_| Failure::Usage(format!("--nodes: found {count}; numbers of nodes are wanted, such as 6..12"));
+        let nodes: u32 = count.parse().map_err(wrong)?;
+        let keys = self.keys(nodes, &instance_type);
+        let sets = [keys.iter().map(|key| self.set(key)).collect(), others.clone()].concat();
+        let mut plan = self.asker.variation(&sets)?;
+        self.grow(&mut plan)?;
+        let name = others.iter().fold(format!("{nodes} × {instance_type}"), |name, set| format!("{name}, {set}"));
+        let combination = Combination { name, settings, plan: Arc::new(plan) };
+        Ok(Candidate { combination, nodes, instance_type, sets, changes: self.changes(&keys, others) })
     }
-    sets.extend(instance_type.map(|name| ("instance_type", name.clone())));
-    sets.into_iter().map(|(key, value)| format!("cluster.node_groups.{name}.{key}={value}")).collect()
+
+    /// The keys of the group that change for so many nodes of a type; its bounds give way.
+    fn keys(&self, nodes: u32, instance_type: &str) -> Vec<(&'static str, String)> {
+        let NodeGroup { min, desired, max, .. } = *self.group;
+        let counts = [("desired", desired != nodes), ("min", min > nodes), ("max", max < nodes)];
+        let counts = counts.into_iter().filter(|(_, changes)| *changes).map(|(key, _)| (key, nodes.to_string()));
+        counts.chain((instance_type != self.own_type()).then(|| ("instance_type", instance_type.to_owned()))).collect()
+    }
+
+    fn set(&self, (key, value): &(&str, String)) -> String {
+        let name = &self.group.name;
+        let name = if name.contains(['.', '[', '"']) { format!("{name:?}") } else { name.clone() };
+        format!("cluster.node_groups.{name}.{key}={value}")
+    }
+
+    /// The lines of the user's files that change, and as `--set` what stands in none. Bounds that a file leaves out follow
+    /// its size.
+    fn changes(&self, keys: &[(&str, String)], mut sets: Vec<String>) -> Vec<String> {
+        let mut changes = Vec::new();
+        for change @ (name, new) in keys {
+            match self.written.iter().find(|written| written.is(name)) {
+                Some(Written { file, line, key, value }) => {
+                    changes.push(format!("{}:{line}: {key} {value} → {new}", file.display()))
+                }
+                None if ["min", "max"].contains(name) && !changes.is_empty() => {}
+                None => sets.push(self.set(change)),
+            }
+        }
+        changes.extend((!sets.is_empty()).then(|| reports::set_flags(&sets)));
+        changes
+    }
+
+    fn grow(&self, plan: &mut Plan) -> Result<Vec<String>, Failure> {
+        self.growth.apply(plan).map_err(|error| Failure::Usage(error.to_string()))
+    }
+
+    fn notes(&self, base: &Plan) -> Result<Vec<String>, Failure> {
+        let mut grown = base.clone();
+        let held_back = self.grow(&mut grown)?.join(", ");
+        let [today, then] =
+            [base, &grown].map(|plan| plan.deployments.iter().map(|of| u64::from(of.replicas)).sum::<u64>());
+        let is_of_pods =
+            |measure: &str| ["workload.", "pods.", "traffic."].iter().any(|area| measure.starts_with(area));
+        let notes = [
+            (today != then).then(|| format!("The workloads grow from {today} to {then} pods.")),
+            (!held_back.is_empty())
+                .then(|| format!("Held back by the maximum of their HorizontalPodAutoscaler: {held_back}.")),
+            (base.cluster.node_groups.len() > 1)
+                .then(|| format!("Only the node group {} is sized; prices are of the whole cluster.", self.group.name)),
+            base.autoscaler
+                .is_some()
+                .then(|| "The number of nodes is that at the start; the autoscaler may change it.".to_owned()),
+            (!base.objectives.iter().any(|of| is_of_pods(&of.measure)))
+                .then(|| "No objective is about pods, so a size may meet them all with pods Pending.".to_owned()),
+        ];
+        Ok(notes.into_iter().flatten().collect())
+    }
 }

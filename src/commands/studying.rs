@@ -1,119 +1,196 @@
-//! How every study of several plans is carried out: it can be interrupted and gone on with, and spread over machines.
+//! How every study is carried out: whole, as one shard, or from the runs of all shards; and resumed after an interruption.
 
-use super::merge::merged;
-use super::run::failure;
-use crate::arguments::{Asked, Sharing};
+use crate::arguments::Asked;
 use crate::exit::{Ended, Failure};
 use crate::progress::Progress;
+use crate::run_log::Stopwatch;
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
-use ekssim::studies::Answer;
-use ekssim::{Header, Runs, Shard, Store, Study, Work};
+use ekssim::studies::{Answer, Inquiry};
+use ekssim::{Header, PROGRAM, Runs, Shard, Store, Study, Work};
 use sim_eks::Plan;
 use sim_eks::quantity::counted;
 use sim_study::StudyError;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
-/// Where the runs of interrupted studies are kept.
-const KEPT: &str = "ekssim-out/unfinished";
-/// Where shards are put if nobody says where.
+/// Where the runs of interrupted studies are kept, and where shards go without `--out`.
+const UNFINISHED: &str = "ekssim-out/unfinished";
 const SHARDS: &str = "ekssim-out/shards";
+/// Memory for finished runs in case of an interruption: some 50,000 runs of a small cluster.
+const KEPT_BYTES: usize = 1 << 30;
 
-/// Carries out a study of some plans, or a shard of it, and tells its answer.
-///
-/// # Errors
-/// If a signal came, the simulator fails, or the answer cannot be written.
+/// Carries out a study, writes its files and prints its answer.
+pub(super) fn inquire(asked: &Asked, inquiry: &impl Inquiry) -> Result<Ended, Failure> {
+    report(asked, Runs::default(), |study| inquiry.work(study), |study| inquiry.answer(study))
+}
+
+/// The same for a plan and its variants, run so often unless the user says otherwise.
 pub(super) fn carry_out(
     asked: &Asked,
     runs: Runs,
     plans: &[Arc<Plan>],
     answer: impl FnOnce(&Study<'_>) -> Result<Answer, StudyError>,
 ) -> Result<Ended, Failure> {
-    let signals = Signals::listen()?;
-    let progress = Progress::new(false);
-    let report = |done, of| progress.done(done, of);
-    let runs = asked.replications.map_or(runs, Runs::Exactly);
-    let threads = asked.sharing.threads;
-    let study = Study { seed: asked.seed, runs, threads, progress: &report, stop: &signals.stop, finished: None };
-    let work = Work::of(plans, &study);
-    if let Some(shard) = shard_of(&asked.sharing) {
-        return run_shard(shard, &work, &study, asked.out.as_deref(), &signals);
-    }
-    let answered = match merged() {
-        Some(store) => answer(&Study { finished: Some(store), ..study }),
-        None => resumable(&work, &study, answer)?,
-    };
-    let answered = answered.map_err(|error| failure(&error, &signals))?;
-    drop(progress);
-    output::tell(&Answer { command: shell::again(), ..answered }, asked)?;
-    Ok(Ended::Fine)
+    report(asked, runs, |study| Work::together(plans, study), answer)
 }
 
-/// A study that finds the runs of its interrupted forerunner, and leaves its own if it is interrupted itself.
-fn resumable(
-    work: &Work<'_>,
-    study: &Study<'_>,
+fn report(
+    asked: &Asked,
+    runs: Runs,
+    work: impl FnOnce(&Study<'_>) -> Work,
     answer: impl FnOnce(&Study<'_>) -> Result<Answer, StudyError>,
-) -> Result<Result<Answer, StudyError>, Failure> {
-    let (store, place) = (Store::default(), Path::new(KEPT).join(format!("{}.runs", &work.hash()[..16])));
-    let is_there = place.exists() && store.read(&place).is_ok_and(|header| header.study == work.hash());
-    let answered = answer(&Study { finished: Some(&store), ..*study });
-    match answered {
-        Err(StudyError::Interrupted) if !store.is_empty() => {
-            let kept = fs::create_dir_all(KEPT).is_ok()
-                && store.write(&header(work, Shard { number: 1, of: 1 }), &place).is_ok();
-            if kept {
-                let runs = counted(store.len(), "finished run");
-                let shown = place.display();
-                terminal::tell(&format!("{runs} kept in {shown}: the same command goes on from there"));
-            }
-        }
-        Ok(_) if is_there => {
-            // Whether the file goes or stays changes no result.
-            let _ = fs::remove_file(&place);
-        }
-        _ => {}
-    }
-    Ok(answered)
-}
-
-fn header(work: &Work<'_>, shard: Shard) -> Header {
-    Header {
-        schema: Header::SCHEMA,
-        program: concat!("ekssim ", env!("CARGO_PKG_VERSION")).to_owned(),
-        arguments: shell::arguments(),
-        shard: [shard.number, shard.of],
-        study: work.hash(),
-    }
-}
-
-/// Runs one shard of a study, and writes its runs into a directory that all shards may share.
-pub(super) fn run_shard(
-    shard: Shard,
-    work: &Work<'_>,
-    study: &Study<'_>,
-    out: Option<&Path>,
-    signals: &Signals,
 ) -> Result<Ended, Failure> {
-    let out = out.map_or_else(|| PathBuf::from(SHARDS), Path::to_owned);
-    let width = shard.of.to_string().len();
-    let place = out.join(format!("shard-{:0width$}-of-{}.runs", shard.number, shard.of));
-    fs::create_dir_all(&out).map_err(|error| Failure::System(format!("{}: {error}", out.display())))?;
-    let wanted = header(work, shard);
-    if place.exists() && Store::default().read(&place).is_ok_and(|found| found == wanted) {
-        terminal::tell(&terminal::harmless(&format!("{} is there already", place.display())));
-        return Ok(Ended::Fine);
+    let signals = Signals::listen()?;
+    let execution = Execution::new(asked, &signals, runs, work)?;
+    if let Some(shard) = asked.shard {
+        return execution.shard(shard);
     }
-    let store = work.run(shard, study).map_err(|error| failure(&error, signals))?;
-    store.write(&wanted, &place).map_err(|error| Failure::System(error.to_string()))?;
-    let runs = counted(store.len(), "run");
-    terminal::tell(&terminal::harmless(&format!("{runs} of shard {}/{}: {}", shard.number, shard.of, place.display())));
-    Ok(Ended::Fine)
+    asked.out.as_deref().map(output::check).transpose()?;
+    let answer = Answer { command: shell::again(&execution.arguments()), ..execution.whole(Duration::ZERO, answer)? };
+    let sign = sim_kernel::Digest::of_bytes(format!("{} {}", execution.hash, answer.command).as_bytes()).to_string();
+    let out = asked.out.clone().unwrap_or_else(|| format!("ekssim-out/{}-{}", answer.study, &sign[..6]).into());
+    output::deliver(&answer, asked.format, Some(&out), asked.quiet, &signals)
 }
 
-/// The shard that a command is to run, if it is to run but one.
-pub(super) fn shard_of(sharing: &Sharing) -> Option<Shard> {
-    sharing.shard.filter(|_| merged().is_none())
+/// The runs of a study, and how the user wants them carried out.
+pub(super) struct Execution<'a> {
+    asked: &'a Asked,
+    signals: &'a Signals,
+    pub study: Study<'a>,
+    work: Work,
+    hash: String,
+}
+
+impl<'a> Execution<'a> {
+    /// Fails if the shards that are being merged ran something else.
+    pub fn new(
+        asked: &'a Asked,
+        signals: &'a Signals,
+        runs: Runs,
+        work: impl FnOnce(&Study<'_>) -> Work,
+    ) -> Result<Self, Failure> {
+        let runs = asked.runs().unwrap_or(runs);
+        let study = Study { seed: asked.seed, runs, threads: asked.threads, stop: &signals.stop, ..Study::default() };
+        let work = work(&study);
+        let hash = work.hash();
+        if let Some(merged) = asked.merged.as_ref().filter(|merged| merged.header.study != hash) {
+            let command = shell::again(&merged.header.arguments);
+            return Err(Failure::Usage(format!("the input of `{command}` has changed since its shards were run")));
+        }
+        Ok(Execution { asked, signals, study, work, hash })
+    }
+
+    /// Carries out the whole study. Runs that end within `brief` of its start are not worth keeping.
+    pub fn whole<T>(
+        &self,
+        brief: Duration,
+        run: impl FnOnce(&Study<'_>) -> Result<T, StudyError>,
+    ) -> Result<T, Failure> {
+        let own = Store::default();
+        let store = self.asked.merged.as_ref().map_or(&own, |merged| &merged.store);
+        let started = Stopwatch::start();
+        let open = || store.limit(if started.elapsed() >= brief { KEPT_BYTES } else { 0 });
+        open();
+        self.resumable(Shard::WHOLE, store, &open, run)
+    }
+
+    /// Runs one shard, and writes its runs into a directory that all shards may share.
+    pub fn shard(&self, shard: Shard) -> Result<Ended, Failure> {
+        if self.asked.inputs.given.reads_stdin() {
+            return Err(Failure::Usage(
+                "--shard: every shard and the merge read the input again; save the standard input to a file".to_owned(),
+            ));
+        }
+        let out = self.asked.out.clone().unwrap_or_else(|| PathBuf::from(SHARDS));
+        let (place, header) = (out.join(file_name("shard", shard)), self.header(shard));
+        fs::create_dir_all(&out).map_err(|error| Failure::System(format!("{}: {error}", out.display())))?;
+        let done = match Store::default().read(&place) {
+            Ok(found) if found == header => "is there already".to_owned(),
+            Ok(_) => {
+                let problem = "is a shard of another study; remove it, or name another directory with --out";
+                return Err(Failure::Usage(format!("{} {problem}", place.display())));
+            }
+            Err(_) => {
+                let store = Store::default();
+                self.resumable(shard, &store, &|| (), |study| self.work.run(shard, &store, study))?;
+                self.signals.hold();
+                store.write(&header, &place).map_err(|error| Failure::System(error.to_string()))?;
+                format!("holds {}", counted(store.len(), "run"))
+            }
+        };
+        self.note(&format!("{} {done}", place.display()));
+        Ok(Ended::Fine)
+    }
+
+    /// Takes up the runs that an interrupted forerunner left, and leaves its own if it is interrupted.
+    fn resumable<T>(
+        &self,
+        shard: Shard,
+        store: &Store,
+        after_a_run: &(dyn Fn() + Sync),
+        run: impl FnOnce(&Study<'_>) -> Result<T, StudyError>,
+    ) -> Result<T, Failure> {
+        let place = Path::new(UNFINISHED).join(file_name(&self.hash, shard));
+        if store.read(&place).is_ok() {
+            self.note(&format!("resuming with {} from {}", counted(store.len(), "finished run"), place.display()));
+        }
+        let bar = Progress::new(self.asked.quiet);
+        let progress = |done, of| {
+            after_a_run();
+            bar.done(done, of);
+        };
+        let found = run(&Study { progress: &progress, finished: Some(store), ..self.study });
+        drop(bar);
+        match &found {
+            Err(StudyError::Interrupted) if !store.is_empty() => self.keep(shard, store, &place),
+            // A file that stays does no harm.
+            Ok(_) => drop(fs::remove_file(&place).and_then(|()| fs::remove_dir(UNFINISHED))),
+            Err(_) => {}
+        }
+        found.map_err(|error| failure(&error, self.signals))
+    }
+
+    fn keep(&self, shard: Shard, store: &Store, place: &Path) {
+        self.signals.hold();
+        let runs = counted(store.len(), "finished run");
+        let made = fs::create_dir_all(UNFINISHED).map_err(|error| format!("{UNFINISHED}: {error}"));
+        terminal::tell(&match made
+            .and_then(|()| store.write(&self.header(shard), place).map_err(|error| error.to_string()))
+        {
+            Ok(()) => format!("{runs} kept in {}: the same command goes on from there", place.display()),
+            Err(problem) => format!("{runs} could not be kept: {problem}"),
+        });
+    }
+
+    /// The arguments that decide what the study finds.
+    fn arguments(&self) -> Vec<String> {
+        self.asked.merged.as_ref().map_or_else(shell::arguments, |merged| merged.header.arguments.clone())
+    }
+
+    fn header(&self, Shard { number, of }: Shard) -> Header {
+        let (program, study) = (PROGRAM.to_owned(), self.hash.clone());
+        Header { schema: Header::SCHEMA, program, arguments: self.arguments(), shard: [number, of], study }
+    }
+
+    fn note(&self, text: &str) {
+        if !self.asked.quiet {
+            terminal::tell(&terminal::harmless(text));
+        }
+    }
+}
+
+fn file_name(stem: &str, Shard { number, of }: Shard) -> String {
+    format!("{stem}-{number:0width$}-of-{of}.runs", width = of.to_string().len())
+}
+
+/// How the program ends after a study that did not.
+fn failure(error: &StudyError, signals: &Signals) -> Failure {
+    match error {
+        StudyError::Interrupted => signals.failure().unwrap_or(Failure::System(error.to_string())),
+        StudyError::Contradiction { .. } | StudyError::Stuck { .. } => Failure::Mistake(error.to_string()),
+        StudyError::Threads(_) => Failure::System(error.to_string()),
+    }
 }

@@ -1,124 +1,168 @@
-//! Architectures side by side over a fixed suite of questions.
+//! Architectures side by side over a fixed suite of questions. A cell is a verdict and its figure; there is no total score.
 
-use super::cell::Count;
-use crate::Study;
-use crate::trial::{Among, Trial, ask};
-use reports::{Answer, Cell, Column, Row, Sentence};
+use super::runner::Runner;
+use super::{Inquiry, Remedy, Source, remedies};
+use crate::trial::{Task, Trial};
+use crate::{Runs, Study, Work};
+use reports::chart::{Diagram, Grid, Tile};
+use reports::{Answer, Cell, Column, Row, Sentence, judge_all};
+use scenarios::{BuiltIn, InputErrors, SUITE, suite};
 use serde_json::json;
 use sim_eks::Plan;
+use sim_eks::quantity::counted;
 use sim_study::{Judged, StudyError};
 use std::sync::Arc;
 
-/// Architectures, and the questions that each has to answer.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Benchmark {
-    /// The version of the suite.
-    pub suite: u32,
-    /// The architectures by their names.
-    pub columns: Vec<String>,
-    /// The questions.
-    pub questions: Vec<Question>,
-    /// What a month of each architecture costs, US dollars.
-    pub usd_a_month: Vec<f64>,
+/// Asks each architecture every question of the suite, and looks for what would mend each miss.
+pub struct Benchmark<'s> {
+    names: Vec<String>,
+    /// Question by question, each for all architectures.
+    cases: Vec<Case<'s>>,
 }
 
-/// One question of the suite.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Question {
-    /// What it is called: `a zone is lost`.
-    pub title: String,
-    /// Its plan for each architecture.
-    pub plans: Vec<Arc<Plan>>,
-    /// What could mend a miss there: names with the plans that they make.
-    pub remedies: Vec<Vec<(String, Arc<Plan>)>>,
+/// One question about one architecture.
+struct Case<'s> {
+    source: Source<'s>,
+    question: &'static BuiltIn,
+    /// Its plan, or why the question does not apply.
+    plan: Result<Arc<Plan>, String>,
 }
 
-/// Most runs for a cell whose verdict is close.
-pub const RUNS_MAX: u32 = 36;
-/// Runs that tell whether a change mends a miss.
-const RUNS_OF_A_REMEDY: u32 = 6;
-/// Architectures beside which intervals have no room.
-const FEW: usize = 3;
+/// Most runs of a close call, by default.
+const RUNS_MAX: u32 = 2 * Runs::FIRST;
+/// Runs in which a remedy must keep every objective before it is tried in earnest, and remedies that are.
+const AUDITION: u32 = 2;
+const FINALISTS: usize = 3;
 
-/// Asks each architecture every question.
-///
-/// # Errors
-/// As [`crate::study`].
-pub fn benchmark(asked: &Benchmark, study: &Study<'_>) -> Result<Answer, StudyError> {
-    let (count, mut rows) = (Count::default(), Vec::new());
-    let mut met = vec![0_u32; asked.columns.len()];
-    for question in &asked.questions {
-        let (mut cells, mut told) = (Vec::new(), Vec::new());
-        for (at, plan) in question.plans.iter().enumerate() {
-            let trial = count.during(study, |study| ask(plan, study, Among::ALONE))?;
-            met[at] += u32::from(trial.outcome == Some(Judged::Met));
-            if trial.outcome == Some(Judged::Missed) {
-                let row = reports::row(plan, &trial.findings, &trial.records, &[]);
-                let remedy = count.during(study, |study| remedy(&question.remedies[at], study))?;
-                let remedy = remedy.map(|name| format!("; {name} mends it")).unwrap_or_default();
-                let why = format!("{}{remedy}", row.why.as_deref().unwrap_or("missed"));
-                match told.iter_mut().find(|(_, other): &&mut (String, String)| *other == why) {
-                    Some((names, _)) => names.push_str(&format!(", {}", asked.columns[at])),
-                    None => told.push((asked.columns[at].clone(), why)),
-                }
+impl<'s> Benchmark<'s> {
+    /// The suite for some architectures, each by its name.
+    ///
+    /// # Errors
+    /// All that is wrong with the first architecture that cannot be read.
+    pub fn of(architectures: &[(String, Source<'s>)]) -> Result<Self, InputErrors> {
+        let mut cases = Vec::new();
+        for (at, question) in suite().iter().enumerate() {
+            for (_, source) in architectures {
+                let plan = match source.plan(question.name, &[]) {
+                    Ok(plan) => Ok(Arc::new(plan)),
+                    // Every cluster can lose a zone, so what keeps it from the first question is wrong with its files.
+                    Err(errors) if at == 0 => return Err(errors),
+                    Err(errors) => Err(errors.0.first().map(|error| error.problem.clone()).unwrap_or_default()),
+                };
+                cases.push(Case { source: *source, question, plan });
             }
-            cells.push(cell(plan, &trial, asked.columns.len() <= FEW));
         }
-        let told: Vec<String> = told.into_iter().map(|(names, why)| format!("{names}: {why}")).collect();
-        let why = (!told.is_empty()).then(|| told.join("; "));
-        rows.push(Row { name: question.title.clone(), cells, why, ..Row::default() });
+        Ok(Benchmark { names: architectures.iter().map(|(name, _)| name.clone()).collect(), cases })
     }
-    let price = |usd: &f64| Cell::figure(*usd, format!("{usd:.0} USD"));
-    rows.push(Row {
-        name: "a month".to_owned(),
-        cells: asked.usd_a_month.iter().map(price).collect(),
-        ..Row::default()
-    });
-    let all = asked.questions.len();
-    let told = asked.columns.iter().zip(&met).map(|(name, met)| format!("{name} {met} of {all}"));
-    Ok(Answer {
-        study: "benchmark".to_owned(),
-        title: "when …".to_owned(),
-        seed: study.seed,
-        sentences: vec![Sentence::answer(None, format!("questions met: {}", told.collect::<Vec<_>>().join(", ")))],
-        columns: asked.columns.iter().map(|name| Column::new(name, name)).collect(),
-        rows,
-        notes: vec![format!(
-            "suite {} ({all} questions), 95 % intervals, {}, seed {}; each verdict is wrong in 5 of 100 close calls",
-            asked.suite,
-            concat!("ekssim ", env!("CARGO_PKG_VERSION")),
-            study.seed
-        )],
-        named: [("suite".to_owned(), json!(asked.suite))].into(),
-        ..Answer::default()
-    })
+
+    fn tasks(&self, study: &Study<'_>) -> Vec<Task> {
+        self.cases.iter().filter_map(|case| Some(task(case.plan.as_ref().ok()?, study))).collect()
+    }
+
+    /// The cell of each case, and the price of its architecture.
+    fn cells(&self, runner: &Runner<'_>) -> Result<Vec<(Cell, Cell)>, StudyError> {
+        let read = |task: &Task, trial: Trial| (cell(&task.plan, &trial), reports::price(&trial.findings));
+        let mut found = runner.all(&self.tasks(runner.study), read)?.into_iter();
+        let cells = self.cases.iter().map(|case| match &case.plan {
+            Ok(_) => (case, found.next().expect("a task for each plan")),
+            Err(why) => (case, (Cell { why: Some(why.clone()), ..Cell::words("n/a") }, Cell::default())),
+        });
+        runner.each(&cells.collect::<Vec<_>>(), |(case, (cell, price))| {
+            let missed = case.plan.as_ref().ok().filter(|_| cell.outcome == Some(Judged::Missed));
+            let fix = missed.map(|plan| case.fix(plan, price.value.unwrap_or(0.0), runner)).transpose()?;
+            Ok((Cell { fix, ..cell.clone() }, price.clone()))
+        })
+    }
+
+    /// What tells the architectures apart, and what none of them withstands.
+    fn sentences(&self, rows: &[Row]) -> Vec<Sentence> {
+        let has = |row: &Row, outcome| row.cells.iter().any(|cell| cell.outcome == Some(outcome));
+        let when = |label: &str, holds: &dyn Fn(&Row) -> bool| {
+            let names: Vec<&str> = rows.iter().filter(|row| holds(row)).map(|row| &*row.name).collect();
+            (!names.is_empty()).then(|| Sentence::answer(None, format!("{label} when: {}", names.join("; "))))
+        };
+        let all =
+            if let [one] = &self.names[..] { format!("{one} misses") } else { "none meets the objective".to_owned() };
+        let found = [
+            when("the architectures differ", &|row| has(row, Judged::Missed) && has(row, Judged::Met)),
+            when(&all, &|row| has(row, Judged::Missed) && !has(row, Judged::Met)),
+        ];
+        let found: Vec<Sentence> = found.into_iter().flatten().collect();
+        if found.is_empty() { vec![Sentence::answer(None, "no objective of the suite is missed")] } else { found }
+    }
 }
 
-/// The verdict as a mark, and the figure of the first objective that decides it.
-fn cell(plan: &Plan, trial: &Trial, has_interval: bool) -> Cell {
+impl Inquiry for Benchmark<'_> {
+    fn work(&self, study: &Study<'_>) -> Work {
+        Work::apart(self.tasks(study))
+    }
+
+    fn answer(&self, study: &Study<'_>) -> Result<Answer, StudyError> {
+        let (cells, prices): (Vec<Cell>, Vec<Cell>) = self.cells(&Runner::new(study)?)?.into_iter().unzip();
+        let row = |name: &str, cells: &[Cell]| Row { name: name.to_owned(), cells: cells.to_vec(), ..Row::default() };
+        let by_question = suite().iter().zip(cells.chunks(self.names.len().max(1)));
+        let mut rows: Vec<Row> = by_question.map(|(question, cells)| row(question.title, cells)).collect();
+        let sentences = self.sentences(&rows);
+        rows.push(row("a month", &prices[..self.names.len()]));
+        let title = format!("Scorecard, suite {SUITE}");
+        let tiles = |row: &Row| (row.name.clone(), row.cells.iter().map(|cell| Tile::of(cell, 0.25)).collect());
+        let grid = Grid { title: title.clone(), columns: self.names.clone(), rows: rows.iter().map(tiles).collect() };
+        let asked = |of: &BuiltIn| row(of.title, &[Cell::words(of.question), Cell::words(of.name)]);
+        Ok(Answer {
+            title,
+            sentences,
+            named: [("suite".to_owned(), json!(SUITE))].into(),
+            heading: "when …".to_owned(),
+            columns: self.names.iter().map(|name| Column::new(name, name)).collect(),
+            rows,
+            details: vec![reports::Detail {
+                heading: "the suite".to_owned(),
+                columns: ["question", "scenario"].map(|name| Column::new(name, name)).into(),
+                rows: suite().iter().map(|question| Row { is_minor: true, ..asked(question) }).collect(),
+            }],
+            notes: vec![format!(
+                "✓ met, ✗ missed, ? too close to call. Suite {SUITE}, {}; times are until all pods serve, shares are \
+                 availabilities. Each verdict has its own 95 % interval, so 1 close call in 20 may be wrong.",
+                counted(suite().len(), "question")
+            )],
+            pictures: vec![Diagram::Grid(grid)],
+            ..study.answer("benchmark")
+        })
+    }
+}
+
+impl Case<'_> {
+    /// The cheapest single change with which the plan meets its objectives.
+    fn fix(&self, plan: &Plan, usd_a_month: f64, runner: &Runner<'_>) -> Result<String, StudyError> {
+        let with =
+            |remedy: Remedy| Some((Arc::new(self.source.variation(self.question.name, &remedy.sets).ok()?), remedy));
+        let mut finalists = Vec::new();
+        for (plan, remedy) in remedies(plan).into_iter().filter_map(with) {
+            let task = task(&plan, runner.study);
+            let findings = runner.one(&task.clone().exactly(AUDITION.min(task.first_look())))?.findings;
+            if judge_all(&plan.objectives, &findings).iter().all(|judgement| judgement.missed_runs.0 == 0) {
+                finalists.push((reports::month(&findings).unwrap_or(0.0), task, remedy));
+            }
+        }
+        finalists.sort_by(|a, b| a.0.total_cmp(&b.0));
+        for (_, task, remedy) in finalists.into_iter().take(FINALISTS) {
+            let trial = runner.one(&task.screened().briefly())?;
+            if trial.outcome == Some(Judged::Met) {
+                let more = reports::month(&trial.findings).unwrap_or(0.0) - usd_a_month;
+                return Ok(format!("{} ({} a month)", remedy.name, reports::Difference::usd(more).text));
+            }
+        }
+        Ok("no single change that was tried is enough".to_owned())
+    }
+}
+
+fn task(plan: &Arc<Plan>, study: &Study<'_>) -> Task {
+    Task { runs: study.runs.or_limit(RUNS_MAX), ..Task::new(plan, study) }
+}
+
+/// The figure of the first objective that decides the question, with the reason for a miss.
+fn cell(plan: &Plan, trial: &Trial) -> Cell {
     let row = reports::row(plan, &trial.findings, &trial.records, &[]);
-    let objectives = plan.objectives.len();
-    let decisive = row.cells.iter().take(objectives).find(|cell| cell.outcome == trial.outcome);
-    let figure = decisive.cloned().unwrap_or_default();
-    let mark = match trial.outcome {
-        Some(Judged::Met) => "✓",
-        Some(Judged::Missed) => "✗",
-        _ => "?",
-    };
-    let text = if has_interval { &figure.text } else { figure.text.split(" ±").next().unwrap_or_default() };
-    Cell { text: format!("{mark} {text}"), outcome: trial.outcome, ..figure }
-}
-
-/// The first of some changes with which a plan surely meets its objectives, by its name.
-///
-/// # Errors
-/// As [`crate::study`].
-pub(super) fn remedy(tried: &[(String, Arc<Plan>)], study: &Study<'_>) -> Result<Option<String>, StudyError> {
-    for (name, plan) in tried {
-        let quick = Study { runs: crate::Runs::Exactly(RUNS_OF_A_REMEDY), ..*study };
-        if ask(plan, &quick, Among::ALONE)?.outcome == Some(Judged::Met) {
-            return Ok(Some(name.clone()));
-        }
-    }
-    Ok(None)
+    let deciding = row.cells.iter().find(|cell| cell.outcome == trial.outcome).cloned().unwrap_or_default();
+    Cell { why: row.why.filter(|_| trial.outcome == Some(Judged::Missed)), ..deciding }
 }

@@ -1,249 +1,205 @@
-//! How far a model is off a measured result, and which of its uncertain parameters would explain that.
+//! How far the model is off a drill, and which uncertain parameters would explain that.
+//!
+//! Few of some hundred parameters bear on one measure. So they are moved together, and only a group that moves the measure is
+//! halved and tried again (sequential bifurcation, Bettonvil and Kleijnen 1997). For each one that remains, the value that gives
+//! the drill's result is searched for, and run.
 
-use super::cell::Count;
-use crate::trial::{Among, ask};
-use crate::{Runs, Study};
-use reports::{Answer, Cell, Column, Row, Sentence, show_value};
-use serde_json::json;
-use sim_eks::Plan;
-use sim_eks::quantity::counted;
-use sim_study::{Estimate, Findings, Judged, StudyError};
+mod answer;
+mod scaling;
+
+use super::runner::Runner;
+use super::{Inquiry, Source};
+use crate::trial::Task;
+use crate::{Runs, Study, Work};
+use reports::{Answer, Cell};
+use sim_eks::parameters::DECLARATIONS;
+use sim_eks::{Confidence, Declaration, Plan};
+use sim_study::{Findings, StudyError};
 use std::sync::Arc;
 
-/// A measured result, and what could explain it.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Calibration {
-    /// The plan of what was measured. Its one objective has the measured value as its threshold.
+/// Compares what a drill measured with the model, and finds the `--set` that would close the gap. It changes nothing.
+#[derive(Clone, Debug)]
+pub struct Calibration<'s> {
+    /// The cluster of the drill.
+    pub source: Source<'s>,
+    /// The scenario that does what the drill did.
+    pub scenario: &'s str,
+    /// Its plan as it is, without variants.
     pub plan: Arc<Plan>,
-    /// What could explain it.
-    pub groups: Vec<Group>,
+    /// The measure.
+    pub measure: String,
+    /// What the drill measured, in the measure's unit.
+    pub measured: f64,
 }
 
-/// Parameters about one thing, which are tried together first.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Group {
-    /// The plan with all of them much smaller, and with all of them much larger.
-    pub ends: Vec<Arc<Plan>>,
-    /// Each of them.
-    pub knobs: Vec<Knob>,
+/// A parameter that moves the measure towards the drill's.
+struct Explanation {
+    parameter: &'static Declaration,
+    /// The factors that were run, 1 among them, each with its result; the closest to the drill first.
+    tries: Vec<(f64, Cell)>,
 }
 
-/// A parameter, tried with other values.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Knob {
-    /// Its path.
-    pub path: String,
-    /// Whether its default is inferred or measured elsewhere, and not the documented one of a component.
-    pub is_unsure: bool,
-    /// Where its default comes from.
-    pub source: String,
-    /// By which factor it differs, and the plan with that, from the smallest factor on; 1 is not among them.
-    pub tries: Vec<(f64, Arc<Plan>)>,
+/// The factors between which a parameter is varied.
+const FACTORS: [f64; 2] = [0.25, 4.0];
+/// Runs that show whether parameters matter, and the share of the gap by which they must move the measure.
+const SCREENING: u32 = 4;
+const MATTERS: f64 = 0.25;
+/// Parameters whose value is searched for, of uncertain ones and of documented ones, and the steps of that search.
+const SEARCHED: [usize; 2] = [5, 2];
+const STEPS: usize = 4;
+/// The share of the gap that may remain.
+const CLOSE: f64 = 0.1;
+
+impl Inquiry for Calibration<'_> {
+    fn work(&self, study: &Study<'_>) -> Work {
+        let groups = self.groups();
+        let moved = groups.iter().flat_map(|group| FACTORS.map(|factor| self.scaled(group, factor))).flatten();
+        Work::apart(moved.map(|plan| screening(&plan, study)).chain([in_full(&self.plan, study)]).collect())
+    }
+
+    fn answer(&self, study: &Study<'_>) -> Result<Answer, StudyError> {
+        let runner = Runner::new(study)?;
+        let findings = runner.one(&in_full(&self.plan, study))?.findings;
+        let model = Cell::measured(&findings, &self.measure);
+        let gap = self.mean(&findings).map(|mean| self.measured - mean).filter(|_| !self.agrees(&model));
+        let mut explanations = Vec::new();
+        if let Some(gap) = gap {
+            let screen =
+                Screen { asked: self, runner: &runner, gap, base: runner.one(&screening(&self.plan, study))?.findings };
+            let mut found = runner.each(&self.groups(), |group| screen.influential(group))?.concat();
+            found.sort_by(|a, b| b.effect.total_cmp(&a.effect));
+            let (unsure, documented): (Vec<_>, Vec<_>) = found.into_iter().partition(|of| is_uncertain(of.parameter));
+            let searched: Vec<_> =
+                unsure.into_iter().take(SEARCHED[0]).chain(documented.into_iter().take(SEARCHED[1])).collect();
+            explanations = runner.each(&searched, |influence| screen.search(influence, &model))?;
+        }
+        Ok(answer::answer(self, &findings, gap, explanations, study.answer("calibrate")))
+    }
 }
 
-/// Runs that show whether a parameter matters at all, and runs that show how much.
-const FIRST_RUNS: u32 = 3;
-const RUNS: u32 = 6;
-/// Parameters that are named.
-const TOLD: usize = 6;
+impl Calibration<'_> {
+    /// The parameters that have a size and that the user has not set, by component.
+    fn groups(&self) -> Vec<Vec<&'static Declaration>> {
+        let is_set = |path: &str| self.plan.settings.iter().any(|setting| setting.path == path);
+        let is_open =
+            |of: &&Declaration| !of.path.starts_with("cost.") && !is_set(of.path) && self.set(of, 4.0).is_some();
+        let open: Vec<&Declaration> = DECLARATIONS.iter().filter(is_open).collect();
+        // Longer times slow a component down and larger counts speed it up: moved together, they could cancel out.
+        let (times, others): (Vec<_>, Vec<_>) = open.into_iter().partition(|of| of.kind.contains("duration"));
+        let is_together = |a: &&Declaration, b: &&Declaration| a.path.split('.').next() == b.path.split('.').next();
+        times.chunk_by(is_together).chain(others.chunk_by(is_together)).map(<[_]>::to_vec).collect()
+    }
 
-/// Compares a measured result with the model's.
-///
-/// # Errors
-/// As [`crate::study`].
-pub fn calibrate(asked: &Calibration, study: &Study<'_>) -> Result<Answer, StudyError> {
-    let (count, plan) = (Count::default(), &asked.plan);
-    let Some(objective) = plan.objectives.first() else { return Ok(Answer::default()) };
-    let (measure, wanted) = (objective.measure.as_str(), objective.threshold);
-    let run = |plan: &Arc<Plan>, runs: u32| {
-        let exactly = Study { runs: Runs::Exactly(runs), ..*study };
-        count.during(&exactly, |study| ask(plan, study, Among::ALONE)).map(|trial| trial.findings)
-    };
-    let runs = if let Runs::Exactly(runs) = study.runs { runs } else { Runs::FIRST };
-    let base = run(plan, runs)?;
-    let found = estimate(&base, measure);
-    let agrees = found.is_some_and(|found| {
-        let (mean, half) = (found.mean.unwrap_or(f64::NAN), found.half_width.unwrap_or(0.0));
-        (mean - wanted).abs() <= half
-    });
-    let of_base = mean_of_first(&base, measure, FIRST_RUNS);
-    // Whether one of some plans goes towards what was measured.
-    let matters = |plans: &mut dyn Iterator<Item = &Arc<Plan>>| -> Result<bool, StudyError> {
-        for plan in plans {
-            let value = mean_of_first(&run(plan, FIRST_RUNS)?, measure, FIRST_RUNS);
-            if value.zip(of_base).is_some_and(|(value, base)| is_towards(base, value, wanted)) {
-                return Ok(true);
+    /// The `--set` that multiplies a parameter.
+    fn set(&self, parameter: &Declaration, factor: f64) -> Option<String> {
+        let value = scaling::scaled(&self.plan.parameters.get(parameter.path)?, parameter.kind, factor)?;
+        Some(format!("{}={value}", parameter.path))
+    }
+
+    /// The plan with some parameters multiplied, as far as their ranges allow; `None` if they do not go together.
+    fn scaled(&self, group: &[&Declaration], factor: f64) -> Option<Arc<Plan>> {
+        let mut parameters = self.plan.parameters.clone();
+        let is_in_range =
+            |set: &String| set.split_once('=').is_some_and(|(path, value)| parameters.set(path, value).is_ok());
+        let sets: Vec<String> = group.iter().filter_map(|of| self.set(of, factor)).filter(is_in_range).collect();
+        self.source.variation(self.scenario, &sets).ok().map(Arc::new)
+    }
+
+    fn mean(&self, findings: &Findings) -> Option<f64> {
+        findings.total.iter().find(|estimate| estimate.name == self.measure)?.mean
+    }
+
+    /// Whether the drill's result lies within the interval of a simulated mean.
+    fn agrees(&self, cell: &Cell) -> bool {
+        let ends = cell.interval.or(cell.value.map(|value| [value; 2]));
+        ends.is_some_and(|[low, high]| (low..=high).contains(&self.measured))
+    }
+
+    fn distance(&self, cell: &Cell) -> f64 {
+        cell.value.map_or(f64::INFINITY, |value| (value - self.measured).abs())
+    }
+}
+
+/// The search for what closes a gap.
+struct Screen<'a> {
+    asked: &'a Calibration<'a>,
+    runner: &'a Runner<'a>,
+    /// The drill's result minus the model's.
+    gap: f64,
+    /// The screening runs of the plan as it is.
+    base: Findings,
+}
+
+/// A parameter, the factor with which it moves the measure towards the drill's, and by what share of the gap.
+#[derive(Clone, Copy)]
+struct Influence {
+    parameter: &'static Declaration,
+    factor: f64,
+    effect: f64,
+}
+
+impl Screen<'_> {
+    fn influential(&self, group: &[&'static Declaration]) -> Result<Vec<Influence>, StudyError> {
+        let effects = [self.effect(group, FACTORS[0])?, self.effect(group, FACTORS[1])?];
+        if let [parameter] = *group {
+            let both = FACTORS
+                .into_iter()
+                .zip(effects)
+                .filter_map(|(factor, effect)| Some(Influence { parameter, factor, effect: effect? }));
+            return Ok(both
+                .filter(|of| of.effect >= MATTERS)
+                .max_by(|a, b| a.effect.total_cmp(&b.effect))
+                .into_iter()
+                .collect());
+        }
+        if effects.iter().all(|effect| effect.is_some_and(|effect| effect < MATTERS)) {
+            return Ok(Vec::new());
+        }
+        let (first, second) = group.split_at(group.len() / 2);
+        Ok([self.influential(first)?, self.influential(second)?].concat())
+    }
+
+    /// The share of the gap that some parameters close when they are multiplied; `None` if that cannot be run.
+    fn effect(&self, group: &[&Declaration], factor: f64) -> Result<Option<f64>, StudyError> {
+        let Some(plan) = self.asked.scaled(group, factor) else { return Ok(None) };
+        let findings = self.runner.one(&screening(&plan, self.runner.study))?.findings;
+        Ok(self.asked.mean(&findings).zip(self.asked.mean(&self.base)).map(|(moved, base)| (moved - base) / self.gap))
+    }
+
+    /// Narrows down the factor that closes the gap, by false position.
+    fn search(&self, influence: &Influence, model: &Cell) -> Result<Explanation, StudyError> {
+        let (asked, parameter) = (self.asked, influence.parameter);
+        let mut tries = vec![(1.0, model.clone())];
+        // Factors, each with the share of the gap that it closes.
+        let (mut short, mut beyond, mut factor) = ((1.0, 0.0), None, influence.factor);
+        for _ in 0..STEPS {
+            let Some(plan) = asked.scaled(&[parameter], factor) else { break };
+            let findings = self.runner.one(&in_full(&plan, self.runner.study))?.findings;
+            tries.push((factor, Cell::measured(&findings, &asked.measure)));
+            let Some(closed) = asked.mean(&findings).map(|mean| 1.0 + (mean - asked.measured) / self.gap) else {
+                break;
+            };
+            if closed < 1.0 {
+                short = (factor, closed)
+            } else {
+                beyond = Some((factor, closed))
             }
+            let Some(beyond) = beyond.filter(|_| (closed - 1.0).abs() > CLOSE) else { break };
+            factor = short.0 + (beyond.0 - short.0) * (1.0 - short.1) / (beyond.1 - short.1);
         }
-        Ok(false)
-    };
-    let mut explained = Vec::new();
-    for group in asked.groups.iter().filter(|_| !agrees) {
-        if !matters(&mut group.ends.iter())? {
-            continue;
-        }
-        for knob in &group.knobs {
-            let ends = [knob.tries.first(), knob.tries.last()].into_iter().flatten().map(|(_, plan)| plan);
-            if !matters(&mut ends.into_iter())? {
-                continue;
-            }
-            let mut points = vec![(1.0, mean_of_first(&base, measure, RUNS))];
-            for (factor, plan) in &knob.tries {
-                points.push((*factor, mean_of_first(&run(plan, RUNS)?, measure, RUNS)));
-            }
-            points.sort_by(|(a, _), (b, _)| a.total_cmp(b));
-            explained.extend(factor_for(&points, wanted).map(|factor| (factor, knob)));
-        }
-    }
-    // A documented default may have been changed in the cluster of the drill: it is named where nothing unsure explains.
-    if explained.iter().any(|(_, knob)| knob.is_unsure) {
-        explained.retain(|(_, knob)| knob.is_unsure);
-    }
-    // What has to change least is the likeliest explanation.
-    let size = |factor: f64| if factor < 1.0 { 1.0 / factor } else { factor };
-    explained.sort_by(|(a, _), (b, _)| size(*a).total_cmp(&size(*b)));
-    Ok(answer(plan, found, (wanted, agrees), &explained, study.seed))
-}
-
-fn estimate<'f>(findings: &'f Findings, measure: &str) -> Option<&'f Estimate> {
-    findings.total.iter().find(|estimate| estimate.name == measure)
-}
-
-/// The mean of a measure over the first runs, which every plan has with the same draws.
-fn mean_of_first(findings: &Findings, measure: &str, runs: u32) -> Option<f64> {
-    let column = findings.total.iter().position(|estimate| estimate.name == measure)?;
-    let values: Vec<f64> = findings.runs.iter().take(runs as usize).filter_map(|run| run.values[column]).collect();
-    (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64)
-}
-
-/// Whether a value goes at least a twentieth of the way from the model's to the measured one.
-fn is_towards(base: f64, value: f64, wanted: f64) -> bool {
-    (value - base) / (wanted - base) >= 0.05
-}
-
-/// The factor, nearest to 1, at which a line through some points takes the wanted value.
-fn factor_for(points: &[(f64, Option<f64>)], wanted: f64) -> Option<f64> {
-    let known: Vec<(f64, f64)> = points.iter().filter_map(|(factor, value)| Some((*factor, (*value)?))).collect();
-    let crossing = |pair: &[(f64, f64)]| {
-        let [(a, low), (b, high)] = pair else { return None };
-        let share = (wanted - low) / (high - low);
-        (0.0..=1.0).contains(&share).then(|| a + share * (b - a))
-    };
-    let found = known.windows(2).filter_map(crossing);
-    found.min_by(|a, b| libm::log(*a).abs().total_cmp(&libm::log(*b).abs()))
-}
-
-fn answer(
-    plan: &Plan,
-    found: Option<&Estimate>,
-    (wanted, agrees): (f64, bool),
-    explained: &[(f64, &Knob)],
-    seed: u64,
-) -> Answer {
-    let measured = found.map_or_else(|| wanted.to_string(), |found| show_value(found.unit, wanted));
-    let model = found.map_or_else(|| "no value".to_owned(), reports::show_estimate);
-    let heading = reports::columns(&plan.objectives, &[]).into_iter().next().map(|column| column.heading);
-    let heading = heading.unwrap_or_default();
-    let (outcome, verdict) = match (agrees, explained) {
-        (true, _) => (Some(Judged::Met), "they agree".to_owned()),
-        (_, []) => {
-            (None, "no single parameter explains the difference within a quarter to four times its value".to_owned())
-        }
-        (_, [(_, knob), ..]) => {
-            let kind = if knob.is_unsure { "uncertain parameter" } else { "setting of the cluster" };
-            let alone = if explained.len() > 1 { ", each alone" } else { "" };
-            (None, format!("{} would explain the difference{alone}", counted(explained.len(), kind)))
-        }
-    };
-    let row = |(factor, knob): &(f64, &Knob)| {
-        let text = plan.parameters.get(&knob.path).unwrap_or_default();
-        let value = scaled(&text, *factor).unwrap_or(text);
-        Row {
-            name: format!("--set '{}={value}'", knob.path),
-            settings: vec![(knob.path.clone(), value)],
-            cells: vec![Cell::figure(*factor, format!("× {factor:.2}"))],
-            why: Some(knob.source.clone()),
-            is_chosen: false,
-        }
-    };
-    Answer {
-        study: "calibrate".to_owned(),
-        title: plan.title.clone(),
-        seed,
-        sentences: vec![Sentence::answer(outcome, format!("{heading}: measured {measured}, simulated {model}; {verdict}"))],
-        columns: vec![Column::new("factor", "of its default")],
-        rows: explained.iter().take(TOLD).map(row).collect(),
-        notes: vec!["values between those that were run are interpolated; nothing was changed: run the scenario with one of them to see".to_owned()],
-        named: [("measured".to_owned(), json!(wanted)), ("simulated".to_owned(), json!(found.and_then(|of| of.mean)))].into(),
-        ..Answer::default()
+        tries.sort_by(|a, b| asked.distance(&a.1).total_cmp(&asked.distance(&b.1)));
+        Ok(Explanation { parameter, tries })
     }
 }
 
-/// A parameter's value with all its times, or its one number, multiplied: a duration, a law of durations, a count.
-pub fn scaled(text: &str, factor: f64) -> Option<String> {
-    if let Ok(number) = text.parse::<f64>() {
-        // 0 is no size: it stands for what is not set.
-        if number == 0.0 {
-            return None;
-        }
-        let value = number * factor;
-        let is_whole = !text.contains('.') && number.fract() == 0.0;
-        return Some(if is_whole { format!("{:.0}", value.round().max(1.0)) } else { format!("{value:.4}") });
-    }
-    const UNITS: [&str; 8] = ["ms", "us", "ns", "min", "s", "m", "h", "d"];
-    let (mut rest, mut written, mut is_scaled) = (text, String::new(), false);
-    while let Some(at) = rest.find(|c: char| c.is_ascii_digit()) {
-        written.push_str(&rest[..at]);
-        let number = &rest[at..];
-        let end = number.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(number.len());
-        let (digits, after) = number.split_at(end);
-        let is_word = written.ends_with(|c: char| c.is_alphabetic() || c == '_');
-        let unit = UNITS
-            .iter()
-            .find(|unit| after.strip_prefix(**unit).is_some_and(|next| !next.starts_with(|c: char| c.is_alphabetic())));
-        match (digits.parse::<f64>(), unit) {
-            (Ok(value), Some(unit)) if !is_word => {
-                let value = format!("{:.6}", value * factor);
-                written.push_str(value.trim_end_matches('0').trim_end_matches('.'));
-                written.push_str(unit);
-                (rest, is_scaled) = (&after[unit.len()..], true);
-            }
-            _ => {
-                written.push_str(digits);
-                rest = after;
-            }
-        }
-    }
-    written.push_str(rest);
-    is_scaled.then_some(written)
+fn is_uncertain(parameter: &Declaration) -> bool {
+    parameter.confidence != Confidence::Documented
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+fn in_full(plan: &Arc<Plan>, study: &Study<'_>) -> Task {
+    Task::new(plan, study).exactly(if let Runs::Exactly(runs) = study.runs { runs } else { Runs::FIRST })
+}
 
-    #[test]
-    fn times_are_multiplied_wherever_they_stand() {
-        for (text, wanted) in [
-            ("50s", Some("100s")),
-            ("lognormal(median 0.55ms, p95 0.85ms)", Some("lognormal(median 1.1ms, p95 1.7ms)")),
-            ("mixture(0.9: 2s, 0.1: uniform(1m, 3m))", Some("mixture(0.9: 4s, 0.1: uniform(2m, 6m))")),
-            ("12", Some("24")),
-            ("0.25", Some("0.5000")),
-            ("0", None),
-            ("true", None),
-            ("spread over zones", None),
-        ] {
-            assert_eq!(scaled(text, 2.0).as_deref(), wanted, "{text}");
-        }
-    }
-
-    #[test]
-    fn the_factor_nearest_to_one_is_taken() {
-        let points = [(0.5, Some(20.0)), (1.0, Some(10.0)), (2.0, Some(30.0))];
-        let found = factor_for(&points, 15.0).expect("it lies between");
-        assert!((found - 1.25).abs() < 1e-9 || (found - 0.75).abs() < 1e-9, "{found}");
-        assert_eq!(factor_for(&points, 50.0), None);
-        assert_eq!(factor_for(&[(1.0, None), (2.0, Some(1.0))], 1.0), None);
-    }
+fn screening(plan: &Arc<Plan>, study: &Study<'_>) -> Task {
+    Task::new(plan, study).exactly(SCREENING.min(in_full(plan, study).first_look()))
 }

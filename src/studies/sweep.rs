@@ -1,140 +1,130 @@
-//! What becomes of a cluster as one or several things change, and where it tips over.
+//! How a cluster responds as one setting changes, or several, and where its verdict tips over.
 
-use super::cell::{Cell, Count};
-use crate::Study;
-use crate::trial::{Among, Trial, ask};
-use reports::{Answer, Row, Sentence};
-use sim_study::{Judged, StudyError};
+mod cliffs;
+mod pictures;
 
-/// A plan for each combination of values.
+use super::runner::Runner;
+use super::{Combination, Inquiry};
+use crate::trial::{Among, Task};
+use crate::{Study, Work};
+use reports::{Answer, Cell, Column, Row};
+use sim_study::{Objective, StudyError};
+
+/// Runs a plan for each combination of values, and names the values between which the verdict changes.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sweep {
     /// The question that each must answer, as a title.
     pub title: String,
-    /// All combinations; the value that is set last changes fastest, in its order.
-    pub cells: Vec<Cell>,
-    /// Measures that are told beside those of the objectives.
+    /// All combinations, the values of each path in their order.
+    pub combinations: Vec<Combination>,
+    /// Measures that are shown beside those of the objectives.
     pub measures: Vec<String>,
 }
 
-/// Runs every cell, and names the values between which a verdict changes.
-///
-/// # Errors
-/// As [`crate::study`].
-pub fn sweep(asked: &Sweep, study: &Study<'_>) -> Result<Answer, StudyError> {
-    let points = asked.cells.iter().filter(|cell| is_of_first_line(&asked.cells, cell)).count();
-    // A cliff is found by halving: so many verdicts share the error.
-    let questions = (points + 1).next_power_of_two().ilog2().max(1);
-    let among = Among { met: questions, missed: questions };
-    let (count, mut trials) = (Count::default(), Vec::new());
-    for cell in &asked.cells {
-        trials.push(count.during(study, |study| ask(&cell.plan, study, among))?);
+/// What the runs of one combination gave.
+struct Point {
+    row: Row,
+    /// The measures of a summary.
+    measures: Vec<Cell>,
+}
+
+/// The points that differ in one path alone.
+struct Line<'p> {
+    /// The values of the other paths: `network.nat=Single`; empty if there are none.
+    given: String,
+    path: &'p str,
+    /// Each point with its value of that path.
+    points: Vec<(&'p str, &'p Point)>,
+}
+
+/// Measures that are shown where neither an objective nor the user names one.
+const MEASURES: usize = 3;
+
+impl Inquiry for Sweep {
+    fn work(&self, study: &Study<'_>) -> Work {
+        Work::apart(self.tasks(study))
     }
-    let row = |(cell, trial): (&Cell, &Trial)| Row {
-        name: cell.name.clone(),
-        settings: cell.settings.clone(),
-        ..reports::row(&cell.plan, &trial.findings, &trial.records, &asked.measures)
-    };
-    let rows: Vec<Row> = asked.cells.iter().zip(&trials).map(row).collect();
-    let objectives = asked.cells.first().map_or(&[][..], |cell| &cell.plan.objectives[..]);
-    Ok(Answer {
-        study: "sweep".to_owned(),
-        title: asked.title.clone(),
-        seed: study.seed,
-        sentences: lines(&asked.cells)
-            .map(|line| told(&asked.cells[line.clone()], &trials[line.clone()], &rows[line]))
-            .collect(),
-        columns: reports::columns(objectives, &asked.measures),
-        rows,
-        ..Answer::default()
-    })
-}
 
-/// Whether a cell has the first value of everything but what is set last.
-fn is_of_first_line(cells: &[Cell], cell: &Cell) -> bool {
-    cells.first().is_some_and(|first| others(first) == others(cell))
-}
-
-/// What is set in a cell beside what changes fastest.
-fn others(cell: &Cell) -> &[(String, String)] {
-    &cell.settings[..cell.settings.len().saturating_sub(1)]
-}
-
-/// The cells that differ by what is set last alone, line by line.
-fn lines(cells: &[Cell]) -> impl Iterator<Item = std::ops::Range<usize>> {
-    let mut from = 0;
-    std::iter::from_fn(move || {
-        let first = cells.get(from)?;
-        let length = cells[from..].iter().take_while(|cell| others(cell) == others(first)).count();
-        from += length;
-        Some(from - length..from)
-    })
-}
-
-/// What one line of cells says: where its verdict changes, or that it does not.
-fn told(cells: &[Cell], trials: &[Trial], rows: &[Row]) -> Sentence {
-    let value = |at: usize| cells[at].settings.last().map_or("", |(_, value)| value.as_str());
-    let path = cells[0].settings.last().map_or("", |(path, _)| path.as_str());
-    let outcomes: Vec<Judged> = trials.iter().map(|trial| trial.outcome.unwrap_or(Judged::Unknown)).collect();
-    let given: String = others(&cells[0]).iter().map(|(path, value)| format!("{path}={value}: ")).collect();
-    let ends = || format!("{} to {}", value(0), value(cells.len() - 1));
-    let (outcome, text) = match cliff(&outcomes) {
-        Line::Same(Judged::Unknown) => (None, format!("{path} from {}", ends())),
-        Line::Same(outcome) => (Some(outcome), format!("{} for {path} from {}", outcome.word(), ends())),
-        Line::Cliff { before, after } => {
-            let close: Vec<&str> = (before + 1..after).map(value).collect();
-            let close = match close[..] {
-                [] => String::new(),
-                _ => format!("; {} too close to call", close.join(", ")),
-            };
-            let [first, then] = [before, after].map(|at| outcomes[at].word());
-            let why = |at: usize| rows[at].why.as_ref().filter(|_| outcomes[at] == Judged::Missed);
-            let why = why(before).or_else(|| why(after)).map_or_else(String::new, |why| format!(" ({why})"));
-            let text = format!("{first} up to {path}={}, {then} from {}{close}{why}", value(before), value(after));
-            (None, text)
+    fn answer(&self, study: &Study<'_>) -> Result<Answer, StudyError> {
+        let found = Runner::new(study)?.all(&self.tasks(study), |task, trial| Point {
+            row: reports::row(&task.plan, &trial.findings, &trial.records, &self.measures),
+            measures: reports::summary_cells(&task.plan, &trial.findings),
+        })?;
+        let named = |(of, point): (&Combination, Point)| Point { row: of.named(point.row), ..point };
+        let mut points: Vec<Point> = self.combinations.iter().zip(found).map(named).collect();
+        let (mut columns, objectives) = self.columns();
+        if columns.len() == 1 {
+            columns.extend(add_what_changes(&mut points));
         }
-        Line::Several => {
-            let met = (0..cells.len()).filter(|at| outcomes[*at] == Judged::Met).map(value).collect::<Vec<_>>();
-            (None, format!("no single cliff: met for {path}={}, not for the others", met.join(", ")))
+        let lines = lines(&points, self.axis().0);
+        Ok(Answer {
+            title: self.title.clone(),
+            heading: self.title.clone(),
+            sentences: cliffs::sentences(&lines, &columns),
+            named: [("cliffs".to_owned(), cliffs::named(&lines))].into(),
+            pictures: pictures::pictures(&lines, &columns, objectives),
+            columns,
+            rows: points.iter().map(|point| point.row.clone()).collect(),
+            notes: vec![
+                "Means with 95 % intervals, all from the same draws. A row stops at its first missed objective."
+                    .to_owned(),
+            ],
+            ..study.answer("sweep")
+        })
+    }
+}
+
+impl Sweep {
+    fn tasks(&self, study: &Study<'_>) -> Vec<Task> {
+        // As many verdicts place a cliff as a bisection takes: they share the error.
+        let verdicts = (self.axis().1 + 1).next_power_of_two().ilog2().max(1);
+        let among = Among { met: verdicts, missed: verdicts };
+        self.combinations.iter().map(|of| Task { among, ..Task::new(&of.plan, study) }).collect()
+    }
+
+    /// The first of the paths with most values, along which cliffs are looked for, and the number of its values.
+    fn axis(&self) -> (usize, usize) {
+        let paths = self.combinations.first().map_or(0, |first| first.settings.len());
+        let values = |path: usize| {
+            self.combinations.iter().map(|of| &of.settings[path].1).collect::<std::collections::BTreeSet<_>>().len()
+        };
+        (0..paths).rev().map(|path| (path, values(path))).max_by_key(|(_, values)| *values).unwrap_or((0, 1))
+    }
+
+    /// The columns, and the objectives unless their thresholds are what is varied.
+    fn columns(&self) -> (Vec<Column>, &[Objective]) {
+        let objectives = self.combinations.first().map_or(&[][..], |first| &first.plan.objectives);
+        let mut columns = reports::columns(objectives, &self.measures);
+        if self.combinations.iter().all(|of| of.plan.objectives == objectives) {
+            return (columns, objectives);
         }
-    };
-    Sentence::answer(outcome, format!("{given}{text}"))
-}
-
-/// How verdicts follow each other.
-#[derive(Debug, PartialEq)]
-enum Line {
-    /// All are the same, as far as they are decided.
-    Same(Judged),
-    /// They change once: the last place before that, and the first one after it.
-    Cliff { before: usize, after: usize },
-    /// They change several times.
-    Several,
-}
-
-fn cliff(outcomes: &[Judged]) -> Line {
-    let decided: Vec<usize> =
-        (0..outcomes.len()).filter(|at| matches!(outcomes[*at], Judged::Met | Judged::Missed)).collect();
-    let changes: Vec<&[usize]> = decided.windows(2).filter(|pair| outcomes[pair[0]] != outcomes[pair[1]]).collect();
-    match (&decided[..], &changes[..]) {
-        ([], _) => Line::Same(outcomes.first().copied().unwrap_or(Judged::Unknown)),
-        ([first, ..], []) => Line::Same(outcomes[*first]),
-        (_, [pair]) => Line::Cliff { before: pair[0], after: pair[1] },
-        _ => Line::Several,
+        columns.splice(..objectives.len(), objectives.iter().map(|of| Column::of_measure(&of.measure)));
+        (columns, &[])
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use Judged::{Met, Missed, Open};
-
-    #[test]
-    fn a_cliff_lies_between_the_last_and_the_first_that_are_sure() {
-        assert_eq!(cliff(&[Missed, Missed, Open, Met]), Line::Cliff { before: 1, after: 3 });
-        assert_eq!(cliff(&[Open, Met, Met]), Line::Same(Met));
-        assert_eq!(cliff(&[Open]), Line::Same(Open));
-        assert_eq!(cliff(&[Met, Missed, Met]), Line::Several);
-        assert_eq!(cliff(&[]), Line::Same(Judged::Unknown));
+/// Gives each row the measures that differ most between the first point and the last.
+fn add_what_changes(points: &mut [Point]) -> Vec<Column> {
+    let [first, .., last] = &*points else { return Vec::new() };
+    let changes = cliffs::changes(&first.measures, &last.measures);
+    let names: Vec<String> = changes.iter().filter_map(|(cell, _)| cell.measure.clone()).take(MEASURES).collect();
+    for Point { row, measures } in points {
+        let cell = |name| measures.iter().find(|cell| cell.measure.as_ref() == Some(name)).cloned().unwrap_or_default();
+        row.cells.extend(names.iter().map(cell));
     }
+    names.iter().map(|name| Column::of_measure(name)).collect()
+}
+
+fn lines(points: &[Point], axis: usize) -> Vec<Line<'_>> {
+    let mut lines: Vec<Line<'_>> = Vec::new();
+    for point in points {
+        let Some((path, value)) = point.row.settings.get(axis) else { continue };
+        let others = point.row.settings.iter().filter(|(other, _)| other != path);
+        let given = others.map(|(path, value)| format!("{path}={value}")).collect::<Vec<_>>().join(" ");
+        match lines.iter_mut().find(|line| line.given == given) {
+            Some(line) => line.points.push((value, point)),
+            None => lines.push(Line { given, path, points: vec![(value, point)] }),
+        }
+    }
+    lines
 }

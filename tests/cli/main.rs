@@ -3,12 +3,14 @@
 mod command_line;
 mod create;
 mod determinism;
+mod formats;
 mod hostile;
 mod import;
 mod inputs;
 mod network;
 mod paths;
 mod reasons;
+mod shards;
 mod studies;
 mod support;
 mod traffic;

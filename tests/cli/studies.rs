@@ -1,16 +1,16 @@
 //! Studies of several plans: which size will do, what becomes of a cluster as something changes, architectures side by side, a
 //! year, a drill. Each answer is worked out by hand or must follow from what is given.
 
+use crate::formats::answer;
 use crate::support::{Place, told};
 use serde_json::Value;
-use std::fs;
 
 /// Twelve pods of which two fit on a node. A third of the nodes is lost, and none can be launched: nine nodes leave six.
-const BY_HAND: &str = r#"
+pub const BY_HAND: &str = r#"
 title = "A zone is lost, and nothing can be launched"
 duration = "16m"
 warm_up = "1m"
-
+clients = []
 [cluster]
 region = "eu-west-1"
 
@@ -38,13 +38,13 @@ at = "2m"
 "workload.recovery" = "<= 10m"
 "#;
 
-fn by_hand() -> Place {
+pub fn by_hand() -> Place {
     let place = Place::new();
     place.write("hand.toml", BY_HAND);
     place
 }
 
-fn json(text: &str) -> Value {
+pub fn json(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_else(|error| panic!("{error}: {text}"))
 }
 
@@ -52,9 +52,7 @@ fn json(text: &str) -> Value {
 fn the_right_size_is_the_one_that_can_be_worked_out_by_hand() {
     let place = by_hand();
     for seed in 1..=10 {
-        let (code, out, _) = place.run(&format!("size hand.toml --nodes 7..10 --seed {seed} --format json"));
-        assert_eq!(code, 0);
-        let best = &json(&out)["best"];
+        let best = &answer(&place, &format!("size hand.toml --nodes 7..10 --seed {seed}"))["best"];
         assert_eq!(
             (best["nodes"].as_u64(), best["instance_type"].as_str()),
             (Some(9), Some("m5.large")),
@@ -76,8 +74,8 @@ fn more_load_wants_more_nodes_and_other_types_are_chosen_by_their_price() {
     assert_eq!(best("--nodes 9..15 --load web=1.5")["nodes"], 14);
     let larger = best("--nodes 4..9 --types m5.large,m5.xlarge");
     assert_eq!((larger["nodes"].as_u64(), larger["instance_type"].as_str()), (Some(9), Some("m5.large")), "{larger}");
-    let text = place.run("size hand.toml --nodes 5..7 --replications 3").1;
-    assert!(text.starts_with("none of 3 candidates surely meets every objective"), "{text}");
+    let (code, text, _) = place.run("size hand.toml --nodes 5..7 --replications 3");
+    assert!(code == 99 && text.starts_with("none of 3 candidates meets every objective"), "{text}");
 }
 
 #[test]
@@ -87,102 +85,106 @@ fn a_sweep_names_the_cliff_and_what_changes_there() {
     assert_eq!(code, 0);
     let first = out.split("\n\n").next().unwrap_or_default().replace('\n', " ");
     assert!(first.starts_with("missed up to nodes=8, met from 9") && first.contains("capacity"), "{out}");
-    let (_, out, _) = place.run("sweep hand.toml nodes=8,9 cluster.version=1.34,1.35 --replications 2 --format json");
-    let settings = &json(&out)["rows"][3]["settings"];
-    assert_eq!((&settings["nodes"], &settings["cluster.version"]), (&"9".into(), &"1.35".into()));
+    let map = answer(&place, "sweep hand.toml deployments.web.replicas=10,12 nodes=7..9 --replications 2");
+    assert_eq!([0, 1].map(|line| map["cliffs"][line]["to"].as_str()), [Some("8"), Some("9")], "{map}");
+    assert_eq!(map["pictures"][0]["kind"], "grid");
 }
 
 #[test]
-fn shards_give_the_bytes_of_one_process() {
-    let place = by_hand();
-    let run = |line: &str| {
-        let (code, out, err) = place.run(line);
-        assert!(code == 0 || code == 99, "{line}: {err}");
-        out
-    };
-    let study = "size hand.toml --nodes 8..9 --replications 3";
-    let whole = run(&format!("{study} --format json"));
-    let shards = 16;
-    for number in 1..=shards {
-        run(&format!("{study} --shard {number}/{shards} --out parts --threads 1"));
-    }
-    assert_eq!(run("merge parts --format json"), whole);
-
-    fs::remove_file(place.path().join("parts/shard-07-of-16.runs")).expect("it was written");
-    let (code, _, err) = place.run("merge parts");
-    assert!(code == 2 && err.contains("1 of 16 shards are missing: 7"), "{err}");
-    run(&format!("{study} --shard 7/{shards} --out parts"));
-    assert_eq!(run("merge parts --format json"), whole);
-
-    run("run hand.toml --replications 4 --out one --quiet");
-    run("run hand.toml --replications 4 --shard 1/2 --out half");
-    run("run hand.toml --replications 4 --shard 2/2 --out half");
-    run("merge half --out merged");
-    assert_eq!(place.read("merged/record.json"), place.read("one/record.json"));
-    run("run hand.toml --seed 2 --replications 4 --shard 1/2 --out other");
-    let (code, _, err) = place.run("merge half/shard-1-of-2.runs other/shard-1-of-2.runs");
-    assert!(code == 2 && err.contains("is of another study than"), "{err}");
-}
-
-#[test]
-fn what_is_no_shard_or_has_changed_since_is_refused() {
-    let place = by_hand();
-    place.run("run hand.toml --replications 1 --shard 1/1 --out parts");
-    let shard = place.path().join("parts/shard-1-of-1.runs");
-    let bytes = fs::read(&shard).expect("it was written");
-    let refused = |message: &str| {
-        let (code, _, err) = place.run("merge parts/shard-1-of-1.runs");
-        assert!(code == 2 && err.contains(message), "{message}: {err}");
-    };
-    place.write("hand.toml", &BY_HAND.replace("800m", "700m"));
-    refused("what the study asks has changed since");
-    fs::write(&shard, &bytes[..bytes.len() / 2]).expect("it can be written");
-    refused("it was cut off");
-    fs::write(&shard, "something else").expect("it can be written");
-    refused("is no file of runs");
+fn made_up_pods_stay_the_same_while_nodes_are_varied() {
+    let place = Place::new();
+    let sweep = "sweep az-failure nodes=2,6 network.nat=Single --set faults=null --set duration=11m";
+    let found = answer(&place, &format!("{sweep} --measure pods.pending.end --replications 1"));
+    let pending = |row: usize| found["rows"][row]["cells"][3]["value"].as_f64().expect("a number");
+    assert!(pending(0) > 0.0 && pending(1) == 0.0, "two nodes do not hold the pods of six: {found}");
 }
 
 #[test]
 fn a_year_is_made_of_its_incidents() {
     let place = by_hand();
-    let year =
-        |line: &str| json(&place.run(&format!("availability -f hand.toml --replications 1 --format json {line}")).1);
-    let own = "--rate no-new-nodes=0 --rate zone-cut-off=0 --rate two-zones-lost=0 --rate node-lost=0";
-    let never = year(&format!("{own} --rate zone-lost=0"));
-    assert_eq!((&never["chance"]["value"], &never["bad_year_minutes"]), (&1.0.into(), &0.into()), "{never}");
-    let often = year(&format!("{own} --rate zone-lost=500"));
-    let minutes = often["minutes_a_year"]["value"].as_f64().expect("a number");
-    let row = &often["rows"][0]["cells"];
-    let [rate, each] = ["a_year", "seconds_each"].map(|cell| row[cell]["value"].as_f64().expect("a number"));
-    assert!(rate == 500.0 && (rate * each / 60.0 - minutes).abs() < 1e-6 && minutes > 10.0, "{often}");
-}
-
-#[test]
-fn architectures_answer_a_suite_and_the_misses_are_explained() {
-    let place = by_hand();
-    let (code, out, _) = place.run("benchmark private hand.toml --replications 1 --format json");
-    assert_eq!(code, 0);
-    let answer = json(&out);
-    let rows = answer["rows"].as_array().expect("rows");
-    assert_eq!((answer["suite"].as_u64(), rows.len()), (Some(1), 13), "twelve questions and the price");
-    let outside = rows.iter().find(|row| row["name"] == "people work from outside").expect("a question of the suite");
-    let outcome = |column: &str| outside["cells"][column]["outcome"].as_str().unwrap_or_default().to_owned();
-    assert_eq!((outcome("private"), outcome("hand")), ("missed".to_owned(), "met".to_owned()));
-    let why = outside["why"].as_str().expect("a reason");
-    assert!(why.contains("network.access=public-and-private mends it"), "{why}");
-}
-
-#[test]
-fn a_drill_is_compared_with_the_model() {
-    let place = by_hand();
-    let run = |measured: &str| {
-        let line = format!("calibrate hand.toml --set nodes=9 --replications 2 workload.recovery={measured}");
-        place.run(&line)
+    let year = |line: &str| {
+        let none = "--rate no-new-nodes=0 --rate zone-cut-off=0 --rate zone-lost=0";
+        answer(
+            &place,
+            &format!("availability -f hand.toml --measure workload.web.availability --replications 1 {none} {line}"),
+        )
     };
-    let (code, _, err) = run("soon");
-    assert!(code == 2 && err.contains("workload.recovery"), "{err}");
-    let (code, out, _) = run("9m");
-    assert!(code == 0 && out.contains("measured 9m") && out.contains("node_lifecycle.toleration="), "{out}");
+    let number = |value: &Value| value.as_f64().expect("a number");
+    let never = year("--rate node-lost=0");
+    assert_eq!([&never["chance"]["value"], &never["bad_year_minutes"]].map(number), [1.0, 0.0]);
+    // A node takes 2 of 12 pods with it, for 2 to 10 minutes.
+    let often = year("--rate node-lost=600 --keep 99.99%");
+    assert!((200.0..1_000.0).contains(&number(&often["minutes_a_year"]["value"])), "{often}");
+    assert!(often["rows"][0]["name"] == "node-lost" && number(&often["chance"]["value"]) < 0.001, "{often}");
+    // Half of the pods never find room: that costs half of the year, with or without incidents.
+    let full = year("--rate node-lost=0 --set nodes=3");
+    assert!((number(&full["minutes_a_year"]["value"]) - 525_960.0 / 2.0).abs() < 1.0, "{full}");
+}
+
+#[test]
+fn a_service_without_endpoints_fails_its_share_of_the_connections() {
+    // No node holds a pod of web, which wants 12 of the 14 pods; CoreDNS serves.
+    let sweep = "sweep incidents/none -f hand.toml deployments.web.cpu=3 --measure workload.connections.failed --replications 1";
+    let failed = answer(&by_hand(), sweep)["rows"][0]["cells"][2]["value"].as_f64();
+    assert!(failed.is_some_and(|failed| (failed - 12.0 / 14.0).abs() < 1e-9), "{failed:?}");
+}
+
+#[test]
+fn architectures_answer_a_suite_and_two_scorecards_are_compared() {
+    let place = by_hand();
+    let found = answer(&place, "benchmark private --replications 1 --out private");
+    let rows = found["rows"].as_array().expect("rows");
+    assert_eq!((found["suite"].as_u64(), rows.len()), (Some(1), 13), "twelve questions and the price");
+    assert!(rows[..12].iter().all(|row| row["cells"][0]["verdict"].as_str().is_some_and(|word| word != "unknown")));
+    let outside = rows.iter().position(|row| row["name"] == "people work from outside").expect("a question");
+    let cell = &rows[outside]["cells"][0];
+    assert!(cell["verdict"] == "missed" && cell["fix"].as_str().is_some_and(|fix| fix.contains("public")), "{cell}");
+
+    assert!(place.run("compare private private").1.starts_with("no difference in any of 13 cells"));
+    let mut later = found.clone();
+    later["rows"][outside]["cells"][0]["verdict"] = "met".into();
+    place.write("later.json", &later.to_string());
+    assert_eq!(answer(&place, "compare private later.json")["differences"], 1);
+    later["suite"] = 2.into();
+    place.write("later.json", &later.to_string());
+    assert!(place.run("compare private later.json").2.contains("different suites"));
+}
+
+#[test]
+fn the_suite_asks_its_own_question_about_the_users_workloads() {
+    let place = by_hand();
+    let record = json(
+        &place.run("run suite-1/spike -f hand.toml --set deployments.web.replicas=2 --replications 1 --format json").1,
+    );
+    assert_eq!(record["plan"]["steps"][0]["change"]["scale-deployment"]["replicas"], 6);
+    assert_eq!(record["plan"]["objectives"].as_array().map(Vec::len), Some(1));
+}
+
+#[test]
+fn the_setting_that_explains_a_drill_gives_its_result() {
+    let place = by_hand();
+    let drill = "hand.toml --set nodes=9 --replications 1";
+    let found = answer(&place, &format!("calibrate {drill} nodes.last_not_ready=100s"));
+    let set = found["explanations"][0].as_str().unwrap_or_else(|| panic!("{found}"));
+    let record = json(&place.run(&format!("run {drill} --set '{set}' --format json")).1);
+    let measures = record["findings"]["total"].as_array().expect("measures");
+    let mean = measures.iter().find(|of| of["name"] == "nodes.last_not_ready").and_then(|of| of["mean"].as_f64());
+    assert!(mean.is_some_and(|mean| (mean - 100.0).abs() < 12.0), "{set}: {mean:?}");
+}
+
+#[test]
+fn alternatives_that_differ_most_come_first_and_are_compared_with_each_other() {
+    let found = answer(
+        &by_hand(),
+        "compare hand.toml --set nodes=9 --try cost.discount=10% --try nodes=6 --pairs --replications 3",
+    );
+    let rows = &found["rows"];
+    assert_eq!([0, 1, 2].map(|at| rows[at]["name"].as_str()), ["as it is", "nodes=6", "cost.discount=10%"].map(Some));
+    assert_eq!([0, 1, 2].map(|at| rows[at]["verdict"].as_str()), ["met", "missed", "met"].map(Some));
+    assert_eq!(rows[2]["cells"][0]["difference"]["text"], "no difference");
+    assert!(rows[1]["cells"][0]["text"] == "never" && rows[1]["cells"][0]["value"].is_null());
+    assert_eq!(found["details"][0]["rows"].as_array().map(Vec::len), Some(3), "three pairs");
+    assert!(found["details"][1].to_string().contains("pods.pending.end"), "{found}");
 }
 
 #[test]
@@ -199,7 +201,13 @@ fn wrong_ranges_and_names_are_refused_before_anything_runs() {
             "sweep hand.toml nodes=1..200 cluster.version=1.30,1.31,1.32,1.33,1.34,1.35",
             "1200 combinations are too many",
         ),
-        ("availability --rate comet=1", "--rate comet: there is no such incident; there are zone-lost"),
+        ("availability --rate comet=1", "there is no such incident; there are zone-lost"),
+        ("availability --measure workload.recovery", "is no share of time"),
+        ("availability --keep 0.9995", "a percentage from 50 to 100"),
+        ("calibrate hand.toml soon", "workload.recovery: found \"soon\""),
+        ("sweep hand.toml nodes=1..3 --measure nodes.peek", "did you mean nodes.peak"),
+        ("sweep hand.toml nodes=1..3 nodes=4", "nodes: is varied twice"),
+        ("benchmark three-zones -f hand.toml", "would replace every architecture"),
         ("benchmark nowhere.yaml", "nowhere.yaml"),
         ("run hand.toml --shard 3/2", "a shard is its number and how many there are, such as 3/16"),
     ] {

@@ -1,34 +1,57 @@
-//! An answer for programs.
+//! An answer as `result.json`.
 
-use super::{Answer, Cell, Row};
-use serde_json::{Map, Value, json};
+use super::Answer;
+use serde::{Deserialize, Serialize};
+
+/// The JSON schema of `result.json`.
+pub const RESULT_SCHEMA: &str = include_str!("../../templates/result.schema.json");
+
+/// Why a text is not a `result.json`.
+#[derive(Debug, thiserror::Error)]
+pub enum ResultError {
+    /// Not JSON, or JSON of another kind.
+    #[error("not a result.json of ekssim: {0}")]
+    NotAResult(#[from] serde_json::Error),
+    /// A result in another version of the format.
+    #[error("a result of schema {0}: this program reads schema {wanted}", wanted = Answer::SCHEMA)]
+    OtherSchema(u32),
+    /// A table whose rows do not fit its columns.
+    #[error("a damaged result: the row {0:?} does not have one cell for each column")]
+    Ragged(String),
+}
+
+#[derive(Serialize, Deserialize)]
+struct Versioned<A> {
+    schema: u32,
+    #[serde(flatten)]
+    answer: A,
+}
 
 impl Answer {
-    /// The version of this form.
-    const SCHEMA: u32 = 1;
+    /// The version of `result.json` that this program writes and reads.
+    pub const SCHEMA: u32 = 1;
 
-    /// The answer as JSON: sentences and table, and what has a name of its own. `program` is the program's name and version.
-    pub fn to_json(&self, program: &str) -> String {
-        let sentence = |of: &super::Sentence| json!({"label": of.label, "text": of.text, "outcome": of.outcome});
-        let mut all = Map::new();
-        all.insert("schema".to_owned(), json!(Self::SCHEMA));
-        all.insert("program".to_owned(), json!(program));
-        all.insert("study".to_owned(), json!(self.study));
-        all.insert("title".to_owned(), json!(self.title));
-        all.insert("command".to_owned(), json!(self.command));
-        all.insert("seed".to_owned(), json!(self.seed));
-        all.insert("answer".to_owned(), self.sentences.iter().map(sentence).collect());
-        all.extend(self.named.iter().map(|(name, value)| (name.clone(), value.clone())));
-        all.insert("rows".to_owned(), self.rows.iter().map(|row| self.row(row)).collect());
-        all.insert("notes".to_owned(), json!(self.notes));
-        let text = serde_json::to_string_pretty(&Value::Object(all)).expect("an answer is plain data");
-        text + "\n"
+    /// The text of `result.json`.
+    pub fn to_json(&self) -> String {
+        let versioned = Versioned { schema: Self::SCHEMA, answer: self };
+        serde_json::to_string_pretty(&versioned).expect("an answer is plain data") + "\n"
     }
 
-    fn row(&self, row: &Row) -> Value {
-        let cell = |cell: &Cell| json!({"text": cell.text, "value": cell.value, "interval": cell.interval, "outcome": cell.outcome});
-        let cells = self.columns.iter().zip(&row.cells).map(|(column, of)| (column.name.clone(), cell(of)));
-        let settings: Map<_, _> = row.settings.iter().map(|(path, value)| (path.clone(), json!(value))).collect();
-        json!({"name": row.name, "settings": settings, "chosen": row.is_chosen, "why": row.why, "cells": cells.collect::<Map<_, _>>()})
+    /// Reads a `result.json`.
+    ///
+    /// # Errors
+    /// [`ResultError`] if the text is something else, of another schema, or damaged.
+    pub fn from_json(text: &str) -> Result<Answer, ResultError> {
+        let Versioned { schema, answer: () } = serde_json::from_str(text)?;
+        if schema != Self::SCHEMA {
+            return Err(ResultError::OtherSchema(schema));
+        }
+        let Versioned::<Answer> { answer, .. } = serde_json::from_str(text)?;
+        for sheet in answer.sheets() {
+            if let Some(row) = sheet.rows.iter().find(|row| row.cells.len() != sheet.columns.len()) {
+                return Err(ResultError::Ragged(row.name.clone()));
+            }
+        }
+        Ok(answer)
     }
 }

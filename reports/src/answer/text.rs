@@ -1,84 +1,140 @@
 //! An answer on the terminal.
 
-use super::{Answer, Cell, Row};
+use super::{Answer, Cell, Row, Sheet};
 use crate::Style;
 use crate::table::{Side, Table, Tone};
-use crate::terminal::{Screen, first_lines, tone_of};
-use crate::text::{harmless, wrap};
+use crate::terminal::{Screen, tone_of};
+use crate::text::{harmless, width, wrap};
+use std::ops::Range;
 
-/// Lines of a sentence.
-const SENTENCE: usize = 4;
-/// What stands before the row that the answer names.
-const CHOSEN: &str = "→ ";
+/// Terminal columns for the names of the rows, at least and at most, and for a column of words, at most.
+const NAMES: [usize; 2] = [18, 44];
+const WORDS: usize = 24;
 
 impl Answer {
     /// The answer for a terminal. Lines end with `\n`.
     pub fn to_text(&self, style: Style) -> String {
         let mut screen = Screen::new(style);
         for sentence in &self.sentences {
-            for line in first_lines(&harmless(&sentence.told()), screen.style.width, SENTENCE) {
-                screen.line(sentence.outcome.map_or(Tone::Strong, tone_of), &line);
+            hanging(&mut screen, sentence.outcome.map_or(Tone::Strong, tone_of), 0, &sentence.told());
+        }
+        for sheet in self.sheets().filter(|sheet| sheet.major().next().is_some()) {
+            rows(&mut screen, sheet);
+            let reasons = sheet.reasons();
+            if !reasons.is_empty() {
+                screen.text.push('\n');
+                screen.line(Tone::Strong, "Why");
             }
+            reasons.iter().for_each(|reason| hanging(&mut screen, Tone::Plain, 2, reason));
         }
-        if !self.sentences.is_empty() {
-            screen.blank();
-        }
-        if !self.rows.is_empty() {
-            screen.table(&self.table());
-        }
-        self.reasons(&mut screen);
-        let room = screen.style.width.saturating_sub(2);
-        for line in self.notes.iter().flat_map(|note| wrap(&harmless(note), room)).collect::<Vec<_>>() {
-            screen.line(Tone::Quiet, &format!("  {line}"));
-        }
+        screen.text.push('\n');
+        self.notes.iter().for_each(|note| hanging(&mut screen, Tone::Quiet, 0, note));
         screen.text
     }
+}
 
-    fn table(&self) -> Table {
-        let is_word = |column: usize| self.rows.iter().all(|row| row.cells.get(column).is_none_or(Cell::is_word));
-        let side = |column| if is_word(column) { Side::Left } else { Side::Right };
-        let sides = std::iter::once(Side::Left).chain((0..self.columns.len()).map(side));
-        let mut table = Table::new(&sides.collect::<Vec<_>>());
-        (0..self.columns.len()).filter(|column| is_word(*column)).for_each(|column| table.wrap(column + 1));
-        let headings = self.columns.iter().map(|column| harmless(&column.heading));
-        table.head(std::iter::once(harmless(&self.title)).chain(headings).collect());
-        let has_choice = self.rows.iter().any(|row| row.is_chosen);
-        let mark = |row: &Row| match (has_choice, row.is_chosen) {
-            (false, _) => "",
-            (_, true) => CHOSEN,
-            _ => "  ",
-        };
-        for row in &self.rows {
-            let name = (Tone::Strong, format!("{}{}", mark(row), harmless(&row.name)));
-            let cell = |cell: &Cell| (cell.outcome.map_or(Tone::Plain, tone_of), harmless(&cell.text));
-            table.row(std::iter::once(name).chain(row.cells.iter().map(cell)).collect());
-        }
-        table
+/// A paragraph whose further lines are indented more than its first.
+fn hanging(screen: &mut Screen, tone: Tone, indent: usize, text: &str) {
+    for (at, line) in wrap(&harmless(text), screen.style.width - indent - 2).iter().enumerate() {
+        screen.line(tone, &format!("{}{line}", " ".repeat(if at == 0 { indent } else { indent + 2 })));
     }
+}
 
-    /// Why each row is what it is; rows that follow each other for one reason share a line.
-    fn reasons(&self, screen: &mut Screen) {
-        let mut told: Vec<(Vec<&str>, &str)> = Vec::new();
-        for (name, why) in self.rows.iter().filter_map(|row| Some((row.name.as_str(), row.why.as_deref()?))) {
-            match told.iter_mut().find(|(_, other)| *other == why) {
-                Some((names, _)) => names.push(name),
-                None => told.push((vec![name], why)),
-            }
-        }
-        if !told.is_empty() {
-            screen.line(Tone::Strong, "Why");
-        }
-        let room = screen.style.width.saturating_sub(2);
-        for (names, why) in told {
-            for line in wrap(&harmless(&format!("{}: {why}", names.join(", "))), room) {
-                screen.line(Tone::Plain, &format!("  {line}"));
-            }
+/// A table, with the remarks on each row below that row. One that is too wide loses its intervals if that is enough, and
+/// otherwise goes on below itself: no figure is cut.
+fn rows(screen: &mut Screen, sheet: Sheet<'_>) {
+    let [whole, brief] = [true, false].map(|has_intervals| Layout { sheet, has_intervals });
+    let room = screen.style.width;
+    let layout = if brief.parts(room).len() < whole.parts(room).len() { brief } else { whole };
+    for part in layout.parts(room) {
+        screen.text.push('\n');
+        let is_last = part.end == sheet.columns.len();
+        let remarks = sheet.major().map(|row| if is_last { sheet.remarks(row) } else { Vec::new() });
+        let rows = layout.table(part).rows(screen.style);
+        // The heading and each row have a second line, which may be empty.
+        for (lines, remarks) in rows.chunks(2).zip(std::iter::once(Vec::new()).chain(remarks)) {
+            screen.text.extend(lines.concat().into_iter().filter(|line| !line.is_empty()).map(|line| line + "\n"));
+            remarks.iter().for_each(|remark| hanging(screen, Tone::Quiet, 6, remark));
         }
     }
 }
 
-impl Cell {
-    fn is_word(&self) -> bool {
-        self.value.is_none() && self.text.chars().any(char::is_alphabetic)
+#[derive(Clone, Copy)]
+struct Layout<'a> {
+    sheet: Sheet<'a>,
+    has_intervals: bool,
+}
+
+impl Layout<'_> {
+    /// The columns, in as few runs as fit beside the names of the rows.
+    fn parts(self, room: usize) -> Vec<Range<usize>> {
+        let names = self.sheet.major().map(|row| longest_word(&row.name)).max().unwrap_or(0).clamp(NAMES[0], NAMES[1]);
+        let room = room.saturating_sub(2 + names + if self.sheet.is_judged() { "  missed".len() } else { 0 });
+        let (mut parts, mut used) = (Vec::<Range<usize>>::new(), 0);
+        for column in 0..self.sheet.columns.len() {
+            let width = 2 + self.width(column);
+            match parts.last_mut() {
+                Some(part) if used + width <= room => (part.end, used) = (column + 1, used + width),
+                _ => {
+                    parts.push(column..column + 1);
+                    used = width;
+                }
+            }
+        }
+        parts
     }
+
+    fn width(self, column: usize) -> usize {
+        let [heading, wanted] = self.heading(column);
+        let lines = self.sheet.major().filter_map(|row| row.cells.get(column)).flat_map(|cell| self.lines(cell));
+        let widest = lines.map(|line| width(&line)).max().unwrap_or(0);
+        let widest = if self.sheet.has_words(column) { widest.min(WORDS) } else { widest };
+        widest.max(longest_word(&heading)).max(width(&wanted))
+    }
+
+    /// A column's heading, and the bound at its end, which gets a line of its own.
+    fn heading(self, column: usize) -> [String; 2] {
+        let heading = &self.sheet.columns[column].heading;
+        let wanted = self.sheet.rows[0].cells.get(column).and_then(|cell| cell.wanted.as_deref()).unwrap_or_default();
+        heading.strip_suffix(wanted).map_or([heading, ""], |rest| [rest.trim_end(), wanted]).map(harmless)
+    }
+
+    /// A cell's figure, and its difference.
+    fn lines(self, cell: &Cell) -> [String; 2] {
+        let figure = if self.has_intervals && cell.difference.is_none() { &cell.text } else { cell.brief() };
+        let difference = cell.difference.as_ref().map_or_else(String::new, |of| format!("({})", of.text));
+        [format!("{}{figure}", cell.mark()), difference].map(|line| harmless(&line))
+    }
+
+    fn table(self, part: Range<usize>) -> Table {
+        let sheet = self.sheet;
+        let before = 1 + usize::from(sheet.is_judged());
+        let sides = part.clone().map(|at| if sheet.has_words(at) { Side::Left } else { Side::Right });
+        let mut table = Table::new(&vec![Side::Left; before].into_iter().chain(sides).collect::<Vec<_>>());
+        part.clone().filter(|at| sheet.has_words(*at)).for_each(|at| table.wrap(before + at - part.start));
+        let below = |lines: Vec<String>| {
+            vec![String::new(); before].into_iter().chain(lines).map(|line| (Tone::Quiet, line)).collect()
+        };
+        let (headings, wanted): (Vec<String>, _) = part.clone().map(|at| self.heading(at).into()).unzip();
+        table.head([harmless(sheet.heading), String::new()].into_iter().take(before).chain(headings).collect());
+        table.row(below(wanted));
+        for row in sheet.major() {
+            let cells = row.cells.get(part.clone()).unwrap_or_default();
+            let (figures, differences): (Vec<String>, _) = cells.iter().map(|cell| self.lines(cell).into()).unzip();
+            let tones = cells.iter().map(|cell| cell.outcome.map_or(Tone::Plain, tone_of));
+            table.row(name_and_verdict(row).into_iter().take(before).chain(tones.zip(figures)).collect());
+            table.row(below(differences));
+        }
+        table
+    }
+}
+
+fn name_and_verdict(row: &Row) -> [(Tone, String); 2] {
+    let name = harmless(&row.name);
+    let name = if row.is_chosen { (Tone::Strong, format!("→ {name}")) } else { (Tone::Plain, name) };
+    [name, row.outcome.map_or((Tone::Plain, String::new()), |of| (tone_of(of), of.word().to_owned()))]
+}
+
+fn longest_word(text: &str) -> usize {
+    text.split_whitespace().map(width).max().unwrap_or(0)
 }

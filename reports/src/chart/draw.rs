@@ -41,8 +41,8 @@ const FINE: u32 = 2;
 
 /// What drawing gives, or why the backend could not draw.
 pub type Drawn<B, T = ()> = Result<T, DrawingAreaErrorKind<<B as DrawingBackend>::ErrorType>>;
-type Area<B> = DrawingArea<B, Shift>;
-type Plot<'a, B> = ChartContext<'a, B, Cartesian2d<Scale, Scale>>;
+pub(super) type Area<B> = DrawingArea<B, Shift>;
+pub(super) type Plot<'a, B> = ChartContext<'a, B, Cartesian2d<Scale, Scale>>;
 
 /// Width and height of a figure's picture.
 pub fn figure_size(figure: &Figure) -> (u32, u32) {
@@ -193,7 +193,7 @@ fn draw_edges<B: DrawingBackend>(marks: &[Mark], plot: &mut Plot<'_, B>) -> Draw
 }
 
 /// Level grid lines with their values, and the axis of time with its ticks.
-fn draw_axes<B: DrawingBackend>(plot: &mut Plot<'_, B>) -> Drawn<B> {
+pub(super) fn draw_axes<B: DrawingBackend>(plot: &mut Plot<'_, B>) -> Drawn<B> {
     let text = |across, up| Paint::Muted.text(SMALL, false, across, up);
     plot.configure_mesh()
         .disable_x_mesh()

@@ -1,4 +1,5 @@
-//! Charts over simulated time: plain data, drawn by plotters on three backends: its own for SVG files, and two of ours,
+//! Charts over simulated time and diagrams of studies: plain data,
+//! drawn by plotters on three backends: its own for SVG files, and two of ours,
 //! for PNG files and for the page.
 //!
 //! A chart must be readable in grey and on paper: lines differ in their dashes and carry their names at their ends,
@@ -22,6 +23,7 @@
 //! assert!(svg(&figure).contains(">\n100 %\n</text>"));
 //! ```
 
+mod diagram;
 mod draw;
 mod font;
 mod paint;
@@ -29,6 +31,7 @@ mod png;
 mod scale;
 mod svg;
 
+pub use diagram::{Axis, Curve, Diagram, Dot, Grid, Scatter, Tile};
 pub use png::{PngError, png};
 pub use svg::{inline_svg, svg};
 

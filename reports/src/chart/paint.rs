@@ -24,6 +24,12 @@ pub enum Paint {
     FaultEdge,
     /// The area of the warm-up.
     WarmUpArea,
+    /// The mark of an objective that is met.
+    Met,
+    /// The area behind it.
+    MetArea,
+    /// The mark of one that is missed.
+    Missed,
     /// Behind everything.
     Paper,
 }
@@ -35,7 +41,7 @@ impl Paint {
     /// Every paint, each look of a line once.
     pub fn all() -> impl Iterator<Item = Paint> {
         use Paint::*;
-        let plain = [Ink, Muted, Grid, FaultArea, FaultEdge, WarmUpArea, Paper];
+        let plain = [Ink, Muted, Grid, FaultArea, FaultEdge, WarmUpArea, Met, MetArea, Missed, Paper];
         plain.into_iter().chain((0..STYLES).flat_map(|n| [Series(n), Band(n)]))
     }
 
@@ -58,6 +64,9 @@ impl Paint {
             Paint::FaultArea => ([0xb3, 0x26, 0x1e], 0.08),
             Paint::FaultEdge => ([0xb3, 0x26, 0x1e], 1.0),
             Paint::WarmUpArea => ([0x5a, 0x64, 0x70], 0.1),
+            Paint::Met => ([0x20, 0x66, 0x3f], 1.0),
+            Paint::MetArea => ([0x20, 0x66, 0x3f], 0.08),
+            Paint::Missed => ([0xa8, 0x20, 0x18], 1.0),
             Paint::Paper => ([0xff, 0xff, 0xff], 1.0),
         };
         RGBAColor(r, g, b, opacity)

@@ -31,10 +31,23 @@ pub enum PngError {
 /// # Errors
 /// `PngError` if it has so many charts that no picture can hold them.
 pub fn png(figure: &Figure) -> Result<Vec<u8>, PngError> {
-    let (width, height) = figure_size(figure);
+    painted(figure_size(figure), |canvas| draw_figure(figure, canvas).expect("pixels in memory take every shape"))
+}
+
+impl super::Diagram {
+    /// As the bytes of a PNG file, two pixels for each one of a page.
+    ///
+    /// # Errors
+    /// `PngError` if no picture can hold it.
+    pub fn png(&self) -> Result<Vec<u8>, PngError> {
+        painted(self.size(), |canvas| self.draw(canvas).expect("pixels in memory take every shape"))
+    }
+}
+
+fn painted((width, height): (u32, u32), draw: impl FnOnce(Canvas<'_>)) -> Result<Vec<u8>, PngError> {
     let picture = if height > 30_000 { None } else { Pixmap::new(width, height) };
     let mut picture = picture.ok_or(PngError::TooLarge { width, height })?;
-    draw_figure(figure, Canvas(&mut picture)).expect("pixels in memory take every shape");
+    draw(Canvas(&mut picture));
     encoded(&picture).map_err(|error| PngError::Encoding(error.to_string()))
 }
 

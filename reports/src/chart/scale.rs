@@ -101,6 +101,25 @@ pub fn value_scale(chart: &Chart) -> Scale {
     }
 }
 
+/// A linear axis that holds some values, with ticks at round minutes or hours for long times, and whole dollars.
+pub fn spanning(unit: Unit, values: impl Iterator<Item = f64>) -> Scale {
+    let finite = values.filter(|value| value.abs() < 1e15);
+    let (low, high) = finite.fold((f64::INFINITY, f64::NEG_INFINITY), |(l, h), v| (l.min(v), h.max(v)));
+    let in_steps_of = |size: f64, suffix: &str| {
+        let Scale { low, high, log, ticks } = linear(Unit::Count, low / size, high / size);
+        let ticks = ticks.into_iter().map(|(value, text)| (value * size, format!("{text} {suffix}"))).collect();
+        Scale { low: low * size, high: high * size, log, ticks }
+    };
+    match unit {
+        _ if low > high => linear(unit, 0.0, 1.0),
+        Unit::Usd if high >= 20.0 => in_steps_of(1.0, "USD"),
+        Unit::Seconds if high > 3.0 * 3_600.0 => in_steps_of(3_600.0, "h"),
+        Unit::Seconds if high > 180.0 => in_steps_of(60.0, "min"),
+        _ if high - low < 1e-8 => linear(unit, low.min(0.0), high.max(1.0)),
+        _ => linear(unit, low, high),
+    }
+}
+
 /// A linear axis over at least this range, with three to five ticks at round values.
 fn linear(unit: Unit, low: f64, high: f64) -> Scale {
     let step = round_step((high - low) / 4.0, unit);

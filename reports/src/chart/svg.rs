@@ -3,7 +3,7 @@
 
 use super::draw::{SCALE, describe, draw_chart, draw_figure, figure_size, margins};
 use super::paint::{Lettering, Paint, STYLES};
-use super::{Chart, Figure};
+use super::{Chart, Diagram, Figure};
 use crate::text::{harmless, xml};
 use plotters::backend::SVGBackend;
 use plotters::drawing::IntoDrawingArea;
@@ -18,6 +18,30 @@ pub fn svg(figure: &Figure) -> String {
     let mut drawn = String::new();
     let (width, height) = figure_size(figure);
     draw_figure(figure, SVGBackend::with_string(&mut drawn, (width, height))).expect("a string takes every shape");
+    standalone(drawn, &figure.title, (width, height))
+}
+
+impl Diagram {
+    /// As an SVG file that stands alone.
+    pub fn svg(&self) -> String {
+        let mut drawn = String::new();
+        self.draw(SVGBackend::with_string(&mut drawn, self.size())).expect("a string takes every shape");
+        standalone(drawn, self.title(), self.size())
+    }
+
+    /// As an SVG element of a page, whose style colours it.
+    pub(crate) fn inline_svg(&self) -> String {
+        let (mut shapes, size) = (String::new(), self.size());
+        self.draw(Page { out: &mut shapes, size }).expect("a string takes every shape");
+        let (width, height, title) = (size.0 / SCALE, size.1 / SCALE, xml(self.title()));
+        format!(
+            "<svg class=\"chart\" viewBox=\"0 0 {width} {height}\" role=\"img\" aria-label=\"{title}\">\n{shapes}</svg>"
+        )
+    }
+}
+
+/// What plotters has drawn, with dashes, a title and the size of a page.
+fn standalone(mut drawn: String, title: &str, (width, height): (u32, u32)) -> String {
     // Plotters' backend draws no dashes; the colour of a line stands for them.
     for (paint, dashes) in Paint::all().map(|paint| (paint, paint.dashes())).filter(|(_, dashes)| !dashes.is_empty()) {
         let (r, g, b) = paint.colour().rgb();
@@ -26,7 +50,7 @@ pub fn svg(figure: &Figure) -> String {
             .replace(&stroke, &format!("{stroke} stroke-dasharray=\"{}\"", joined(dashes, |dash| dash.to_string())));
     }
     let shapes = drawn.split_once('\n').map_or("", |(_, shapes)| shapes);
-    let title = xml(&harmless(&figure.title));
+    let title = xml(&harmless(title));
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{}\" height=\"{}\" viewBox=\"0 0 {width} {height}\" \
          role=\"img\">\n<title>{title}</title>\n{shapes}",
@@ -140,6 +164,9 @@ fn class(paint: Paint) -> String {
         Paint::FaultArea => "fault area".to_owned(),
         Paint::FaultEdge => "fault".to_owned(),
         Paint::WarmUpArea => "muted area".to_owned(),
+        Paint::Met => "good".to_owned(),
+        Paint::MetArea => "good area".to_owned(),
+        Paint::Missed => "bad".to_owned(),
         Paint::Paper => "paper".to_owned(),
     }
 }

@@ -10,6 +10,7 @@ mod drawing;
 mod network;
 mod pictures;
 mod requests;
+mod study;
 mod summary;
 mod timelines;
 mod variants;
@@ -20,6 +21,8 @@ use minijinja::Environment;
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{Serde, Value};
 use serde::Serialize;
+
+const STYLE: &str = include_str!("../../templates/report.css");
 
 /// Everything that the template lays out.
 #[derive(Serialize)]
@@ -52,8 +55,8 @@ struct Reproduce {
 pub fn html(document: &Document) -> String {
     let pictures = pictures::pictures(document);
     let page = Page {
-        style: include_str!("../../templates/report.css"),
-        script: include_str!("../../templates/report.js"),
+        style: STYLE,
+        script: concat!(include_str!("../../templates/columns.js"), include_str!("../../templates/report.js")),
         summary: summary::summary(document),
         variants: variants::variants(document),
         cases: cases::cases(document),
@@ -75,13 +78,16 @@ pub fn html(document: &Document) -> String {
                 .collect(),
         },
     };
+    render("report.html", include_str!("../../templates/report.html"), &page)
+}
+
+/// Fills a template. The ending of its name says how texts are escaped.
+pub(crate) fn render(name: &str, template: &str, page: &impl Serialize) -> String {
     let mut environment = Environment::new();
     let syntax = SyntaxConfig::builder().trim_blocks(true).lstrip_blocks(true).build();
     environment.set_syntax(syntax.expect("the usual delimiters are valid"));
     environment.set_undefined_behavior(minijinja::UndefinedBehavior::Strict);
-    environment
-        .render_named_str("report.html", include_str!("../../templates/report.html"), Value::from(Serde(&page)))
-        .expect("the template fits the page (tested)")
+    environment.render_named_str(name, template, Value::from(Serde(page))).expect("the template fits the page (tested)")
 }
 
 /// The name of a record's case, as it is told where there are several.

@@ -7,12 +7,17 @@ use crate::numbers::significant;
 use crate::text::harmless;
 use crate::{Document, figures};
 use serde::Serialize;
+use sim_study::{Band, Findings};
 
 /// The size of a chart in the page, before it is scaled to its column.
 const SIZE: [u32; 2] = [540, 165];
+/// Charts below the answer.
+const FIRST: usize = 4;
 
 #[derive(Serialize)]
 pub struct Pictures {
+    /// The charts that stand below the answer.
+    first: Vec<String>,
     tabs: Vec<Tab>,
     /// JSON that may stand in a script element: a list of [`Values`].
     values: String,
@@ -77,16 +82,37 @@ pub fn pictures(document: &Document) -> Pictures {
             tabs.push(tab((label, note), figures::of_run(&document.plan, record), &mut values));
         }
     }
+    let first = telling(document).iter().map(|chart| drawn(chart, &mut values)).collect();
     // A script element ends at `</script`, wherever it stands.
     let values = serde_json::to_string(&values).expect("plain numbers and names").replace('<', "\\u003c");
-    Pictures { tabs, values }
+    Pictures { first, tabs, values }
+}
+
+/// The charts of the series that show most: those that vary, and of these the nearest by name to an objective's measure.
+fn telling(document: &Document) -> Vec<Chart> {
+    let nearness = |band: &Band| {
+        let shared = |measure: &str| measure.split('.').zip(band.name.split('.')).take_while(|(a, b)| a == b).count();
+        let objectives = document.plan.objectives.iter();
+        let is_measured = objectives.clone().any(|objective| objective.measure == band.name);
+        let is_of_pods = ["traffic.", "pods.", "workload.", "nodes."].iter().any(|area| band.name.starts_with(area));
+        (is_measured, is_of_pods, objectives.map(|objective| shared(&objective.measure)).max())
+    };
+    let varies =
+        |band: &&Band| band.mean.iter().flatten().any(|value| Some(value) != band.mean.iter().flatten().next());
+    let mut bands: Vec<Band> = document.findings.bands.iter().filter(varies).cloned().collect();
+    bands.sort_by_key(|band| std::cmp::Reverse(nearness(band)));
+    bands.truncate(FIRST + 1);
+    let figures = figures::of_all(&document.plan, &Findings { bands, ..document.findings.clone() });
+    figures.into_iter().flat_map(|figure| figure.charts).take(FIRST).collect()
+}
+
+fn drawn(chart: &Chart, values: &mut Vec<Values>) -> String {
+    values.push(values_of(chart));
+    inline_svg(chart, SIZE, values.len() - 1)
 }
 
 fn tab((label, note): (String, String), figures: Vec<Figure>, values: &mut Vec<Values>) -> Tab {
-    let mut draw = |chart: &Chart| {
-        values.push(values_of(chart));
-        inline_svg(chart, SIZE, values.len() - 1)
-    };
+    let mut draw = |chart: &Chart| drawn(chart, values);
     let groups = figures
         .iter()
         .map(|figure| Group { title: figure.title.clone(), charts: figure.charts.iter().map(&mut draw).collect() });

@@ -3,7 +3,7 @@
 use crate::numbers::{NONE, no_interval, probability, show_estimate};
 use crate::story::{self, CLASS_FAMILIES};
 use crate::text::harmless;
-use crate::{Document, Judgement, verdict};
+use crate::{Cell, Document, Judgement, headline, month, verdict};
 use serde::Serialize;
 use sim_eks::quantity::show_duration;
 use sim_study::Estimate;
@@ -19,8 +19,11 @@ pub struct Summary {
     steps: Vec<String>,
     since: &'static str,
     verdict: &'static str,
-    verdict_text: String,
+    sentences: Vec<String>,
+    month: Option<String>,
     objectives: Vec<Objective>,
+    /// Headings and rows of the table of application requests.
+    traffic: (Vec<String>, Vec<Vec<String>>),
     interval_note: String,
     class_heads: Vec<&'static str>,
     classes: Vec<(String, Vec<String>)>,
@@ -32,24 +35,19 @@ struct Objective {
     measure: String,
     heading: String,
     wanted: String,
+    variant: Option<String>,
     value: String,
     remarks: Vec<String>,
 }
+
+/// Sources of traffic, and called services, that have a row; the section of all measures has the others.
+const SERVICES: usize = 6;
 
 /// The top of the page of a document.
 pub fn summary(document: &Document) -> Summary {
     let plan = &document.plan;
     let findings = &document.findings;
     let verdict = verdict(document);
-    let all = verdict.objectives.len();
-    let (word, verdict_text) = match verdict.outcome() {
-        None => ("none", "No objectives were set".to_owned()),
-        Some(outcome) => {
-            let word = outcome.word();
-            let some = story::objectives(verdict.count(outcome), all);
-            (word, format!("{}{}: {some}", word[..1].to_uppercase(), &word[1..]))
-        }
-    };
     let cell = |figure: Option<&Estimate>| figure.map_or_else(|| NONE.to_owned(), show_estimate);
     Summary {
         title: harmless(&plan.title),
@@ -70,9 +68,11 @@ pub fn summary(document: &Document) -> Summary {
             .map(|step| harmless(&format!("At {} {}.", story::clock(step.at), plan.describe(&step.change))))
             .collect(),
         since: if plan.steps.is_empty() { "Since the start" } else { "Since the first step" },
-        verdict: word,
-        verdict_text,
+        verdict: verdict.outcome().map_or("none", |outcome| outcome.word()),
+        sentences: headline(document).iter().map(|sentence| harmless(&sentence.told())).collect(),
+        month: month(findings).map(|usd| Cell::usd(usd).text),
         objectives: verdict.objectives.iter().map(|judgement| objective(judgement, document)).collect(),
+        traffic: crate::traffic::rows(document, SERVICES),
         interval_note: no_interval(findings.replications)
             .unwrap_or_else(|| "mean over all replications, ± half the 95 % interval".to_owned()),
         class_heads: CLASS_FAMILIES.iter().map(|(_, heading)| *heading).collect(),
@@ -101,6 +101,7 @@ fn objective(judgement: &Judgement, document: &Document) -> Objective {
         outcome: judgement.outcome.word(),
         heading: Some(story::heading(&measure)).filter(|heading| *heading != measure).unwrap_or_default(),
         wanted: harmless(&judgement.objective.text),
+        variant: judgement.objective.variant.as_deref().map(harmless),
         value: judgement.figure(),
         measure,
         remarks,

@@ -42,7 +42,7 @@ struct Detail {
 }
 
 /// Rows that are told first.
-const TELLING: usize = 24;
+const TELLING: usize = 12;
 /// Turning points of a variant that are told.
 const POINTS: usize = 12;
 

@@ -6,7 +6,7 @@ use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 /// What a run leaves in its output directory.
-const OURS: [&str; 5] = ["record.json", "report.html", "summary.txt", "plots", "run.log"];
+const OURS: [&str; 6] = ["record.json", "result.json", "report.html", "summary.txt", "plots", "run.log"];
 /// What our directory within a place begins with.
 const WITHIN: &str = ".ekssim-";
 /// Runs that may put their output into one place at once before one of them gives up.
@@ -204,7 +204,14 @@ fn refuse_what_is_not_ours(place: &Path) -> Result<(), WriteError> {
     if let Some(name) = names.iter().find(|name| !OURS.iter().any(|ours| Path::new(ours) == name.as_path())) {
         return Err(foreign(name.clone()));
     }
-    let ours = || is_our_record(&place.join("record.json"));
+    // A study of several plans has no record.
+    let ours = || {
+        ["record.json", "result.json"]
+            .iter()
+            .map(|name| place.join(name))
+            .find(|path| path.exists())
+            .is_some_and(|path| is_ours(&path))
+    };
     // Another run may have replaced it between two looks.
     if !names.is_empty() && !ours() && place.exists() && !ours() {
         return Err(foreign(names[0].clone()));
@@ -233,13 +240,13 @@ fn entries(directory: &Path) -> Result<Vec<PathBuf>, WriteError> {
     }
 }
 
-/// Whether a file begins as a record of any schema does.
-fn is_our_record(path: &Path) -> bool {
+/// Whether a file begins as a record or a result of any schema does.
+fn is_ours(path: &Path) -> bool {
     let mut head = [0u8; 64];
     let read = fs::File::open(path).and_then(|mut file| file.read(&mut head));
     read.is_ok_and(|length| {
-        let head = String::from_utf8_lossy(&head[..length]);
-        head.starts_with("{\n\"schema\":") && head.contains("\"program\":\"ekssim ")
+        let head = String::from_utf8_lossy(&head[..length]).replace(' ', "");
+        head.starts_with("{\n\"schema\":") && head.contains("\"program\":\"ekssim")
     })
 }
 

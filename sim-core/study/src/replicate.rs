@@ -4,6 +4,7 @@ use crate::findings::Findings;
 use crate::fold::Fold;
 use crate::model::{Outcome, Subject};
 use rayon::prelude::*;
+use rayon::{ThreadPool, ThreadPoolBuilder};
 use sim_kernel::{SimTime, Stuck};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
@@ -12,7 +13,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 pub struct Replications {
     /// Number of replications.
     pub count: u32,
-    /// Threads to use; 0 takes one for each core of the machine.
+    /// Threads to use; 0 takes those of the caller's rayon pool, by default one for each core.
     pub threads: usize,
 }
 
@@ -47,14 +48,6 @@ pub enum StudyError {
     /// The stop flag was raised.
     #[error("interrupted")]
     Interrupted,
-    /// What had to be finished is not.
-    #[error("replication {replication}: {what}")]
-    NotFinished {
-        /// The first replication that is missing.
-        replication: u32,
-        /// Why.
-        what: String,
-    },
     /// The machine gives no threads.
     #[error("no threads to run on: {0}")]
     Threads(String),
@@ -94,10 +87,7 @@ pub fn replicate<S: Subject>(
 /// Runs of one plan that were carried out before, or by another process, and a place for new ones.
 pub trait Finished<R>: Sync {
     /// The record of a replication; `None` if it has to be run.
-    ///
-    /// # Errors
-    /// Why it cannot be had although it has to be there.
-    fn find(&self, replication: u32) -> Result<Option<R>, String>;
+    fn find(&self, replication: u32) -> Option<R>;
 
     /// Is told of a replication that was just run.
     fn keep(&self, replication: u32, record: &R);
@@ -133,8 +123,9 @@ impl<'a, S: Subject> Replicated<'a, S> {
         progress: &(dyn Fn(u32, u32) + Sync),
         stop: &AtomicBool,
     ) -> Result<(), StudyError> {
-        let pool = rayon::ThreadPoolBuilder::new().num_threads(replications.threads).build();
-        let pool = pool.map_err(|error| StudyError::Threads(error.to_string()))?;
+        let own =
+            (replications.threads > 0).then(|| ThreadPoolBuilder::new().num_threads(replications.threads).build());
+        let pool = own.transpose().map_err(|error| StudyError::Threads(error.to_string()))?;
         let done = AtomicU32::new(self.done);
         let (of, finished) = ((self.plan, self.seed), self.finished);
         let run = |replication: u32| {
@@ -142,11 +133,13 @@ impl<'a, S: Subject> Replicated<'a, S> {
             progress(done.fetch_add(1, Ordering::Relaxed) + 1, replications.count);
             Ok(record)
         };
-        let batch = (pool.current_num_threads() * RUNS_PER_THREAD) as u32;
+        let batch = (pool.as_ref().map_or_else(rayon::current_num_threads, ThreadPool::current_num_threads)
+            * RUNS_PER_THREAD) as u32;
         while self.done < replications.count {
             let next = self.done.saturating_add(batch).min(replications.count);
+            let run_all = || (self.done..next).into_par_iter().with_max_len(1).map(run).collect();
             let records: Vec<Result<S::Record, StudyError>> =
-                pool.install(|| (self.done..next).into_par_iter().with_max_len(1).map(run).collect());
+                pool.as_ref().map_or_else(run_all, |pool| pool.install(run_all));
             for record in records {
                 self.fold.add(record?);
                 self.done += 1;
@@ -166,43 +159,22 @@ impl<'a, S: Subject> Replicated<'a, S> {
     }
 }
 
-/// The record of a replication, from before or from now.
-fn recorded<S: Subject>(
+/// The record of one replication of a plan with a seed: from `finished`, or run now and handed to it.
+///
+/// # Errors
+/// Those of [`replicate`].
+pub fn recorded<S: Subject>(
     (plan, seed): (&S::Plan, u64),
     replication: u32,
     finished: Option<&dyn Finished<S::Record>>,
     stop: &AtomicBool,
 ) -> Result<S::Record, StudyError> {
-    let found = finished.map_or(Ok(None), |finished| finished.find(replication));
-    match found.map_err(|what| StudyError::NotFinished { replication, what })? {
-        Some(record) => Ok(record),
-        None => run_one::<S>(plan, seed, replication, stop)
-            .inspect(|record| finished.into_iter().for_each(|finished| finished.keep(replication, record))),
+    if let Some(record) = finished.and_then(|finished| finished.find(replication)) {
+        return Ok(record);
     }
-}
-
-/// Runs some replications of a plan for `finished` to keep, those that it does not have yet. `progress` is told of each.
-///
-/// # Errors
-/// Those of [`replicate`]. What was run before stays with `finished`.
-pub fn run_some<S: Subject>(
-    (plan, seed): (&S::Plan, u64),
-    replications: &[u32],
-    threads: usize,
-    finished: &dyn Finished<S::Record>,
-    progress: &(dyn Fn() + Sync),
-    stop: &AtomicBool,
-) -> Result<(), StudyError> {
-    let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build();
-    let pool = pool.map_err(|error| StudyError::Threads(error.to_string()))?;
-    let run = |replication: &u32| {
-        recorded::<S>((plan, seed), *replication, Some(finished), stop)?;
-        progress();
-        Ok(())
-    };
-    let ended: Vec<Result<(), StudyError>> =
-        pool.install(|| replications.par_iter().with_max_len(1).map(run).collect());
-    ended.into_iter().collect()
+    let record = run_one::<S>(plan, seed, replication, stop)?;
+    finished.inspect(|finished| finished.keep(replication, &record));
+    Ok(record)
 }
 
 fn run_one<S: Subject>(

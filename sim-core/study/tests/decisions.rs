@@ -36,6 +36,20 @@ fn objective(bound: Bound, threshold: f64, share_of_runs: Option<f64>) -> Object
     Objective { measure: "measure".to_owned(), bound, threshold, text: String::new(), share_of_runs, variant: None }
 }
 
+#[test]
+fn screening_rejects_a_far_miss_and_seldom_a_mean_at_the_threshold() {
+    let rejects = |values: &[f64]| {
+        let found = findings(Unit::Seconds, &values.iter().copied().map(Some).collect::<Vec<_>>(), 0);
+        sim_study::misses_by_far(&objective(Bound::AtMost, 600.0, None), &found, 0.0125)
+    };
+    assert!(rejects(&[1_860.0; 4]) && !rejects(&[1_860.0; 3]) && !rejects(&[650.0; 10]));
+    // Every sequence of ten runs that take 5 or 30 minutes, 10 on average.
+    let runs = |late: u32| (0..10).map(|run| if late >> run & 1 == 1 { 1_800.0 } else { 300.0 }).collect::<Vec<_>>();
+    let chance = |runs: Vec<f64>| runs.iter().map(|time| if *time > 600.0 { 0.2 } else { 0.8 }).product::<f64>();
+    let wrong: f64 = (0..1 << 10).map(runs).filter(|runs| rejects(runs)).map(chance).sum();
+    assert!(wrong > 0.0 && wrong <= 0.0125, "{wrong}");
+}
+
 /// The last of some looks, and one with others after it.
 fn looks(runs: u32, of: u32) -> [Look; 2] {
     [true, false].map(|is_last| Look { runs, of, is_last })

@@ -1,9 +1,9 @@
-//! The downtime of a year over many studies of a quorum whose true downtime is known: three members, each of which fails and is
-//! repaired by itself, and two of which must live.
+//! The downtime of a year against closed forms, and the coverage of its interval on a quorum of two of three with repair.
 
 use sim_kernel::{Draw, Purpose, RunKey};
-use sim_study::years::{Cause, Cost, MINUTES_OF_A_YEAR, Rate, minutes_within};
-use sim_study::{Mean, Point};
+use sim_study::years::{
+    Cause, MINUTES_OF_A_YEAR, Rate, chance_to_keep, chance_within, lost_in, minutes_within, overlaps,
+};
 
 const INCIDENT: Purpose = Purpose::new("quorum/incident");
 
@@ -35,11 +35,8 @@ fn held(width: f64) -> u64 {
         let key = RunKey::new(*study, 0);
         let minutes: Vec<f64> =
             (0..INCIDENTS).map(|incident| cost(&mut key.draw(INCIDENT, u64::from(incident), 0))).collect();
-        let points: Vec<Point> = minutes.iter().map(|y| Point { case: 0, y: *y, x: 1.0 }).collect();
-        let half_width = Mean::of(&points, &[1.0]).and_then(|mean| mean.half_width(0.05)).expect("many runs") * width;
-        let chance = 1.0 / f64::from(INCIDENTS);
-        let costs = minutes.into_iter().map(|minutes| Cost { minutes, chance }).collect();
-        let [low, high] = minutes_within(&[Cause { rate, costs, half_width }]).ends;
+        let found = minutes_within(&[cause(rate, &minutes)]);
+        let [low, high] = found.interval.map(|end| found.value + (end - found.value) * width);
         low <= truth && truth <= high
     };
     (0..STUDIES).filter(holds).count() as u64
@@ -48,7 +45,88 @@ fn held(width: f64) -> u64 {
 #[test]
 fn the_interval_of_a_quorums_downtime_holds_the_closed_form() {
     let share = held(1.0) as f64 / STUDIES as f64;
+    println!("held in {share} of {STUDIES} studies");
     assert!((0.93..=0.97).contains(&share), "{share}");
     let narrower = held(0.8) as f64 / STUDIES as f64;
     assert!(narrower < 0.93, "intervals that are a fifth narrower would pass too: {narrower}");
+}
+
+fn cause(rate: Rate, minutes: &[f64]) -> Cause {
+    Cause::from_runs(rate, &[(1.0, minutes.to_vec())])
+}
+
+#[track_caller]
+fn is_near(found: f64, wanted: f64, by: f64) {
+    assert!((found - wanted).abs() < by, "{found} instead of {wanted}");
+}
+
+#[test]
+fn the_limits_of_a_count_are_those_of_the_tables() {
+    for (events, low, high) in
+        [(0, 0.0, 3.68888), (1, 0.02532, 5.57164), (4, 1.08987, 10.24159), (8, 3.45383, 15.76319)]
+    {
+        let found = Rate::Counted { events, years: 1.0 }.ends();
+        is_near(found[0], low, 1e-5);
+        is_near(found[1], high, 1e-5);
+    }
+}
+
+const FOUR_IN_36: Rate = Rate::Counted { events: 4, years: 36.0 };
+
+#[test]
+fn a_year_is_the_sum_of_its_incidents() {
+    for (rate, none, kept) in [(Rate::known(0.12), 0.886_920, 0.999_737), (FOUR_IN_36, 0.884_003, 0.999_507)] {
+        is_near(chance_to_keep(&[cause(rate, &[100.0])], 0.0), none, 1e-6);
+        is_near(chance_to_keep(&[cause(rate, &[100.0])], 263.0), kept, 1e-6);
+    }
+    let both = [cause(FOUR_IN_36, &[10.0, 60.0]), cause(Rate::known(2.0), &[10.0, 60.0])];
+    is_near(chance_to_keep(&both, 60.0), 0.472_609, 1e-6);
+    assert_eq!((lost_in(&both, 0.95), lost_in(&both, 0.4)), (190.0, 60.0));
+}
+
+#[test]
+fn the_grid_fits_seconds_as_well_as_months() {
+    for minutes in [0.01, 100.0, 50_000.0] {
+        is_near(chance_to_keep(&[cause(Rate::known(0.12), &[minutes])], 2.63 * minutes), 0.999_737, 1e-6);
+    }
+    for often in [Rate::known(2_000.0), Rate::Counted { events: 10_000, years: 5.0 }] {
+        is_near(lost_in(&[cause(often, &[1.0])], 0.5), 2_000.0, 5.0);
+    }
+    assert_eq!(chance_to_keep(&[cause(Rate::known(50.0), &[0.0])], 0.0), 1.0);
+    assert_eq!(lost_in(&[], 0.95), 0.0);
+    assert_eq!(lost_in(&[cause(Rate::known(9.0), &[1e6])], 0.95), MINUTES_OF_A_YEAR);
+}
+
+#[test]
+fn overlapping_failures_agree_with_closed_forms() {
+    let at_once = |down, members, rate, minutes| {
+        let (rate, minutes) = overlaps(down, members, rate, minutes);
+        cause(Rate::known(rate), &[minutes])
+    };
+    // k of n, each down for a share u of the time. The first order is off by less than n times u.
+    for (k, n, u, exact) in [(1, 2, 0.01, 1e-4), (2, 3, 0.01, 2.98e-4), (4, 6, 0.005, 2.472e-6)] {
+        let down = at_once(n - k + 1, n, u * MINUTES_OF_A_YEAR / 60.0, 60.0).minutes() / MINUTES_OF_A_YEAR;
+        is_near(down / exact, 1.0, f64::from(n) * u);
+    }
+    // A quorum whose members fail every 1,000 hours and are repaired in one.
+    let quorum = at_once(2, 3, 8_766.0 / 1_001.0, 60.0);
+    is_near(quorum.minutes(), 1.5737, 0.002);
+    is_near(quorum.rate.a_year(), 0.05244, 1e-4);
+    // Parallel zones of which one suffices, with a common cause.
+    for (zones, exact) in [(2, 0.336_22), (3, 0.336_00)] {
+        let causes = [at_once(zones, zones, 0.04, 270.0), cause(Rate::known(0.004), &[84.0])];
+        is_near(minutes_within(&causes).value, exact, 1e-5);
+    }
+}
+
+#[test]
+fn intervals_reach_as_far_as_rates_and_costs_are_unsure() {
+    let within = minutes_within(&[cause(FOUR_IN_36, &[100.0])]);
+    is_near(within.value, 12.5, 1e-9);
+    is_near(within.interval[0], 100.0 * 1.08987 / 36.0, 1e-3);
+    is_near(within.interval[1], 100.0 * 10.24159 / 36.0, 1e-3);
+    let by_rate = chance_within(&[cause(FOUR_IN_36, &[300.0])], 263.0);
+    assert!(by_rate.interval[0] < 0.80 && by_rate.interval[1] > 0.96, "{by_rate:?}");
+    let by_cost = chance_within(&[cause(Rate::known(1.0), &[100.0, 200.0, 300.0])], 263.0);
+    assert!(by_cost.interval[0] < by_cost.value && by_cost.value < by_cost.interval[1], "{by_cost:?}");
 }

@@ -1,0 +1,67 @@
+//! An answer as CSV in long form: a line for each cell of each table.
+
+use super::{Answer, Cell, Row};
+use crate::text::harmless;
+
+/// The fields that follow `table`, `row`, what was varied, and `column`.
+const OF_A_CELL: [&str; 13] = [
+    "measure",
+    "value",
+    "low",
+    "high",
+    "unit",
+    "wanted",
+    "verdict",
+    "difference",
+    "difference_low",
+    "difference_high",
+    "text",
+    "why",
+    "fix",
+];
+
+impl Answer {
+    /// The answer as CSV with a header.
+    pub fn to_csv(&self) -> String {
+        let paths: Vec<&str> =
+            self.rows.iter().take(1).flat_map(|row| &row.settings).map(|(path, _)| &**path).collect();
+        let mut file = ::csv::Writer::from_writer(Vec::new());
+        let header = [&["table", "row"], &paths[..], &["column"], &OF_A_CELL].concat();
+        file.write_record(header.into_iter().map(text)).expect("memory takes every line");
+        for (sheet, row) in self.sheets().flat_map(|sheet| sheet.rows.iter().map(move |row| (sheet, row))) {
+            for (column, cell) in sheet.columns.iter().zip(&row.cells) {
+                let values = (0..paths.len()).map(|at| row.settings.get(at).map_or("", |(_, value)| value));
+                let place = [sheet.heading, &row.name].into_iter().chain(values).chain([column.name.as_str()]);
+                file.write_record(place.map(text).chain(fields(row, cell))).expect("every line has the same fields");
+            }
+        }
+        String::from_utf8(file.into_inner().expect("memory takes every line")).expect("all fields are UTF-8")
+    }
+}
+
+fn fields(row: &Row, cell: &Cell) -> [String; OF_A_CELL.len()] {
+    let number = |value: Option<f64>| value.map_or_else(String::new, |value| value.to_string());
+    let words = |words: Option<&String>| words.map_or_else(String::new, |words| text(words));
+    let difference = cell.difference.as_ref();
+    [
+        words(cell.measure.as_ref()),
+        number(cell.value),
+        number(cell.interval.map(|[low, _]| low)),
+        number(cell.interval.map(|[_, high]| high)),
+        cell.unit.map_or_else(String::new, |unit| format!("{unit:?}").to_lowercase()),
+        words(cell.wanted.as_ref()),
+        cell.outcome.map_or("", |outcome| outcome.word()).to_owned(),
+        number(difference.map(|of| of.value)),
+        number(difference.and_then(|of| Some(of.interval?[0]))),
+        number(difference.and_then(|of| Some(of.interval?[1]))),
+        text(&cell.text),
+        words(cell.why.as_ref().or(row.why.as_ref())),
+        words(cell.fix.as_ref()),
+    ]
+}
+
+/// Text that a spreadsheet does not take for a formula.
+fn text(text: &str) -> String {
+    let text = harmless(text);
+    if text.trim_start().starts_with(['=', '+', '-', '@']) { format!("'{text}") } else { text }
+}

@@ -1,0 +1,83 @@
+//! An answer as JUnit XML: a test case for each verdict. Missed is a failure; open is skipped.
+
+use super::{Answer, Cell, Column, Row, Sentence};
+use crate::html::render;
+use crate::text::harmless;
+use serde::Serialize;
+use sim_study::Judged;
+
+#[derive(Serialize)]
+struct Suite {
+    name: String,
+    program: String,
+    command: String,
+    cases: Vec<Case>,
+    failures: usize,
+    skipped: usize,
+    answer: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct Case {
+    class: String,
+    name: String,
+    verdict: Judged,
+    message: String,
+    why: String,
+}
+
+impl Answer {
+    /// The answer as JUnit XML.
+    pub fn to_junit(&self) -> String {
+        let cases = self.cases();
+        let count = |verdicts: &[Judged]| cases.iter().filter(|case| verdicts.contains(&case.verdict)).count();
+        let suite = Suite {
+            name: harmless(&self.title),
+            program: harmless(&self.program),
+            command: harmless(&self.command),
+            failures: count(&[Judged::Missed]),
+            skipped: count(&[Judged::Open, Judged::Unknown]),
+            answer: self.sentences.iter().map(|sentence| harmless(&sentence.told())).collect(),
+            cases,
+        };
+        render("junit.xml", include_str!("../../templates/junit.xml"), &suite) + "\n"
+    }
+
+    /// The verdicts of the main table. Where the study chooses a row, the rejected ones are no failures.
+    fn cases(&self) -> Vec<Case> {
+        let chooses = self.rows.iter().any(|row| row.is_chosen);
+        let rows = self.rows.iter().filter(|row| row.is_chosen || !chooses);
+        let cells =
+            rows.flat_map(|row| self.columns.iter().zip(&row.cells).map(move |(column, cell)| (row, column, cell)));
+        let cases: Vec<Case> = cells.filter_map(|(row, column, cell)| self.case(row, column, cell)).collect();
+        if cases.is_empty() { self.sentences.iter().take(1).map(|first| self.whole(first)).collect() } else { cases }
+    }
+
+    fn case(&self, row: &Row, column: &Column, cell: &Cell) -> Option<Case> {
+        let wanted = cell.wanted.as_ref().map_or_else(String::new, |wanted| format!(", wanted {wanted}"));
+        let name = if self.columns.len() > 1 { format!("{}: {}", row.name, column.heading) } else { row.name.clone() };
+        Some(Case {
+            class: self.class(),
+            name: harmless(&name),
+            verdict: cell.outcome?,
+            message: harmless(&format!("{}{wanted}", cell.text)),
+            why: harmless(&cell.remark().or_else(|| row.why.clone()).unwrap_or_default()),
+        })
+    }
+
+    /// The one case of a study without objectives: CI servers reject a report without any.
+    fn whole(&self, first: &Sentence) -> Case {
+        let (name, message) = (harmless(&self.title), harmless(&first.told()));
+        Case {
+            class: self.class(),
+            name,
+            verdict: first.outcome.unwrap_or(Judged::Unknown),
+            message,
+            why: String::new(),
+        }
+    }
+
+    fn class(&self) -> String {
+        harmless(&format!("ekssim.{}.{}", self.study, self.title))
+    }
+}

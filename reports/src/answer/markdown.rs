@@ -1,0 +1,60 @@
+//! An answer as GitHub Flavored Markdown, for pull requests, wikis and job summaries.
+
+use super::{Answer, Row, Sheet};
+use crate::text::harmless;
+
+impl Answer {
+    /// The answer as Markdown.
+    pub fn to_markdown(&self) -> String {
+        let mut blocks = vec![format!("## {}", escaped(&self.title))];
+        if let Some((first, others)) = self.sentences.split_first() {
+            blocks.push(format!("**{}**", escaped(&first.told())));
+            blocks.push(list(others.iter().map(|sentence| sentence.told())));
+        }
+        for sheet in self.sheets().filter(|sheet| sheet.major().next().is_some()) {
+            let of_row =
+                |row: &Row| sheet.remarks(row).iter().map(|text| format!("{}, {text}", row.name)).collect::<Vec<_>>();
+            blocks.push(table(sheet));
+            blocks.push(list(sheet.reasons().into_iter().chain(sheet.major().flat_map(of_row))));
+        }
+        blocks.extend(self.notes.iter().map(|note| escaped(note)));
+        blocks.push(format!("Simulated by {}, seed {}. To reproduce:", escaped(&self.program), self.seed));
+        blocks.push(format!("    {}", harmless(&self.command)));
+        blocks.retain(|block| !block.is_empty());
+        blocks.join("\n\n") + "\n"
+    }
+}
+
+fn list(items: impl Iterator<Item = String>) -> String {
+    items.map(|item| format!("- {}", escaped(&item))).collect::<Vec<_>>().join("\n")
+}
+
+fn table(sheet: Sheet<'_>) -> String {
+    let line = |name: &str, verdict: &str, cells: Vec<String>| {
+        let verdict = if sheet.is_judged() { format!(" {verdict} |") } else { String::new() };
+        format!("| {name} |{verdict} {} |", cells.join(" | "))
+    };
+    let side = |column| if sheet.has_words(column) { "---" } else { "--:" }.to_owned();
+    let mut lines = vec![
+        line(&escaped(sheet.heading), "verdict", sheet.columns.iter().map(|of| escaped(&of.heading)).collect()),
+        line("---", "---", (0..sheet.columns.len()).map(side).collect()),
+    ];
+    for row in sheet.major() {
+        let name = if row.is_chosen { format!("→ **{}**", escaped(&row.name)) } else { escaped(&row.name) };
+        let verdict = row.outcome.map_or("", |outcome| outcome.word());
+        lines.push(line(&name, verdict, row.cells.iter().map(|cell| escaped(&cell.shown())).collect()));
+    }
+    lines.join("\n")
+}
+
+/// Text that stays text: no emphasis, link, tag, formula, list or further cell.
+fn escaped(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for (at, c) in harmless(text).trim().chars().enumerate() {
+        if "\\`*_[]<>|~&#$".contains(c) || at == 0 && "+-=".contains(c) {
+            escaped.push('\\');
+        }
+        escaped.push(c);
+    }
+    escaped
+}

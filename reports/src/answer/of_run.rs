@@ -1,0 +1,73 @@
+//! The answer of a run: its objectives, and its measures beside those of its variants.
+
+use super::{Answer, Cell, Column, Detail, Row};
+use crate::choices::{beside, month};
+use crate::{Document, Judgement, headline, story, variants, verdict, why};
+use serde_json::json;
+
+impl Answer {
+    /// The answer of a run, with every measure that has a value.
+    pub fn of_run(document: &Document) -> Answer {
+        let Document { plan, findings, .. } = document;
+        let verdict = verdict(document);
+        let named = [
+            ("scenario", json!(plan.scenario)),
+            ("plan_hash", json!(document.plan_hash)),
+            ("replications", json!(findings.replications)),
+            ("usd_a_month", json!(month(findings))),
+        ];
+        let runs = story::counted(u64::from(findings.replications), "replication");
+        Answer {
+            program: document.program.clone(),
+            study: "run".to_owned(),
+            title: plan.title.clone(),
+            command: document.command.clone(),
+            seed: document.seed,
+            verdict: verdict.outcome(),
+            sentences: headline(document),
+            named: named.map(|(name, value)| (name.to_owned(), value)).into(),
+            heading: "objective".to_owned(),
+            columns: vec![Column::new("result", "result")],
+            rows: verdict.objectives.iter().map(|judgement| objective(document, judgement)).collect(),
+            details: vec![measures(document)],
+            notes: vec![format!("{}. Means of {runs}, with 95 % intervals.", story::cluster_line(plan))],
+            pictures: Vec::new(),
+        }
+    }
+
+    /// The same without the minor rows of its further tables.
+    pub(crate) fn abridged(mut self) -> Answer {
+        self.details.iter_mut().for_each(|detail| detail.rows.retain(|row| !row.is_minor));
+        self
+    }
+}
+
+fn objective(document: &Document, judgement: &Judgement) -> Row {
+    let objective = &judgement.objective;
+    let variant = document.variants.iter().find(|variant| Some(&variant.name) == objective.variant.as_ref());
+    let findings = variant.map_or(&document.findings, |variant| &variant.findings);
+    let whose = variant.map_or_else(String::new, |variant| format!("{}: ", variant.name));
+    Row {
+        name: format!("{whose}{} {}", objective.measure, objective.text),
+        outcome: Some(judgement.outcome),
+        cells: vec![Cell { text: judgement.figure(), ..Cell::judged(findings, judgement) }],
+        why: why(document, objective),
+        ..Row::default()
+    }
+}
+
+fn measures(document: &Document) -> Detail {
+    let row = |measure: variants::Row| {
+        let cells = beside(document, document.variants.iter(), &measure.name);
+        let is_nothing = cells.iter().all(|cell| cell.value == Some(0.0));
+        let is_told = story::is_told(&document.plan, &measure.name) && !is_nothing;
+        let is_major = is_told || ["api.availability", "cost.month.total"].contains(&measure.name.as_str());
+        Row { name: Column::of_measure(&measure.name).heading, cells, is_minor: !is_major, ..Row::default() }
+    };
+    let names = if document.variants.is_empty() { vec!["result".to_owned()] } else { variants::names(document) };
+    Detail {
+        heading: "measure".to_owned(),
+        columns: names.iter().map(|name| Column::new(name, name)).collect(),
+        rows: variants::all_rows(document).into_iter().map(row).collect(),
+    }
+}

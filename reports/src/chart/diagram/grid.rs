@@ -1,0 +1,72 @@
+//! Draws a heat map or a scorecard.
+
+use super::{Grid, TEXT, Tile, draw_mark};
+use crate::chart::draw::{Area, Drawn};
+use crate::chart::font;
+use crate::chart::paint::Paint;
+use crate::text::harmless;
+use plotters::element::Rectangle;
+use plotters::style::Color;
+use plotters::style::text_anchor::{HPos, VPos};
+use plotters_backend::DrawingBackend;
+use sim_study::Judged;
+
+/// Height of a row, in pixels of the picture.
+const ROW: i32 = 52;
+/// Rows that are drawn, at most.
+const ROWS_MAX: usize = 500;
+/// Room for the names of the rows, at most, and for the mark in a tile.
+const NAMES: f64 = 620.0;
+const MARK: f64 = 36.0;
+/// Layers of tint on the hottest tile.
+const LAYERS: f64 = 5.0;
+
+pub(super) fn height(grid: &Grid) -> u32 {
+    (grid.rows.len().min(ROWS_MAX) as u32 + 1) * ROW as u32
+}
+
+pub(super) fn draw<B: DrawingBackend>(grid: &Grid, area: &Area<B>) -> Drawn<B> {
+    let widest =
+        |names: &mut dyn Iterator<Item = &String>| names.map(|of| font::width(of, TEXT, false)).fold(0.0, f64::max);
+    let left = widest(&mut grid.rows.iter().map(|(name, _)| name)).min(NAMES) + 20.0;
+    let width = (f64::from(area.dim_in_pixel().0) - left) / grid.columns.len().max(1) as f64;
+    let edge = |column: usize| (left + width * column as f64) as i32;
+    // Narrow columns are named in turns.
+    let stride = if width < 100.0 { ((widest(&mut grid.columns.iter()) + 16.0) / width).ceil() } else { 1.0 };
+    for (column, name) in grid.columns.iter().enumerate().step_by(stride as usize) {
+        let name = font::cut(&harmless(name), TEXT, false, width * stride - 6.0);
+        let style = Paint::Ink.text(TEXT, false, HPos::Center, VPos::Center);
+        area.draw_text(&name, &style, (edge(column).midpoint(edge(column + 1)), ROW / 2))?;
+    }
+    for (row, (name, tiles)) in (1..).zip(grid.rows.iter().take(ROWS_MAX)) {
+        let name = font::cut(&harmless(name), TEXT, false, NAMES);
+        area.draw_text(&name, &Paint::Ink.text(TEXT, false, HPos::Left, VPos::Center), (0, row * ROW + ROW / 2))?;
+        for (column, tile) in tiles.iter().take(grid.columns.len()).enumerate() {
+            draw_tile(tile, [(edge(column) + 2, row * ROW + 2), (edge(column + 1) - 2, (row + 1) * ROW - 2)], area)?;
+        }
+    }
+    Ok(())
+}
+
+fn draw_tile<B: DrawingBackend>(tile: &Tile, corners: [(i32, i32); 2], area: &Area<B>) -> Drawn<B> {
+    let [(left, top), (right, bottom)] = corners;
+    let tint = match tile.verdict {
+        Some(Judged::Met) => Paint::MetArea,
+        Some(Judged::Missed) => Paint::FaultArea,
+        _ => Paint::WarmUpArea,
+    };
+    for _ in 0..=(tile.heat.clamp(0.0, 1.0) * (LAYERS - 1.0)).round() as u32 {
+        area.draw(&Rectangle::new(corners, tint.colour().filled()))?;
+    }
+    let (room, middle, text) = (f64::from(right - left), top.midpoint(bottom), harmless(&tile.text));
+    if let Some(verdict) = tile.verdict.filter(|_| room >= MARK) {
+        draw_mark(area, (left + MARK as i32 / 2, middle), verdict)?;
+    }
+    let room = room - 8.0 - if tile.verdict.is_some() { MARK } else { 0.0 };
+    match [TEXT, 18.0, 14.0].into_iter().find(|size| font::width(&text, *size, false) <= room) {
+        Some(size) => {
+            area.draw_text(&text, &Paint::Ink.text(size, false, HPos::Right, VPos::Center), (right - 8, middle + 2))
+        }
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,147 @@
+//! Draws curves and points over two axes, with their intervals, their verdicts and the threshold.
+
+use super::{Axis, Curve, Dot, Scatter, TEXT, draw_mark};
+use crate::chart::draw::{Area, Drawn, Plot, draw_axes};
+use crate::chart::font;
+use crate::chart::paint::Paint;
+use crate::chart::scale::{Scale, spanning};
+use crate::text::harmless;
+use plotters::chart::ChartBuilder;
+use plotters::element::PathElement;
+use plotters::style::text_anchor::{HPos, VPos};
+use plotters_backend::DrawingBackend;
+use sim_study::{Judged, Unit};
+
+/// Lengths in pixels of the picture.
+pub(super) const HEIGHT: u32 = 640;
+const LEGEND: i32 = 76;
+const LINE: i32 = 28;
+/// Named ticks that fit on the horizontal axis.
+const TICKS: usize = 16;
+
+pub(super) fn draw<B: DrawingBackend>(scatter: &Scatter, area: &Area<B>) -> Drawn<B> {
+    let dots: Vec<&Dot> = scatter.curves.iter().flat_map(|curve| &curve.dots).collect();
+    let up = vertical(&scatter.y, &dots);
+    let left = up.ticks.iter().map(|(_, text)| font::width(text, TEXT, false)).fold(0.0, f64::max);
+    let mut plot: Plot<'_, B> = ChartBuilder::on(area)
+        .margin_top(LEGEND)
+        .margin_right(60)
+        .y_label_area_size(left as i32 + 12)
+        .x_label_area_size(76)
+        .build_cartesian_2d(horizontal(&scatter.x, &dots), up)?;
+    draw_axes(&mut plot)?;
+    let (across, up) = (plot.x_range(), plot.y_range());
+    let (x0, y0) = area.get_base_pixel();
+    let at = |x: f64, y: Option<f64>| {
+        let (x, y) = plot.backend_coord(&(x, y.unwrap_or(up.end)));
+        (x - x0, y - y0)
+    };
+    let mut labels = Labels { area, taken: Vec::new() };
+    for (n, curve) in scatter.curves.iter().enumerate() {
+        draw_curve(curve, Paint::Series(n), at, area)?;
+    }
+    dots.iter().for_each(|dot| labels.keep_clear(at(dot.x, dot.y)));
+    let level = scatter.y.limit.iter().map(|(y, name)| ([across.start, across.end].map(|x| at(x, Some(*y))), name));
+    let upright = scatter.x.limit.iter().map(|(x, name)| ([up.end, up.start].map(|y| at(*x, Some(y))), name));
+    for (ends, name) in level.chain(upright) {
+        area.draw(&PathElement::new(ends, Paint::FaultEdge.line(2)))?;
+        labels.write(name, ends[1], Paint::FaultEdge)?;
+    }
+    for dot in dots.iter().filter(|dot| !dot.label.is_empty()) {
+        labels.write(&dot.label, at(dot.x, dot.y), Paint::Ink)?;
+    }
+    let below = (area.dim_in_pixel().0 as i32 / 2, HEIGHT as i32 - LINE / 2);
+    area.draw_text(&harmless(&scatter.x.label), &Paint::Muted.text(TEXT, false, HPos::Center, VPos::Center), below)?;
+    draw_legend(&scatter.curves, &dots, area)
+}
+
+fn horizontal(axis: &Axis, dots: &[&Dot]) -> Scale {
+    let values = dots.iter().map(|dot| dot.x).chain(axis.limit.iter().map(|(value, _)| *value));
+    if axis.ticks.is_empty() {
+        return spanning(axis.unit, values);
+    }
+    let (low, high) = axis.ticks.iter().fold((f64::MAX, f64::MIN), |(low, high), (x, _)| (low.min(*x), high.max(*x)));
+    let ticks = axis.ticks.iter().step_by(axis.ticks.len().div_ceil(TICKS));
+    let room = 1_500.0 / ticks.len() as f64;
+    let ticks = ticks.map(|(x, name)| (*x, font::cut(&harmless(name), TEXT, false, room))).collect();
+    let margin = if high > low { (high - low) / (2 * axis.ticks.len()) as f64 } else { 1.0 };
+    Scale { low: low - margin, high: high + margin, log: false, ticks }
+}
+
+/// From zero, but for shares; "never" has a tick of its own above all values.
+fn vertical(axis: &Axis, dots: &[&Dot]) -> Scale {
+    let values = dots.iter().filter_map(|dot| dot.y).chain(axis.limit.iter().map(|(value, _)| *value));
+    let mut scale = spanning(axis.unit, values.chain((axis.unit != Unit::Share).then_some(0.0)));
+    if dots.iter().any(|dot| dot.y.is_none()) {
+        scale.high += (scale.high - scale.low) / 5.0;
+        scale.ticks.push((scale.high, "never".to_owned()));
+    }
+    scale
+}
+
+fn draw_curve<B: DrawingBackend>(
+    curve: &Curve,
+    paint: Paint,
+    at: impl Fn(f64, Option<f64>) -> (i32, i32),
+    area: &Area<B>,
+) -> Drawn<B> {
+    if curve.is_joined {
+        area.draw(&PathElement::new(curve.dots.iter().map(|dot| at(dot.x, dot.y)).collect::<Vec<_>>(), paint.line(3)))?;
+    }
+    for dot in &curve.dots {
+        if let Some(ends) = dot.interval {
+            area.draw(&PathElement::new(ends.map(|y| at(dot.x, Some(y))), Paint::Muted.line(2)))?;
+        }
+        draw_mark(area, at(dot.x, dot.y), dot.verdict.unwrap_or(Judged::Unknown))?;
+    }
+    Ok(())
+}
+
+fn draw_legend<B: DrawingBackend>(curves: &[Curve], dots: &[&Dot], area: &Area<B>) -> Drawn<B> {
+    let (mut x, y) = (0, LINE / 2);
+    let name = |text: &str, x: i32| {
+        let text = font::cut(&harmless(text), TEXT, false, 420.0);
+        area.draw_text(&text, &Paint::Muted.text(TEXT, false, HPos::Left, VPos::Center), (x, y + 2))?;
+        Drawn::<B, i32>::Ok(x + font::width(&text, TEXT, false) as i32 + 36)
+    };
+    for verdict in [Judged::Met, Judged::Missed, Judged::Open] {
+        if dots.iter().any(|dot| dot.verdict == Some(verdict)) {
+            draw_mark(area, (x + 10, y), verdict)?;
+            x = name(verdict.word(), x + 30)?;
+        }
+    }
+    for (n, curve) in curves.iter().enumerate().filter(|(_, curve)| !curve.label.is_empty()) {
+        area.draw(&PathElement::new([(x, y), (x + 48, y)], Paint::Series(n).line(3)))?;
+        x = name(&curve.label, x + 58)?;
+    }
+    Ok(())
+}
+
+/// Writes names beside points, so that none covers another or a point.
+struct Labels<'a, B: DrawingBackend> {
+    area: &'a Area<B>,
+    /// Left and right end, and the middle height, of what is there.
+    taken: Vec<[i32; 3]>,
+}
+
+impl<B: DrawingBackend> Labels<'_, B> {
+    fn keep_clear(&mut self, (x, y): (i32, i32)) {
+        self.taken.push([x - 10, x + 10, y]);
+    }
+
+    /// A name without room near its point is left out: the table has it.
+    fn write(&mut self, text: &str, (x, y): (i32, i32), paint: Paint) -> Drawn<B> {
+        let text = font::cut(&harmless(text), TEXT, false, 560.0);
+        let (width, room) = (font::width(&text, TEXT, false) as i32, self.area.dim_in_pixel().0 as i32);
+        let places = [-1, 1, -2, 2]
+            .into_iter()
+            .flat_map(|lines| [x + 12, x - 12 - width].map(|x| [x, x + width, y + lines * LINE]));
+        let is_free = |[left, right, y]: &[i32; 3]| {
+            let is_inside = *left >= 100 && *right <= room && (LEGEND - LINE..HEIGHT as i32 - 86).contains(y);
+            is_inside && self.taken.iter().all(|[from, to, at]| right < from || left > to || (y - at).abs() >= LINE - 6)
+        };
+        let Some(place) = places.into_iter().find(is_free) else { return Ok(()) };
+        self.taken.push(place);
+        self.area.draw_text(&text, &paint.text(TEXT, false, HPos::Left, VPos::Center), (place[0], place[2]))
+    }
+}

@@ -1,0 +1,113 @@
+//! What `ekssim compare` says of alternatives: what differs most comes first, and every measure that differs is named.
+
+use super::{against, beside, choices, columns};
+use crate::answer::{Answer, Cell, Column, Detail, Row, Sentence};
+use crate::{Document, Judged, variants};
+use sim_study::{Unit, paired_among};
+
+/// Further measures that the terminal shows with their figures; it names the others.
+const SHOWN: usize = 12;
+
+/// A plan and its variants: the alternative whose objectives differ most first, then the other measures that differ.
+pub fn compared(document: &Document) -> Answer {
+    let mut order: Vec<usize> = (0..document.variants.len()).collect();
+    let distance_of = |at: usize| {
+        let of = |measure: &str| distance(&beside(document, std::iter::once(&document.variants[at]), measure));
+        document.plan.objectives.iter().map(|objective| of(&objective.measure)).fold(0.0, f64::max)
+    };
+    order.sort_by(|a, b| distance_of(*b).total_cmp(&distance_of(*a)));
+    let mut answer = Answer { study: "compare".to_owned(), ..choices(document, &order) };
+    let others = other_measures(document, &order);
+    answer.sentences = sentences(&answer.rows, &others);
+    let minor = others.rows.iter().filter(|row| row.is_minor);
+    let minor: Vec<&str> = minor.filter_map(|row| row.cells.iter().find_map(|cell| cell.measure.as_deref())).collect();
+    if !minor.is_empty() {
+        answer.notes.insert(0, format!("These differ too; the page has their figures: {}.", minor.join(", ")));
+    }
+    answer.details.push(others);
+    answer
+}
+
+/// Every alternative against every other, the plan itself included. All these differences share the 5 %.
+pub fn pairs(document: &Document) -> Detail {
+    let objectives = &document.plan.objectives;
+    let findings = std::iter::once(&document.findings).chain(document.variants.iter().map(|of| &of.findings));
+    let all: Vec<_> = variants::names(document).into_iter().zip(findings).collect();
+    let questions = all.len() * (all.len() - 1) / 2 * objectives.len();
+    let mut rows = Vec::new();
+    for (at, (first, base)) in all.iter().enumerate() {
+        rows.extend(all[at + 1..].iter().map(|(second, other)| Row {
+            name: format!("{second} against {first}"),
+            outcome: None,
+            ..against(objectives, base, other, &paired_among(base, other, questions as u32))
+        }));
+    }
+    Detail { heading: "each against each".to_owned(), columns: columns(objectives, &[]), rows }
+}
+
+fn sentences(rows: &[Row], others: &Detail) -> Vec<Sentence> {
+    let Some((base, verdict)) = rows.first().and_then(|row| Some((row, row.outcome?))) else {
+        let most = others.rows.first().map(|row| format!("what differs most: {}", row.name));
+        return vec![Sentence::answer(None, most.unwrap_or_else(|| "no difference found".to_owned()))];
+    };
+    let usd = |row: &Row| row.cells.last().and_then(|cell| cell.value).unwrap_or(0.0).round();
+    let meeting: Vec<&Row> = rows.iter().filter(|row| row.outcome == Some(Judged::Met)).collect();
+    let first = match meeting.iter().min_by(|a, b| usd(a).total_cmp(&usd(b))) {
+        Some(best) => {
+            let which = match meeting.len() {
+                1 => format!("the only one of {} that is shown to meet", rows.len()),
+                some => format!("the cheapest of {some} that meet"),
+            };
+            let price = Cell::usd(usd(best)).text;
+            Sentence::answer(Some(Judged::Met), format!("{}, {price} a month: {which} every objective", best.name))
+        }
+        None => Sentence::answer(Some(verdict), format!("none of {} is shown to meet every objective", rows.len())),
+    };
+    let why = base.why.as_ref().filter(|_| verdict == Judged::Missed);
+    std::iter::once(first)
+        .chain(why.map(|why| Sentence::answer(None, format!("{}: missed: {why}", base.name))))
+        .collect()
+}
+
+/// The measures without an objective that differ in some alternative: those of the summary first, by how much they differ.
+fn other_measures(document: &Document, order: &[usize]) -> Detail {
+    let variants = || order.iter().map(|at| &document.variants[*at]);
+    let has_column = |name: &str| name == super::MONTH || document.plan.objectives.iter().any(|of| of.measure == name);
+    let mut names: Vec<&str> = Vec::new();
+    for estimate in document.findings.total.iter().chain(variants().flat_map(|variant| &variant.findings.total)) {
+        if !has_column(&estimate.name) && !names.contains(&estimate.name.as_str()) {
+            names.push(&estimate.name);
+        }
+    }
+    let mut found: Vec<(bool, f64, Row)> = Vec::new();
+    for name in names {
+        let cells = beside(document, variants(), name);
+        let (is_told, distance) = (variants::is_told(&document.plan, name), distance(&cells));
+        if distance > 0.0 {
+            found.push((is_told, distance, Row { name: Column::of_measure(name).heading, cells, ..Row::default() }));
+        }
+    }
+    found.sort_by(|a, b| b.0.cmp(&a.0).then(b.1.total_cmp(&a.1)));
+    let names = std::iter::once(&document.plan.base).chain(variants().map(|variant| &variant.name));
+    Detail {
+        heading: "what else differs".to_owned(),
+        columns: names.map(|name| Column::new(name, name)).collect(),
+        rows: found.into_iter().enumerate().map(|(at, (_, _, row))| Row { is_minor: at >= SHOWN, ..row }).collect(),
+    }
+}
+
+/// How far the farthest cell is from the first, 0 to 1; 0 if chance explains all differences. An availability is measured by
+/// what it lacks.
+fn distance(cells: &[Cell]) -> f64 {
+    let Some((base, others)) = cells.split_first() else { return 0.0 };
+    let of = |other: &Cell| match (base.value, other.value, &other.difference) {
+        _ if base.brief() == other.brief() => 0.0,
+        (_, _, Some(difference)) if difference.interval.is_some() && !difference.is_significant => 0.0,
+        (Some(a), Some(b), _) if base.unit == Some(Unit::Share) && a.min(b) > 0.5 && a.max(b) <= 1.0 => {
+            (a - b).abs() / (1.0 - a.min(b))
+        }
+        (Some(a), Some(b), _) => (a - b).abs() / a.abs().max(b.abs()),
+        _ => 1.0,
+    };
+    others.iter().map(of).fold(0.0, f64::max)
+}

@@ -1,0 +1,152 @@
+//! The page of a study: the answer, its pictures, and every cell that was run, with a control for each thing that was varied.
+
+use super::{STYLE, render};
+use crate::answer::{Answer, Cell, Row, Sheet};
+use crate::text::harmless;
+use serde::Serialize;
+use sim_study::Judged;
+
+#[derive(Serialize)]
+struct Page {
+    style: &'static str,
+    script: &'static str,
+    program: String,
+    study: String,
+    title: String,
+    command: String,
+    seed: String,
+    verdict: &'static str,
+    sentences: Vec<String>,
+    pictures: Vec<(String, String)>,
+    knobs: Vec<Knob>,
+    tables: Vec<Table>,
+    notes: Vec<String>,
+}
+
+/// Something that was varied, and its values.
+#[derive(Serialize)]
+struct Knob {
+    path: String,
+    values: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct Table {
+    heading: String,
+    is_judged: bool,
+    has_reasons: bool,
+    /// Headings, and whether figures stand below them.
+    columns: Vec<(String, bool)>,
+    rows: Vec<Line>,
+}
+
+#[derive(Serialize)]
+struct Line {
+    name: String,
+    /// The position of each knob at which this row is shown.
+    key: String,
+    verdict: &'static str,
+    is_chosen: bool,
+    is_minor: bool,
+    cells: Vec<Figure>,
+    why: String,
+    remarks: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct Figure {
+    text: String,
+    verdict: &'static str,
+    difference: String,
+}
+
+impl Answer {
+    /// The answer as one page that opens offline.
+    pub fn to_html(&self) -> String {
+        let knobs = knobs(&self.rows);
+        let page = Page {
+            style: STYLE,
+            script: concat!(include_str!("../../templates/columns.js"), include_str!("../../templates/study.js")),
+            program: harmless(&self.program),
+            study: harmless(&self.study),
+            title: harmless(&self.title),
+            command: harmless(&self.command),
+            seed: self.seed.to_string(),
+            verdict: word(self.sentences.first().and_then(|first| first.outcome)),
+            sentences: self.sentences.iter().map(|sentence| harmless(&sentence.told())).collect(),
+            pictures: self.pictures.iter().map(|picture| (harmless(picture.title()), picture.inline_svg())).collect(),
+            tables: self.sheets().map(|sheet| table(sheet, &knobs)).collect(),
+            knobs,
+            notes: self.notes.iter().map(|note| harmless(note)).collect(),
+        };
+        render("study.html", include_str!("../../templates/study.html"), &page)
+    }
+}
+
+/// What tells a row from the others: its settings, or else the name of a plan.
+fn settings(row: &Row) -> Vec<(String, String)> {
+    match &row.settings[..] {
+        [] if row.outcome.is_some() => vec![("alternative".to_owned(), harmless(&row.name))],
+        settings => settings.iter().map(|(path, value)| (harmless(path), harmless(value))).collect(),
+    }
+}
+
+fn knobs(rows: &[Row]) -> Vec<Knob> {
+    let mut knobs: Vec<Knob> = Vec::new();
+    for (path, value) in rows.iter().flat_map(settings) {
+        match knobs.iter_mut().find(|knob| knob.path == path) {
+            Some(knob) if knob.values.contains(&value) => {}
+            Some(knob) => knob.values.push(value),
+            None => knobs.push(Knob { path, values: vec![value] }),
+        }
+    }
+    knobs.retain(|knob| knob.values.len() > 1);
+    knobs.iter_mut().for_each(|knob| knob.values.sort_by_key(|value| value.parse::<u64>().ok()));
+    knobs
+}
+
+fn table(sheet: Sheet<'_>, knobs: &[Knob]) -> Table {
+    let line = |row: &Row| Line {
+        name: harmless(&row.name),
+        key: key(row, knobs),
+        verdict: word(row.outcome),
+        is_chosen: row.is_chosen,
+        is_minor: row.is_minor,
+        cells: row.cells.iter().take(sheet.columns.len()).map(figure).collect(),
+        why: harmless(row.why.as_deref().unwrap_or_default()),
+        remarks: sheet.remarks(row).iter().map(|remark| harmless(remark)).collect(),
+    };
+    Table {
+        heading: harmless(sheet.heading),
+        is_judged: sheet.is_judged(),
+        has_reasons: sheet.rows.iter().any(|row| row.why.is_some()),
+        columns: sheet
+            .columns
+            .iter()
+            .enumerate()
+            .map(|(at, of)| (harmless(&of.heading), !sheet.has_words(at)))
+            .collect(),
+        rows: sheet.rows.iter().map(line).collect(),
+    }
+}
+
+fn key(row: &Row, knobs: &[Knob]) -> String {
+    let settings = settings(row);
+    let position = |knob: &Knob| {
+        let (_, value) = settings.iter().find(|(path, _)| *path == knob.path)?;
+        Some(knob.values.iter().position(|other| other == value)?.to_string())
+    };
+    knobs.iter().filter_map(position).collect::<Vec<_>>().join(",")
+}
+
+fn figure(cell: &Cell) -> Figure {
+    Figure {
+        text: harmless(&format!("{}{}", cell.mark(), cell.text)),
+        verdict: word(cell.outcome),
+        difference: cell.difference.as_ref().map_or_else(String::new, |difference| harmless(&difference.text)),
+    }
+}
+
+fn word(verdict: Option<Judged>) -> &'static str {
+    verdict.map_or("", Judged::word)
+}

@@ -1,0 +1,30 @@
+//! Measures that a user names on the command line, checked against those that a plan has.
+
+use crate::exit::Failure;
+use scenarios::problem::did_you_mean;
+use sim_eks::{Plan, Run};
+use sim_kernel::SimDuration;
+use sim_study::{Measure, Subject};
+use std::sync::Arc;
+
+/// The measures of a plan, with their values soon after its warm-up.
+pub(super) struct Measures(Vec<Measure>);
+
+impl Measures {
+    /// Runs the first minutes of a plan.
+    pub fn of(plan: &Plan) -> Result<Measures, Failure> {
+        let duration = plan.duration.min(plan.warm_up + SimDuration::from_secs(120));
+        let plan = Arc::new(Plan { duration, ..plan.clone() });
+        let mut run = Run::start(&plan, 1, 0);
+        run.run_until(plan.end()).map_err(|stuck| Failure::Mistake(stuck.to_string()))?;
+        Ok(Measures(run.finish().measures))
+    }
+
+    /// The measure of this name, or a message with the nearest one.
+    pub fn named(&self, name: &str) -> Result<&Measure, Failure> {
+        self.0.iter().find(|measure| measure.name == name).ok_or_else(|| {
+            let hint = did_you_mean(name, self.0.iter().map(|measure| &*measure.name));
+            Failure::Usage(format!("{name}: this run has no such measure{hint}; `ekssim reference measures` lists all"))
+        })
+    }
+}

@@ -1,0 +1,135 @@
+//! What `availability` says: the chance, an ordinary and a bad year, and the causes by what they cost.
+
+use super::{Availability, Incident};
+use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
+use reports::{Answer, Cell, Column, Row, Sentence, show_value, significant};
+use serde_json::json;
+use sim_study::Unit;
+use sim_study::years::{
+    Cause, MINUTES_OF_A_YEAR, Within, Years, chance_to_keep, chance_within, lost_in, minutes_within,
+};
+
+/// Points of the picture's curve.
+const POINTS: u32 = 80;
+
+pub(super) fn answer(asked: &Availability, causes: &[Cause], empty: Answer) -> Answer {
+    let allowed = (1.0 - asked.keep) * MINUTES_OF_A_YEAR;
+    let (chance, mean) = (chance_within(causes, allowed), minutes_within(causes));
+    let [ordinary, bad] = [0.5, 0.95].map(|share| lost_in(causes, share));
+    let keep = format!("{} %", significant(asked.keep * 100.0, 9));
+    let mut order: Vec<usize> = (0..causes.len()).filter(|at| !asked.incidents[*at].forms.is_empty()).collect();
+    order.retain(|at| *at > 0 || causes[0].minutes() > 0.0);
+    order.sort_by(|a, b| causes[*b].minutes().total_cmp(&causes[*a].minutes()));
+    let kept = show_value(Unit::Share, (1.0 - mean.value / MINUTES_OF_A_YEAR).max(0.0));
+    let mut sentences = vec![
+        Sentence::answer(
+            None,
+            format!("{} chance to keep {keep} in a year, which allows {}", between(chance, percent), time(allowed)),
+        ),
+        Sentence::answer(None, format!("an ordinary year loses {}, a bad one (1 in 20) {}", time(ordinary), time(bad))),
+        Sentence::answer(None, format!("over many years: {} a year, an availability of {kept}", between(mean, time))),
+    ];
+    sentences.extend(order.first().filter(|_| mean.value > 0.0).map(|&worst| {
+        let share = 100.0 * causes[worst].minutes() / mean.value;
+        Sentence::why(match worst {
+            0 => format!("{share:.0} % of that is lost without any incident; `ekssim run incidents/none` shows how"),
+            _ => format!("{} takes {share:.0} % of that", asked.incidents[worst].name),
+        })
+    }));
+    let named = [
+        ("chance", json!(chance)),
+        ("minutes_a_year", json!(mean)),
+        ("minutes_allowed", json!(allowed)),
+        ("ordinary_year_minutes", json!(ordinary)),
+        ("bad_year_minutes", json!(bad)),
+    ];
+    let columns = [
+        ("rate", "times a year"),
+        ("each", "each costs"),
+        ("a_year", "lost in a year"),
+        ("chance_without", "chance without it"),
+    ];
+    Answer {
+        title: "Availability over a year".to_owned(),
+        sentences,
+        named: named.map(|(name, value)| (name.to_owned(), value)).into(),
+        heading: "cause".to_owned(),
+        columns: columns.map(|(name, heading)| Column::new(name, heading)).into(),
+        rows: order.iter().map(|&at| row(&asked.incidents[at], causes, at, allowed)).collect(),
+        notes: notes(asked, &order),
+        pictures: vec![picture(causes, (allowed, &keep), bad)],
+        ..empty
+    }
+}
+
+fn row(incident: &Incident, causes: &[Cause], at: usize, allowed: f64) -> Row {
+    let cause = &causes[at];
+    let without = chance_to_keep(&[&causes[..at], &causes[at + 1..]].concat(), allowed);
+    let rate = Within { value: cause.rate.a_year(), interval: cause.rate.ends() };
+    let times = between(rate, |rate| significant(rate, 2));
+    let lost = minutes_within(&causes[at..=at]);
+    let seconds = |of: Within, text| Cell {
+        interval: Some(of.interval.map(|minutes| minutes * 60.0)),
+        ..Cell::figure(Unit::Seconds, of.value * 60.0, text)
+    };
+    let cells = vec![
+        Cell { interval: Some(rate.interval), ..Cell::figure(Unit::Count, rate.value, times) },
+        seconds(cause.cost, time(cause.cost.value)),
+        seconds(lost, time(lost.value)),
+        Cell::figure(Unit::Share, without, percent(without)),
+    ];
+    Row { name: incident.name.clone(), cells, ..Row::default() }
+}
+
+fn notes(asked: &Availability, order: &[usize]) -> Vec<String> {
+    let lost = format!(
+        "Time lost is {} over time, from runs of this cluster: an hour at one half counts as 30 minutes. In brackets: 95 % intervals.",
+        asked.measure
+    );
+    let sources = order.iter().map(|at| format!("{}: {}.", asked.incidents[*at].name, asked.incidents[*at].source));
+    let left_out = "Each event is taken to strike a whole zone. Not counted: bad releases and other mistakes, which cause more \
+                    outages than AWS does; events that AWS does not publish; other AWS services; Spot interruptions; rollouts \
+                    without --rollouts.";
+    [lost].into_iter().chain(sources).chain([left_out.to_owned()]).collect()
+}
+
+/// The share of years that lose more than so much.
+fn picture(causes: &[Cause], (allowed, keep): (f64, &str), bad: f64) -> Diagram {
+    let most = (1.1 * allowed.max(bad)).max(1.0);
+    let years = Years::up_to(causes, most);
+    let dot = |minutes: f64| Dot { x: minutes * 60.0, y: Some(1.0 - years.at_most(minutes)), ..Dot::default() };
+    let mut dots: Vec<Dot> = (0..=POINTS).map(|at| dot(most * f64::from(at) / f64::from(POINTS))).collect();
+    dots.push(Dot { label: format!("a bad year: {}", time(bad)), ..dot(bad) });
+    dots.sort_by(|a, b| a.x.total_cmp(&b.x));
+    Diagram::Scatter(Scatter {
+        title: "Chance that a year loses more than this".to_owned(),
+        x: Axis {
+            limit: Some((allowed * 60.0, format!("{keep} allows {}", time(allowed)))),
+            ..Axis::new("time lost in a year", Unit::Seconds)
+        },
+        y: Axis::new("", Unit::Share),
+        curves: vec![Curve::line("", dots)],
+    })
+}
+
+/// A figure, and its interval where that reads differently.
+fn between(within: Within, show: impl Fn(f64) -> String) -> String {
+    let [value, low, high] = [within.value, within.interval[0], within.interval[1]].map(show);
+    if low == high { value } else { format!("{value} ({low} to {high})") }
+}
+
+fn time(minutes: f64) -> String {
+    match minutes * 60.0 {
+        seconds if seconds > 1e-6 && seconds < 0.5 => "< 1 s".to_owned(),
+        seconds => show_value(Unit::Seconds, seconds.round()),
+    }
+}
+
+/// Rates from a handful of events do not carry more digits.
+fn percent(chance: f64) -> String {
+    match chance * 100.0 {
+        percent if percent > 99.9 => "> 99.9 %".to_owned(),
+        percent if percent < 0.1 => "< 0.1 %".to_owned(),
+        percent => format!("{percent:.1} %"),
+    }
+}

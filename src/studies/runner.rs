@@ -1,0 +1,59 @@
+//! Runs the plans of a study side by side, and counts their runs for the progress bar.
+
+use crate::Study;
+use crate::trial::{Task, Trial};
+use rayon::prelude::*;
+use sim_study::StudyError;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+
+/// The threads of a study, which its plans and their replications share.
+pub(crate) struct Runner<'s> {
+    pub study: &'s Study<'s>,
+    pool: rayon::ThreadPool,
+    done: AtomicU32,
+    expected: AtomicU32,
+}
+
+impl<'s> Runner<'s> {
+    pub fn new(study: &'s Study<'s>) -> Result<Self, StudyError> {
+        let pool = rayon::ThreadPoolBuilder::new().num_threads(study.cores()).stack_size(16 << 20).build();
+        let pool = pool.map_err(|error| StudyError::Threads(error.to_string()))?;
+        Ok(Runner { study, pool, done: AtomicU32::new(0), expected: AtomicU32::new(0) })
+    }
+
+    /// Runs one task.
+    pub fn one(&self, task: &Task) -> Result<Trial, StudyError> {
+        self.expected.fetch_add(task.first_look(), Relaxed);
+        self.pool.install(|| self.counted(task))
+    }
+
+    /// Runs all tasks, and keeps what `read` makes of each, in their order.
+    pub fn all<T: Send>(&self, tasks: &[Task], read: impl Fn(&Task, Trial) -> T + Sync) -> Result<Vec<T>, StudyError> {
+        self.expected.fetch_add(tasks.iter().map(Task::first_look).fold(0, u32::saturating_add), Relaxed);
+        self.each(tasks, |task| Ok(read(task, self.counted(task)?)))
+    }
+
+    /// Does something for each item, side by side. The error is that of the first item that has one, whatever the threads.
+    pub fn each<I: Sync, T: Send>(
+        &self,
+        items: &[I],
+        work: impl Fn(&I) -> Result<T, StudyError> + Sync,
+    ) -> Result<Vec<T>, StudyError> {
+        let work = |item| if self.study.stop.load(Relaxed) { Err(StudyError::Interrupted) } else { work(item) };
+        let results: Vec<_> = self.pool.install(|| items.par_iter().with_max_len(1).map(work).collect());
+        results.into_iter().collect()
+    }
+
+    fn counted(&self, task: &Task) -> Result<Trial, StudyError> {
+        let first = task.first_look();
+        let progress = |run: u32, _| {
+            let beyond = u32::from(run > first);
+            let expected = self.expected.fetch_add(beyond, Relaxed).saturating_add(beyond);
+            (self.study.progress)(self.done.fetch_add(1, Relaxed) + 1, expected);
+        };
+        let trial = task.run(&Study { progress: &progress, ..*self.study }, 0)?;
+        // Runs that screening has saved count as done.
+        self.done.fetch_add(first.saturating_sub(trial.findings.replications), Relaxed);
+        Ok(trial)
+    }
+}

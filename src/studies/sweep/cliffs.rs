@@ -1,0 +1,140 @@
+//! Where the verdict of a sweep changes, and what else changes there.
+
+use super::Line;
+use reports::{Cell, Column, Sentence};
+use serde_json::{Value, json};
+use sim_study::{Judged, Unit};
+
+/// Measures that are named at a cliff, and lines that get a sentence.
+const CHANGES: usize = 4;
+const LINES: usize = 12;
+
+/// A sentence for each line; then, of the first cliff, its reason and what changes there.
+pub(super) fn sentences(lines: &[Line<'_>], columns: &[Column]) -> Vec<Sentence> {
+    let mut sentences: Vec<Sentence> = lines.iter().take(LINES).map(verdicts).collect();
+    if lines.len() > LINES {
+        sentences.push(Sentence::answer(None, format!("and {} more: see the table", lines.len() - LINES)));
+    }
+    match lines.iter().find_map(|line| Some((line, *cliffs(&line.outcomes()).first()?))) {
+        Some((line, cliff)) => sentences.extend(at_the_cliff(line, cliff)),
+        None => sentences.extend(largest_step(lines, columns)),
+    }
+    sentences
+}
+
+/// Every cliff, for programs.
+pub(super) fn named(lines: &[Line<'_>]) -> Value {
+    let all = lines.iter().flat_map(|line| cliffs(&line.outcomes()).into_iter().map(move |cliff| (line, cliff)));
+    all.map(|(line, [from, to])| json!({"path": line.path, "given": line.given, "from": line.points[from].0, "to": line.points[to].0}))
+        .collect()
+}
+
+/// The measures that differ between two points by more than their intervals, the largest change first.
+pub(super) fn changes<'c>(before: &'c [Cell], after: &'c [Cell]) -> Vec<(&'c Cell, &'c Cell)> {
+    let pairs = before.iter().filter_map(|old| Some((old, after.iter().find(|new| new.measure == old.measure)?)));
+    let mut changes: Vec<_> = pairs.filter(|(old, new)| step(old, new) > 0.0).collect();
+    changes.sort_by(|a, b| step(b.0, b.1).total_cmp(&step(a.0, a.1)));
+    changes
+}
+
+/// The relative size of a step, 0 to 1; 0 where the intervals overlap, and for prices.
+fn step(old: &Cell, new: &Cell) -> f64 {
+    let overlap = old.interval.zip(new.interval).is_some_and(|(a, b)| a[0] <= b[1] && b[0] <= a[1]);
+    match old.value.zip(new.value) {
+        _ if overlap || old.brief() == new.brief() || old.unit == Some(Unit::Usd) => 0.0,
+        Some((a, b)) => (a - b).abs() / a.abs().max(b.abs()),
+        None => f64::from(u8::from(old.is_unfinished != new.is_unfinished)),
+    }
+}
+
+/// For each change of the verdict, the last decided point before it and the first one after it.
+fn cliffs(outcomes: &[Judged]) -> Vec<[usize; 2]> {
+    let decided: Vec<usize> =
+        (0..outcomes.len()).filter(|at| matches!(outcomes[*at], Judged::Met | Judged::Missed)).collect();
+    decided.windows(2).map(|pair| [pair[0], pair[1]]).filter(|[a, b]| outcomes[*a] != outcomes[*b]).collect()
+}
+
+fn verdicts(line: &Line<'_>) -> Sentence {
+    let (path, outcomes) = (line.path, line.outcomes());
+    let value = |at: usize| line.points[at].0;
+    let with = |outcome: Judged| {
+        let values: Vec<&str> = (0..outcomes.len()).filter(|at| outcomes[*at] == outcome).map(value).collect();
+        let word = if outcome == Judged::Open { "too close to call" } else { outcome.word() };
+        (!values.is_empty()).then(|| format!("{word} at {path}={}", values.join(", ")))
+    };
+    let each =
+        || [Judged::Met, Judged::Missed, Judged::Open].into_iter().filter_map(with).collect::<Vec<_>>().join("; ");
+    let same = outcomes.iter().all(|outcome| *outcome == outcomes[0]).then_some(outcomes[0]);
+    let range = format!("{path} from {} to {}", value(0), value(outcomes.len() - 1));
+    let text = match (same, &cliffs(&outcomes)[..]) {
+        (Some(Judged::Unknown), _) => format!("no objective judges {range}"),
+        (Some(outcome), _) => format!("no cliff: {} for {range}", outcome.word()),
+        (None, []) => each(),
+        (None, &[[before, after]]) => {
+            let open = with(Judged::Open).map_or_else(String::new, |open| format!("; {open}"));
+            let [first, then] = [before, after].map(|at| outcomes[at].word());
+            format!("{first} up to {path}={}, {then} from {}{open}", value(before), value(after))
+        }
+        (None, _) => format!("no single cliff: {}", each()),
+    };
+    let text = if line.given.is_empty() { text } else { format!("{}: {text}", line.given) };
+    Sentence::answer(same.filter(|outcome| *outcome != Judged::Unknown), text)
+}
+
+fn at_the_cliff(line: &Line<'_>, cliff: [usize; 2]) -> impl Iterator<Item = Sentence> {
+    let [before, after] = cliff.map(|at| line.points[at].1);
+    let missed = if before.row.outcome == Some(Judged::Missed) { &before.row } else { &after.row };
+    let why = missed.why.as_ref().map(|why| Sentence::why(format!("{} misses: {why}", missed.name)));
+    let is_new = |(old, _): &(&Cell, &Cell)| before.row.cells.iter().all(|cell| cell.measure != old.measure);
+    let others = changes(&before.measures, &after.measures).into_iter().filter(is_new);
+    let all = changes(&before.row.cells, &after.row.cells).into_iter().chain(others);
+    let told = all.take(CHANGES).map(|(old, new)| from_to(old, new)).reduce(|all, next| format!("{all}; {next}"));
+    why.into_iter().chain(told.map(|told| Sentence::answer(None, format!("at the cliff: {told}"))))
+}
+
+/// Where a figure jumps most between two neighbours, though no verdict changes.
+fn largest_step(lines: &[Line<'_>], columns: &[Column]) -> Option<Sentence> {
+    let neighbours = lines.iter().flat_map(|line| line.points.windows(2)).map(|pair| [&pair[0].1.row, &pair[1].1.row]);
+    let steps =
+        neighbours.flat_map(|[a, b]| (0..columns.len()).map(move |at| (step(&a.cells[at], &b.cells[at]), a, b, at)));
+    let (_, a, b, at) = steps.filter(|(size, ..)| *size > 0.0).max_by(|a, b| a.0.total_cmp(&b.0))?;
+    Some(Sentence::answer(
+        None,
+        format!("largest step, from {} to {}: {}", a.name, b.name, from_to(&a.cells[at], &b.cells[at])),
+    ))
+}
+
+fn from_to(old: &Cell, new: &Cell) -> String {
+    let heading = Column::of_measure(old.measure.as_deref().unwrap_or_default()).heading;
+    format!("{heading} {} → {}", old.brief(), new.brief())
+}
+
+impl Line<'_> {
+    fn outcomes(&self) -> Vec<Judged> {
+        self.points.iter().map(|(_, point)| point.row.outcome.unwrap_or(Judged::Unknown)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::Point;
+    use super::*;
+    use Judged::{Met, Missed, Open};
+    use reports::Row;
+
+    #[test]
+    fn a_cliff_lies_between_decided_points_and_open_ones_are_named() {
+        for (outcomes, wanted) in [
+            ([Missed, Open, Met], "missed up to n=7, met from 9; too close to call at n=8"),
+            ([Open, Met, Met], "met at n=8, 9; too close to call at n=7"),
+            ([Met, Met, Met], "no cliff: met for n from 7 to 9"),
+            ([Met, Missed, Met], "no single cliff: met at n=7, 9; missed at n=8"),
+        ] {
+            let points =
+                outcomes.map(|of| Point { row: Row { outcome: Some(of), ..Row::default() }, measures: vec![] });
+            let line =
+                Line { given: String::new(), path: "n", points: ["7", "8", "9"].into_iter().zip(&points).collect() };
+            assert_eq!(verdicts(&line).text, wanted);
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! One result in every format: the same verdict in each, and users' text as text.
+
+use crate::studies::{BY_HAND, by_hand, json};
+use crate::support::Place;
+use serde_json::Value;
+
+/// The `result.json` of a study, which must be as its schema describes.
+pub fn answer(place: &Place, line: &str) -> Value {
+    let (code, out, err) = place.run(&format!("{line} --format json"));
+    assert_eq!(code, 0, "{line}: {err}");
+    described(&out)
+}
+
+fn described(text: &str) -> Value {
+    let (result, schema) = (json(text), json(reports::RESULT_SCHEMA));
+    has_its_keys(&result, &schema, &schema);
+    result
+}
+
+/// Every key is in the schema, and every required one is there.
+fn has_its_keys(value: &Value, schema: &Value, root: &Value) {
+    let schema = schema["$ref"].as_str().map_or(schema, |to| root.pointer(&to[1..]).expect("a definition"));
+    value.as_array().into_iter().flatten().for_each(|item| has_its_keys(item, &schema["items"], root));
+    let (Some(object), Some(known)) = (value.as_object(), schema["properties"].as_object()) else { return };
+    for (key, value) in object {
+        has_its_keys(value, known.get(key).unwrap_or_else(|| panic!("the schema lacks {key}")), root);
+    }
+    for key in schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        assert!(object.contains_key(key), "{key} is missing in {value}");
+    }
+}
+
+#[test]
+fn a_missed_run_says_so_and_why_in_every_format() {
+    let place = by_hand();
+    place.run("run hand.toml --replications 2 --out out");
+    let result = place.read("out/result.json");
+    assert!(described(&result)["verdict"] == "missed" && result.len() < 20_000, "{result}");
+    for (format, verdict) in [
+        ("markdown", r"| workload.recovery \<= 10m | missed | ✗ never |"),
+        ("csv", "objective,workload.recovery <= 10m,result,workload.recovery,,,,seconds,<= 10m,missed,"),
+        ("junit", r#"<failure type="missed" message="never, wanted &lt;= 10m">"#),
+    ] {
+        let (code, out, _) = place.run(&format!("report out --format {format}"));
+        assert!(code == 99 && out.contains(verdict) && out.contains("capacity"), "{out}");
+    }
+    let page = place.read("out/report.html");
+    let [verdict, why, rest] = ["<h2>MISSED", "<p>why", "<section id=\"cases\""].map(|text| page.find(text));
+    assert!(verdict.is_some() && verdict < why && why < rest);
+}
+
+#[test]
+fn a_stored_study_renders_again_and_its_names_stay_text() {
+    let place = Place::new();
+    place.write("hand.toml", &BY_HAND.replace("A zone is lost, and", r"=1+1 | <script>*a*</script> \u001b[31m"));
+    place.run("sweep hand.toml nodes=8,9 --replications 2 --out out");
+    place.run("report out --out again");
+    for file in ["result.json", "report.html", "summary.txt", "plots/picture-1.svg"] {
+        assert_eq!(place.read(&format!("again/{file}")), place.read(&format!("out/{file}")), "{file}");
+    }
+    assert_eq!(place.read("out/report.html").matches("<script>").count(), 1);
+    for (format, text) in [("markdown", r"\| \<script\>\*a\*"), ("csv", "\n'=1+1"), ("junit", "&lt;script&gt;")] {
+        let out = place.run(&format!("report out --format {format}")).1;
+        assert!(out.contains(text) && !out.contains('\u{1b}'), "{out}");
+    }
+}
+
+#[test]
+fn a_stored_result_with_any_value_replaced_is_refused_or_rendered() {
+    let whole = answer(&by_hand(), "sweep hand.toml nodes=8,9 cluster.version=1.34,1.35 --replications 2");
+    let original = reports::Answer::from_json(&whole.to_string()).expect("it was just written");
+    let mut places = vec![String::new()];
+    let mut rendered = 0;
+    while let Some(place) = places.pop() {
+        let value = whole.pointer(&place).expect("it was listed");
+        places.extend(value.as_object().into_iter().flatten().map(|(key, _)| format!("{place}/{key}")));
+        places.extend((0..value.as_array().map_or(0, Vec::len).min(2)).map(|at| format!("{place}/{at}")));
+        for other in ["null", "[]", "\"\"", "0", "-1e308", "1e14"] {
+            let mut changed = whole.clone();
+            *changed.pointer_mut(&place).expect("it was listed") = json(other);
+            let Ok(answer) = reports::Answer::from_json(&changed.to_string()) else { continue };
+            let text = answer.to_text(reports::Style { colour: false, width: 60 });
+            drop((text, answer.to_html(), answer.to_csv(), answer.to_markdown(), answer.changes_since(&original)));
+            rendered += 1;
+        }
+    }
+    assert!(rendered > 100, "{rendered}");
+}

@@ -1,0 +1,92 @@
+//! A study in shards, or interrupted and resumed, gives the bytes of one process.
+
+use crate::studies::{BY_HAND, by_hand};
+use crate::support::Place;
+use std::fs;
+
+fn run(place: &Place, line: &str) -> String {
+    let (code, out, err) = place.run(line);
+    assert!(code == 0 || code == 99, "{line}: {err}");
+    out
+}
+
+#[track_caller]
+fn is_refused(place: &Place, line: &str, message: &str) {
+    let (code, _, err) = place.run(line);
+    assert!(code == 2 && err.contains(message), "{line}: {err}");
+}
+
+#[test]
+fn sixteen_shards_with_one_lost_and_sent_again_give_the_bytes_of_one_process() {
+    let place = by_hand();
+    let study = "sweep hand.toml nodes=8..9 --replications 8";
+    run(&place, &format!("{study} --out one --threads 3"));
+    for number in 1..=16 {
+        let (_, _, err) = place.run(&format!("{study} --shard {number}/16 --out parts"));
+        assert!(err.contains("holds 1 run"), "{err}");
+    }
+    fs::remove_file(place.path().join("parts/shard-07-of-16.runs")).expect("it was written");
+    is_refused(&place, "merge parts", "1 of 16 shards is missing: 7");
+    run(&place, &format!("{study} --shard 7/16 --out parts"));
+    run(&place, "merge parts --out merged");
+    for file in ["result.json", "report.html", "plots/picture-1.svg"] {
+        assert_eq!(place.read(&format!("merged/{file}")), place.read(&format!("one/{file}")), "{file}");
+    }
+}
+
+#[test]
+fn studies_that_run_until_decided_can_be_sharded_too() {
+    for study in [
+        "run hand.toml --set nodes=9 --max-replications 36",
+        "size hand.toml --nodes 8..9",
+        "compare hand.toml --try nodes=9 --replications 3",
+    ] {
+        let place = by_hand();
+        (1..=2).for_each(|number| drop(run(&place, &format!("{study} --shard {number}/2 --out parts"))));
+        assert_eq!(run(&place, "merge parts --format json"), run(&place, &format!("{study} --format json")), "{study}");
+    }
+}
+
+#[test]
+fn foreign_damaged_and_outdated_shards_are_refused() {
+    let place = by_hand();
+    run(&place, "run hand.toml --replications 1 --shard 1/1 --out parts");
+    run(&place, "run hand.toml --replications 1 --seed 2 --shard 1/1 --out other");
+    is_refused(&place, "merge parts other", "is of another study than");
+    is_refused(&place, "merge parts parts", "shard 1 is there twice");
+    is_refused(&place, "run hand.toml --seed 3 --shard 1/1 --out parts", "is a shard of another study");
+    place.write("hand.toml", &BY_HAND.replace("800m", "700m"));
+    is_refused(&place, "merge parts", "has changed since its shards were run");
+
+    let shard = place.path().join("parts/shard-1-of-1.runs");
+    let whole = fs::read(&shard).expect("it was written");
+    let header = whole.iter().position(|byte| *byte == b'\n').expect("a header") + 1;
+    let mut flipped = whole.clone();
+    flipped[whole.len() / 2] ^= 1;
+    for bytes in [&whole[..header], &whole[..whole.len() / 2], &flipped] {
+        fs::write(&shard, bytes).expect("it can be written");
+        is_refused(&place, "merge parts", "is damaged or cut off");
+    }
+    is_refused(&place, "merge hand.toml", "is no file of runs");
+}
+
+#[test]
+#[cfg(unix)]
+fn an_interrupted_study_goes_on_from_its_finished_runs() {
+    use std::process::{Command, Stdio};
+    let (place, study) = (by_hand(), "sweep hand.toml nodes=8..9 --replications 40 --threads 1 --format json");
+    // Later and later, until the signal falls between the first run and the last.
+    let is_kept = (0..9).any(|doublings| {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
+        command.args(study.split(' ')).current_dir(place.path()).stdout(Stdio::null()).stderr(Stdio::piped());
+        let child = command.spawn().expect("the program starts");
+        std::thread::sleep(std::time::Duration::from_millis(20 << doublings));
+        Command::new("kill").args(["-s", "INT", &child.id().to_string()]).status().expect("kill runs");
+        let output = child.wait_with_output().expect("it ends");
+        output.status.code() == Some(130) && String::from_utf8_lossy(&output.stderr).contains("goes on from there")
+    });
+    assert!(is_kept);
+    let (_, resumed, err) = place.run(study);
+    assert!(err.contains("resuming with") && !place.path().join("ekssim-out/unfinished").exists(), "{err}");
+    assert_eq!(resumed, run(&place, study));
+}
