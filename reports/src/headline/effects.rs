@@ -90,6 +90,10 @@ fn effects(document: &Document, told: &[&str]) -> Option<String> {
 fn outcome(document: &Document) -> Option<Sentence> {
     let (record, _) = deciding_run(document)?;
     let mut endings: Vec<_> = record.timeline.iter().filter(|fact| ENDINGS.contains(&fact.kind.as_str())).collect();
+    if endings.iter().any(|fact| fact.kind == "endpoint/closed") {
+        // Beside a lockout it is no news that a change of access replaces the API servers.
+        endings.retain(|fact| fact.kind != "control-plane/updated");
+    }
     endings.dedup_by_key(|fact| (fact.kind.clone(), fact.first));
     let told: Vec<String> =
         endings.iter().take(OUTCOMES).map(|fact| format!("at {} {}", story::clock(fact.first), fact.text)).collect();
@@ -155,7 +159,9 @@ fn shown_by(change: &Change) -> &'static [&'static str] {
         | EndpointAccess { .. }
         | SecurityRule { .. }
         | InterfaceLoss { .. }
-        | DeleteCluster { .. } => &["client.*.outage", "api.outage.kubelet", "nodes.not_ready"],
+        | DeleteCluster { .. } => {
+            &["client.*.outage", "api.outage.kubelet", "nodes.not_ready", "workload.availability", "pods.evicted"]
+        }
         NatLoss { .. } | ServiceEndpointLoss { .. } => &["pods.image_backoff", "api.outage.kubelet", "client.*.outage"],
         ShiftCluster { .. } => &["pods.ready.p99_without_room", "workload.availability"],
         Disturbance { what: Fault::UpstreamDnsLoss, .. } => &["dns.names.failed", "pods.image_backoff"],
@@ -191,11 +197,17 @@ fn variant(document: &Document, variant: &VariantFindings, told: &[&str]) -> Sen
     let mut figures: Vec<String> = Vec::new();
     for name in told.iter().map(|name| (*name).to_owned()).chain(missed).chain(measures(&document.plan)).chain(bounded)
     {
-        figures.extend(difference(document, variant, &name).filter(|text| !figures.contains(text)));
+        let alike =
+            || Some(format!("{} (no difference found)", named(story::measure(&variant.findings.total, &name)?)));
+        // The first figure decides the verdict, and is told in any case.
+        let text = difference(document, variant, &name).or_else(|| alike().filter(|_| figures.is_empty()));
+        figures.extend(text.filter(|text| !figures.contains(text)));
     }
     figures.truncate(DIFFERENCES);
-    let figures =
-        if figures.is_empty() { "no difference found in these figures".to_owned() } else { figures.join("; ") };
+    // No measure says how long the replacement of drifted nodes takes.
+    let replaced = variant.timeline.iter().find(|fact| fact.kind == "karpenter/no-drift");
+    figures.extend(replaced.map(|fact| format!("in one run, at {} {}", story::clock(fact.first), fact.text)));
+    let figures = figures.join("; ");
     let judged = verdict.outcome().map_or_else(String::new, |outcome| match outcome {
         Judged::Met => " meets all".to_owned(),
         Judged::Missed => format!(" misses {} of {}", verdict.count(outcome), objectives.len()),

@@ -115,7 +115,8 @@ fn none_failed(record: &Record, who: &str) -> Reason {
 
 /// What makes requests slow: a resource at its limit, or else a fault on their way.
 fn slowness(plan: &Plan, record: &Record) -> Option<Reason> {
-    let of_kind = |kind: &&str| record.timeline.iter().filter(|fact| fact.kind == *kind).max_by_key(|fact| fact.count);
+    let of_kind =
+        |kind: &&str| record.timeline.iter().rev().filter(|fact| fact.kind == *kind).max_by_key(|fact| fact.count);
     let fault = SLOWING.iter().find_map(of_kind).map(|fact| super::counted::lasting(plan, record, &[fact]));
     match (fault.flatten(), busiest(record, BUSY)) {
         (Some(fault), Some(busy)) => Some(Reason { sentence: format!("{}; {busy}", fault.sentence), ..fault }),
