@@ -1,5 +1,6 @@
 //! Published results that the model must agree with: one module for each row of the list of published results, C1 to
-//! C10, D1 to D10. `EKSSIM_VALIDATION=FILE cargo test -p sim-eks --test validation` also writes the table of
+//! C10, D1 to D10, and one for each theme of S1 to S20.
+//! `EKSSIM_VALIDATION=FILE cargo test -p sim-eks --test validation` also writes the table of
 //! `docs/validation.md` to the end of a file.
 
 #[path = "../story/mod.rs"]
@@ -29,3 +30,10 @@ mod d9_coredns;
 mod etcd_bench;
 mod m1_request_costs;
 mod m3_etcd_costs;
+mod s_autoscaling;
+mod s_clients;
+mod s_load_balancers;
+mod s_queueing;
+mod s_rollouts;
+mod s_zones;
+mod service;

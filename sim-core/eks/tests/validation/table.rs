@@ -31,6 +31,15 @@ pub enum Allowed {
     AtMost,
     /// At least the published figure.
     AtLeast,
+    /// Within this range.
+    Between(f64, f64),
+    /// The model differs from the published figure, and `docs/validation.md` says why.
+    Differs,
+}
+
+/// A line of the table.
+pub fn row(result: &'static str, what: impl Into<String>, published: f64, found: f64, allowed: Allowed) -> Row {
+    Row { result, what: what.into(), published, found, allowed }
 }
 
 impl Row {
@@ -43,6 +52,8 @@ impl Row {
             Allowed::UpTo(times) => off >= 0.0 && self.found <= times * self.published,
             Allowed::AtMost => off <= 0.0,
             Allowed::AtLeast => off >= 0.0,
+            Allowed::Between(low, high) => (low..=high).contains(&self.found),
+            Allowed::Differs => off != 0.0,
         }
     }
 
@@ -54,6 +65,8 @@ impl Row {
             Allowed::UpTo(times) => format!("1 to {times} times"),
             Allowed::AtMost => "at most".to_owned(),
             Allowed::AtLeast => "at least".to_owned(),
+            Allowed::Between(low, high) => format!("{low} to {high}"),
+            Allowed::Differs => "**does not hold**".to_owned(),
         };
         let off = if self.published == 0.0 {
             format!("{:+.3}", self.found)

@@ -1,0 +1,77 @@
+//! S8 and S18: the HorizontalPodAutoscaler, driven by the CPU that requests use.
+
+use crate::service::{mean, secs, web};
+use crate::story::{Story, fact};
+use crate::table::{Allowed, check, row};
+use sim_eks::Record;
+use sim_eks::plan::traffic::Demand;
+use sim_eks::plan::{AutoscalerBounds, Readiness};
+use sim_kernel::Law;
+
+/// Pods that request 200m, and requests of 10 ms of CPU: each request a second uses 10m.
+fn autoscaled(bounds: AutoscalerBounds, rates: &[(f64, f64)], poisson: bool) -> Story {
+    let mut story = web(0.0, None);
+    let (deployment, traffic) = (&mut story.plan.deployments[0], &mut story.plan.traffic);
+    (deployment.replicas, deployment.requests.milli_cpu, deployment.control.autoscaler) =
+        (bounds.min, 200, Some(bounds));
+    (traffic.servers[0].service_time, traffic.servers[0].cpu_per_request) =
+        (Some(Law::constant(0.01)), Some(secs(0.01)));
+    let rates = rates.iter().map(|&(time, rate)| (secs(time), rate)).collect();
+    traffic.sources[0].demand = Demand::Open { rates, period: None, poisson, clients: None };
+    story
+}
+
+/// Source: kubernetes.io/docs/tasks/run-application/horizontal-pod-autoscale-walkthrough.
+#[test]
+fn s8_a_load_of_305_percent_makes_seven_replicas_of_one() {
+    let bounds = AutoscalerBounds { min: 1, max: 10, target: 0.5 };
+    let record = autoscaled(bounds, &[(300.0, 61.0), (300.0, 0.0)], false).minutes(14).record();
+    let scalings = record.timeline.iter().filter(|fact| fact.kind == "deployment/autoscaled");
+    let replicas = |text: &str| text.split(' ').find_map(|word| word.parse::<f64>().ok()).expect("a number of pods");
+    let (up, down): (Vec<_>, Vec<_>) =
+        scalings.map(|fact| (fact.first.as_secs_f64(), replicas(&fact.text))).partition(|&(time, _)| time < 300.0);
+    check(&[
+        row("S8", "305 % against a target of 50 %: replicas", 7.0, up[up.len() - 1].1, Allowed::Exactly),
+        row("S8", "305 % against a target of 50 %: steps", 1.0, up.len() as f64, Allowed::Differs),
+        row("S8", "load gone: back to one replica after, s", 300.0, down[down.len() - 1].0 - 300.0, Allowed::AtLeast),
+        row("S8", "load gone: replicas in the end", 1.0, down[down.len() - 1].1, Allowed::Exactly),
+    ]);
+}
+
+/// Minutes with a p99 above a second, a hundred times the service time.
+fn slow_minutes(record: &Record) -> f64 {
+    assert!(fact(record, "deployment/autoscaled").is_some());
+    let p99 = record.series.iter().find(|series| series.name == "traffic.latency.p99").expect("the series");
+    p99.values.iter().filter(|value| value.is_none_or(|seconds| seconds > 1.0)).count() as f64 * p99.window_s / 60.0
+}
+
+/// Source: mirfmaster.pages.dev, "Why our HPA was scaling too slowly". Assumed: traffic triples from 65 % of the pods'
+/// CPU requests, and their limit is 1.5 times their request.
+#[test]
+fn s18_latency_stays_high_until_metrics_and_new_pods_have_come() {
+    let slow = |metrics: &str, start: f64| {
+        let bounds = AutoscalerBounds { min: 2, max: 10, target: 0.7 };
+        let mut story =
+            autoscaled(bounds, &[(120.0, 26.0), (120.0, 78.0)], true).minutes(8).set("hpa.metrics_period", metrics);
+        story.plan.traffic.servers[0].cpu_limit_milli = Some(300);
+        let readiness = Readiness { answers_after: secs(start), initial_delay: secs(0.0), period: secs(1.0) };
+        story.plan.deployments[0].control.start.readiness = Some(readiness);
+        mean(story.records(1..7).iter().map(slow_minutes))
+    };
+    check(&[
+        row(
+            "S18",
+            "metrics every 60 s, pods start in 45 s: p99 is high for, min",
+            3.5,
+            slow("60s", 45.0),
+            Allowed::Between(1.5, 5.0),
+        ),
+        row(
+            "S18",
+            "metrics every 15 s, pods start in 5 s: p99 is high for, min",
+            1.0,
+            slow("15s", 5.0),
+            Allowed::AtMost,
+        ),
+    ]);
+}

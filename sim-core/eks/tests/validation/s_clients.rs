@@ -1,0 +1,88 @@
+//! S6, S7 and S10: retries, fan-out and closed loops.
+
+use crate::service::{at, ideal, layout, secs, share, start, total};
+use crate::table::{Allowed, check, row};
+use sim_kernel::Law;
+use sim_traffic::{Call, Change, Impairment, Layout, Load, RetryBudget, ServiceId, SourceId};
+
+/// A chain of services with workers to spare; each calls the next as the clients call the first.
+fn chain(mut layout: Layout, services: u16, fan_out: f64) -> Layout {
+    (layout.services[0].workers, layout.services[0].service_time) = (10_000, Law::constant(0.001));
+    layout.services = vec![layout.services[0].clone(); services.into()];
+    for (caller, to) in layout.services.iter_mut().zip(1..services) {
+        caller.calls.push(Call { to: ServiceId(to), fan_out, required: true, client: layout.sources[0].client });
+    }
+    layout
+}
+
+/// Tries at the last service for each request, if every layer retries three times.
+fn tries(rate: f64, layers: u16, errors: f64, budget: Option<RetryBudget>) -> f64 {
+    let mut layout = layout(rate, None);
+    let client = &mut layout.sources[0].client;
+    (client.retries, client.backoff, client.budget) = (3, secs(0.0), budget);
+    let mut traffic = start(chain(layout, layers, 1.0), &[0], 1);
+    traffic.change(at(0.0), Change::ServiceImpaired(ServiceId(layers - 1), Impairment { errors, ..Impairment::NONE }));
+    traffic.change(at(100.0), Change::Rate(SourceId(0), 0.0));
+    let last = traffic.at(at(110.0)).flows()[usize::from(layers - 1)].total();
+    (last.sent + last.retries) as f64 / total(&mut traffic, 110.0).sent as f64
+}
+
+/// Source: Marc Brooker, "Fixing retries with token buckets and circuit breakers", 2022.
+#[test]
+fn s6_retries_multiply_load_unless_they_have_a_budget() {
+    let (near, budget) = (Allowed::Share(0.01), Some(RetryBudget { per_request: 0.1, burst: 10.0 }));
+    check(&[(0.1, 1.111), (0.5, 1.875), (0.9, 3.439), (1.0, 4.0)].map(|(errors, published)| {
+        row(
+            "S6",
+            format!("3 retries, chance of failure {errors}: tries for each request"),
+            published,
+            tries(300.0, 1, errors, None),
+            near,
+        )
+    }));
+    check(&[
+        row("S6", "three such layers above a dead service", 64.0, tries(1.0, 3, 1.0, None), near),
+        row("S6", "a dead service and a budget of 0.1", 1.1, tries(300.0, 1, 1.0, budget), near),
+    ]);
+}
+
+/// Source: Dean and Barroso, "The Tail at Scale", 2013.
+#[test]
+fn s7_fan_out_makes_rare_slowness_common() {
+    check(&[(5.0, 0.049), (10.0, 0.0956), (100.0, 0.634)].map(|(calls, published)| {
+        let mut layout = chain(layout(100.0 / calls, None), 2, calls);
+        layout.services[1].service_time = Law::mixture(vec![(0.99, Law::constant(0.01)), (0.01, Law::constant(1.0))]);
+        let latencies = total(&mut start(layout, &[0], 1), 1500.0).latencies;
+        let slow = (1.0 - latencies.share_at_most(secs(0.5)).expect("answers")) * latencies.count() as f64;
+        share(
+            "S7",
+            format!("{calls} calls, 1 % of them slow: share of slow requests"),
+            published,
+            slow.round() as u64,
+            latencies.count(),
+        )
+    }));
+}
+
+/// Source: kubernetes-sigs/aws-load-balancer-controller issue 1065. The service is taken to have one worker.
+#[test]
+fn s10_a_closed_loop_hides_the_load_that_it_does_not_send() {
+    let mut open = ideal(layout(500.0, None));
+    (open.services[0].workers, open.services[0].service_time) = (1, Law::constant(0.233 / 8.0));
+    let mut closed = open.clone();
+    (closed.sources[0].clients, closed.sources[0].load) =
+        (8, Load::Closed { think: Law::constant(0.0), pace: secs(8.0 / 500.0) });
+    let [closed, open] = [closed, open].map(|layout| total(&mut start(layout, &[0], 1), 60.0));
+    let [closed_s, open_s] = [&closed, &open].map(|counts| counts.latencies.mean().expect("answers").as_secs_f64());
+    check(&[
+        row(
+            "S10",
+            "8 threads that aim at 500/s: requests a second",
+            34.0,
+            closed.sent as f64 / 60.0,
+            Allowed::Share(0.03),
+        ),
+        row("S10", "8 threads that aim at 500/s: mean latency, s", 0.233, closed_s, Allowed::Share(0.03)),
+    ]);
+    assert!(open.sent > 29_000 && open_s > 20.0, "an open loop sends everything, and its queue grows");
+}

@@ -1,0 +1,176 @@
+//! S9, S14, S16, S17 and S19: load balancers with their default parameters, in front of scripted pods.
+
+use crate::service::{at, balancer, last_failure, layout, mean, node, secs, start, total};
+use crate::table::{Allowed, check, row};
+use sim_eks::plan::traffic::{LoadBalancer, LoadBalancerKind};
+use sim_kernel::Law;
+use sim_traffic::{
+    Change, Connections, Counts, Endpoint, Impairment, Load, Moment, Node, NodeId, PodId, Process, SourceId,
+    TargetEvent, TargetType, Traffic,
+};
+
+const POD: PodId = PodId(0);
+
+/// When a target first had an event, in seconds.
+fn time_of(traffic: &mut Traffic, until: f64, wanted: TargetEvent) -> f64 {
+    let moments = traffic.take_moments(at(until));
+    let found = moments.iter().find(|(_, moment)| matches!(moment, Moment::Target(.., event) if *event == wanted));
+    found.expect("the event has happened").0.as_secs_f64()
+}
+
+/// The windows follow from the controllers' intervals, time-outs and thresholds. All 200 runs time the ejection; the
+/// first 10 also send requests, and show that the last failure coincides with it.
+#[test]
+fn s9_health_checks_eject_a_dead_target_within_their_window() {
+    let (closed, silent) =
+        (Change::Process(POD, Process::Down), Change::Node(NodeId(0), Node { reachable: false, ..node(0) }));
+    for (case, kind, death, low, high) in [
+        ("ALB, port closed", LoadBalancerKind::Alb, &closed, 15.0, 30.0),
+        ("ALB, silent", LoadBalancerKind::Alb, &silent, 20.0, 35.0),
+        ("Classic, port closed", LoadBalancerKind::Classic, &closed, 50.0, 60.0),
+    ] {
+        let layout = layout(100.0, Some(LoadBalancer { target_type: Some(TargetType::Ip), ..balancer(kind) }));
+        let (mut times, mut shares) = (Vec::new(), Vec::new());
+        for seed in 0..200 {
+            let mut traffic = start(layout.clone(), &[0; 5], seed);
+            traffic.change(at(0.0), death.clone());
+            traffic.change(at(0.0), Change::Rate(SourceId(0), f64::from(seed < 10)));
+            assert!(death == &closed || total(&mut traffic, 10.0).failed() == 0, "a dropped SYN fails after 10 s");
+            let ejected = time_of(&mut traffic, 70.0, TargetEvent::OutOfRotation);
+            let counts = total(&mut traffic, 70.0);
+            if counts.sent > 0 {
+                assert!((0.0..0.3).contains(&(ejected - last_failure(&counts))));
+                shares.push(counts.failed() as f64 / (100.0 * ejected));
+            }
+            times.push(ejected);
+        }
+        times.sort_by(f64::total_cmp);
+        let gaps =
+            (0..).zip(&times).map(|(rank, time)| ((time - low) / (high - low) - (f64::from(rank) + 0.5) / 200.0).abs());
+        assert!(gaps.fold(0.0, f64::max) < 0.11, "uniform, by Kolmogorov-Smirnov at 1 %");
+        check(&[
+            row("S9", format!("{case}: earliest ejection of 200, s"), low, times[0], Allowed::AtLeast),
+            row("S9", format!("{case}: latest ejection of 200, s"), high, times[199], Allowed::AtMost),
+            row("S9", format!("{case}: share that fails until then, 5 targets"), 0.2, mean(shares), Allowed::Off(0.01)),
+        ]);
+    }
+}
+
+/// Sources: kubernetes-sigs/aws-load-balancer-controller issue 2366; aws/containers-roadmap issue 470.
+#[test]
+fn s14_an_nlb_goes_on_sending_whatever_the_deregistration_delay() {
+    let lag = |delay: f64, change: Change, event| {
+        mean((0..10).map(|seed| {
+            let front = LoadBalancer { deregistration_delay: Some(secs(delay)), ..balancer(LoadBalancerKind::Nlb) };
+            let mut traffic = start(layout(10.0, Some(front)), &[0; 2], seed);
+            // Errors mark the requests that the target gets.
+            traffic.change(at(0.0), Change::PodImpaired(POD, Impairment { errors: 1.0, ..Impairment::NONE }));
+            traffic.change(at(0.0), change.clone());
+            last_failure(&total(&mut traffic, 350.0)) - time_of(&mut traffic, 350.0, event)
+        }))
+    };
+    check(&[0.0, 5.0, 300.0].map(|delay| {
+        let found = lag(delay, Change::Endpoint(POD, Endpoint::Absent), TargetEvent::Deregistered);
+        row(
+            "S14",
+            format!("NLB, delay {delay} s: last new connection after deregistration, s"),
+            120.0,
+            found,
+            Allowed::Between(100.0, 140.0),
+        )
+    }));
+    let found = lag(300.0, Change::Process(POD, Process::Down), TargetEvent::Unhealthy);
+    check(&[row(
+        "S14",
+        "NLB: last new connection after a target turns unhealthy, s",
+        35.0,
+        found,
+        Allowed::Between(25.0, 45.0),
+    )]);
+}
+
+/// Source: aws/containers-roadmap issue 708.
+#[test]
+fn s16_a_task_stopped_at_its_deregistration_fails_every_second_request() {
+    let mut layout = layout(0.0, Some(balancer(LoadBalancerKind::Alb)));
+    layout.controller.reconcile = Law::constant(0.0);
+    (layout.sources[0].clients, layout.sources[0].load) =
+        (1, Load::Closed { think: Law::constant(0.0), pace: secs(0.39) });
+    let runs = (0..50).map(|seed| {
+        let mut traffic = start(layout.clone(), &[0, 1], seed);
+        traffic.change(at(10.0), Change::Process(POD, Process::Down));
+        traffic.change(at(10.0), Change::Endpoint(POD, Endpoint::Absent));
+        (total(&mut traffic, 40.0).failed() as f64, time_of(&mut traffic, 40.0, TargetEvent::OutOfRotation) - 10.0)
+    });
+    let (failed, lasts): (Vec<_>, Vec<_>) = runs.unzip();
+    let (failed, lasts) = (mean(failed), mean(lasts));
+    check(&[
+        row(
+            "S16",
+            "one of two targets stopped at its deregistration: errors last, s",
+            4.0,
+            lasts,
+            Allowed::Between(2.0, 10.0),
+        ),
+        row("S16", "share of errors in that time", 0.5, failed / (lasts / 0.39), Allowed::Between(0.4, 0.6)),
+    ]);
+}
+
+/// Source: shuheikagawa.com/blog/2019/04/25/keep-alive-timeout. Rate and round trip are assumed.
+#[test]
+fn s17_a_keep_alive_below_the_idle_time_out_causes_rare_502s() {
+    let percent = |keep_alive: f64| {
+        let front = LoadBalancer { check_interval: Some(secs(300.0)), ..balancer(LoadBalancerKind::Alb) };
+        let mut layout = layout(0.2, Some(front));
+        (layout.network.round_trip_in_zone, layout.network.round_trip_across_zones) = (secs(0.0005), secs(0.0005));
+        (layout.services[0].keep_alive, layout.window) = (Some(secs(keep_alive)), secs(1e6));
+        (layout.sources[0].clients, layout.sources[0].client.connections) =
+            (1, Connections::Multiplexed { dead_after: secs(60.0) });
+        let counts = total(&mut start(layout, &[0], 1), 1.5e6);
+        100.0 * counts.failed() as f64 / counts.sent as f64
+    };
+    check(&[
+        row("S17", "ALB, keep-alive of 5 s in the pod: 502s, %", 0.001, percent(5.0), Allowed::Between(0.0003, 0.03)),
+        row("S17", "ALB, keep-alive of 61 s in the pod: 502s, %", 0.0, percent(61.0), Allowed::Exactly),
+    ]);
+}
+
+/// Source: tocker.ca, December 2011: 20,000 requests a minute, and 242,000 after pre-warming. Here at a hundredth of
+/// those rates.
+#[test]
+fn s19_a_load_balancer_that_has_not_grown_refuses_part_of_a_jump() {
+    let run = |capacity, rates| {
+        let mut layout = layout(0.0, Some(LoadBalancer { capacity, ..balancer(LoadBalancerKind::ClassicHttp) }));
+        (layout.window, layout.sources[0].load) = (secs(60.0), Load::Open { rates, period: None, poisson: false });
+        start(layout, &[0, 1], 1).at(at(3600.0)).flows()[0].windows.clone()
+    };
+    let short_minutes = |minutes: &[Counts]| minutes.iter().filter(|minute| minute.failed() > 0).count() as f64;
+    let (cold, jump) = (Some(200.0 / 60.0), vec![(secs(0.0), 2420.0 / 60.0)]);
+    let minutes = run(cold, jump.clone());
+    let flat = minutes.iter().take_while(|minute| minute.answered() * 10 < minutes[0].answered() * 11).count() as f64;
+    let gentle = (0..7).map(|step| (secs(300.0 * f64::from(step)), 2.0 * 1.3_f64.powi(step))).collect();
+    check(&[
+        row(
+            "S19",
+            "new Classic Load Balancer, 12 times its capacity: minutes with refusals",
+            1.0,
+            short_minutes(&minutes),
+            Allowed::AtLeast,
+        ),
+        row(
+            "S19",
+            "new Classic Load Balancer, 12 times its capacity: minutes without growth",
+            30.0,
+            flat,
+            Allowed::Differs,
+        ),
+        row("S19", "pre-warmed: minutes with refusals", 0.0, short_minutes(&run(None, jump)), Allowed::Exactly),
+        row(
+            "S19",
+            "traffic grows by 30 % in 5 min: minutes with refusals",
+            0.0,
+            short_minutes(&run(cold, gentle)),
+            Allowed::Exactly,
+        ),
+    ]);
+}

@@ -1,0 +1,152 @@
+//! S11 to S13, S15 and S20: rolling updates of a Deployment in a whole cluster, as people reported them.
+
+use crate::service::{balancer, mean, secs, web};
+use crate::story::{Story, at_minute, measure};
+use crate::table::{Allowed, check, row};
+use sim_eks::plan::traffic::{LoadBalancer, LoadBalancerKind, TargetType};
+use sim_eks::plan::{Change, PodStop};
+use sim_kernel::Law;
+
+/// A rolling update at minute 1. The server exits a second after SIGTERM.
+fn rollout(front: LoadBalancer, replicas: u32, rate: f64, pre_stop: f64, grace: f64) -> Story {
+    let mut story = web(rate, Some(front)).minutes(5).at(1, Change::UpdateDeployment { deployment: 0 });
+    let deployment = &mut story.plan.deployments[0];
+    deployment.replicas = replicas;
+    deployment.control.start.stop =
+        PodStop { pre_stop: secs(pre_stop), ends_after: Some(secs(1.0)), grace: Some(secs(grace)) };
+    story
+}
+
+fn gated(kind: LoadBalancerKind) -> LoadBalancer {
+    LoadBalancer { readiness_gate: true, ..balancer(kind) }
+}
+
+fn mean_of(story: &Story, name: &str) -> f64 {
+    mean(story.records(1..4).iter().map(|record| measure(record, name)))
+}
+
+/// Source: EclipseFdn/open-vsx.org pull request 12422. Pods, rate, long requests and the gate are assumed.
+#[test]
+fn s11_a_pre_stop_of_25_s_fails_only_if_the_alb_sends_until_its_delay_ends() {
+    let story = |pre_stop| {
+        let front = LoadBalancer { deregistration_delay: Some(secs(30.0)), ..gated(LoadBalancerKind::Alb) };
+        let mut story = rollout(front, 12, 300.0, pre_stop, 75.0).minutes(4);
+        let times = vec![(0.99, Law::constant(0.02)), (0.01, Law::uniform(5.0, 10.0))];
+        story.plan.traffic.servers[0].service_time = Some(Law::mixture(times));
+        story
+    };
+    let failed = |story: Story| measure(&story.record(), "traffic.failed");
+    let late = |pre_stop| failed(story(pre_stop).set("alb.deregistration_time", "30s"));
+    check(&[
+        row(
+            "S11",
+            "preStop 25 s, default timers: failed requests, against the worst minute",
+            1000.0,
+            failed(story(25.0)),
+            Allowed::Differs,
+        ),
+        row(
+            "S11",
+            "the ALB sends for 30 s, preStop 25 s: failed requests, against a burst",
+            642.0,
+            late(25.0),
+            Allowed::AtLeast,
+        ),
+        row(
+            "S11",
+            "the ALB sends for 30 s, preStop 35 s: failed requests, against 3 calm minutes",
+            75.0,
+            late(35.0),
+            Allowed::AtMost,
+        ),
+    ]);
+}
+
+/// Source: kubernetes-sigs/aws-load-balancer-controller issue 1064. The gate stands for a rollout that is slow enough for
+/// new targets to register.
+#[test]
+fn s12_an_alb_needs_more_than_5_s_of_pre_stop_and_no_more_than_25() {
+    let story = |pre_stop| rollout(gated(LoadBalancerKind::Alb), 6, 50.0, pre_stop, 60.0);
+    check(&[
+        row("S12", "ALB, preStop 5 s: 504s", 1.0, mean_of(&story(5.0), "traffic.failed.http_504"), Allowed::AtLeast),
+        row(
+            "S12",
+            "ALB, preStop 25 s: failed requests",
+            0.0,
+            mean_of(&story(25.0), "traffic.failed"),
+            Allowed::Exactly,
+        ),
+    ]);
+}
+
+/// Source: kubernetes-sigs/aws-load-balancer-controller issue 2106.
+#[test]
+fn s13_instance_targets_need_a_pre_stop_and_no_deregistration_delay() {
+    let failed = |pre_stop, delay, name| {
+        let (target_type, deregistration_delay) = (Some(TargetType::Instance), Some(secs(delay)));
+        let front = LoadBalancer { target_type, deregistration_delay, ..balancer(LoadBalancerKind::Alb) };
+        mean_of(&rollout(front, 6, 50.0, pre_stop, pre_stop + 30.0).minutes(4), name)
+    };
+    let (all, bad_gateway) = ("traffic.failed", "traffic.failed.http_502");
+    let without = failed(0.0, 300.0, bad_gateway);
+    check(&[
+        row("S13", "instance targets, no preStop: 502s", 1.0, without, Allowed::AtLeast),
+        row(
+            "S13",
+            "instance targets, no preStop: more 502s with a delay of 5 s",
+            0.0,
+            failed(0.0, 5.0, bad_gateway) - without,
+            Allowed::Exactly,
+        ),
+        row(
+            "S13",
+            "instance targets, preStop 40 s: failed requests (\"very rare\")",
+            1.0,
+            failed(40.0, 300.0, all),
+            Allowed::Differs,
+        ),
+        row("S13", "instance targets, preStop 70 s: failed requests", 0.0, failed(70.0, 300.0, all), Allowed::Exactly),
+    ]);
+}
+
+/// Source: kubernetes-sigs/aws-load-balancer-controller issue 1858. Three pods, replaced together, are assumed.
+#[test]
+fn s15_a_readiness_gate_does_not_protect_the_old_pods_behind_an_nlb() {
+    let front = LoadBalancer { healthy_threshold: Some(2), cross_zone: Some(true), ..gated(LoadBalancerKind::Nlb) };
+    let mut story = rollout(front, 3, 20.0, 0.0, 30.0).minutes(10);
+    story.plan.deployments[0].control.max_surge = Some(3);
+    let records = story.records(1..6);
+    let of = |name| mean(records.iter().map(|record| measure(record, name)));
+    assert!(records.iter().flat_map(|record| &record.failed_requests).all(|failed| failed.first > at_minute(1)));
+    assert!(of("traffic.failed.timeout") > 0.9 * of("traffic.failed") && of("traffic.worst_minute") > 0.1);
+    check(&[row(
+        "S15",
+        "NLB with a readiness gate: some connections time out for, s",
+        60.0,
+        of("traffic.error_burst"),
+        Allowed::Differs,
+    )]);
+}
+
+/// Source: kubernetes-sigs/aws-load-balancer-controller issue 1604: with ip targets, an update breaks the service for
+/// 10 s behind an ALB and for 2 to 3 min behind an NLB. One pod without a preStop hook is assumed.
+#[test]
+fn s20_an_unprepared_update_breaks_an_alb_for_seconds_and_an_nlb_for_minutes() {
+    let burst = |kind| mean_of(&rollout(balancer(kind), 1, 20.0, 0.0, 30.0).minutes(6), "traffic.error_burst");
+    check(&[
+        row(
+            "S20",
+            "one pod updated behind an ALB: errors for, s",
+            10.0,
+            burst(LoadBalancerKind::Alb),
+            Allowed::Share(0.5),
+        ),
+        row(
+            "S20",
+            "one pod updated behind an NLB: errors for, s",
+            150.0,
+            burst(LoadBalancerKind::Nlb),
+            Allowed::Share(0.5),
+        ),
+    ]);
+}

@@ -1,0 +1,86 @@
+//! S4 and S5: how traffic divides between zones.
+
+use crate::service::{at, balancer, last_failure, layout, share, start, total};
+use crate::table::{Allowed, check, row};
+use sim_eks::plan::traffic::{LoadBalancer, LoadBalancerKind};
+use sim_traffic::{Change, Counts, Distribution, Endpoint, Moment, PodId, Traffic, ZoneId};
+
+/// The requests that a pod has accepted, and those that were sent.
+fn part(traffic: &mut Traffic, seconds: f64, pod: u32) -> (u64, u64) {
+    (traffic.at(at(seconds)).pod(PodId(pod)).expect("a pod").accepted, total(traffic, seconds).sent)
+}
+
+/// Two targets in one zone and eight in the other, as in AWS's "How Elastic Load Balancing works".
+fn two_and_eight(cross_zone: bool) -> Traffic {
+    let mut layout =
+        layout(500.0, Some(LoadBalancer { cross_zone: Some(cross_zone), ..balancer(LoadBalancerKind::Nlb) }));
+    layout.balancers[0].zones.pop();
+    start(layout, &[0, 0, 1, 1, 1, 1, 1, 1, 1, 1], 1)
+}
+
+#[test]
+fn s4_without_cross_zone_each_zone_gets_the_same_share() {
+    for (cross_zone, setting, shares) in [(false, "off", [0.25, 0.0625]), (true, "on", [0.1, 0.1])] {
+        let mut traffic = two_and_eight(cross_zone);
+        check(&[(0, 2, shares[0]), (2, 8, shares[1])].map(|(pod, targets, published)| {
+            let (count, of) = part(&mut traffic, 100.0, pod);
+            share(
+                "S4",
+                format!("cross-zone {setting}: share of a target in the zone with {targets} of 10"),
+                published,
+                count,
+                of,
+            )
+        }));
+    }
+}
+
+#[test]
+fn s4_half_of_the_clients_fail_until_a_dark_zone_has_left_dns_and_caches() {
+    let mut traffic = two_and_eight(false);
+    traffic.change(at(0.0), Change::Zone { zone: ZoneId(0), dark: true });
+    let moments = traffic.take_moments(at(200.0));
+    let (left, _) =
+        moments.iter().find(|(_, moment)| matches!(moment, Moment::LeftDns(..))).expect("the zone leaves DNS");
+    let early: Counts = traffic.at(at(200.0)).flows()[0].windows[..5].iter().sum();
+    let lingers = last_failure(&total(&mut traffic, 200.0)) - left.as_secs_f64();
+    check(&[
+        share("S4", "one of two zones dark: share that fails at first", 0.5, early.failed(), early.sent),
+        row(
+            "S4",
+            "one of two zones dark: last failure after it left DNS, s",
+            60.0,
+            lingers,
+            Allowed::Between(57.0, 60.0),
+        ),
+    ]);
+}
+
+/// Source: kubernetes.io/docs/reference/networking/virtual-ips. The choice is random, so shares have a sampling error.
+#[test]
+fn s5_prefer_close_keeps_traffic_in_its_zone_while_that_has_a_pod() {
+    let cases = [
+        ("no preference", Distribution::Any, Endpoint::Ready, [1.0 / 6.0; 3], 2.0 / 3.0),
+        ("PreferClose", Distribution::SameZone, Endpoint::Ready, [1.0 / 3.0, 1.0 / 6.0, 1.0 / 9.0], 0.0),
+        (
+            "PreferClose, a's pod deleted",
+            Distribution::SameZone,
+            Endpoint::Absent,
+            [0.0, 7.0 / 30.0, 8.0 / 45.0],
+            1.0 / 3.0,
+        ),
+    ];
+    for (case, distribution, first_pod, shares, across) in cases {
+        let mut layout = layout(500.0, None);
+        (layout.services[0].distribution, layout.services[0].bytes) = (distribution, 1);
+        let mut traffic = start(layout, &[0, 1, 1, 2, 2, 2], 1);
+        traffic.change(at(0.0), Change::Endpoint(PodId(0), first_pod));
+        traffic.change(at(0.0), Change::Settled);
+        for ((pod, zone), published) in [(0, 'a'), (1, 'b'), (3, 'c')].into_iter().zip(shares) {
+            let (count, of) = part(&mut traffic, 100.0, pod);
+            check(&[share("S5", format!("1, 2 and 3 pods, {case}: share of a pod in {zone}"), published, count, of)]);
+        }
+        let (all, what) = (total(&mut traffic, 100.0), format!("1, 2 and 3 pods, {case}: share across zones"));
+        check(&[share("S5", what, across, all.bytes_across_zones_cluster, all.bytes)]);
+    }
+}

@@ -1,0 +1,96 @@
+//! The set-up of S1 to S20: one service with the default parameters, in a whole cluster or with scripted pods.
+
+use crate::story::{Story, story};
+use crate::table::{Allowed, Row, row};
+use sim_eks::plan::traffic::{ClientPolicy, Demand, LoadBalancer, LoadBalancerKind, Reuse, Server, Source};
+use sim_kernel::{RunKey, SimDuration, SimTime};
+use sim_traffic::{Change, Counts, Endpoint, Layout, Node, NodeId, PodId, Process, ServiceId, Traffic, ZoneId};
+
+pub fn secs(seconds: f64) -> SimDuration {
+    SimDuration::from_secs_f64(seconds)
+}
+
+pub fn at(seconds: f64) -> SimTime {
+    SimTime::ZERO + secs(seconds)
+}
+
+pub fn balancer(kind: LoadBalancerKind) -> LoadBalancer {
+    LoadBalancer { name: "web".to_owned(), kind, ..LoadBalancer::default() }
+}
+
+/// Poisson traffic to `web` on six nodes, through a load balancer or the ClusterIP; each request opens a connection.
+pub fn web(rate: f64, front: Option<LoadBalancer>) -> Story {
+    let mut story = story(6);
+    story.plan.warm_up = SimDuration::ZERO;
+    let traffic = &mut story.plan.traffic;
+    traffic.servers.push(Server { name: "web".to_owned(), ..Server::default() });
+    traffic.sources.push(Source {
+        name: "web".to_owned(),
+        server: 0,
+        load_balancer: front.is_some().then_some(0),
+        demand: Demand::Open {
+            rates: vec![(SimDuration::ZERO, rate)],
+            period: None,
+            poisson: true,
+            clients: Some(3000),
+        },
+        surge: None,
+        client: ClientPolicy { connections: Reuse::PerRequest, ..ClientPolicy::default() },
+    });
+    traffic.load_balancers.extend(front);
+    story
+}
+
+/// The same without the cluster.
+pub fn layout(rate: f64, front: Option<LoadBalancer>) -> Layout {
+    web(rate, front).plan.traffic_layout()
+}
+
+/// What formulas assume: a network that takes no time, and no limit on queues or patience.
+pub fn ideal(mut layout: Layout) -> Layout {
+    let network = &mut layout.network;
+    (network.round_trip_in_zone, network.round_trip_across_zones, network.round_trip_outside) = Default::default();
+    (layout.services[0].queue, layout.sources[0].client.timeout) = (u32::MAX, secs(1e6));
+    layout
+}
+
+pub fn node(zone: u8) -> Node {
+    Node { zone: ZoneId(zone), reachable: true, watching: true, eligible: true }
+}
+
+/// Gives each service a pod in each of these zones. Pod n runs on node n.
+pub fn start(layout: Layout, zones: &[u8], seed: u64) -> Traffic {
+    let places = (0..layout.services.len() as u16).flat_map(|service| zones.iter().map(move |&zone| (service, zone)));
+    let mut traffic = Traffic::new(layout, RunKey::new(seed, 0)).expect("a sound layout");
+    let changes = (0..).zip(places).flat_map(|(number, (service, zone))| {
+        let pod = PodId(number);
+        [
+            Change::Node(NodeId(number), node(zone)),
+            Change::PodAdded { pod, service: ServiceId(service), node: NodeId(number), cpu_limit_milli: None },
+            Change::Process(pod, Process::Serving),
+            Change::Endpoint(pod, Endpoint::Ready),
+        ]
+    });
+    changes.chain([Change::Settled]).for_each(|change| traffic.change(SimTime::ZERO, change));
+    traffic
+}
+
+pub fn total(traffic: &mut Traffic, seconds: f64) -> Counts {
+    traffic.at(at(seconds)).flows()[0].total()
+}
+
+/// When the last failed request was sent, in seconds.
+pub fn last_failure(counts: &Counts) -> f64 {
+    counts.losses.iter().map(|loss| loss.last).max().expect("a request failed").as_secs_f64()
+}
+
+pub fn mean(values: impl IntoIterator<Item = f64>) -> f64 {
+    let (sum, count) = values.into_iter().fold((0.0, 0.0), |(sum, count), value| (sum + value, count + 1.0));
+    sum / count
+}
+
+/// A share of independent trials, held to three standard errors.
+pub fn share(result: &'static str, what: impl Into<String>, published: f64, count: u64, of: u64) -> Row {
+    let error = (published * (1.0 - published) / of as f64).sqrt();
+    row(result, what, published, count as f64 / of as f64, Allowed::Off(3.0 * error))
+}
