@@ -43,6 +43,9 @@ impl Runs {
     const PRECISE: u32 = 576;
     /// From so many nodes or pods on a run takes seconds to minutes: then nobody waits for eighteen without having asked.
     const LARGE: [u32; 2] = [500, 10_000];
+    /// The same of the requests of a run, where closed-loop users are taken to wait so many seconds for an answer.
+    const BUSY: f64 = 1e7;
+    const RESPONSE_S: f64 = 0.1;
 
     /// The same with a study's own default for the limit of a close call.
     pub(crate) fn or_limit(self, limit: u32) -> Runs {
@@ -84,5 +87,6 @@ fn has_objectives(plan: &Plan) -> bool {
 pub(crate) fn is_large(plan: &Plan) -> bool {
     let pods: u64 = plan.deployments.iter().map(|deployment| u64::from(deployment.replicas)).sum();
     let [nodes_max, pods_max] = Runs::LARGE;
-    plan.cluster.nodes() >= nodes_max || pods >= u64::from(pods_max)
+    let rate: f64 = plan.traffic.sources.iter().map(|source| source.demand.rates(Runs::RESPONSE_S)[0]).sum();
+    plan.cluster.nodes() >= nodes_max || pods >= u64::from(pods_max) || rate * plan.duration.as_secs_f64() >= Runs::BUSY
 }

@@ -55,7 +55,7 @@ seed and program version only: not on the machine, not on --threads.
     "  An objective is met or missed when a confidence interval says so; it is wrong in 5 of 100 close calls.
   The runs are looked at after `replications` of the scenario (at least 18), then after twice as many, \
 and so on, up to 8 times as many. Each variant is run as often.
-  A scenario without objectives, or with 500 nodes or 10,000 pods, is run as often as it says."
+  A scenario without objectives, or with 500 nodes, 10,000 pods or 10 million requests, is run as often as it says."
 );
 
 pub const IMPORT_HELP: &str = concat!(
