@@ -51,8 +51,9 @@ impl Cause {
         let cost = |run: &Point| Cost { minutes: run.y, chance: weights[run.case] / forms[run.case].1.len() as f64 };
         let costs: Vec<Cost> = points.iter().map(cost).collect();
         let value = costs.iter().fold(0.0, |sum, cost| sum + cost.chance * cost.minutes);
-        let half = Mean::of(&points, &weights).and_then(|mean| mean.half_width(0.05)).unwrap_or(0.0);
-        Cause { rate, cost: Within { value, interval: [(value - half).max(0.0), value + half] }, costs }
+        // Most incidents cost little and a few cost much, so the interval is corrected for skewness.
+        let interval = Mean::of(&points, &weights).and_then(|mean| mean.interval(0.05)).unwrap_or([value; 2]);
+        Cause { rate, cost: Within { value, interval: interval.map(|end| end.max(0.0)) }, costs }
     }
 
     /// Mean minutes a year.

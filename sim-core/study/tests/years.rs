@@ -11,7 +11,6 @@ const INCIDENT: Purpose = Purpose::new("quorum/incident");
 const FAILS: f64 = 1.0 / 600.0;
 const IS_REPAIRED: f64 = 1.0 / 60.0;
 const INCIDENTS: u32 = 400;
-const STUDIES: u64 = 200;
 
 /// Minutes without a quorum from the first failure until all members live again.
 fn cost(draw: &mut Draw) -> f64 {
@@ -25,8 +24,8 @@ fn cost(draw: &mut Draw) -> f64 {
     lost
 }
 
-/// How many studies of the downtime of a year hold the truth, with intervals that are so wide.
-fn held(width: f64) -> u64 {
+/// The share of so many studies of the downtime of a year that hold the truth, with intervals that are so wide.
+fn held(studies: u64, width: f64) -> f64 {
     let lives = IS_REPAIRED / (FAILS + IS_REPAIRED);
     let fails = 1.0 - lives;
     let truth = (3.0 * lives * fails * fails + fails * fails * fails) * MINUTES_OF_A_YEAR;
@@ -39,16 +38,16 @@ fn held(width: f64) -> u64 {
         let [low, high] = found.interval.map(|end| found.value + (end - found.value) * width);
         low <= truth && truth <= high
     };
-    (0..STUDIES).filter(holds).count() as u64
+    (0..studies).filter(holds).count() as f64 / studies as f64
 }
 
 #[test]
 fn the_interval_of_a_quorums_downtime_holds_the_closed_form() {
-    let share = held(1.0) as f64 / STUDIES as f64;
-    println!("held in {share} of {STUDIES} studies");
-    assert!((0.93..=0.97).contains(&share), "{share}");
-    let narrower = held(0.8) as f64 / STUDIES as f64;
-    assert!(narrower < 0.93, "intervals that are a fifth narrower would pass too: {narrower}");
+    for studies in [10_000, 200] {
+        let [share, narrower] = [1.0, 0.8].map(|width| held(studies, width));
+        println!("held in {share} of {studies} studies; a fifth narrower in {narrower}");
+        assert!((0.93..=0.97).contains(&share) && narrower < 0.93);
+    }
 }
 
 fn cause(rate: Rate, minutes: &[f64]) -> Cause {
