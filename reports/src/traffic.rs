@@ -6,6 +6,7 @@ use crate::reason::Reason;
 use crate::story::{self, clock};
 use crate::table::{Side, Table, Tone};
 use crate::text::harmless;
+use sim_eks::quantity::show_duration;
 use sim_eks::record::{FailedRequests, FailureCause, Symptom, failure_in_words, is_about_requests, request_measures};
 use sim_eks::{Plan, Record};
 use sim_study::Unit;
@@ -45,9 +46,8 @@ pub(crate) fn rows(document: &Document, most: usize) -> (Vec<String>, Vec<Vec<St
         let label = format!("{}, {}", harmless(&source.name), way.map_or("ClusterIP", |balancer| balancer.kind.name()));
         row(label, &format!("traffic.{}", source.name), "")
     });
-    let of = if traffic.sources.len() > 1 { "all, " } else { "  " };
-    let phases =
-        ["before", "during", "after"].map(|phase| row(format!("{of}{phase}"), "traffic", &format!(".{phase}")));
+    let phases = ["before", "during", "after"]
+        .map(|phase| row(format!("all traffic, {phase}"), "traffic", &format!(".{phase}")));
     let called = traffic.servers.iter().enumerate().filter(|(index, _)| traffic.calls().any(|call| call.to == *index));
     let mut called: Vec<&str> = called.map(|(_, server)| server.name.as_str()).collect();
     called.sort_by_cached_key(|name| Reverse(mean(format!("service.{name}.failed")).map(|(_, failed)| failed as u64)));
@@ -94,7 +94,7 @@ pub(crate) fn reason(plan: &Plan, record: &Record, measure: &str) -> Option<Reas
             clock(failed.last)
         )
     };
-    let clauses = told().map(clause).collect::<Vec<_>>().join("; ");
+    let clauses = told().map(|failed| clause(failed) + &kept_connections(plan, failed)).collect::<Vec<_>>().join("; ");
     let sentence = format!(
         "in one run, {} failed{} {clauses}",
         story::counted(all, "request"),
@@ -104,6 +104,18 @@ pub(crate) fn reason(plan: &Plan, record: &Record, measure: &str) -> Option<Reas
         root(record, failed).into_iter().chain(failed.fact).chain(turning_facts(plan, record, failed))
     });
     Some(Reason::new(why(main), sentence).resting_on(facts))
+}
+
+/// Says so if failures lasted about as long as a connection to a silent peer does.
+fn kept_connections(plan: &Plan, failed: &FailedRequests) -> String {
+    let limit = plan.parameters.app_client.dead_after;
+    let is_silent =
+        matches!(failed.cause, FailureCause::ZoneDark | FailureCause::NodeUnreachable | FailureCause::Network);
+    let share = failed.last.saturating_since(failed.first).as_secs_f64() / limit.as_secs_f64();
+    if !is_silent || !plan.traffic.has_multiplexed_callers(failed.at) || !(0.9..1.1).contains(&share) {
+        return String::new();
+    }
+    format!(", as gRPC callers keep a dead connection for {} (app_client.dead_after)", show_duration(limit))
 }
 
 fn name_of(plan: &Plan, server: usize) -> &str {
@@ -137,12 +149,16 @@ fn turning_facts(plan: &Plan, record: &Record, failed: &FailedRequests) -> Vec<u
         FailureCause::PortClosed | FailureCause::PodGone | FailureCause::PodKilled => {
             &["traffic/sigterm", "traffic/restarted", "traffic/out-of-rotation"]
         }
-        FailureCause::ZoneDark | FailureCause::NodeUnreachable | FailureCause::Network => {
-            &["traffic/unhealthy", "node/not-ready", "traffic/endpoint-removed"]
-        }
+        FailureCause::ZoneDark | FailureCause::NodeUnreachable | FailureCause::Network => &[
+            "traffic/unhealthy",
+            "node/not-ready",
+            "traffic/endpoint-removed",
+            "traffic/connection-kept",
+            "traffic/recovered",
+        ],
         FailureCause::BalancerUnreachable => &["traffic/left-dns"],
         FailureCause::NoTarget | FailureCause::NoEndpoint => {
-            &["traffic/endpoint-removed", "pod/evicted", "traffic/endpoint-added"]
+            &["node/not-ready", "traffic/endpoint-removed", "pod/evicted", "traffic/endpoint-added"]
         }
         FailureCause::QueueFull | FailureCause::Queueing | FailureCause::Throttled => &["traffic/endpoint-added"],
         _ => &[],

@@ -44,6 +44,7 @@ fn a_file_of_rates_is_read_as_people_save_it() {
         ("time_s,rps\n9,1\n8,1\n", "rates.csv:3: time_s: found \"8\""),
         ("time_s,rps\n0,NaN\n", "rates.csv:2: requests_per_s: found \"NaN\""),
         ("time_s,rps\n0,1,200\n", "rates.csv:2: has more cells"),
+        ("time_s;rps\n0;1.200\n", "may group thousands"),
         ("time_s,rps\n", "has no rows"),
         ("", "wanted are time_s and requests_per_s"),
     ] {

@@ -87,6 +87,34 @@ fn a_rate_is_enough_for_every_built_in_scenario() {
 }
 
 #[test]
+fn explore() {
+    for scenario in scenarios::library().iter().take(47) {
+        let seen = run(&plan(scenario.name, "traffic.api.rate=2/s"));
+        let all: Vec<_> = seen
+            .0
+            .failed_requests
+            .iter()
+            .map(|f| (f.cause, f.count, f.first.as_secs_f64() as u64, f.last.as_secs_f64() as u64))
+            .collect();
+        println!(
+            "{} {:.4} {:.3} {all:?}",
+            scenario.name,
+            seen.value("traffic.availability"),
+            seen.value("traffic.latency.p99")
+        );
+    }
+}
+
+#[test]
+fn the_scenario_in_the_manual_meets_its_objectives() {
+    let manual = include_str!("../../../docs/traffic.md");
+    let example = manual.split("```").find_map(|block| block.strip_prefix("toml")).expect("an example");
+    let plan = super::written(example, "").expect("a plan");
+    let seen = run(&plan);
+    assert_eq!(plan.objectives.iter().filter(|it| it.keeps(seen.value(&it.measure))).count(), 2);
+}
+
+#[test]
 fn a_scenario_about_traffic_is_about_the_workload_that_the_user_names() {
     let plan = load("rollout-by-preStop", &shop(), "traffic.frontend-external.rate=9/s").expect("a plan");
     let deployment = plan.traffic.servers[0].deployment;

@@ -73,6 +73,10 @@ fn each_timer_moves_its_part_of_the_shops_error_burst() {
     moves("node_lifecycle.grace_period=110s", &burst, 60.0);
     moves("pod.endpoint_propagation=32s", &|seen| seen.last_failure(NoEndpoint), 30.0);
     moves("elb.zone_detection=20s", &|seen| seen.first("traffic/left-dns"), -40.0);
+    // Without keep-alive pings, the callers' gRPC connections outlast all of that.
+    let stuck = shop_with("app_client.dead_after=480s");
+    stuck.has("traffic.error_burst", 475.0..495.0);
+    assert_eq!(stuck.first("traffic/connection-kept"), stuck.first("traffic/endpoint-removed"));
 }
 
 #[test]

@@ -53,7 +53,17 @@ pub(super) fn read(path: &Path, duration: SimDuration, errors: &mut Errors) -> O
 
 /// The seconds and the rate of a row, or the column that is wrong and why.
 fn point([time, rate]: [&str; 2], separator: u8, before: f64) -> Result<(f64, f64), (&'static str, String)> {
-    // Spreadsheets that separate by semicolons write decimal commas.
+    // Spreadsheets that separate by semicolons write decimal commas, and may group thousands by points.
+    let is_unclear = |cell: &str| {
+        cell.split_once('.').is_some_and(|(whole, rest)| whole != "0" && whole.len() <= 3 && rest.len() == 3)
+    };
+    let mut cells = [(TIMES[0], time), (RATES[0], rate)].into_iter();
+    if let Some((column, cell)) = cells.find(|(_, cell)| separator == b';' && is_unclear(cell)) {
+        return Err((
+            column,
+            format!("found {}, whose point may group thousands; leave it out, or write a decimal comma", quoted(cell)),
+        ));
+    }
     let number =
         |cell: &str| if separator == b';' { cell.replace(',', ".").parse().ok() } else { cell.parse::<f64>().ok() };
     let seconds = number(time).or_else(|| parse_duration(time).ok().map(SimDuration::as_secs_f64));

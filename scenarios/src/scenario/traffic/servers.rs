@@ -96,23 +96,21 @@ pub(super) fn complete(plan: &mut Plan, rates: &[f64]) {
         let more =
             Some(lacking.count()).filter(|more| *more > 0).map_or(String::new(), |more| format!(" and {more} more"));
         let value = plan.parameters.get(&format!("server.{key}")).expect("each of these keys has a parameter");
-        assume(
-            &mut plan.notes,
-            key,
-            format!("{value} for {}{more} (server.{key}); capacity depends on it", first.name),
-        );
+        assume(&mut plan.notes, key, format!("{value} for {}{more} (server.{key})", first.name));
     };
     note("service_time", |server| server.service_time.is_none());
     note("workers", |server| server.workers.is_none());
     note("cpu_per_request", |server| server.cpu_per_request.is_none());
+    note("request_bytes", |server| server.bytes.is_none());
 }
 
-/// Two keys need a companion in a Deployment that gets no requests.
+/// Checks the Deployments that get no requests, in which two keys need a companion.
 pub(super) fn check_unreached(file: &Fields, plan: &Plan, errors: &mut Errors) {
     let is_reached = |fields: &Fields| {
         plan.traffic.servers.iter().any(|server| describes(fields, &plan.deployments[server.deployment]))
     };
     for fields in tables(file, "deployments").iter().filter(|fields| !is_reached(fields)) {
+        law(fields, "service_time", errors);
         if fields.count("hpa_max").is_some() && !fields.has("load") {
             refuse(fields, "hpa_max", "an autoscaler on CPU needs the load of its pods: give the key load", errors);
         }

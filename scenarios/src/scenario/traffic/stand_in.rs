@@ -46,7 +46,7 @@ pub(crate) fn retarget(scenario: &mut Item, given: Option<&Item>, sets: &[Set]) 
     let (deployment, reference) = match given.filter(|given| given.get("deployments").is_some()) {
         Some(given) => {
             let Some(found) = deployment_behind(given, traffic) else { return };
-            let name = found.text("name").unwrap_or_default();
+            let Some(name) = found.text("name").filter(|name| !name.is_empty()) else { return };
             (name, format!("{}/{name}", found.text("namespace").unwrap_or("default")))
         }
         None if deployment_behind(scenario, traffic).is_some() => return,

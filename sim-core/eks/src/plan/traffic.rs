@@ -325,6 +325,11 @@ impl Traffic {
         self.servers.iter().flat_map(|server| &server.calls)
     }
 
+    /// Whether other workloads call a server over one long-lived connection each.
+    pub fn has_multiplexed_callers(&self, server: usize) -> bool {
+        self.calls().any(|call| call.to == server && call.client.connections == Reuse::Multiplexed)
+    }
+
     /// The load balancers that AWS runs: of an IngressGroup, the first entry stands for all.
     pub fn distinct_load_balancers(&self) -> impl Iterator<Item = &LoadBalancer> {
         let all = self.load_balancers.iter().enumerate();

@@ -78,7 +78,7 @@ pub(super) fn of_ingress(
 
 /// The load balancer of a Service, if it has one of AWS.
 pub(super) fn of_service(object: Part<'_>, remarks: &mut Remarks) -> Option<Balancer> {
-    let line = object.at("spec.type").filter(|kind| kind.node.text() == Some("LoadBalancer"))?.line();
+    let line = load_balancer_line(object, remarks)?;
     let mut reader = Reader { annotations: read(object, SERVICE), table: Table::new(line), remarks };
     let (kind, usually_ip) = match (object.text("spec.loadBalancerClass"), reader.text("type")) {
         (Some("eks.amazonaws.com/nlb"), _) | (_, Some("nlb-ip")) => ("nlb", true),
@@ -107,6 +107,16 @@ pub(super) fn of_service(object: Part<'_>, remarks: &mut Remarks) -> Option<Bala
     reader.time(idle, "idle_timeout", 1..=6_000);
     let wants_ip = reader.word("nlb-target-type", &["ip", "instance"]).map_or(usually_ip, |(word, _)| word == "ip");
     Some(reader.finish(kind, kind == "nlb" && wants_ip))
+}
+
+/// The line of a Service's type, if that is LoadBalancer.
+fn load_balancer_line(object: Part<'_>, remarks: &mut Remarks) -> Option<Line> {
+    const TYPES: [&str; 4] = ["ClusterIP", "NodePort", "LoadBalancer", "ExternalName"];
+    let (line, found) = (object.at("spec.type")?.line(), object.text("spec.type")?);
+    if !found.is_empty() && !TYPES.contains(&found) {
+        remarks.warn(line, format!("type: found {}; allowed: {}; taken as ClusterIP", quoted(found), TYPES.join(", ")));
+    }
+    (found == "LoadBalancer").then_some(line)
 }
 
 /// Turns annotations into keys. A value that AWS would refuse gets a warning, and the default holds.

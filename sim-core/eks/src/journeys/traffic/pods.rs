@@ -9,6 +9,7 @@ use crate::cause::Cause;
 use crate::event::{Event, Future, TrafficStep};
 use crate::ids::{NodeId, PodId};
 use crate::plan::traffic::OnSigterm;
+use crate::quantity::show_duration;
 use crate::record::Weight;
 use crate::stations::services::pod::{Containers, Object};
 use crate::stations::services::serving::{Gate, Prober, ServingPod};
@@ -118,9 +119,19 @@ impl World {
         if before == Endpoint::Ready && endpoint != Endpoint::Ready {
             let cause = self.trouble_of_server(server, Some(node));
             self.note_server(now, server, cause, "traffic/endpoint-removed", "is no longer a ready endpoint");
+            self.note_stuck_connections(now, server, node, cause);
         } else if before != Endpoint::Ready && endpoint == Endpoint::Ready && now > SimTime::ZERO {
             let cause = self.cluster.pods[pod.index()].story;
             self.note_server(now, server, cause, "traffic/endpoint-added", "becomes a ready endpoint");
+        }
+    }
+
+    /// Removing an endpoint steers new connections only, and a dead node closes none of the old ones.
+    fn note_stuck_connections(&mut self, now: SimTime, server: usize, node: NodeId, cause: Cause) {
+        if !self.cluster.nodes[node.index()].lives() && self.plan.traffic.has_multiplexed_callers(server) {
+            let limit = show_duration(self.plan.parameters.app_client.dead_after);
+            let what = format!("is dead, but gRPC callers keep an open connection to it for {limit}");
+            self.note_server(now, server, cause, "traffic/connection-kept", &what);
         }
     }
 
@@ -147,7 +158,7 @@ impl World {
         self.note_server(now, server, cause, "traffic/sigterm", "gets SIGTERM and closes its port");
     }
 
-    /// Notes what a pod does. Pods that only other pods call are a detail.
+    /// Notes what a pod does.
     pub(super) fn note_server(
         &mut self,
         now: SimTime,
@@ -157,9 +168,7 @@ impl World {
         what: &str,
     ) -> Cause {
         let traffic = &self.plan.traffic;
-        let is_front = traffic.sources.iter().any(|source| source.server == server);
-        let weight = if is_front { Weight::Step } else { Weight::Detail };
         let text = || format!("pod of {} {what}", traffic.servers[server].name);
-        self.probes.timeline.note(now, weight, cause, kind, server as u64, text)
+        self.probes.timeline.note(now, Weight::Step, cause, kind, server as u64, text)
     }
 }
