@@ -89,6 +89,7 @@ cold-scale-out variants failed requests a second
 cross-zone-bill variants request latency p50
 stale-targets variants failed requests a second
 flapping-health-checks variants failed requests a second
+botched-node-rollover traffic Requests a second
 dns-outage variants failed requests a second
 create-managed pods Number of pods
 create-fargate pods Number of pods

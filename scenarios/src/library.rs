@@ -310,6 +310,11 @@ static LIBRARY: &[BuiltIn] = &[
         "An NLB's health checks fail at random for ten minutes although its targets are well. What do users see, and do spare pods help?"
     ),
     built_in!(
+        "botched-node-rollover",
+        "A node rollover removes every node",
+        "The old nodes are terminated while the new ones cannot join, and a second attempt follows nine minutes later. How long are users without an answer?"
+    ),
+    built_in!(
         "dns-outage",
         "CoreDNS is gone",
         "Every replica of CoreDNS is gone for five minutes while all other pods stay Ready. Which requests still get their answer?"

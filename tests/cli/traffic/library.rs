@@ -65,6 +65,9 @@ fn incidents_have_their_shapes() {
     let [few, many] = columns("flapping-health-checks");
     few.has("traffic.failed.before", ..=0.0).has("traffic.availability.during", 0.5..0.99);
     many.has("traffic.failed", ..few.value("traffic.failed") / 2.0);
+    let [rollover] = columns("botched-node-rollover");
+    // Nine minutes until the second attempt, then the start of nodes and pods.
+    rollover.has("traffic.worst_minute", ..=0.0).has("traffic.error_burst", 560.0..900.0);
     let [new, kept] = columns("dns-outage");
     new.has("traffic.worst_minute", ..=0.0).has("traffic.error_burst", 280.0..330.0);
     kept.has("traffic.failed", ..=0.0);
@@ -87,22 +90,11 @@ fn a_rate_is_enough_for_every_built_in_scenario() {
 }
 
 #[test]
-fn explore() {
-    for scenario in scenarios::library().iter().take(47) {
-        let seen = run(&plan(scenario.name, "traffic.api.rate=2/s"));
-        let all: Vec<_> = seen
-            .0
-            .failed_requests
-            .iter()
-            .map(|f| (f.cause, f.count, f.first.as_secs_f64() as u64, f.last.as_secs_f64() as u64))
-            .collect();
-        println!(
-            "{} {:.4} {:.3} {all:?}",
-            scenario.name,
-            seen.value("traffic.availability"),
-            seen.value("traffic.latency.p99")
-        );
-    }
+fn load_balancers_keep_serving_while_the_control_plane_is_in_trouble() {
+    run(&plan("api-away", "traffic.api.rate=2/s")).has("traffic.failed", ..=0.0);
+    // All nodes turn NotReady, so the Service has no endpoint; the ALB keeps its pods.
+    run(&plan("sts-outage", "traffic.api.rate=2/s")).has("traffic.availability", 0.99..);
+    run(&plan("sts-outage", "traffic.api.rate=2/s; traffic.api.via=cluster-ip")).has("traffic.worst_minute", ..=0.0);
 }
 
 #[test]

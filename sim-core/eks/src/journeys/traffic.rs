@@ -6,6 +6,7 @@
 //! ```
 
 mod credentials;
+mod fail_open;
 mod faults;
 mod pods;
 mod readings;
@@ -61,6 +62,7 @@ impl World {
         self.note_surges(now);
         self.traffic_follows_nodes(now);
         self.traffic_follows_surroundings(now);
+        self.pod_targets_fail_open(now);
         self.note_load_balancers(now);
         self.note_failed_requests(now);
         self.controller_checks_gates(now, future);

@@ -120,6 +120,9 @@ impl World {
             let cause = self.trouble_of_server(server, Some(node));
             self.note_server(now, server, cause, "traffic/endpoint-removed", "is no longer a ready endpoint");
             self.note_stuck_connections(now, server, node, cause);
+            if !self.serving().pods.values().any(|other| (other.server, other.endpoint) == (server, Endpoint::Ready)) {
+                self.pod_targets_fail_open(now);
+            }
         } else if before != Endpoint::Ready && endpoint == Endpoint::Ready && now > SimTime::ZERO {
             let cause = self.cluster.pods[pod.index()].story;
             self.note_server(now, server, cause, "traffic/endpoint-added", "becomes a ready endpoint");

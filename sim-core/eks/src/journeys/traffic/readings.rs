@@ -71,6 +71,7 @@ impl World {
             self.serving().stories[server] = self.note_server(now, server, cause, "traffic/unready", what);
         }
         to_report.into_iter().for_each(|pod| self.kubelet_turns_to(now, pod, future));
+        dead.retain(|(pod, _)| self.cluster.pods[pod.index()].node.is_some_and(|node| self.kubelet_runs(node)));
         for (pod, server) in dead {
             let (cause, what) = (self.faults.latest, "answers its liveness probe too late, and is restarted");
             self.cluster.pods[pod.index()].story = self.note_server(now, server, cause, "traffic/restarted", what);

@@ -11,20 +11,21 @@ use sim_traffic::{BalancerId, Change, ServiceId};
 
 impl World {
     pub(super) fn traffic_follows_nodes(&mut self, now: SimTime) {
+        self.serving().keeps_unknown_nodes = self.node_targets_fail_open();
         (0..self.cluster.node_count()).for_each(|node| self.traffic_follows_node(now, NodeId(node)));
     }
 
     /// A node may have died, returned, or lost its watch.
     pub(crate) fn traffic_follows_node(&mut self, now: SimTime, node: NodeId) {
-        if self.serving.is_none() {
-            return;
-        }
+        let Some(serving) = &self.serving else { return };
         let host = &self.cluster.nodes[node.index()];
+        let is_well =
+            host.ready() == Some(Ready::True) || serving.keeps_unknown_nodes && host.ready() == Some(Ready::Unknown);
         let state = sim_traffic::Node {
             zone: sim_traffic::ZoneId(host.zone.0),
             reachable: host.has_network(),
             watching: host.lives() && self.kubelet_hears(node),
-            eligible: host.ready() == Some(Ready::True) && !host.takes_no_pods() && !self.is_micro_vm(node),
+            eligible: is_well && !host.takes_no_pods() && !self.is_micro_vm(node),
         };
         let before = self.serving().set_node(now, node, state);
         if state.reachable && before.is_some_and(|before| !before.reachable) {

@@ -27,6 +27,8 @@ pub(crate) struct Serving {
     pub used_milli_cpu: Vec<Option<u64>>,
     /// The faults that last, each with its step and its fact.
     pub faults: Vec<(u32, TrafficFault, Cause)>,
+    /// Whether nodes of unknown state stay instance targets.
+    pub keeps_unknown_nodes: bool,
     /// When metrics-server scrapes next.
     pub next_scrape: SimTime,
     /// By server: why a pod of it last stopped serving.
@@ -43,6 +45,8 @@ pub(crate) struct ServingPod {
     pub process: Process,
     pub endpoint: Endpoint,
     pub gate: Gate,
+    /// Whether it stays a target although it is not ready, for want of others.
+    pub fails_open: bool,
     pub readiness: Prober,
     pub liveness: Prober,
     /// The last reading of its CPU time.
@@ -84,6 +88,7 @@ impl Serving {
             servers,
             used_milli_cpu: vec![None; plan.traffic.servers.len()],
             faults: Vec::new(),
+            keeps_unknown_nodes: false,
             next_scrape,
             stories: vec![None; plan.traffic.servers.len()],
             controller: controller.map(|index| DeploymentId(index as u32)),
@@ -152,6 +157,7 @@ impl ServingPod {
             process: Process::Down,
             endpoint: Endpoint::Absent,
             gate,
+            fails_open: false,
             readiness: Prober::default(),
             liveness: Prober::default(),
             scraped: (now, SimDuration::ZERO),
