@@ -76,7 +76,7 @@ impl Table {
         self.rows.push(cells.into_iter().map(|cell| (Tone::Strong, cell)).collect());
     }
 
-    /// Adds a row, with a cell for each column.
+    /// Adds a row, with a cell for each column. A cell may have several lines.
     pub fn row(&mut self, cells: Vec<(Tone, String)>) {
         self.rows.push(cells);
     }
@@ -97,8 +97,8 @@ impl Table {
         let indent = if heading { 0 } else { INDENT };
         let room = |column: usize| if column == 0 { widths[0] + INDENT - indent } else { widths[column] };
         let parts = |(column, (_, cell)): (usize, &(Tone, String))| match heading || self.wrapped.contains(&column) {
-            true => wrap(cell, room(column)),
-            false => vec![cell.clone()],
+            true => cell.lines().flat_map(|line| wrap(line, room(column))).collect(),
+            false => cell.split('\n').map(str::to_owned).collect(),
         };
         let cells: Vec<Vec<String>> = row.iter().enumerate().map(parts).collect();
         let height = cells.iter().map(Vec::len).max().unwrap_or(0);
@@ -130,7 +130,7 @@ impl Table {
     /// word; where that is not enough, the widest column that wraps gives way, and then any.
     fn widths(&self, screen: usize) -> Vec<usize> {
         let room = screen.saturating_sub(INDENT + GAP * self.sides.len().saturating_sub(1));
-        let mut widths = self.wanted(width);
+        let mut widths = self.wanted(widest_line);
         if widths.iter().sum::<usize>() > room {
             widths = self.wanted(|heading| heading.split_whitespace().map(width).max().unwrap_or(0));
         }
@@ -153,11 +153,15 @@ impl Table {
                 let wanted = match self.headed && n == 0 {
                     true if column == 0 => heading(cell).saturating_sub(INDENT),
                     true => heading(cell),
-                    false => width(cell),
+                    false => widest_line(cell),
                 };
                 widths[column] = widths[column].max(wanted);
             }
         }
         widths
     }
+}
+
+fn widest_line(cell: &str) -> usize {
+    cell.lines().map(width).max().unwrap_or(0)
 }

@@ -26,6 +26,10 @@ pub fn size(arguments: &Size) -> Result<Ended, Failure> {
         let problem = "has no objective that a size could meet; add one: --set 'objectives.workload.recovery=<= 10m'";
         return Err(Failure::Usage(format!("{}: {problem}", arguments.scenario)));
     }
+    if base.creation.is_some() {
+        let problem = "creates its cluster, which has no monthly price before that; size it under another scenario";
+        return Err(Failure::Usage(format!("{}: {problem}", arguments.scenario)));
+    }
     let group = group(&base, arguments.group.as_deref())?;
     let growth = Growth { all: arguments.traffic_grows, single: arguments.load.clone() };
     let sizing =

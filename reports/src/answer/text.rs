@@ -51,9 +51,8 @@ fn rows(screen: &mut Screen, sheet: Sheet<'_>) {
         let is_last = part.end == sheet.columns.len();
         let remarks = sheet.major().map(|row| if is_last { sheet.remarks(row) } else { Vec::new() });
         let rows = layout.table(part).rows(screen.style);
-        // The heading and each row have a second line, which may be empty.
-        for (lines, remarks) in rows.chunks(2).zip(std::iter::once(Vec::new()).chain(remarks)) {
-            screen.text.extend(lines.concat().into_iter().filter(|line| !line.is_empty()).map(|line| line + "\n"));
+        for (lines, remarks) in rows.into_iter().zip(std::iter::once(Vec::new()).chain(remarks)) {
+            screen.text.extend(lines.into_iter().filter(|line| !line.is_empty()).map(|line| line + "\n"));
             remarks.iter().for_each(|remark| hanging(screen, Tone::Quiet, 6, remark));
         }
     }
@@ -112,18 +111,12 @@ impl Layout<'_> {
         let sides = part.clone().map(|at| if sheet.has_words(at) { Side::Left } else { Side::Right });
         let mut table = Table::new(&vec![Side::Left; before].into_iter().chain(sides).collect::<Vec<_>>());
         part.clone().filter(|at| sheet.has_words(*at)).for_each(|at| table.wrap(before + at - part.start));
-        let below = |lines: Vec<String>| {
-            vec![String::new(); before].into_iter().chain(lines).map(|line| (Tone::Quiet, line)).collect()
-        };
-        let (headings, wanted): (Vec<String>, _) = part.clone().map(|at| self.heading(at).into()).unzip();
+        let headings = part.clone().map(|at| self.heading(at).join("\n"));
         table.head([harmless(sheet.heading), String::new()].into_iter().take(before).chain(headings).collect());
-        table.row(below(wanted));
         for row in sheet.major() {
-            let cells = row.cells.get(part.clone()).unwrap_or_default();
-            let (figures, differences): (Vec<String>, _) = cells.iter().map(|cell| self.lines(cell).into()).unzip();
-            let tones = cells.iter().map(|cell| cell.outcome.map_or(Tone::Plain, tone_of));
-            table.row(name_and_verdict(row).into_iter().take(before).chain(tones.zip(figures)).collect());
-            table.row(below(differences));
+            let cells = row.cells.get(part.clone()).unwrap_or_default().iter();
+            let cells = cells.map(|cell| (cell.outcome.map_or(Tone::Plain, tone_of), self.lines(cell).join("\n")));
+            table.row(name_and_verdict(row).into_iter().take(before).chain(cells).collect());
         }
         table
     }
