@@ -40,6 +40,14 @@ fn no_capacity_calls_for_spare_nodes() {
 }
 
 #[test]
+fn a_node_group_that_the_pods_cannot_use_is_not_their_reason() {
+    let place = Place::new();
+    let batch = "[[cluster.node_groups]]\nname = 'batch'\ndesired = 12\ntaints = ['batch=true:NoSchedule']\n";
+    place.write("two.toml", &format!("{}{batch}", include_str!("../data/causes/capacity.toml")));
+    says(&answer(&place, "run two.toml --replications 1").1, &["why: node group general finds no capacity"]);
+}
+
+#[test]
 fn a_budget_that_allows_no_eviction_calls_for_a_looser_one() {
     is_explained_and_mended("budget", "refused by its disruption budget", "a looser disruption budget for web");
 }

@@ -2,7 +2,7 @@
 
 use super::chain::{self, brief, by_id, causes, leaderless, nodes_cut_off, percent, told};
 use super::{Reason, value};
-use sim_eks::plan::{Change, Deployment, Disturbance, Step, WorkloadKind};
+use sim_eks::plan::{Change, Deployment, Disturbance, Step, TaintEffect, WorkloadKind};
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{Fact, LastPod};
 use sim_eks::{Plan, Record};
@@ -247,7 +247,7 @@ fn why(plan: &Plan, record: &Record, pod: &LastPod, span: Span) -> Reason {
     // The pods of a StatefulSet also wait for those before them.
     let is_early = |fact: &&Fact| needs_nodes && span.until().saturating_since(fact.first) * 2 > span.took;
     let pinned = || own_fact(record, pod, span, "pod/bound-to-zone").filter(is_early);
-    match kept_by.or_else(pinned).or_else(|| obstacle(record, span)) {
+    match kept_by.or_else(pinned).or_else(|| obstacle(plan, record, pod, span)) {
         Some(fact) if span.stage == Stage::Room && fact.kind == "pod/no-service" => {
             let why = told(plan, record, fact);
             Reason::plain(format!("{}, so new nodes do not become Ready", why.cause)).resting_on(why.facts)
@@ -263,11 +263,21 @@ fn own_fact<'r>(record: &'r Record, pod: &LastPod, span: Span, kind: &str) -> Op
     span.facts(record).rfind(|fact| fact.kind == kind && names(fact))
 }
 
+/// Whether a fact is about a node group whose taints or labels keep a workload off.
+fn is_of_other_nodes(plan: &Plan, workload: &Deployment, fact: &Fact) -> bool {
+    let name = fact.text.strip_prefix("node group ").and_then(|rest| rest.split(' ').next());
+    let Some(group) = plan.cluster.node_groups.iter().find(|group| Some(&*group.name) == name) else { return false };
+    let tolerates = |key: &String| workload.tolerations.iter().any(|of| of.key.as_ref().is_none_or(|own| own == key));
+    group.taints.iter().any(|taint| taint.effect != TaintEffect::PreferNoSchedule && !tolerates(&taint.key))
+        || workload.node_selector.iter().any(|(key, value)| group.labels.get(key).is_some_and(|own| own != value))
+}
+
 /// The most telling fact of a stage. One that recurs through a third of it comes before one that is noted once; what recurs only
 /// briefly is no obstacle.
-fn obstacle(record: &Record, span: Span) -> Option<&Fact> {
+fn obstacle<'r>(plan: &Plan, record: &'r Record, pod: &LastPod, span: Span) -> Option<&'r Fact> {
+    let is_its = |fact: &&Fact| !workload(plan, pod).is_some_and(|workload| is_of_other_nodes(plan, workload, fact));
     let lasted = |fact: &&Fact| fact.last.min(span.until()).saturating_since(fact.first.max(span.from));
-    let longest = |kind: &&str| span.facts(record).filter(|fact| fact.kind == *kind).max_by_key(lasted);
+    let longest = |kind: &&str| span.facts(record).filter(|fact| fact.kind == *kind).filter(is_its).max_by_key(lasted);
     let found: Vec<&Fact> = span.stage.kinds().iter().filter_map(longest).collect();
     let is_shortage = |fact: &&&Fact| {
         fact.kind.ends_with("/no-capacity") && causes(record, fact).any(|cause| cause.kind == "capacity/short")
