@@ -2,7 +2,7 @@
 //!
 //! Few of some hundred parameters bear on one measure. So they are moved together, and only a group that moves the measure is
 //! halved and tried again (sequential bifurcation, Bettonvil and Kleijnen 1997). For each one that remains, the value that gives
-//! the drill's result is searched for, and run.
+//! the drill's result is searched for, and run. If none is enough alone, as with two timers that race, they are moved together.
 
 mod answer;
 mod scaling;
@@ -32,10 +32,10 @@ pub struct Calibration<'s> {
     pub measured: f64,
 }
 
-/// A parameter that moves the measure towards the drill's.
+/// A parameter that moves the measure towards the drill's, or several together.
 struct Explanation {
-    parameter: &'static Declaration,
-    /// The factors that were run, 1 among them, each with its result; the closest to the drill first.
+    influences: Vec<Influence>,
+    /// The factors of the first that were run, 1 among them, each with its result; the closest to the drill first.
     tries: Vec<(f64, Cell)>,
 }
 
@@ -46,9 +46,10 @@ const SCREENING: u32 = 4;
 const MATTERS: f64 = 0.25;
 /// Parameters whose value is searched for, of uncertain ones and of documented ones, and the steps of that search.
 const SEARCHED: [usize; 2] = [5, 2];
-const STEPS: usize = 4;
-/// The share of the gap that may remain.
+const STEPS: usize = 5;
+/// The share of the gap at which the search ends, and the share that an explanation may leave.
 const CLOSE: f64 = 0.1;
+const EXPLAINED: f64 = 0.2;
 
 impl Inquiry for Calibration<'_> {
     fn work(&self, study: &Study<'_>) -> Work {
@@ -71,7 +72,11 @@ impl Inquiry for Calibration<'_> {
             let (unsure, documented): (Vec<_>, Vec<_>) = found.into_iter().partition(|of| is_uncertain(of.parameter));
             let searched: Vec<_> =
                 unsure.into_iter().take(SEARCHED[0]).chain(documented.into_iter().take(SEARCHED[1])).collect();
-            explanations = runner.each(&searched, |influence| screen.search(influence, &model))?;
+            explanations = runner.each(&searched, |influence| screen.search(vec![*influence], &model))?;
+            explanations.retain(|of| self.gap_left(of, gap) <= 1.0 - MATTERS);
+            if explanations.len() > 1 && explanations.iter().all(|of| self.gap_left(of, gap) > EXPLAINED) {
+                explanations.push(screen.search(explanations.iter().map(|of| of.influences[0]).collect(), &model)?);
+            }
         }
         Ok(answer::answer(self, &findings, gap, explanations, study.answer("calibrate")))
     }
@@ -96,6 +101,12 @@ impl Calibration<'_> {
         Some(format!("{}={value}", parameter.path))
     }
 
+    /// The `--set` of each of some parameters: the first is multiplied by `factor`, the others as far in their own directions.
+    fn sets(&self, influences: &[Influence], factor: f64) -> Vec<String> {
+        let own = |of: &Influence| if of.factor == influences[0].factor { factor } else { 1.0 / factor };
+        influences.iter().filter_map(|of| self.set(of.parameter, own(of))).collect()
+    }
+
     /// The plan with some parameters multiplied, as far as their ranges allow; `None` if they do not go together.
     fn scaled(&self, group: &[&Declaration], factor: f64) -> Option<Arc<Plan>> {
         let mut parameters = self.plan.parameters.clone();
@@ -113,6 +124,11 @@ impl Calibration<'_> {
     fn agrees(&self, cell: &Cell) -> bool {
         let ends = cell.interval.or(cell.value.map(|value| [value; 2]));
         ends.is_some_and(|[low, high]| (low..=high).contains(&self.measured))
+    }
+
+    /// The share of a gap that an explanation leaves.
+    fn gap_left(&self, explanation: &Explanation, gap: f64) -> f64 {
+        self.distance(&explanation.tries[0].1) / gap.abs()
     }
 
     fn distance(&self, cell: &Cell) -> f64 {
@@ -167,13 +183,16 @@ impl Screen<'_> {
     }
 
     /// Narrows down the factor that closes the gap, by false position.
-    fn search(&self, influence: &Influence, model: &Cell) -> Result<Explanation, StudyError> {
-        let (asked, parameter) = (self.asked, influence.parameter);
+    fn search(&self, influences: Vec<Influence>, model: &Cell) -> Result<Explanation, StudyError> {
+        let asked = self.asked;
         let mut tries = vec![(1.0, model.clone())];
         // Factors, each with the share of the gap that it closes.
-        let (mut short, mut beyond, mut factor) = ((1.0, 0.0), None, influence.factor);
+        let (mut short, mut beyond, mut factor) = ((1.0, 0.0), None, influences[0].factor);
         for _ in 0..STEPS {
-            let Some(plan) = asked.scaled(&[parameter], factor) else { break };
+            let Ok(plan) = asked.source.variation(asked.scenario, &asked.sets(&influences, factor)).map(Arc::new)
+            else {
+                break;
+            };
             let findings = self.runner.one(&in_full(&plan, self.runner.study))?.findings;
             tries.push((factor, Cell::measured(&findings, &asked.measure)));
             let Some(closed) = asked.mean(&findings).map(|mean| 1.0 + (mean - asked.measured) / self.gap) else {
@@ -188,7 +207,7 @@ impl Screen<'_> {
             factor = short.0 + (beyond.0 - short.0) * (1.0 - short.1) / (beyond.1 - short.1);
         }
         tries.sort_by(|a, b| asked.distance(&a.1).total_cmp(&asked.distance(&b.1)));
-        Ok(Explanation { parameter, tries })
+        Ok(Explanation { influences, tries })
     }
 }
 

@@ -165,7 +165,7 @@ fn the_setting_that_explains_a_drill_gives_its_result() {
     let place = by_hand();
     let drill = "hand.toml --set nodes=9 --replications 1";
     let found = answer(&place, &format!("calibrate {drill} nodes.last_not_ready=100s"));
-    let set = found["explanations"][0].as_str().unwrap_or_else(|| panic!("{found}"));
+    let set = found["explanations"][0][0].as_str().unwrap_or_else(|| panic!("{found}"));
     let record = json(&place.run(&format!("run {drill} --set '{set}' --format json")).1);
     let measures = record["findings"]["total"].as_array().expect("measures");
     let mean = measures.iter().find(|of| of["name"] == "nodes.last_not_ready").and_then(|of| of["mean"].as_f64());

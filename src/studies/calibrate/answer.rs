@@ -1,6 +1,6 @@
 //! What `calibrate` says: how far off the model is, and the `--set` that would explain it.
 
-use super::{CLOSE, Calibration, Explanation, MATTERS, is_uncertain};
+use super::{Calibration, EXPLAINED, Explanation, is_uncertain};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
 use reports::{Answer, Cell, Column, Row, Sentence, set_flags, show_value};
 use serde_json::json;
@@ -17,38 +17,15 @@ pub(super) fn answer(
     mut found: Vec<Explanation>,
     empty: Answer,
 ) -> Answer {
-    let left = |of: &Explanation| asked.distance(&of.tries[0].1) / gap.map_or(1.0, f64::abs);
-    let explains = |of: &Explanation| left(of) <= 2.0 * CLOSE;
-    found.retain(|of| left(of) <= 1.0 - MATTERS);
+    let left = |of: &Explanation| asked.gap_left(of, gap.unwrap_or(1.0));
+    let explains = |of: &Explanation| left(of) <= EXPLAINED;
     // Of those that explain it, the uncertain one that has to change least is the likeliest.
     let rank = |of: &Explanation| if explains(of) { libm::log(of.tries[0].0).abs() } else { left(of) };
     found.sort_by(|a, b| rank(a).total_cmp(&rank(b)));
-    found.sort_by_key(|of| (!explains(of), !is_uncertain(of.parameter)));
-    let set = |of: &Explanation| asked.set(of.parameter, of.tries[0].0).unwrap_or_default();
-    let sets: Vec<String> = found.iter().filter(|of| explains(of)).map(set).collect();
+    found.sort_by_key(|of| (!explains(of), !of.is_uncertain()));
+    let sets: Vec<Vec<String>> = found.iter().filter(|of| explains(of)).map(|of| of.sets(asked)).collect();
     let mut sentences = comparison(asked, findings, gap);
-    sentences.extend(
-        gap.map(|_| match found.first().filter(|of| explains(of)) {
-            Some(of) if is_uncertain(of.parameter) => format!("explained by: {}", set_flags(&sets[..1])),
-            Some(_) => format!(
-                "no uncertain parameter explains it alone; check whether your cluster has {}",
-                set_flags(&sets[..1])
-            ),
-            None => "no parameter explains it alone, between a quarter and four times its value".to_owned(),
-        })
-        .map(|text| Sentence::answer(None, text)),
-    );
-    let row = |of: &Explanation| Row {
-        name: of.parameter.path.to_owned(),
-        cells: vec![
-            Cell::words(format!("{:?}", of.parameter.confidence).to_lowercase()),
-            Cell::figure(Unit::Count, of.tries[0].0, format!("× {:.2}", of.tries[0].0)),
-            of.tries[0].1.clone(),
-            Cell::figure(Unit::Share, 1.0 - left(of), format!("{:.0} %", 100.0 * (1.0 - left(of)))),
-        ],
-        why: Some(format!("{} {}", of.parameter.governs.trim(), set_flags(&[set(of)]))),
-        ..Row::default()
-    };
+    sentences.extend(gap.map(|_| conclusion(asked, found.first().filter(|of| explains(of)))));
     let columns = [
         ("confidence", "its default is"),
         ("factor", "changed by"),
@@ -66,10 +43,52 @@ pub(super) fn answer(
         named: named.map(|(name, value)| (name.to_owned(), value)).into(),
         heading: "parameter".to_owned(),
         columns: columns.map(|(name, heading)| Column::new(name, heading)).into(),
-        rows: found.iter().map(row).collect(),
+        rows: found.iter().map(|of| row(asked, of, 1.0 - left(of))).collect(),
         notes: vec!["Nothing was changed. One figure cannot tell parameters apart: take over a --set only where the drill's timeline bears it out.".to_owned()],
         pictures: responses(asked, &found).into_iter().chain(runs(asked, findings)).collect(),
         ..empty
+    }
+}
+
+fn conclusion(asked: &Calibration<'_>, best: Option<&Explanation>) -> Sentence {
+    let Some(best) = best else {
+        return Sentence::answer(None, "no parameter explains it between a quarter and four times its value");
+    };
+    let how = match &best.influences[..] {
+        [_] if best.is_uncertain() => "explained by:",
+        [_] => "no uncertain parameter explains it alone; check whether your cluster has",
+        _ => "no parameter explains it alone; these do together:",
+    };
+    Sentence::answer(None, format!("{how} {}", set_flags(&best.sets(asked))))
+}
+
+fn row(asked: &Calibration<'_>, explanation: &Explanation, explained: f64) -> Row {
+    let (confidence, governs) = match explanation.influences[..] {
+        [one] => (format!("{:?}", one.parameter.confidence).to_lowercase(), one.parameter.governs.trim()),
+        _ => (String::new(), "All of these at once."),
+    };
+    let (factor, simulated) = explanation.tries[0].clone();
+    let cells = vec![
+        Cell::words(confidence),
+        Cell::figure(Unit::Count, factor, format!("× {factor:.2}")),
+        simulated,
+        Cell::figure(Unit::Share, explained, format!("{:.0} %", 100.0 * explained)),
+    ];
+    let why = format!("{governs} {}", set_flags(&explanation.sets(asked)));
+    Row { name: explanation.name().to_owned(), cells, why: Some(why), ..Row::default() }
+}
+
+impl Explanation {
+    fn name(&self) -> &'static str {
+        if let [one] = self.influences[..] { one.parameter.path } else { "together" }
+    }
+
+    fn is_uncertain(&self) -> bool {
+        self.influences.iter().all(|of| is_uncertain(of.parameter))
+    }
+
+    fn sets(&self, asked: &Calibration<'_>) -> Vec<String> {
+        asked.sets(&self.influences, self.tries[0].0)
     }
 }
 
@@ -110,7 +129,7 @@ fn responses(asked: &Calibration<'_>, found: &[Explanation]) -> Option<Diagram> 
     let curve = |of: &Explanation| {
         let mut dots: Vec<Dot> = of.tries.iter().filter_map(|(factor, cell)| Dot::of(*factor, cell)).collect();
         dots.sort_by(|a, b| a.x.total_cmp(&b.x));
-        Curve::line(of.parameter.path, dots)
+        Curve::line(of.name(), dots)
     };
     Some(Diagram::Scatter(Scatter {
         title: format!("{}, as one parameter changes", heading(asked)),
