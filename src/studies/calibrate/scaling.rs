@@ -1,8 +1,7 @@
 //! A parameter's value, multiplied.
 
 use reports::significant;
-use sim_eks::quantity::{parse_duration, show_duration};
-use sim_kernel::SimDuration;
+use sim_eks::quantity::parse_duration;
 
 /// A value of a kind of parameter with its number, or all its times, multiplied and rounded to three digits; `None` if that
 /// changes nothing.
@@ -17,14 +16,11 @@ pub(super) fn scaled(text: &str, kind: &str, factor: f64) -> Option<String> {
     (scaled != text).then_some(scaled)
 }
 
-/// A word and the sign after it; multiplied, if the word is a time.
+/// A word and the sign after it; multiplied, if the word is a time. It is written in seconds, as a law takes no `5m57s`.
 fn time(word: &str, factor: f64) -> String {
     let (value, gap) = word.split_at(word.find(is_gap).unwrap_or(word.len()));
     match parse_duration(value) {
-        Ok(time) if value.ends_with(char::is_alphabetic) => {
-            let nanos = (rounded(time.as_secs_f64() * factor) * 1e9).round();
-            show_duration(SimDuration::from_nanos(nanos as u64)) + gap
-        }
+        Ok(time) if value.ends_with(char::is_alphabetic) => format!("{}s{gap}", rounded(time.as_secs_f64() * factor)),
         _ => word.to_owned(),
     }
 }
@@ -44,12 +40,12 @@ mod tests {
     #[test]
     fn times_are_multiplied_wherever_they_stand() {
         for (text, kind, wanted) in [
-            ("1m30s", "duration", Some("3m")),
-            ("lognormal(median 5ms, p95 8ms)", "law of durations", Some("lognormal(median 10ms, p95 16ms)")),
+            ("1m30s", "duration", Some("180s")),
+            ("lognormal(median 5ms, p95 8ms)", "law of durations", Some("lognormal(median 0.01s, p95 0.016s)")),
             (
                 "mixture(0.9: 2s, 0.1: uniform(1m, 3m))",
                 "law of durations",
-                Some("mixture(0.9: 4s, 0.1: uniform(2m, 6m))"),
+                Some("mixture(0.9: 4s, 0.1: uniform(120s, 360s))"),
             ),
             ("12", "count", Some("24")),
             ("0.25", "number", Some("0.5")),
