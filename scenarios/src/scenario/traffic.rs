@@ -159,7 +159,7 @@ fn check_objectives(file: &Fields, plan: &Plan, errors: &mut Errors) {
     }
 }
 
-/// Whoever sends traffic asks what becomes of it.
+/// A plan with traffic needs an objective about its requests.
 fn add_objective(plan: &mut Plan, errors: &mut Errors) {
     if plan.objectives.iter().any(|objective| is_about_requests(&objective.measure)) {
         return;

@@ -117,7 +117,7 @@ impl Decision {
         }
     }
 
-    /// The same for one of several plans of which the best is wanted. Whoever looks at many finds one that seems to meet by
+    /// The same for one of several plans of which the best is wanted. Among many, one may seem to meet by
     /// chance: so MET has its part of the 5 % among `met` plans, MISSED among `missed`.
     pub fn among(look: Look, objective: &Objective, findings: &Findings, met: u32, missed: u32) -> Decision {
         let shared_by = |plans: u32| {
