@@ -28,6 +28,17 @@ pub enum Change {
     PodImpaired(PodId, Impairment),
     /// The same for all present and future pods of a Service, on top of each pod's own impairment.
     ServiceImpaired(ServiceId, Impairment),
+    /// The CPU that a pod's server can use has changed, as when another process competes for it.
+    PodCpu(PodId, Option<u64>),
+    /// A pod's own network interface has changed. This affects requests to the pod, its calls and its health checks.
+    PodLink {
+        /// The pod.
+        pod: PodId,
+        /// Time added to each round trip.
+        delay: SimDuration,
+        /// The share of round trips that lose a packet; 1 cuts the pod off.
+        loss: f64,
+    },
     /// A zone has gone dark or come back. Nothing in a dark zone answers: pods, nodes, the nodes of load balancers.
     Zone {
         /// The zone.

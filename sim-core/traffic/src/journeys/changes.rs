@@ -11,6 +11,7 @@ use crate::ids::{GroupId, NodeId, PodId, ServerId, ServiceId, ZoneId};
 use crate::layout::TargetType;
 use crate::stations::balancer::BalancerState;
 use crate::stations::endpoints::Listed;
+use crate::stations::fabric::Path;
 use crate::stations::pool::Pool;
 use crate::stations::quota::Quota;
 use crate::stations::server::{Server, Workers};
@@ -31,9 +32,11 @@ impl Traffic {
             Change::Process(pod, process) => self.set_process(now, pod, process),
             Change::Endpoint(pod, endpoint) => self.set_endpoint(pod, endpoint),
             Change::PodImpaired(pod, impairment) => {
-                if let Some(server) = self.pods.get(&pod) {
-                    self.servers[server.index()].impairment = impairment;
-                }
+                self.change_server(pod, |server| server.impairment = impairment);
+            }
+            Change::PodCpu(pod, milli) => self.change_server(pod, |server| server.limit_cpu(now, milli)),
+            Change::PodLink { pod, delay, loss } => {
+                self.change_server(pod, |server| server.link = Path { round_trip: delay.min(DELAY_MAX), loss });
             }
             Change::ServiceImpaired(service, impairment) => self.services[service.index()].impairment = impairment,
             Change::Zone { zone, dark } => self.change_network(now, zone, |this| this.fabric.lit.set(zone, !dark)),
@@ -57,6 +60,12 @@ impl Traffic {
                 arrivals.set_rate(now, arrivals.curve, factor);
             }
             Change::Settled => self.settle(now),
+        }
+    }
+
+    fn change_server(&mut self, pod: PodId, change: impl FnOnce(&mut Server)) {
+        if let Some(server) = self.pods.get(&pod) {
+            change(&mut self.servers[server.index()]);
         }
     }
 
@@ -92,6 +101,7 @@ impl Traffic {
             life: 0,
             closed: SimTime::ZERO,
             impairment: Impairment::NONE,
+            link: Path::default(),
             workers: Workers::new(settings.workers),
             queue: VecDeque::new(),
             wake: SimTime::MAX,

@@ -263,12 +263,18 @@ impl Traffic {
             }
             _ => self.fabric.path_to_node(route.from, server.node)?,
         };
-        if server.process == Process::Gone { Err(Cause::PodGone) } else { Ok(path) }
+        if server.process == Process::Gone {
+            return Err(Cause::PodGone);
+        }
+        if server.link.loss >= 1.0 { Err(Cause::Network) } else { Ok(path.then(server.link)) }
     }
 
     /// Adds a round trip to a try's time on the network.
     #[inline(always)]
     pub(super) fn round_trip(&mut self, id: TryId, path: Path) {
+        let request = &self.tries[id].request;
+        let is_call = self.senders[request.flow.index()].call.is_some();
+        let path = if is_call { path.then(self.servers[request.client as usize].link) } else { path };
         let time =
             if path.loss > 0.0 { path.round_trip + self.retransmissions(id, path.loss) } else { path.round_trip };
         self.tries[id].travel += time;

@@ -24,6 +24,16 @@ impl Quota {
         Self { per_period_ns: limit_milli.clamp(10, 1 << 30) * (PERIOD_NS / 1000), period: 0, used_ns: 0 }
     }
 
+    /// Another limit, which has the same work still to do.
+    pub fn resized(self, now: SimTime, limit_milli: u64) -> Self {
+        let mut resized = Self::new(limit_milli);
+        if resized.per_period_ns == self.per_period_ns {
+            return self;
+        }
+        resized.reserve(now, self.unspent(now));
+        resized
+    }
+
     /// Reserves CPU time from `now` on, and returns how much later the work ends than without a limit.
     #[inline]
     pub fn reserve(&mut self, now: SimTime, cpu: SimDuration) -> SimDuration {

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use sim_kernel::{SimDuration, SimTime};
 
+use super::fabric::Path;
 use super::pool::Pool;
 use super::quota::Quota;
 use crate::change::{Impairment, Process};
@@ -21,6 +22,8 @@ pub struct Server {
     /// Peers know that the connections opened before this time are closed.
     pub closed: SimTime,
     pub impairment: Impairment,
+    /// What its own network interface adds to every path.
+    pub link: Path,
     pub workers: Workers,
     /// Tries that wait for a worker, and since when.
     pub queue: VecDeque<(SimTime, TryId)>,
@@ -45,6 +48,12 @@ impl Server {
     pub fn cpu_used(&self, now: SimTime) -> SimDuration {
         let unspent = self.quota.map_or(0, |quota| quota.unspent(now).as_nanos());
         SimDuration::from_nanos(self.cpu_reserved_ns.saturating_sub(unspent))
+    }
+
+    /// Sets another CPU limit. Work that has its CPU time reserved ends when it would have.
+    pub fn limit_cpu(&mut self, now: SimTime, milli: Option<u64>) {
+        let before = self.quota;
+        self.quota = milli.map(|milli| before.map_or(Quota::new(milli), |before| before.resized(now, milli)));
     }
 
     /// Ends the process, and returns its queue.

@@ -101,7 +101,7 @@ impl Dice {
         let number = self.0.below((PODS * SERVICES).into()) as u32;
         let (pod, service, zone) = (PodId(number), (number / PODS) as u16, node(number).zone);
         let share = self.pick(&[0.0, 0.0, 0.3, 1.0]);
-        vec![match self.0.below(20) {
+        vec![match self.0.below(22) {
             0..4 => return new_pod(number, service, self.pick(&[None, Some(300)])).into(),
             4..8 => Change::Process(pod, self.pick(&[Down, Serving, Closing, Frozen, Gone])),
             8..10 => Change::Endpoint(
@@ -120,6 +120,8 @@ impl Dice {
             16 => Change::Controller { balancer: BalancerId(0), works: self.flip() },
             17 => Change::ChecksFail(BalancerId(0), share),
             18 => Change::Rate(SourceId(0), 3.0 * share),
+            19 => Change::PodLink { pod, delay: ms(self.pick(&[0, 10])), loss: share },
+            20 => Change::PodCpu(pod, self.pick(&[None, Some(100), Some(2000)])),
             _ => Change::Settled,
         }]
     }
