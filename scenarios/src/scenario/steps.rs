@@ -1,29 +1,30 @@
 //! What fails and what is changed, and when, on the plan's own cluster.
 
+mod control_plane;
 mod disturbances;
+mod network;
+mod sequence;
+mod targets;
 
 use super::fields::{Errors, Fields, not_one_of};
-use super::network;
 use super::quantity::show_memory;
-use super::settings::{CONTROL_PLANE_ZONES, zone_names};
+use super::settings::CONTROL_PLANE_ZONES;
 use super::times;
 use super::tree::{Line, quoted};
 use super::variants::Column;
 use crate::problem::did_you_mean;
+use control_plane::{cut_off, member, storage};
+use network::{change_of_network, interface_loss, latency, loss, nat_loss, service_endpoint_loss, shift_cluster};
+use sequence::{keep_ranges, refuse_lost_rules, refuse_overlaps};
 use sim_eks::Parameters;
-use sim_eks::parameters::Value as _;
 use sim_eks::plan::{
-    AwsService, Change, Client, Cluster, Deployment, MemberChoice, NatGateway, NodeGroup, Note, NoteKind,
-    PartitionTarget, Step, StorageChange, StsTrouble, Webhook, WebhookTrouble, WorkloadClient, ZoneId,
+    Change, Client, Cluster, Deployment, NodeGroup, Note, NoteKind, Step, StsTrouble, Webhook, WebhookTrouble,
+    WorkloadClient,
 };
 use sim_eks::quantity::show_duration;
-use sim_kernel::{Law, SimDuration, SimTime};
-
-/// Beyond this loss TCP's pauses reach the times after which clients give a connection up, which is not modelled.
-const LOSS_MAX: f64 = 0.2;
-
-/// Beyond this latency a ping's round trip comes near the time for which a client waits for its answer.
-const LATENCY_MAX_S: f64 = 2.0;
+use sim_kernel::{SimDuration, SimTime};
+pub(crate) use targets::deployment;
+use targets::{daemon_set, instances, node_group, node_group_of, share, webhook, workload, zone};
 
 /// What steps refer to.
 pub(crate) struct Stage<'a> {
@@ -251,77 +252,6 @@ fn new_ami(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Ch
     found.map(|pool| Change::NewAmi { node_pool: Some(pool) })
 }
 
-fn shift_cluster(
-    fields: &Fields,
-    cluster: &Cluster,
-    lasts: Option<SimDuration>,
-    notes: &mut Vec<Note>,
-    errors: &mut Errors,
-) -> Option<Change> {
-    if !cluster.zonal_shift {
-        let place = errors.place(fields.line);
-        let text = "the cluster is not enabled for zonal shift; taken as enabled from here on".to_owned();
-        notes.push(Note { kind: NoteKind::Warning, place, field: fields.path.clone(), text });
-    }
-    Some(Change::ShiftCluster { zone: zone(fields, cluster, cluster.zones.len(), errors)?, lasts })
-}
-
-/// What people change in the VPC and in the ways to the API.
-fn change_of_network(fields: &Fields, stage: &Stage<'_>, notes: &mut Vec<Note>, errors: &mut Errors) -> Option<Change> {
-    let vpc = &stage.cluster.network;
-    match fields.variant {
-        "endpoint.access" => Some(Change::EndpointAccess { access: network::access(fields, vpc, notes, errors)? }),
-        "cluster.delete" => {
-            let name = fields.text("client")?;
-            let found = stage.clients.iter().position(|client| client.name == *name);
-            if found.is_none() {
-                let problem = not_one_of(name, stage.clients.iter().map(|client| client.name.as_str()));
-                errors.add(fields.line_of("client"), fields.field("client"), problem);
-            }
-            found.map(|client| Change::DeleteCluster { client })
-        }
-        kind => {
-            let (group, rule) = network::change_of_rule(fields, vpc, stage.clients, errors)?;
-            Some(Change::SecurityRule { group, rule, allow: kind == "security_group.allow" })
-        }
-    }
-}
-
-fn nat_loss(fields: &Fields, stage: &Stage<'_>, lasts: Option<SimDuration>, errors: &mut Errors) -> Option<Change> {
-    let cluster = stage.cluster;
-    let zone = match fields.text("zone") {
-        Some(_) => Some(zone(fields, cluster, cluster.zones.len(), errors)?),
-        None if fields.is_spoilt("zone") => return None,
-        None => None,
-    };
-    let gateways = &cluster.network.nat_gateways;
-    let is_meant = |nat: &NatGateway| zone.is_none_or(|zone| zone == nat.zone);
-    if !stage.column.finds(&cluster.network, |network| network.nat_gateways.iter().any(is_meant)) {
-        let names: Vec<&str> = gateways.iter().map(|nat| cluster.zones[nat.zone.index()].name.as_str()).collect();
-        let problem = match zone {
-            Some(zone) if !names.is_empty() => {
-                let here = &cluster.zones[zone.index()].name;
-                format!("there is no NAT gateway in {here}; there is one in {}", names.join(", "))
-            }
-            _ => "the VPC has no NAT gateway".to_owned(),
-        };
-        errors.add(fields.line_of("zone"), fields.field("zone"), problem);
-        return None;
-    }
-    Some(Change::NatLoss { zone, lasts })
-}
-
-/// The instances of a zone, of a node group, or of both; of all where neither is given.
-fn instances(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<(Option<ZoneId>, Option<usize>)> {
-    let has = |key: &str| fields.text(key).is_some() || fields.is_spoilt(key);
-    let at = has("zone").then(|| zone(fields, cluster, cluster.zones.len(), errors));
-    let group = has("node_group").then(|| node_group(fields, cluster, errors));
-    if at == Some(None) || group == Some(None) {
-        return None;
-    }
-    Some((at.flatten(), group.flatten()))
-}
-
 /// The instance type of a shortage, if it is one's alone; some node group must launch it.
 fn launched_type(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Option<String>> {
     let Some(name) = fields.text("instance_type") else { return (!fields.is_spoilt("instance_type")).then_some(None) };
@@ -334,252 +264,6 @@ fn launched_type(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Opt
         return None;
     }
     Some(Some(name.clone()))
-}
-
-fn interface_loss(
-    fields: &Fields,
-    cluster: &Cluster,
-    lasts: Option<SimDuration>,
-    errors: &mut Errors,
-) -> Option<Change> {
-    let zone = zone(fields, cluster, cluster.zones.len(), errors)?;
-    let zones = cluster.network.control_plane_zones();
-    if !zones.contains(&zone) {
-        let names: Vec<&str> = zones.iter().map(|zone| cluster.zones[zone.index()].name.as_str()).collect();
-        let here = &cluster.zones[zone.index()].name;
-        let problem = format!("no interface of EKS can lie in {here}: its subnets are in {}", names.join(", "));
-        errors.add(fields.line_of("zone"), fields.field("zone"), problem);
-        return None;
-    }
-    Some(Change::InterfaceLoss { zone, lasts })
-}
-
-fn service_endpoint_loss(
-    fields: &Fields,
-    stage: &Stage<'_>,
-    lasts: Option<SimDuration>,
-    errors: &mut Errors,
-) -> Option<Change> {
-    let name = fields.text("service")?;
-    let known = &stage.cluster.network.vpc_endpoints;
-    let found = AwsService::ALL.into_iter().find(|service| service.name() == name);
-    let own = &stage.cluster.network;
-    let is_known = |service| stage.column.finds(own, |network| network.vpc_endpoints.contains(&service));
-    let problem = match found {
-        Some(service) if is_known(service) => return Some(Change::ServiceEndpointLoss { service, lasts }),
-        None => not_one_of(name, AwsService::ALL.map(AwsService::name).into_iter()),
-        Some(_) if known.is_empty() => format!("found {}; the VPC has no endpoints", quoted(name)),
-        Some(_) => {
-            let names: Vec<&str> = known.iter().map(|service| service.name()).collect();
-            format!("found {}; the VPC has endpoints of {} only", quoted(name), names.join(", "))
-        }
-    };
-    errors.add(fields.line_of("service"), fields.field("service"), problem);
-    None
-}
-
-/// A rule can be taken only from a security group that has it, or gets it.
-fn refuse_lost_rules(steps: &[Written], cluster: &Cluster, errors: &mut Errors) {
-    let vpc = &cluster.network;
-    for written in steps {
-        let Change::SecurityRule { group, rule, allow: false } = &written.step.change else { continue };
-        let added = Change::SecurityRule { group: *group, rule: rule.clone(), allow: true };
-        let group = &vpc.security_groups[*group];
-        if !group.inbound.contains(rule) && !steps.iter().any(|other| other.step.change == added) {
-            let rules: Vec<String> = group.inbound.iter().map(|rule| quoted(&network::show_rule(rule, vpc))).collect();
-            let rules = if rules.is_empty() { "none".to_owned() } else { rules.join(", ") };
-            let problem = format!("{} has no such rule inbound; it has {rules}", group.name);
-            errors.add(written.line, format!("{}.rule", written.field), problem);
-        }
-    }
-}
-
-/// Who leaves the ranges of the public endpoint as they are, leaves them as the last change before has them.
-fn keep_ranges(steps: &mut [Written], cluster: &Cluster, notes: &mut Vec<Note>, errors: &Errors) {
-    let mut before = cluster.network.access.clone();
-    for written in steps {
-        let Change::EndpointAccess { access } = &mut written.step.change else { continue };
-        if written.keeps_ranges {
-            access.public_cidrs.clone_from(&before.public_cidrs);
-        }
-        if *access == before {
-            let place = errors.place(written.line);
-            let text = "EKS refuses an update that changes nothing".to_owned();
-            notes.push(Note { kind: NoteKind::Warning, place, field: written.field.clone(), text });
-        }
-        before.clone_from(access);
-    }
-}
-
-/// The zone of a control-plane member: `Some(None)` is the leader's.
-fn member(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Option<ZoneId>> {
-    match fields.text("zone").map(String::as_str) {
-        None if fields.is_spoilt("zone") => None,
-        None | Some("leader") => Some(None),
-        Some(_) => zone(fields, cluster, CONTROL_PLANE_ZONES, errors).map(Some),
-    }
-}
-
-/// The latency that an impaired zone adds, as a law of seconds.
-fn latency(fields: &Fields, errors: &mut Errors) -> Option<Law> {
-    let text = fields.text("latency")?;
-    let refusal = match Law::parse(text.trim()) {
-        Ok(law) if (0.0..=LATENCY_MAX_S).contains(&law.mean()) => return Some(law),
-        Ok(_) => format!("found {}; allowed is a mean of 0s to {LATENCY_MAX_S}s", quoted(text)),
-        Err(error) => error.to_string(),
-    };
-    errors.add(fields.line_of("latency"), fields.field("latency"), refusal);
-    None
-}
-
-/// The share of segments that an impaired zone loses.
-fn loss(fields: &Fields, errors: &mut Errors) -> Option<f64> {
-    let text = fields.text("loss")?;
-    let loss = percent(text).filter(|loss| (0.0..=LOSS_MAX).contains(loss));
-    if loss.is_none() {
-        let most = LOSS_MAX * 100.0;
-        let problem =
-            format!("found {}; wanted is a share such as \"3%\", 0% to {most}%; zone.cut_off loses all", quoted(text));
-        errors.add(fields.line_of("loss"), fields.field("loss"), problem);
-    }
-    loss
-}
-
-/// A share written in percent.
-fn percent(text: &str) -> Option<f64> {
-    let number = text.trim().strip_suffix('%')?.trim();
-    number.parse::<f64>().ok().map(|percent| percent / 100.0)
-}
-
-/// The members of etcd that are cut off.
-fn cut_off(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<PartitionTarget> {
-    let name = match fields.text("target").map(String::as_str) {
-        None if fields.is_spoilt("target") => return None,
-        None | Some("leader") => return Some(PartitionTarget::Leader),
-        Some("all") => return Some(PartitionTarget::All),
-        Some(name) => name,
-    };
-    let found = cluster.zone(name).filter(|zone| zone.index() < CONTROL_PLANE_ZONES);
-    if found.is_none() {
-        let zones = &cluster.zones[..CONTROL_PLANE_ZONES.min(cluster.zones.len())];
-        let problem =
-            format!("found {}; wanted is \"leader\", \"all\", or one of the zones {}", quoted(name), zone_names(zones));
-        errors.add(fields.line_of("target"), fields.field("target"), problem);
-    }
-    found.map(PartitionTarget::Zone)
-}
-
-/// What happens to the storage of etcd.
-fn storage(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<StorageChange> {
-    match fields.variant {
-        "etcd.slow_disk" => slow_disk(fields, cluster, errors),
-        "etcd.stalled_disk" => {
-            let member = disk(fields, cluster, errors)?;
-            fields.duration("lasts").map(|_| StorageChange::StalledDisk { member })
-        }
-        "etcd.fill" => Some(StorageChange::Fill {
-            per_second: *fields.count("per_second")? as u32,
-            object_bytes: *fields.count("object_bytes")? as u32,
-        }),
-        _ => Some(StorageChange::SpaceRepair),
-    }
-}
-
-fn slow_disk(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<StorageChange> {
-    let (member, fsync) = (disk(fields, cluster, errors), law(fields, errors));
-    if fields.has("fsync") && fields.has("times") {
-        let problem = "is given together with fsync; give one of the two";
-        errors.add(fields.line_of("times"), fields.field("times"), problem);
-        return None;
-    }
-    let times = match fields.count("times") {
-        Some(times) => *times as u32,
-        None if fields.is_spoilt("times") => return None,
-        None => 1,
-    };
-    Some(StorageChange::SlowDisk { member: member?, fsync: fsync?, times })
-}
-
-/// The member whose disk is meant.
-fn disk(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<MemberChoice> {
-    let name = fields.text("member")?;
-    match name.as_str() {
-        "leader" => return Some(MemberChoice::Leader),
-        "follower" => return Some(MemberChoice::Follower),
-        "first" => return Some(MemberChoice::Zone(ZoneId(0))),
-        _ => {}
-    }
-    let found = cluster.zone(name).filter(|zone| zone.index() < CONTROL_PLANE_ZONES);
-    if found.is_none() {
-        let names = zone_names(&cluster.zones[..CONTROL_PLANE_ZONES.min(cluster.zones.len())]);
-        let problem =
-            format!("found {}; wanted is \"leader\", \"follower\", or one of the zones {names}", quoted(name));
-        errors.add(fields.line_of("member"), fields.field("member"), problem);
-    }
-    found.map(MemberChoice::Zone)
-}
-
-/// The law of a slow disk's fsyncs, as one would set that of `etcd.slow_fsync`; `Some(None)` where none is given.
-fn law(fields: &Fields, errors: &mut Errors) -> Option<Option<Law>> {
-    let Some(text) = fields.text("fsync") else {
-        return (!fields.is_spoilt("fsync")).then_some(None);
-    };
-    let mut parameters = Parameters::default();
-    match parameters.set("etcd.slow_fsync", text) {
-        Ok(()) => Some(Some(parameters.etcd.slow_fsync)),
-        Err(why) => {
-            errors.add(fields.line_of("fsync"), fields.field("fsync"), why.to_string());
-            None
-        }
-    }
-}
-
-/// A share in percent, more than none and at most all.
-fn share(fields: &Fields, errors: &mut Errors) -> Option<f64> {
-    let Some(text) = fields.text("share") else {
-        return (!fields.is_spoilt("share")).then_some(1.0);
-    };
-    let share = percent(text).filter(|share| *share > 0.0 && *share <= 1.0);
-    if share.is_none() {
-        let problem = format!("found {}; wanted is a share such as \"60%\", above 0% and at most 100%", quoted(text));
-        errors.add(fields.line_of("share"), fields.field("share"), problem);
-    }
-    share
-}
-
-/// A zone by letter, by name, or `first`, among the first `among` of the plan's zones.
-fn zone(fields: &Fields, cluster: &Cluster, among: usize, errors: &mut Errors) -> Option<ZoneId> {
-    let name = fields.text("zone")?;
-    let found = cluster.zone(name).filter(|zone| zone.index() < among);
-    if found.is_none() {
-        let zones = &cluster.zones[..among.min(cluster.zones.len())];
-        let problem =
-            format!("found {}; the zones are {}, or \"first\" and \"second\"", quoted(name), zone_names(zones));
-        errors.add(fields.line_of("zone"), fields.field("zone"), problem);
-    }
-    found
-}
-
-/// The deployment that a change or a webhook means, by its name or its namespace and name.
-pub(crate) fn deployment(fields: &Fields, deployments: &[Deployment], errors: &mut Errors) -> Option<usize> {
-    let name = fields.text("deployment")?;
-    let full = |deployment: &Deployment| format!("{}/{}", deployment.namespace, deployment.name);
-    let meant: Vec<usize> = (0..deployments.len())
-        .filter(|&index| deployments[index].name == *name || full(&deployments[index]) == *name)
-        .collect();
-    let problem = match meant[..] {
-        [deployment] if deployments[deployment].control.job.is_some() => {
-            "is a Job; it is neither scaled nor updated".to_owned()
-        }
-        [deployment] => return Some(deployment),
-        [] => not_one_of(name, deployments.iter().map(|deployment| deployment.name.as_str())),
-        _ => {
-            let names: Vec<String> = meant.iter().map(|&index| full(&deployments[index])).collect();
-            format!("found {}, which is several: {}", quoted(name), names.join(", "))
-        }
-    };
-    errors.add(fields.line_of("deployment"), fields.field("deployment"), problem);
-    None
 }
 
 /// The growth of the memory that a deployment's pods use.
@@ -611,83 +295,6 @@ fn webhook_down(
     Some(Change::WebhookTrouble { webhook: webhook(fields, webhooks, errors)?, trouble, lasts })
 }
 
-/// The webhook that a step names.
-fn webhook(fields: &Fields, webhooks: &[Webhook], errors: &mut Errors) -> Option<usize> {
-    let name = fields.text("webhook")?;
-    let found = webhooks.iter().position(|webhook| webhook.name == *name);
-    if found.is_none() {
-        let problem = if webhooks.is_empty() {
-            format!("found {}; there are no webhooks", quoted(name))
-        } else {
-            not_one_of(name, webhooks.iter().map(|webhook| webhook.name.as_str()))
-        };
-        errors.add(fields.line_of("webhook"), fields.field("webhook"), problem);
-    }
-    found
-}
-
-/// The agents or the operator that a step names.
-fn workload(fields: &Fields, workloads: &[WorkloadClient], errors: &mut Errors) -> Option<usize> {
-    let name = fields.text("client")?;
-    let found = workloads.iter().position(|workload| workload.name == *name);
-    if found.is_none() {
-        let problem = if workloads.is_empty() {
-            format!("found {}; there are no agents and no operators", quoted(name))
-        } else {
-            not_one_of(name, workloads.iter().map(|workload| workload.name.as_str()))
-        };
-        errors.add(fields.line_of("client"), fields.field("client"), problem);
-    }
-    found
-}
-
-/// The DaemonSet that a step names: one of the file, or one of those that EKS brings.
-fn daemon_set(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<usize> {
-    let name = fields.text("daemon_set")?;
-    let found = cluster.daemon_sets.iter().position(|set| set.name == *name);
-    if found.is_none() {
-        let problem = not_one_of(name, cluster.daemon_sets.iter().map(|set| set.name.as_str()));
-        errors.add(fields.line_of("daemon_set"), fields.field("daemon_set"), problem);
-    }
-    found
-}
-
-/// The node group that a change means.
-fn node_group(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<usize> {
-    node_group_of(fields, cluster, "node group", |_| true, errors)
-}
-
-/// The node group that a step names, or the first or last of those that it can be about; `kind` is what these are called.
-fn node_group_of(
-    fields: &Fields,
-    cluster: &Cluster,
-    kind: &str,
-    fits: impl Fn(&NodeGroup) -> bool,
-    errors: &mut Errors,
-) -> Option<usize> {
-    let name = fields.text("node_group")?;
-    let fitting: Vec<usize> =
-        (0..cluster.node_groups.len()).filter(|index| fits(&cluster.node_groups[*index])).collect();
-    let named = cluster.node_groups.iter().position(|group| group.name == *name);
-    let found = named.or(match name.as_str() {
-        "first" => fitting.first().copied(),
-        "last" => fitting.last().copied(),
-        _ => None,
-    });
-    if let Some(found) = found.filter(|found| fitting.contains(found)) {
-        return Some(found);
-    }
-    let names = fitting.iter().map(|index| cluster.node_groups[*index].name.as_str());
-    let problem = match named {
-        Some(_) if fitting.is_empty() => format!("{} is no {kind}, and the cluster has none", quoted(name)),
-        Some(_) => format!("{} is no {kind}; the cluster has {}", quoted(name), names.collect::<Vec<_>>().join(", ")),
-        None if fitting.is_empty() => format!("found {}; the cluster has no {kind}", quoted(name)),
-        None => not_one_of(name, names),
-    };
-    errors.add(fields.line_of("node_group"), fields.field("node_group"), problem);
-    None
-}
-
 fn scale_node_group(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Change> {
     let node_group = node_group(fields, cluster, errors)?;
     let [desired, min, max] = ["desired", "min", "max"].map(|key| fields.count(key).map(|count| *count as u32));
@@ -708,51 +315,4 @@ fn scale_node_group(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> 
         return None;
     }
     Some(Change::ScaleNodeGroup { node_group, desired, min, max })
-}
-
-/// A thing that has failed cannot fail again before it returns: such a file means something else.
-fn refuse_overlaps(steps: &[Written], errors: &mut Errors) {
-    for (index, later) in steps.iter().enumerate() {
-        for earlier in &steps[..index] {
-            let (Some((what, from, until)), Some((same, start, end))) = (extent(&earlier.step), extent(&later.step))
-            else {
-                continue;
-            };
-            if what == same && start < until && from < end {
-                let time = |nanos| show_duration(SimDuration::from_nanos(nanos));
-                let back = if until == u64::MAX { "on".to_owned() } else { format!("to {}", time(until)) };
-                let problem = format!(
-                    "fails while {} has it failed already, at line {}: {} is gone from {} {back}, and this begins at {}",
-                    earlier.field,
-                    earlier.line.number,
-                    what.0,
-                    time(from),
-                    time(start),
-                );
-                errors.add(later.line, later.field.clone(), problem);
-                break;
-            }
-        }
-    }
-}
-
-/// What a fault takes away, and which of its kind.
-type Taken = (&'static str, usize);
-
-/// What a fault takes away, from when to when, in nanoseconds.
-fn extent(step: &Step) -> Option<(Taken, u64, u64)> {
-    let (what, which, lasts) = match &step.change {
-        Change::ZonePowerLoss { zone, lasts } => ("the zone's power", Some(zone.index()), lasts),
-        Change::ApiServerLoss { zone, lasts } => ("the zone's API server", zone.map(ZoneId::index), lasts),
-        Change::EtcdMemberLoss { zone, lasts } => ("the zone's etcd member", zone.map(ZoneId::index), lasts),
-        Change::StsTrouble { lasts, .. } => ("STS", Some(0), lasts),
-        Change::ZoneCut { zone, lasts, .. } => ("the zone's network", Some(zone.index()), lasts),
-        Change::WebhookTrouble { webhook, lasts, .. } => ("the webhook", Some(*webhook), lasts),
-        _ => return None,
-    };
-    // The leader moves on: a second loss takes another one.
-    let which = which?;
-    let start = step.at.as_nanos();
-    let end = lasts.map_or(u64::MAX, |lasts| start.saturating_add(lasts.as_nanos()));
-    Some(((what, which), start, end))
 }

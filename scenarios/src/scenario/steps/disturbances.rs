@@ -1,6 +1,7 @@
 //! Faults of what a cluster depends on, and of single nodes and pods.
 
-use super::{Stage, deployment, instances, share, webhook, zone};
+use super::Stage;
+use super::targets::{deployment, instances, share, webhook, zone};
 use crate::scenario::fields::{Errors, Fields, not_one_of};
 use crate::scenario::tree::quoted;
 use sim_eks::plan::{AwsService, Client, Disturbance, NodeChoice, PodChoice, ZoneId};

@@ -1,0 +1,153 @@
+//! Faults and changes of the VPC and of the network between zones.
+
+use super::Stage;
+use super::targets::{percent, zone};
+use crate::scenario::fields::{Errors, Fields, not_one_of};
+use crate::scenario::network;
+use crate::scenario::tree::quoted;
+use sim_eks::parameters::Value as _;
+use sim_eks::plan::{AwsService, Change, Cluster, NatGateway, Note, NoteKind};
+use sim_kernel::{Law, SimDuration};
+
+/// Beyond this loss TCP's pauses reach the times after which clients give a connection up, which is not modelled.
+const LOSS_MAX: f64 = 0.2;
+
+/// Beyond this latency a ping's round trip comes near the time for which a client waits for its answer.
+const LATENCY_MAX_S: f64 = 2.0;
+
+pub(super) fn shift_cluster(
+    fields: &Fields,
+    cluster: &Cluster,
+    lasts: Option<SimDuration>,
+    notes: &mut Vec<Note>,
+    errors: &mut Errors,
+) -> Option<Change> {
+    if !cluster.zonal_shift {
+        let place = errors.place(fields.line);
+        let text = "the cluster is not enabled for zonal shift; taken as enabled from here on".to_owned();
+        notes.push(Note { kind: NoteKind::Warning, place, field: fields.path.clone(), text });
+    }
+    Some(Change::ShiftCluster { zone: zone(fields, cluster, cluster.zones.len(), errors)?, lasts })
+}
+
+/// What people change in the VPC and in the ways to the API.
+pub(super) fn change_of_network(
+    fields: &Fields,
+    stage: &Stage<'_>,
+    notes: &mut Vec<Note>,
+    errors: &mut Errors,
+) -> Option<Change> {
+    let vpc = &stage.cluster.network;
+    match fields.variant {
+        "endpoint.access" => Some(Change::EndpointAccess { access: network::access(fields, vpc, notes, errors)? }),
+        "cluster.delete" => {
+            let name = fields.text("client")?;
+            let found = stage.clients.iter().position(|client| client.name == *name);
+            if found.is_none() {
+                let problem = not_one_of(name, stage.clients.iter().map(|client| client.name.as_str()));
+                errors.add(fields.line_of("client"), fields.field("client"), problem);
+            }
+            found.map(|client| Change::DeleteCluster { client })
+        }
+        kind => {
+            let (group, rule) = network::change_of_rule(fields, vpc, stage.clients, errors)?;
+            Some(Change::SecurityRule { group, rule, allow: kind == "security_group.allow" })
+        }
+    }
+}
+
+pub(super) fn nat_loss(
+    fields: &Fields,
+    stage: &Stage<'_>,
+    lasts: Option<SimDuration>,
+    errors: &mut Errors,
+) -> Option<Change> {
+    let cluster = stage.cluster;
+    let zone = match fields.text("zone") {
+        Some(_) => Some(zone(fields, cluster, cluster.zones.len(), errors)?),
+        None if fields.is_spoilt("zone") => return None,
+        None => None,
+    };
+    let gateways = &cluster.network.nat_gateways;
+    let is_meant = |nat: &NatGateway| zone.is_none_or(|zone| zone == nat.zone);
+    if !stage.column.finds(&cluster.network, |network| network.nat_gateways.iter().any(is_meant)) {
+        let names: Vec<&str> = gateways.iter().map(|nat| cluster.zones[nat.zone.index()].name.as_str()).collect();
+        let problem = match zone {
+            Some(zone) if !names.is_empty() => {
+                let here = &cluster.zones[zone.index()].name;
+                format!("there is no NAT gateway in {here}; there is one in {}", names.join(", "))
+            }
+            _ => "the VPC has no NAT gateway".to_owned(),
+        };
+        errors.add(fields.line_of("zone"), fields.field("zone"), problem);
+        return None;
+    }
+    Some(Change::NatLoss { zone, lasts })
+}
+
+pub(super) fn interface_loss(
+    fields: &Fields,
+    cluster: &Cluster,
+    lasts: Option<SimDuration>,
+    errors: &mut Errors,
+) -> Option<Change> {
+    let zone = zone(fields, cluster, cluster.zones.len(), errors)?;
+    let zones = cluster.network.control_plane_zones();
+    if !zones.contains(&zone) {
+        let names: Vec<&str> = zones.iter().map(|zone| cluster.zones[zone.index()].name.as_str()).collect();
+        let here = &cluster.zones[zone.index()].name;
+        let problem = format!("no interface of EKS can lie in {here}: its subnets are in {}", names.join(", "));
+        errors.add(fields.line_of("zone"), fields.field("zone"), problem);
+        return None;
+    }
+    Some(Change::InterfaceLoss { zone, lasts })
+}
+
+pub(super) fn service_endpoint_loss(
+    fields: &Fields,
+    stage: &Stage<'_>,
+    lasts: Option<SimDuration>,
+    errors: &mut Errors,
+) -> Option<Change> {
+    let name = fields.text("service")?;
+    let known = &stage.cluster.network.vpc_endpoints;
+    let found = AwsService::ALL.into_iter().find(|service| service.name() == name);
+    let own = &stage.cluster.network;
+    let is_known = |service| stage.column.finds(own, |network| network.vpc_endpoints.contains(&service));
+    let problem = match found {
+        Some(service) if is_known(service) => return Some(Change::ServiceEndpointLoss { service, lasts }),
+        None => not_one_of(name, AwsService::ALL.map(AwsService::name).into_iter()),
+        Some(_) if known.is_empty() => format!("found {}; the VPC has no endpoints", quoted(name)),
+        Some(_) => {
+            let names: Vec<&str> = known.iter().map(|service| service.name()).collect();
+            format!("found {}; the VPC has endpoints of {} only", quoted(name), names.join(", "))
+        }
+    };
+    errors.add(fields.line_of("service"), fields.field("service"), problem);
+    None
+}
+
+/// The latency that an impaired zone adds, as a law of seconds.
+pub(super) fn latency(fields: &Fields, errors: &mut Errors) -> Option<Law> {
+    let text = fields.text("latency")?;
+    let refusal = match Law::parse(text.trim()) {
+        Ok(law) if (0.0..=LATENCY_MAX_S).contains(&law.mean()) => return Some(law),
+        Ok(_) => format!("found {}; allowed is a mean of 0s to {LATENCY_MAX_S}s", quoted(text)),
+        Err(error) => error.to_string(),
+    };
+    errors.add(fields.line_of("latency"), fields.field("latency"), refusal);
+    None
+}
+
+/// The share of segments that an impaired zone loses.
+pub(super) fn loss(fields: &Fields, errors: &mut Errors) -> Option<f64> {
+    let text = fields.text("loss")?;
+    let loss = percent(text).filter(|loss| (0.0..=LOSS_MAX).contains(loss));
+    if loss.is_none() {
+        let most = LOSS_MAX * 100.0;
+        let problem =
+            format!("found {}; wanted is a share such as \"3%\", 0% to {most}%; zone.cut_off loses all", quoted(text));
+        errors.add(fields.line_of("loss"), fields.field("loss"), problem);
+    }
+    loss
+}
