@@ -6,6 +6,7 @@
 #[path = "../tests/traffic/rig.rs"]
 mod rig;
 
+use std::ops::Range;
 use std::time::Instant;
 
 use rig::*;
@@ -13,19 +14,25 @@ use sim_kernel::Law;
 use sim_traffic::*;
 
 const PODS: u32 = 99;
+/// Simulated seconds of one turn.
+const TURN: u64 = 20;
 
 fn main() {
     let seconds = std::env::args().find_map(|word| word.parse().ok()).unwrap_or(3600);
-    let (calm, facts) = run(cluster(), seconds, false);
-    let (zone_lost, _) = run(cluster(), seconds, true);
+    let mut runs =
+        [Run::of(cluster(), None), Run::of(cluster(), Some(seconds / 6)), Run::of(cluster().one_by_one(), None)];
+    // They take turns, so that the machine's other work slows all of them alike.
+    for start in (0..seconds).step_by(TURN as usize) {
+        runs.iter_mut().for_each(|run| run.advance(start..seconds.min(start + TURN)));
+    }
     let memory = number_in("/proc/self/status", "VmHWM:").map(|kib| kib * 1024.0 / 1e6);
-    let (plain, plain_facts) = run(cluster().one_by_one(), seconds, false);
+    let [(calm, facts), (zone_lost, _), (plain, plain_facts)] = runs.map(|run| run.finish(seconds));
     assert_eq!(facts, plain_facts, "both ways give the same facts");
     let figures = [
         ("calm, CPU s an hour", Some(calm), 15.0),
         ("a zone lost, CPU s an hour", Some(zone_lost), 25.0),
         ("calm, as a share of one by one", Some(calm / plain), 0.6),
-        ("peak memory of the process, MB", memory, 10.0),
+        ("peak memory of all three, MB", memory, 10.0),
     ];
     for (name, found, target) in figures {
         let Some(found) = found else { continue };
@@ -45,29 +52,45 @@ fn cluster() -> Traffic {
     start(layout, PODS)
 }
 
-/// Reads the traffic once a second, as a cluster does. Returns CPU seconds for each simulated hour, and the counts.
-fn run(mut traffic: Traffic, seconds: u64, loses_zone: bool) -> (f64, Counts) {
-    #[expect(clippy::disallowed_methods, reason = "wall time stands in where the system does not tell CPU time")]
-    let began = Instant::now();
-    let clock = || number_in("/proc/self/schedstat", "").map_or(began.elapsed().as_secs_f64(), |nanos| nanos / 1e9);
-    let before = clock();
-    for second in 0..seconds {
-        traffic.take_moments(at(second));
-        if loses_zone && second == seconds / 6 {
-            traffic.change(at(second), Change::Zone { zone: ZoneId(0), dark: true });
-        }
-        if loses_zone && second == seconds / 6 + 45 {
-            tell(
-                &mut traffic,
-                second,
-                (0..2 * PODS).step_by(3).map(|pod| Change::Endpoint(PodId(pod), Endpoint::Absent)),
-            );
-        }
+struct Run {
+    traffic: Traffic,
+    /// The second in which a zone goes dark.
+    zone_loss: Option<u64>,
+    cpu_seconds: f64,
+}
+
+impl Run {
+    fn of(traffic: Traffic, zone_loss: Option<u64>) -> Self {
+        Self { traffic, zone_loss, cpu_seconds: 0.0 }
     }
-    let counts = total(&mut traffic, seconds);
-    let spent = clock() - before;
-    println!("{} requests, {} retries, {} failed: {spent:.2} s", counts.sent, counts.retries, counts.failed());
-    (spent * 3600.0 / seconds as f64, counts)
+
+    /// Reads the traffic once a second, as a cluster does.
+    #[inline(never)]
+    fn advance(&mut self, seconds: Range<u64>) {
+        #[expect(clippy::disallowed_methods, reason = "wall time stands in where the system does not tell CPU time")]
+        let began = Instant::now();
+        let clock = || number_in("/proc/self/schedstat", "").map_or(began.elapsed().as_secs_f64(), |nanos| nanos / 1e9);
+        let before = clock();
+        for second in seconds {
+            match self.zone_loss.and_then(|lost| second.checked_sub(lost)) {
+                Some(0) => self.traffic.change(at(second), Change::Zone { zone: ZoneId(0), dark: true }),
+                Some(45) => {
+                    let pods = (0..2 * PODS).step_by(3).map(PodId);
+                    tell(&mut self.traffic, second, pods.map(|pod| Change::Endpoint(pod, Endpoint::Absent)));
+                }
+                _ => {}
+            }
+            self.traffic.take_moments(at(second + 1));
+        }
+        self.cpu_seconds += clock() - before;
+    }
+
+    /// CPU seconds for each simulated hour, and the counts.
+    fn finish(mut self, seconds: u64) -> (f64, Counts) {
+        let (counts, spent) = (total(&mut self.traffic, seconds), self.cpu_seconds);
+        println!("{} requests, {} retries, {} failed: {spent:.2} s", counts.sent, counts.retries, counts.failed());
+        (spent * 3600.0 / seconds as f64, counts)
+    }
 }
 
 /// The number that follows a label in a file.

@@ -30,6 +30,8 @@ pub enum Change {
     ServiceImpaired(ServiceId, Impairment),
     /// The CPU that a pod's server can use has changed, as when another process competes for it.
     PodCpu(PodId, Option<u64>),
+    /// A pod's answers take this much longer, without holding a worker, as behind a proxy that delays them.
+    PodDelay(PodId, SimDuration),
     /// A pod's own network interface has changed. This affects requests to the pod, its calls and its health checks.
     PodLink {
         /// The pod.
@@ -66,6 +68,10 @@ pub enum Change {
         /// The duration of a look-up that is answered.
         time: SimDuration,
     },
+    /// This share of look-ups is answered with an error (SERVFAIL), so that the client fails at once.
+    DnsErrors(f64),
+    /// Whether a balancer with a [`Capacity`](crate::Capacity) can grow, as it can at first.
+    CanGrow(BalancerId, bool),
     /// Whether a balancer's targets can be changed: its controller runs, and reaches the API server and the ELB API.
     Controller {
         /// The load balancer.

@@ -20,7 +20,7 @@ static LOGARITHMS: [f64; CELLS + 1] = {
 };
 
 /// What [`sim_kernel::Draw::exponential`] makes of a random word, to within 2e-6. Always above zero.
-#[inline]
+#[inline(always)]
 pub fn exponential(word: u64) -> f64 {
     let rest = !word | 1;
     let halvings = rest.leading_zeros();

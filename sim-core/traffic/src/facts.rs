@@ -24,6 +24,24 @@ impl Flow {
     pub fn total(&self) -> Counts {
         self.windows.iter().sum()
     }
+
+    /// Counts a new request, and returns its window.
+    #[inline(always)]
+    pub(crate) fn count_sent(&mut self, now: SimTime, length: SimDuration) -> (u32, &mut Counts) {
+        if self.windows.len() as u64 * length.as_nanos() <= now.as_nanos() {
+            self.open_windows(now, length);
+        }
+        let window = self.windows.len() - 1;
+        let counts = &mut self.windows[window];
+        counts.sent += 1;
+        (window as u32, counts)
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn open_windows(&mut self, now: SimTime, length: SimDuration) {
+        self.windows.resize_with((now.as_nanos() / length.as_nanos()) as usize + 1, Counts::default);
+    }
 }
 
 /// The sender of requests.
@@ -89,6 +107,22 @@ impl Counts {
         self.bytes += other.bytes;
         self.bytes_across_zones_balancer += other.bytes_across_zones_balancer;
         self.bytes_across_zones_cluster += other.bytes_across_zones_cluster;
+    }
+
+    /// Counts the bytes of a try by the zones of its start, its target and its pod.
+    #[inline(always)]
+    pub(crate) fn carry(&mut self, bytes: u32, [from, via, to]: [ZoneId; 3]) {
+        let bytes = u64::from(bytes);
+        self.bytes += bytes;
+        self.bytes_across_zones_balancer += bytes * u64::from(from != via);
+        self.bytes_across_zones_cluster += bytes * u64::from(via != to);
+    }
+
+    /// Counts a try's wait for a worker.
+    #[inline(always)]
+    pub(crate) fn wait(&mut self, time: SimDuration) {
+        self.queued += 1;
+        self.queued_us = self.queued_us.saturating_add(time.as_nanos() / 1000);
     }
 
     pub(crate) fn lose(&mut self, loss: Loss) {

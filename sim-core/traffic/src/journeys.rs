@@ -1,5 +1,6 @@
 //! Where the stations meet. All that can happen is a [`Step`] of a request or a [`Control`] around the requests.
 
+mod bulk;
 mod changes;
 mod connections;
 mod health_checks;
@@ -90,7 +91,7 @@ impl Traffic {
             Step::Resolved(id) => self.resolved(now, id),
             Step::Wake(server) => self.wake(now, server),
             Step::WorkerFree(server, life) => self.worker_free(now, server, life),
-            Step::Call(id) => self.call(now, id),
+            Step::Call(id) => self.call_in_bulk(now, id),
             Step::Answer(id) => self.answer_due(now, id),
             Step::Fail(id) => self.fail(now, id),
             Step::Deadline(flow) => self.deadline(now, flow),

@@ -20,7 +20,7 @@ pub struct Latencies {
 
 impl Latencies {
     /// Adds one value.
-    #[inline]
+    #[inline(always)]
     pub fn record(&mut self, value: SimDuration) {
         if self.count == 0 || value < self.min || value > self.max {
             self.cover(value, value);

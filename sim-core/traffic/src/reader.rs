@@ -62,9 +62,9 @@ impl<'a> Reader<'a> {
         let traffic = self.0;
         let of_flow = traffic.senders.iter().enumerate().filter_map(|(flow, sender)| {
             let front = sender.front.filter(|front| front.balancer == balancer)?;
+            let pools = &traffic.pools[sender.first_pool as usize..][..traffic.layout.sources[flow].clients as usize];
             let idle = |most: u32, timeout: SimDuration| -> usize {
-                let open =
-                    sender.pools.iter().map(|pool| pool.iter().filter(|one| traffic.now - one.idle_since < timeout));
+                let open = pools.iter().map(|pool| pool.iter().filter(|one| traffic.now - one.idle_since < timeout));
                 open.map(|open| open.take(most as usize).count()).sum()
             };
             let tries = traffic.tries.iter().filter(|(_, one)| one.request.flow.index() == flow);

@@ -8,5 +8,7 @@ pub mod pool;
 pub mod quota;
 pub mod sender;
 pub mod server;
+pub mod service;
 pub mod target_group;
 pub mod tries;
+pub mod workers;

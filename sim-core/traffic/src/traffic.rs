@@ -4,10 +4,11 @@
 //! connections. An answer that is due before the horizon is therefore certain, and is booked at once, without an
 //! event. This is exact because all effects of an answer carry their time (a connection is idle *from*, a worker is
 //! free *at*) or are sums. Whatever depends on order (a call, a failure, a retry) is a step in a calendar.
+//! `journeys/bulk.rs` takes this furthest, for tries to which nothing unusual happens.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sim_kernel::{Calendar, Law, RunKey, SimDuration, SimTime};
+use sim_kernel::{Calendar, RunKey, SimDuration, SimTime};
 
 use crate::change::{Change, Impairment};
 use crate::facts::{Caller, Flow, Moment};
@@ -19,8 +20,10 @@ use crate::stations::arrivals::Arrivals;
 use crate::stations::balancer::BalancerState;
 use crate::stations::endpoints::Endpoints;
 use crate::stations::fabric::Fabric;
+use crate::stations::pool::Pool;
 use crate::stations::sender::Sender;
 use crate::stations::server::Server;
+use crate::stations::service::{Handler, ServiceState};
 use crate::stations::target_group::{GroupState, TargetState};
 use crate::stations::tries::Tries;
 use crate::wheel::Wheel;
@@ -45,6 +48,8 @@ pub struct Traffic {
 
     pub(crate) arrivals: Vec<Arrivals>,
     pub(crate) senders: Vec<Sender>,
+    /// The idle connections of each client of a source, and of each pod for each of its calls.
+    pub(crate) pools: Vec<Pool>,
     pub(crate) tries: Tries,
     /// An eighth of the shortest time-out. Shorter work does not explain a time-out, and is not noted as a cause.
     pub(crate) notable_delay: SimDuration,
@@ -53,12 +58,15 @@ pub struct Traffic {
     /// The last change. A try sent since then still has the path that it was sent on.
     pub(crate) changed: SimTime,
     pub(crate) dns_loss: f64,
+    pub(crate) dns_errors: f64,
     pub(crate) dns_time: SimDuration,
     pub(crate) proxy_delay_max: SimDuration,
     pub(crate) services: Vec<ServiceState>,
     /// The Services whose endpoints have changed at this instant; all those changes make one version.
     pub(crate) unpublished: BTreeSet<ServiceId>,
     pub(crate) servers: Vec<Server>,
+    /// Whether a change of a node or a Service may have outdated [`Server::is_sound`].
+    pub(crate) needs_review: bool,
     pub(crate) pods: BTreeMap<PodId, ServerId>,
 
     pub(crate) balancers: Vec<BalancerState>,
@@ -69,16 +77,6 @@ pub struct Traffic {
 
     pub(crate) flows: Vec<Flow>,
     pub(crate) moments: Vec<(SimTime, Moment)>,
-}
-
-#[derive(Clone, Debug)]
-pub(crate) struct ServiceState {
-    pub endpoints: Endpoints,
-    pub impairment: Impairment,
-    /// The mean of its service time if that is exponential, which has a faster draw.
-    pub exponential_mean: Option<f64>,
-    /// The flow of its first call; the others follow.
-    pub first_flow: FlowId,
 }
 
 impl Traffic {
@@ -99,16 +97,19 @@ impl Traffic {
             ties: Vec::new(),
             arrivals: Vec::new(),
             senders: Vec::new(),
+            pools: Vec::new(),
             tries: Tries::default(),
             notable_delay: SimDuration::MAX,
             fabric: Fabric::new(&layout),
             changed: SimTime::ZERO,
             dns_loss: 0.0,
+            dns_errors: 0.0,
             dns_time: SimDuration::ZERO,
             proxy_delay_max: SimDuration::from_secs_f64(layout.network.proxy_delay.quantile(0.9999)),
             services: Vec::new(),
             unpublished: BTreeSet::new(),
             servers: Vec::new(),
+            needs_review: false,
             pods: BTreeMap::new(),
             balancers: layout.balancers.iter().map(BalancerState::new).collect(),
             groups: vec![GroupState::new(layout.zones); layout.groups.len()],
@@ -124,10 +125,11 @@ impl Traffic {
         Ok(traffic)
     }
 
-    /// Switches the shortcuts off: every answer and every end of a worker's job becomes an event. The results are the
-    /// same, to the last count; this is the reference that tests compare with.
+    /// Switches the shortcuts off: every try goes step by step, and every answer and every end of a worker's job is an
+    /// event. The results are the same, to the last count; this is the reference that tests compare with.
     #[must_use]
-    pub fn one_by_one(self) -> Self {
+    pub fn one_by_one(mut self) -> Self {
+        self.senders.iter_mut().for_each(|sender| sender.books_ahead = false);
         Self { is_one_by_one: true, ..self }
     }
 
@@ -160,17 +162,23 @@ impl Traffic {
     }
 
     fn add_flows(&mut self) {
-        let sources = (0..).map(SourceId).zip(&self.layout.sources);
-        let mut senders: Vec<_> =
-            sources.map(|(id, source)| (Caller::Source(id), Sender::of_source(&self.layout, source))).collect();
+        let (mut handlers, mut first_flow) = (Vec::new(), self.layout.sources.len());
+        for service in &self.layout.services {
+            handlers.push(Handler::new(service, FlowId(first_flow as u16)));
+            first_flow += service.calls.len();
+        }
+        let mut senders = Vec::new();
+        for (id, source) in (0..).map(SourceId).zip(&self.layout.sources) {
+            senders.push((
+                Caller::Source(id),
+                Sender::of_source(&self.layout, source, &handlers, self.pools.len() as u32),
+            ));
+            self.pools.resize_with(self.pools.len() + source.clients as usize, Pool::default);
+        }
         for (id, service) in (0..).map(ServiceId).zip(&self.layout.services) {
-            let (endpoints, first_flow) = (Endpoints::default(), FlowId(senders.len() as u16));
-            let law = &service.service_time;
-            let exponential_mean =
-                Some(law.mean()).filter(|&mean| mean > 0.0 && mean <= 1e9 && *law == Law::exponential(mean));
-            self.services.push(ServiceState { endpoints, impairment: Impairment::NONE, exponential_mean, first_flow });
+            self.services.push(ServiceState { endpoints: Endpoints::default(), impairment: Impairment::NONE });
             let calls = (0..).zip(&service.calls);
-            senders.extend(calls.map(|(index, call)| (Caller::Service(id), Sender::of_call(index, call))));
+            senders.extend(calls.map(|(index, call)| (Caller::Service(id), Sender::of_call(index, call, &handlers))));
         }
         for (caller, sender) in senders {
             let balancer = sender.front.map(|front| front.balancer);
@@ -189,6 +197,9 @@ impl Traffic {
         while let Some(service) = self.unpublished.pop_first() {
             self.services[service.index()].endpoints.publish(self.now, self.proxy_delay_max);
         }
+        if std::mem::take(&mut self.needs_review) {
+            (0..self.servers.len()).for_each(|server| self.review(server));
+        }
         self.start_reconciles(self.now);
         while let Some((at, control)) = self.controls.pop_until(now - TICK) {
             let first_cut = self.cuts.range(at..).next().copied().unwrap_or(SimTime::MAX);
@@ -203,7 +214,7 @@ impl Traffic {
         if std::mem::replace(&mut self.now, end) == end {
             return;
         }
-        self.horizon = if self.is_one_by_one { SimTime::ZERO } else { horizon };
+        self.horizon = horizon;
         loop {
             let arrivals = self.arrivals.iter().map(|arrivals| arrivals.next).zip(0..);
             let (arrival, source) = arrivals.min().unwrap_or((SimTime::MAX, 0));

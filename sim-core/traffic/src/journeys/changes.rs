@@ -14,7 +14,8 @@ use crate::stations::endpoints::Listed;
 use crate::stations::fabric::Path;
 use crate::stations::pool::Pool;
 use crate::stations::quota::Quota;
-use crate::stations::server::{Server, Workers};
+use crate::stations::server::Server;
+use crate::stations::workers::Workers;
 use crate::traffic::Traffic;
 
 /// Longer delays of links and look-ups count as this long, so that their sums cannot outrun the clock.
@@ -35,10 +36,14 @@ impl Traffic {
                 self.change_server(pod, |server| server.impairment = impairment);
             }
             Change::PodCpu(pod, milli) => self.change_server(pod, |server| server.limit_cpu(now, milli)),
+            Change::PodDelay(pod, delay) => self.change_server(pod, |server| server.delay = delay.min(DELAY_MAX)),
             Change::PodLink { pod, delay, loss } => {
                 self.change_server(pod, |server| server.link = Path { round_trip: delay.min(DELAY_MAX), loss });
             }
-            Change::ServiceImpaired(service, impairment) => self.services[service.index()].impairment = impairment,
+            Change::ServiceImpaired(service, impairment) => {
+                self.needs_review |=
+                    std::mem::replace(&mut self.services[service.index()].impairment, impairment) != impairment;
+            }
             Change::Zone { zone, dark } => self.change_network(now, zone, |this| this.fabric.lit.set(zone, !dark)),
             Change::Link { from, to, delay, loss } => self.change_network(now, to, |this| {
                 let ends = (from.unwrap_or(ZoneId::OUTSIDE), to);
@@ -49,6 +54,10 @@ impl Traffic {
                 (0..self.groups.len() as u16).for_each(|group| self.rebuild(now, GroupId(group)));
             }
             Change::Dns { loss, time } => (self.dns_loss, self.dns_time) = (loss, time.min(DELAY_MAX)),
+            Change::DnsErrors(share) => self.dns_errors = share,
+            Change::CanGrow(balancer, can) => {
+                self.balancers[balancer.index()].size.iter_mut().for_each(|size| size.can_grow = can);
+            }
             Change::Controller { balancer, works } => {
                 if std::mem::replace(&mut self.balancers[balancer.index()].controller_works, works) != works {
                     self.enqueue_groups(|group| group.balancer == balancer);
@@ -66,12 +75,15 @@ impl Traffic {
     fn change_server(&mut self, pod: PodId, change: impl FnOnce(&mut Server)) {
         if let Some(server) = self.pods.get(&pod) {
             change(&mut self.servers[server.index()]);
+            self.review(server.index());
         }
     }
 
     fn set_node(&mut self, now: SimTime, id: NodeId, node: Node) {
         assert!(node.zone.0 < self.layout.zones, "a node is in one of the layout's zones");
         let before = self.fabric.set_node(id, node);
+        self.needs_review |=
+            before.is_some_and(|before| (before.reachable, before.zone) != (node.reachable, node.zone));
         if before.is_some_and(|before| before.eligible) != node.eligible {
             self.enqueue_groups(|group| group.target_type != TargetType::Ip);
         }
@@ -102,20 +114,24 @@ impl Traffic {
             closed: SimTime::ZERO,
             impairment: Impairment::NONE,
             link: Path::default(),
+            delay: SimDuration::ZERO,
             workers: Workers::new(settings.workers),
             queue: VecDeque::new(),
+            booked: VecDeque::new(),
             wake: SimTime::MAX,
             quota: cpu_limit_milli.map(Quota::new),
-            pools: vec![Pool::default(); settings.calls.len()],
+            first_pool: self.pools.len() as u32,
+            is_sound: false,
             accepted: 0,
             in_flight: 0,
             cpu_reserved_ns: 0,
         });
+        self.pools.resize_with(self.pools.len() + settings.calls.len(), Pool::default);
     }
 
     fn set_process(&mut self, now: SimTime, pod: PodId, process: Process) {
         let Some(&id) = self.pods.get(&pod) else { return };
-        let Server { process: before, zone, node, .. } = self.servers[id.index()];
+        let Server { process: before, zone, node, service, first_pool, .. } = self.servers[id.index()];
         if before == process || before == Process::Gone {
             return;
         }
@@ -130,12 +146,15 @@ impl Traffic {
                     this.route.server == id && traffic.path_of(this.route).is_ok()
                 });
             }
+            self.pools[first_pool as usize..][..self.layout.services[service.index()].calls.len()]
+                .fill(Pool::default());
             for (_, queued) in self.servers[id.index()].exit(now) {
                 self.blame(queued, silence.unwrap_or(Cause::PodKilled), SimDuration::MAX);
                 self.tries.let_go(queued);
             }
         }
         self.servers[id.index()].process = process;
+        self.review(id.index());
     }
 
     fn set_endpoint(&mut self, pod: PodId, endpoint: Endpoint) {

@@ -12,6 +12,7 @@ use crate::ids::TryId;
 use crate::layout::{BalancerKind, Connections};
 use crate::stations::pool::{Connection, Pool, Route};
 use crate::stations::sender::{Front, Sender};
+use crate::stations::tries::Request;
 use crate::traffic::Traffic;
 
 impl Traffic {
@@ -36,14 +37,14 @@ impl Traffic {
     #[inline(never)]
     fn share_connection(&mut self, now: SimTime, id: TryId, dead_after: SimDuration) -> Option<Connection> {
         let stored = self.client_pool(id).take(now, 1)?;
-        let (kept, sender) = (Connection { idle_since: now, ..stored }, self.sender_of(id));
-        let is_silent = (sender.front.is_some() && self.fabric.path_to_balancer(kept.route.from).is_err())
-            || (!sender.is_proxied() && self.path_of(kept.route).is_err());
+        let (kept, sender) = (Connection::new(now, stored.opened, stored.route()), self.sender_of(id));
+        let is_silent = (sender.front.is_some() && self.fabric.path_to_balancer(kept.route().from).is_err())
+            || (!sender.is_proxied() && self.path_of(kept.route()).is_err());
         if !self.seems_open(now, id, &kept) || (is_silent && now - stored.idle_since >= dead_after) {
             return None;
         }
         let will_be_reset =
-            self.is_cut(&kept) || (!is_silent && !sender.is_proxied() && self.handshake(kept.route).is_err());
+            self.is_cut(&kept) || (!is_silent && !sender.is_proxied() && self.handshake(kept.route()).is_err());
         if !will_be_reset {
             self.client_pool(id).put(if is_silent { stored } else { kept });
         }
@@ -53,7 +54,7 @@ impl Traffic {
     #[inline(always)]
     fn seems_open(&self, now: SimTime, id: TryId, kept: &Connection) -> bool {
         let sender = self.sender_of(id);
-        if sender.client.connection_age_max.is_some_and(|age_max| now - kept.opened >= age_max) {
+        if now - kept.opened >= sender.age_limit {
             return false;
         }
         match sender.front {
@@ -62,7 +63,9 @@ impl Traffic {
             Some(front) if front.kind == BalancerKind::Network => self.pod_keeps(now, kept),
             Some(front) => self.balancer_and_pod_keep(now, front, kept),
             None => {
-                self.pod_keeps(now, kept) && (sender.call.is_some() || self.place_of_client(id).0 == kept.route.from)
+                let Request { flow, client, .. } = self.tries[id].request;
+                self.pod_keeps(now, kept)
+                    && (sender.call.is_some() || self.place_of(flow, client).0 == kept.route().from)
             }
         }
     }
@@ -74,14 +77,14 @@ impl Traffic {
 
     #[inline(always)]
     fn pod_keeps(&self, now: SimTime, kept: &Connection) -> bool {
-        let server = &self.servers[kept.route.server.index()];
+        let server = &self.servers[kept.route().server.index()];
         let keep_alive = self.layout.services[server.service.index()].keep_alive;
         kept.opened >= server.closed && keep_alive.is_none_or(|limit| now - kept.idle_since < limit)
     }
 
     #[inline(always)]
     fn is_cut(&self, kept: &Connection) -> bool {
-        self.targets.get(kept.route.target.index()).is_some_and(|target| kept.opened < target.cut)
+        self.targets.get(kept.route().target.index()).is_some_and(|target| kept.opened < target.cut)
     }
 
     /// An idle connection of a layer 7 balancer to a try's target. The balancer's nodes share them.
@@ -92,7 +95,11 @@ impl Traffic {
             if self.balancer_and_pod_keep(now, front, &kept) {
                 let this = &mut self.tries[id];
                 this.opened_behind = kept.opened;
-                return Some(Connection { route: Route { from: this.route.from, ..kept.route }, ..kept });
+                return Some(Connection::new(
+                    kept.idle_since,
+                    kept.opened,
+                    Route { from: this.route.from, ..kept.route() },
+                ));
             }
         }
     }
@@ -100,7 +107,7 @@ impl Traffic {
     /// Sends a try on an open connection to a pod.
     #[inline(always)]
     pub(super) fn reuse(&mut self, now: SimTime, id: TryId, kept: Connection) -> Result<(), Miss> {
-        self.tries[id].route = kept.route;
+        self.tries[id].route = kept.route();
         let (sender, idle) = (self.sender_of(id), now - kept.idle_since);
         let reset = |after, cause| Err(Miss::Fails(after, sender.sees(Symptom::Reset), cause));
         if self.is_cut(&kept) {
@@ -109,8 +116,8 @@ impl Traffic {
         if sender.front.is_some_and(|front| idle >= front.idle_timeout) {
             return reset(SimDuration::ZERO, Cause::IdleClosed);
         }
-        let path = self.path_of(kept.route).map_err(Miss::Silent)?;
-        if matches!(self.servers[kept.route.server.index()].process, Process::Down | Process::Closing) {
+        let path = self.path_of(kept.route()).map_err(Miss::Silent)?;
+        if matches!(self.servers[kept.route().server.index()].process, Process::Down | Process::Closing) {
             return reset(path.round_trip, Cause::PortClosed);
         }
         // The request and the server's FIN cross on the wire.
@@ -128,15 +135,15 @@ impl Traffic {
         self.counts(id).connections += 1;
         if matches!(self.sender_of(id).client.connections, Connections::Multiplexed { .. }) {
             let route = self.tries[id].route;
-            self.client_pool(id).put(Connection { idle_since: now, opened: now, route });
+            self.client_pool(id).put(Connection::new(now, now, route));
         }
     }
 
     #[inline(always)]
     pub(super) fn keep_client_connection(&mut self, at: SimTime, id: TryId) {
-        if matches!(self.sender_of(id).client.connections, Connections::Pooled { .. }) {
+        if self.sender_of(id).is_pooled() {
             let this = &self.tries[id];
-            let kept = Connection { idle_since: at, opened: this.opened, route: this.route };
+            let kept = Connection::new(at, this.opened, this.route);
             if !self.client_pool(id).put(kept) {
                 self.stop_booking_ahead(id);
             }
@@ -147,7 +154,7 @@ impl Traffic {
     pub(super) fn keep_target_connection(&mut self, at: SimTime, id: TryId) {
         if self.sender_of(id).is_proxied() {
             let this = &self.tries[id];
-            let kept = Connection { idle_since: at, opened: this.opened_behind, route: this.route };
+            let kept = Connection::new(at, this.opened_behind, this.route);
             if !self.targets[this.route.target.index()].pool.put(kept) {
                 self.stop_booking_ahead(id);
             }
@@ -166,11 +173,6 @@ impl Traffic {
 
     #[inline(always)]
     fn client_pool(&mut self, id: TryId) -> &mut Pool {
-        let request = &self.tries[id].request;
-        let sender = &mut self.senders[request.flow.index()];
-        match sender.call {
-            Some(call) => &mut self.servers[request.client as usize].pools[usize::from(call)],
-            None => &mut sender.pools[request.client as usize],
-        }
+        &mut self.pools[self.tries[id].request.pool as usize]
     }
 }

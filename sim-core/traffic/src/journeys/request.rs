@@ -11,7 +11,7 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 use super::routing::Miss;
 use super::{Step, TICK};
 use crate::facts::{Cause, Counts, Failure, Loss, Symptom};
-use crate::ids::{FlowId, TryId};
+use crate::ids::{FlowId, ServiceId, TryId};
 use crate::stations::pool::Route;
 use crate::stations::tries::{Phase, Request, Try, derived};
 use crate::traffic::Traffic;
@@ -22,18 +22,13 @@ impl Traffic {
     pub(super) fn send(&mut self, now: SimTime, id: TryId) {
         let this = &mut self.tries[id];
         let (key, flow) = (this.key, this.request.flow);
-        let (sender, windows) = (&mut self.senders[flow.index()], &mut self.flows[flow.index()].windows);
+        let sender = &mut self.senders[flow.index()];
         (this.phase, this.deadline, this.failure.at) = (Phase::Waiting, now + sender.timeout.0, sender.service);
         if this.request.attempt == 0 {
-            let length = self.layout.window.as_nanos();
-            while windows.len() as u64 * length <= now.as_nanos() {
-                windows.push(Counts::default());
-            }
-            this.request.window = windows.len() as u32 - 1;
-            windows[this.request.window as usize].sent += 1;
+            this.request.window = self.flows[flow.index()].count_sent(now, self.layout.window).0;
             sender.earn();
         } else {
-            windows[this.request.window as usize].retries += 1;
+            self.counts(id).retries += 1;
         }
         let outcome = self.route(now, id);
         self.routed(now, id, outcome);
@@ -146,9 +141,14 @@ impl Traffic {
     }
 
     /// Notes a delay with a try and with those that wait for it. A time-out is attributed to the longest delay.
-    pub(super) fn blame(&mut self, mut id: TryId, cause: Cause, delay: SimDuration) {
+    pub(super) fn blame(&mut self, id: TryId, cause: Cause, delay: SimDuration) {
+        self.blame_service(id, self.senders[self.tries[id].request.flow.index()].service, cause, delay);
+    }
+
+    /// The same for a delay at a Service that the try has called.
+    #[inline]
+    pub(super) fn blame_service(&mut self, mut id: TryId, at: ServiceId, cause: Cause, delay: SimDuration) {
         let delay_us = u32::try_from(delay.as_nanos().div_ceil(1000)).unwrap_or(u32::MAX);
-        let at = self.senders[self.tries[id].request.flow.index()].service;
         loop {
             let this = &mut self.tries[id];
             if this.phase != Phase::Waiting || delay_us <= this.blamed_us {
@@ -163,7 +163,7 @@ impl Traffic {
     }
 
     #[inline(always)]
-    fn watch_deadline(&mut self, flow: FlowId, id: TryId) {
+    pub(super) fn watch_deadline(&mut self, flow: FlowId, id: TryId) {
         let sender = &mut self.senders[flow.index()];
         if sender.deadlines.len() == sender.deadlines.capacity() {
             sender.deadlines.retain(|&(id, key)| self.tries.is_waiting(id, key));

@@ -13,17 +13,18 @@ use sim_kernel::{Draw, Purpose, SimDuration, SimTime};
 use super::TICK;
 use crate::change::Process;
 use crate::facts::{Cause, Symptom};
-use crate::ids::{NodeId, ServerId, ServiceId, TargetId, TryId, ZoneId};
+use crate::ids::{FlowId, NodeId, ServerId, ServiceId, TargetId, TryId, ZoneId};
 use crate::layout::{BalancerKind, Distribution, TargetType};
 use crate::stations::endpoints::{Listed, View};
 use crate::stations::fabric::Path;
 use crate::stations::pool::{Connection, Route};
 use crate::stations::sender::Front;
 use crate::stations::target_group::Backend;
+use crate::stations::tries::Try;
 use crate::traffic::Traffic;
 
-const TARGET: Purpose = Purpose::new("traffic/target");
-const ENDPOINT: Purpose = Purpose::new("traffic/endpoint");
+pub const TARGET: Purpose = Purpose::new("traffic/target");
+pub const ENDPOINT: Purpose = Purpose::new("traffic/endpoint");
 const PROXY: Purpose = Purpose::new("traffic/kube-proxy");
 const LOOK_UP: Purpose = Purpose::new("traffic/look-up");
 const LOSS: Purpose = Purpose::new("traffic/packet-loss");
@@ -69,6 +70,9 @@ impl Traffic {
     #[inline(never)]
     fn look_up(&mut self, id: TryId) -> Result<(), Miss> {
         self.tries[id].travel += self.dns_time;
+        if self.dns_errors > 0.0 && self.run.draw(LOOK_UP, self.tries[id].key, 1).chance(self.dns_errors) {
+            return Err(Miss::Fails(SimDuration::ZERO, Symptom::NameNotResolved, Cause::Dns));
+        }
         if self.dns_loss <= 0.0 {
             return Ok(());
         }
@@ -83,28 +87,34 @@ impl Traffic {
 
     #[inline(never)]
     pub(super) fn connect_to_cluster_ip(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
-        let (zone, node) = self.place_of_client(id);
-        let service = self.senders[self.tries[id].request.flow.index()].service;
-        let distribution = self.layout.services[service.index()].distribution;
-        let mut draw = self.run.draw(ENDPOINT, self.tries[id].key, 0);
-        let server = any_of(self.view(now, service, node).cluster(distribution, zone, node), &mut draw);
-        self.tries[id].route.from = zone;
+        let Try { key, request, .. } = self.tries[id];
+        let server = self.endpoint_for(now, key, request.flow, request.client);
+        self.tries[id].route.from = self.place_of(request.flow, request.client).0;
         self.connect(id, server.ok_or(Unconnected::Refused(Cause::NoEndpoint)))?;
         self.client_connected(now, id);
         Ok(())
     }
 
+    /// kube-proxy's choice for a new connection to a ClusterIP.
+    #[inline(never)]
+    pub(super) fn endpoint_for(&self, now: SimTime, key: u64, flow: FlowId, client: u32) -> Option<ServerId> {
+        let (zone, node) = self.place_of(flow, client);
+        let service = self.senders[flow.index()].service;
+        let distribution = self.layout.services[service.index()].distribution;
+        any_of(self.view(now, service, node).cluster(distribution, zone, node), &mut self.run.draw(ENDPOINT, key, 0))
+    }
+
     /// The zone and node of a client in the cluster. Each client of a source is on a node of its own, without pods.
-    pub(super) fn place_of_client(&self, id: TryId) -> (ZoneId, NodeId) {
-        let request = &self.tries[id].request;
-        if self.senders[request.flow.index()].call.is_some() {
-            let caller = &self.servers[request.client as usize];
+    #[inline(always)]
+    pub(super) fn place_of(&self, flow: FlowId, client: u32) -> (ZoneId, NodeId) {
+        if self.senders[flow.index()].call.is_some() {
+            let caller = &self.servers[client as usize];
             return (caller.zone, caller.node);
         }
         let zones = u32::from(self.layout.zones);
-        let (home, lit) = (ZoneId((request.client % zones) as u8), self.fabric.lit);
-        let zone = if lit.contains(home) { home } else { lit.cycled(request.client / zones).unwrap_or(home) };
-        (zone, NodeId(u32::MAX - request.client))
+        let (home, lit) = (ZoneId((client % zones) as u8), self.fabric.lit);
+        let zone = if lit.contains(home) { home } else { lit.cycled(client / zones).unwrap_or(home) };
+        (zone, NodeId(u32::MAX - client))
     }
 
     #[inline(always)]
@@ -142,7 +152,11 @@ impl Traffic {
 
     #[inline(always)]
     fn reach_balancer(&mut self, now: SimTime, id: TryId, front: Front, kept: Option<Connection>) -> Result<(), Miss> {
-        let address = kept.map_or_else(|| self.resolve_balancer(now, id, front.balancer), |kept| kept.route.from);
+        let Try { key, request, .. } = &self.tries[id];
+        let address = kept.map_or_else(
+            || self.resolve_balancer(now, *key, request.flow, request.client, front.balancer),
+            |kept| kept.route().from,
+        );
         self.tries[id].route.from = address;
         let Ok(path) = self.fabric.path_to_balancer(address) else {
             let client = &self.senders[self.tries[id].request.flow.index()].client;
@@ -161,10 +175,10 @@ impl Traffic {
     #[inline(always)]
     fn choose_target(&mut self, now: SimTime, id: TryId, front: Front) -> Result<TargetId, Miss> {
         let (this, group) = (&self.tries[id], front.group.index());
-        let mut draw = self.run.draw(TARGET, this.key, 0);
-        let chosen =
-            self.groups[group].choose(now, this.route.from, &self.layout.groups[group], &self.targets, &mut draw);
-        let target = chosen.ok_or_else(|| self.rejection(id, front, Cause::NoTarget))?;
+        let draw = || self.run.draw(TARGET, this.key, 0);
+        let chosen = self.groups[group].choose(now, this.route.from, &self.layout.groups[group], &self.targets, draw);
+        let (turn, target) = chosen.ok_or_else(|| self.rejection(id, front, Cause::NoTarget))?;
+        self.groups[group].take_turn(this.route.from, turn);
         self.tries[id].route.target = target;
         Ok(target)
     }
@@ -278,7 +292,7 @@ impl Traffic {
         let time =
             if path.loss > 0.0 { path.round_trip + self.retransmissions(id, path.loss) } else { path.round_trip };
         self.tries[id].travel += time;
-        if time > self.layout.network.round_trip_outside.max(self.layout.network.round_trip_across_zones) {
+        if time > self.fabric.usual_round_trip {
             self.blame(id, Cause::Network, time);
         }
     }

@@ -8,17 +8,14 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 
 use super::{Step, TICK};
 use crate::change::Process;
-use crate::exponential::exponential;
 use crate::facts::{Cause, Failure, Symptom};
 use crate::ids::{FlowId, ServerId, TryId};
-use crate::stations::tries::{Request, Try, derived};
+use crate::stations::service::Work;
+use crate::stations::tries::{Request, Try, key_of_call};
 use crate::traffic::Traffic;
 
-const WORK: Purpose = Purpose::new("traffic/work");
+pub const WORK: Purpose = Purpose::new("traffic/work");
 const FAN_OUT: Purpose = Purpose::new("traffic/fan-out");
-
-/// No request's own work takes longer (11 days), so that no slowdown can outrun the clock.
-const WORK_MAX_NS: i64 = 10_i64.pow(15);
 
 impl Traffic {
     #[inline(always)]
@@ -29,14 +26,15 @@ impl Traffic {
         if server.process == Process::Frozen {
             return self.blame(id, Cause::PodFrozen, SimDuration::MAX);
         }
-        (this.is_held, this.life) = (true, server.life);
+        (this.is_held, this.life, this.first_pool) = (true, server.life, server.first_pool);
         server.in_flight += 1;
         if server.queue.is_empty() && server.workers.take(now) {
             self.count_accepted(id);
-            self.work(now, id);
-        } else if server.queue.len() < self.layout.services[server.service.index()].queue as usize {
+            return self.work(now, id);
+        }
+        let (length, expected_wait) = server.waiting(now);
+        if length < self.layout.services[server.service.index()].queue as usize {
             server.queue.push_back((now, id));
-            let expected_wait = now - server.queue[0].0 + TICK;
             if server.queue.len() == 1 {
                 self.wake_at_first_end(server_id);
             }
@@ -53,12 +51,9 @@ impl Traffic {
         let route = self.tries[id].route;
         let server = &mut self.servers[route.server.index()];
         server.accepted += 1;
-        let (bytes, zone) = (u64::from(self.layout.services[server.service.index()].bytes), server.zone);
+        let (bytes, zone) = (self.layout.services[server.service.index()].bytes, server.zone);
         let via = self.targets.get(route.target.index()).map_or(route.from, |target| target.zone);
-        let counts = self.counts(id);
-        counts.bytes += bytes;
-        counts.bytes_across_zones_balancer += bytes * u64::from(route.from != via);
-        counts.bytes_across_zones_cluster += bytes * u64::from(via != zone);
+        self.counts(id).carry(bytes, [route.from, via, zone]);
     }
 
     /// A try has a worker.
@@ -78,25 +73,19 @@ impl Traffic {
     fn draw_work(&mut self, now: SimTime, id: TryId) -> SimDuration {
         let this = &mut self.tries[id];
         let server = &mut self.servers[this.route.server.index()];
-        let service = &self.layout.services[server.service.index()];
-        let state = &self.services[server.service.index()];
-        let (own, shared) = (server.impairment, state.impairment);
+        let (own, shared) = (server.impairment, self.services[server.service.index()].impairment);
         let mut draw = self.run.draw(WORK, this.key, 0);
-        let seconds = match state.exponential_mean {
-            Some(mean) => mean * exponential(draw.next_u64()),
-            None => service.service_time.sample(&mut draw),
-        };
-        let nanos = seconds * (1e9 * own.slowdown * shared.slowdown);
+        let Work { time, cpu } = self.senders[this.request.flow.index()].handler.draw_work([own, shared], &mut draw);
         let errors = own.errors + shared.errors - own.errors * shared.errors;
         if errors > 0.0 && draw.chance(errors) {
             this.error = Some(Failure { symptom: Symptom::Http500, cause: Cause::Application, at: server.service });
         }
-        let duration = |nanos: f64| SimDuration::from_nanos((nanos as i64).clamp(0, WORK_MAX_NS) as u64);
-        let (time, cpu) = (duration(nanos).max(TICK), duration(nanos * service.cpu_share));
         server.cpu_reserved_ns = server.cpu_reserved_ns.saturating_add(cpu.as_nanos());
         let pause = server.quota.as_mut().map_or(SimDuration::ZERO, |quota| quota.reserve(now, cpu));
-        if time >= self.notable_delay {
-            self.blame(id, Cause::Slow, time);
+        this.travel += server.delay;
+        let own_time = time + server.delay;
+        if own_time >= self.notable_delay {
+            self.blame(id, Cause::Slow, own_time);
         }
         if pause > SimDuration::ZERO {
             self.counts(id).throttled += 1;
@@ -106,6 +95,7 @@ impl Traffic {
     }
 
     /// Makes a try's next call, or replies if it has none left.
+    #[inline(never)]
     pub(super) fn call(&mut self, now: SimTime, id: TryId) {
         let Try { key, route, .. } = self.tries[id];
         if self.halted(&self.tries[id]).is_some() {
@@ -113,10 +103,12 @@ impl Traffic {
         }
         let Some((flow, count)) = self.next_call(id) else { return self.finish_calls(now, id) };
         self.tries[id].pending = count;
+        let pool = self.tries[id].first_pool + u32::from(self.tries[id].next_call - 1);
+        let request = Request { sent: now, window: 0, client: route.server.0, pool, parent: id, flow, attempt: 0 };
         for number in 0..count {
-            let request = Request { sent: now, window: 0, client: route.server.0, parent: id, flow, attempt: 0 };
-            let call = self.tries.add(derived(key, (u64::from(flow.0) + 1) << 16 | u64::from(number)), request);
-            self.send(now, call);
+            if let Some(answered) = self.send_first::<true>(now, key_of_call(key, flow, number), request) {
+                self.call_ended(answered, id, None);
+            }
         }
     }
 
@@ -133,7 +125,7 @@ impl Traffic {
             let one_more = fraction > 0.0 && self.run.draw(FAN_OUT, this.key, index.into()).chance(fraction);
             let count = fan_out as u16 + u16::from(one_more);
             if count > 0 {
-                return Some((FlowId(self.services[service].first_flow.0 + index), count));
+                return Some((FlowId(self.senders[this.request.flow.index()].handler.first_flow.0 + index), count));
             }
         }
     }
@@ -177,7 +169,7 @@ impl Traffic {
     #[inline(always)]
     fn release_worker(&mut self, at: SimTime, id: ServerId) {
         let server = &mut self.servers[id.index()];
-        if self.is_one_by_one || server.workers.are_many() {
+        if self.is_one_by_one {
             return self.steps.schedule(at, Step::WorkerFree(id, server.life));
         }
         server.workers.release_at(at);
@@ -222,9 +214,7 @@ impl Traffic {
             && self.servers[server.index()].workers.take(now)
         {
             self.servers[server.index()].queue.pop_front();
-            let counts = self.counts(id);
-            counts.queued += 1;
-            counts.queued_us = counts.queued_us.saturating_add((now - since).as_nanos() / 1000);
+            self.counts(id).wait(now - since);
             if now - since >= self.notable_delay {
                 self.blame(id, Cause::Queueing, now - since);
             }

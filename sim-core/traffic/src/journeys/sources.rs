@@ -24,7 +24,7 @@ impl Traffic {
         let cycle = SimDuration::from_secs_f64(think.mean().min(1e9)).max(*pace);
         for user in 0..source.clients {
             let at = SimTime::ZERO + draw.part_of(cycle);
-            let first = self.tries.add(key_of(id, user.into()), request_of(FlowId(id.0), user, at));
+            let first = self.tries.add(key_of(id, user.into()), self.request_of(FlowId(id.0), user, at));
             self.steps.schedule(at, Step::Send(first));
         }
     }
@@ -39,16 +39,16 @@ impl Traffic {
         }
     }
 
-    #[inline(always)]
+    #[inline(never)]
     pub(crate) fn arrive(&mut self, now: SimTime, id: SourceId) {
         let (source, arrivals) = (&self.layout.sources[id.index()], &mut self.arrivals[id.index()]);
         arrivals.count += 1;
         let mut draw = self.run.draw(ARRIVAL, id.0.into(), arrivals.count);
-        let client = draw.below(source.clients.into()) as u32;
+        let client = ((u128::from(draw.next_u64()) * u128::from(source.clients)) >> 64) as u32;
         let is_poisson = matches!(source.load, Load::Open { poisson: true, .. });
         arrivals.wait(now, if is_poisson { exponential(draw.next_u64()) } else { 1.0 });
-        let first = self.tries.add(key_of(id, arrivals.count), request_of(FlowId(id.0), client, now));
-        self.send(now, first);
+        let key = key_of(id, arrivals.count);
+        self.send_first::<false>(now, key, self.request_of(FlowId(id.0), client, now));
     }
 
     /// A request of a source has ended; in a closed loop, its user sends the next one.
@@ -56,15 +56,17 @@ impl Traffic {
     pub(super) fn user_continues(&mut self, now: SimTime, key: u64, ended: Request) {
         let Load::Closed { think, pace } = &self.layout.sources[ended.flow.index()].load else { return };
         let at = (now + think.duration(&mut self.run.draw(THINK, key, 0)).max(TICK)).max(ended.sent + *pace);
-        let next = self.tries.add(derived(key, 0), request_of(ended.flow, ended.client, at));
+        let next = self.tries.add(derived(key, 0), self.request_of(ended.flow, ended.client, at));
         self.steps.schedule(at, Step::Send(next));
+    }
+
+    #[inline(always)]
+    fn request_of(&self, flow: FlowId, client: u32, sent: SimTime) -> Request {
+        let pool = self.senders[flow.index()].first_pool + client;
+        Request { sent, window: 0, client, pool, parent: TryId::default(), flow, attempt: 0 }
     }
 }
 
 fn key_of(source: SourceId, number: u64) -> u64 {
     derived(0, u64::from(source.0) << 48 | number)
-}
-
-fn request_of(flow: FlowId, client: u32, sent: SimTime) -> Request {
-    Request { sent, window: 0, client, parent: TryId::default(), flow, attempt: 0 }
 }

@@ -10,7 +10,7 @@ use sim_kernel::{Purpose, SimTime};
 
 use super::{Control, TICK};
 use crate::facts::Moment;
-use crate::ids::{BalancerId, TryId, ZoneId};
+use crate::ids::{BalancerId, FlowId, ZoneId};
 use crate::traffic::Traffic;
 
 const DETECTION: Purpose = Purpose::new("traffic/zone-detection");
@@ -57,11 +57,17 @@ impl Traffic {
 
     /// One of the addresses in the client's cache, which it refreshes at a phase of its own.
     #[inline(never)]
-    pub(super) fn resolve_balancer(&self, now: SimTime, id: TryId, balancer: BalancerId) -> ZoneId {
-        let (key, request) = (self.tries[id].key, &self.tries[id].request);
+    pub(super) fn resolve_balancer(
+        &self,
+        now: SimTime,
+        key: u64,
+        flow: FlowId,
+        client: u32,
+        balancer: BalancerId,
+    ) -> ZoneId {
         let ttl = self.layout.balancers[balancer.index()].dns_ttl;
-        let lifetime = (ttl + self.layout.sources[request.flow.index()].dns_cache).max(TICK);
-        let phase = self.run.draw(CACHE, request.flow.0.into(), request.client.into()).part_of(lifetime);
+        let lifetime = (ttl + self.layout.sources[flow.index()].dns_cache).max(TICK);
+        let phase = self.run.draw(CACHE, flow.0.into(), client.into()).part_of(lifetime);
         let age_ns = (now + phase).as_nanos() % lifetime.as_nanos();
         let cached =
             self.balancers[balancer.index()].addresses_at(SimTime::from_nanos(now.as_nanos().saturating_sub(age_ns)));

@@ -54,6 +54,7 @@ impl BalancerState {
 /// The present capacity of a balancer that grows with its load. It never shrinks.
 #[derive(Clone, Debug)]
 pub struct Size {
+    pub can_grow: bool,
     rule: Capacity,
     per_second: f64,
     second: u64,
@@ -64,12 +65,20 @@ pub struct Size {
 
 impl Size {
     fn new(rule: Capacity) -> Self {
-        Self { rule, per_second: rule.initial, second: 0, carried: 0.0, peak: 0.0, grown: SimTime::ZERO }
+        Self {
+            can_grow: true,
+            rule,
+            per_second: rule.initial,
+            second: 0,
+            carried: 0.0,
+            peak: 0.0,
+            grown: SimTime::ZERO,
+        }
     }
 
     /// Takes one more request, if it has room in this second.
     pub fn admit(&mut self, now: SimTime) -> bool {
-        if now - self.grown >= self.rule.period {
+        if self.can_grow && now - self.grown >= self.rule.period {
             (self.per_second, self.grown) = (self.per_second.max(self.peak * self.rule.growth), now);
         }
         let second = now.as_nanos() / 1_000_000_000;

@@ -11,7 +11,7 @@ use crate::layout::{Layout, Network};
 const PLACES: usize = 16;
 
 /// A path that packets can take.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Path {
     pub round_trip: SimDuration,
     /// The share of round trips that lose a packet.
@@ -29,6 +29,8 @@ impl Path {
 pub struct Fabric {
     /// The zones that are not dark.
     pub lit: Zones,
+    /// The longest round trip of a healthy network.
+    pub usual_round_trip: SimDuration,
     links: Box<[Path; PLACES * PLACES]>,
     nodes: Vec<Option<Node>>,
 }
@@ -39,7 +41,8 @@ impl Fabric {
             let (from, to) = (ZoneId((index / PLACES) as u8), ZoneId((index % PLACES) as u8));
             Path { round_trip: healthy_round_trip(&layout.network, from, to), loss: 0.0 }
         }));
-        Self { lit: (0..layout.zones).map(ZoneId).collect(), links, nodes: Vec::new() }
+        let usual_round_trip = layout.network.round_trip_outside.max(layout.network.round_trip_across_zones);
+        Self { lit: (0..layout.zones).map(ZoneId).collect(), usual_round_trip, links, nodes: Vec::new() }
     }
 
     /// The path to a zone, or why there is none.
@@ -50,6 +53,18 @@ impl Fabric {
         }
         let path = self.links[from.index() * PLACES + to.index()];
         if path.loss >= 1.0 { Err(Cause::Network) } else { Ok(path) }
+    }
+
+    /// The round trip to a zone, if the path is healthy.
+    #[inline(always)]
+    pub fn healthy(&self, from: ZoneId, to: ZoneId) -> Option<SimDuration> {
+        self.if_healthy(self.links[from.index() * PLACES + to.index()]).filter(|_| self.lit.contains(to))
+    }
+
+    /// A path's round trip, unless it loses packets or takes unusually long.
+    #[inline(always)]
+    pub fn if_healthy(&self, path: Path) -> Option<SimDuration> {
+        (path.loss <= 0.0 && path.round_trip <= self.usual_round_trip).then_some(path.round_trip)
     }
 
     /// The path from outside to a load balancer's address.

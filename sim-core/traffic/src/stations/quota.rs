@@ -16,12 +16,19 @@ pub struct Quota {
     /// The last period with a reservation, and how much of it is reserved.
     period: u64,
     used_ns: u64,
+    /// The start of the last period into which work has spilled.
+    resumes: SimTime,
 }
 
 impl Quota {
     pub fn new(limit_milli: u64) -> Self {
         // The kernel's least quota is 1 ms.
-        Self { per_period_ns: limit_milli.clamp(10, 1 << 30) * (PERIOD_NS / 1000), period: 0, used_ns: 0 }
+        Self {
+            per_period_ns: limit_milli.clamp(10, 1 << 30) * (PERIOD_NS / 1000),
+            period: 0,
+            used_ns: 0,
+            resumes: SimTime::ZERO,
+        }
     }
 
     /// Another limit, which has the same work still to do.
@@ -47,15 +54,28 @@ impl Quota {
             let filled = (self.used_ns - 1) / self.per_period_ns;
             self.period = (self.period + filled).min(PERIOD_MAX);
             self.used_ns -= filled * self.per_period_ns;
+            self.resumes = SimTime::from_nanos(self.period * PERIOD_NS);
         }
         let in_last_period = self.used_ns.min(cpu.as_nanos()).min(PERIOD_NS);
         let end = (start + cpu.as_nanos()).max(self.period * PERIOD_NS + in_last_period);
         SimTime::from_nanos(end) - (now + cpu)
     }
 
+    /// Reserves CPU time from `now` on, if what is left of the present period holds it.
+    #[inline(always)]
+    pub fn reserve_without_pause(&mut self, now: SimTime, cpu: SimDuration) -> bool {
+        let present = now.as_nanos() / PERIOD_NS;
+        let used_ns = if self.period < present { 0 } else { self.used_ns } + cpu.as_nanos();
+        let fits = self.period <= present && used_ns <= self.per_period_ns;
+        if fits {
+            (self.period, self.used_ns) = (present, used_ns);
+        }
+        fits
+    }
+
     /// How long new work would wait for CPU time.
     pub fn backlog(&self, now: SimTime) -> SimDuration {
-        SimTime::from_nanos(self.period * PERIOD_NS).saturating_since(now)
+        self.resumes.saturating_since(now)
     }
 
     /// The CPU time that is reserved in periods that have not begun.
@@ -67,7 +87,7 @@ impl Quota {
     }
 
     pub fn clear(&mut self) {
-        (self.period, self.used_ns) = (0, 0);
+        (self.period, self.used_ns, self.resumes) = (0, 0, SimTime::ZERO);
     }
 }
 

@@ -4,29 +4,35 @@ use std::collections::VecDeque;
 
 use sim_kernel::SimDuration;
 
-use super::pool::Pool;
+use super::service::Handler;
 use crate::facts::Symptom;
 use crate::ids::{BalancerId, GroupId, ServiceId, TryId};
-use crate::layout::{Algorithm, BalancerKind, Call, Client, Entry, Layout, Source};
+use crate::layout::{Algorithm, BalancerKind, Call, Client, Connections, Entry, Layout, Load, Source};
 
 #[derive(Clone, Debug)]
 pub struct Sender {
     pub client: Client,
     pub service: ServiceId,
+    pub handler: Handler,
     pub front: Option<Front>,
     /// Which of its Service's calls this is; `None` for a source.
     pub call: Option<u16>,
     /// Whether its failure fails the request that made the call.
     pub required: bool,
-    /// The connections of each client of a source. Those of calls belong to the calling pods.
-    pub pools: Vec<Pool>,
+    /// Whether nobody waits for its answers to send something else.
+    pub is_open_loop: bool,
+    /// The pool of connections of a source's first client; the others follow. Those of calls belong to the pods.
+    pub first_pool: u32,
     /// The client's time-out or the balancer's idle time-out, whichever is shorter, and what the client sees then.
     pub timeout: (SimDuration, Symptom),
+    /// A connection is not reused once it has been idle for this long, or is this old.
+    pub idle_limit: SimDuration,
+    pub age_limit: SimDuration,
     /// Tries that may time out, with their keys, in the order of their deadlines. Many have ended already.
     pub deadlines: VecDeque<(TryId, u64)>,
     /// Whether a wake-up is scheduled for the first deadline or earlier.
     pub is_watching: bool,
-    /// Whether answers are booked without an event: not if routing depends on their order, nor in crowded pools.
+    /// Whether its tries go in bulk: not if routing depends on the order of answers, nor in crowded pools.
     pub books_ahead: bool,
     tokens: f64,
 }
@@ -40,14 +46,16 @@ pub struct Front {
     pub idle_timeout: SimDuration,
     /// Whether its choice of target depends on which requests have ended.
     pub counts_outstanding: bool,
+    /// Whether its own capacity is limited.
+    pub has_limit: bool,
 }
 
 impl Sender {
-    pub fn of_call(index: u16, call: &Call) -> Self {
-        Self { call: Some(index), required: call.required, ..Self::new(call.client, call.to, None) }
+    pub fn of_call(index: u16, call: &Call, handlers: &[Handler]) -> Self {
+        Self { call: Some(index), required: call.required, ..Self::new(call.client, call.to, None, handlers) }
     }
 
-    pub fn of_source(layout: &Layout, source: &Source) -> Self {
+    pub fn of_source(layout: &Layout, source: &Source, handlers: &[Handler], first_pool: u32) -> Self {
         let (service, front) = match source.entry {
             Entry::ClusterIp(service) => (service, None),
             Entry::Balancer(id) => {
@@ -59,30 +67,40 @@ impl Sender {
                     kind: balancer.kind,
                     idle_timeout: balancer.idle_timeout,
                     counts_outstanding: group.algorithm == Algorithm::LeastOutstanding,
+                    has_limit: balancer.capacity.is_some(),
                 };
                 (group.service, Some(front))
             }
         };
-        Self { pools: vec![Pool::default(); source.clients as usize], ..Self::new(source.client, service, front) }
+        let is_open_loop = matches!(source.load, Load::Open { .. });
+        Self { is_open_loop, first_pool, ..Self::new(source.client, service, front, handlers) }
     }
 
-    fn new(client: Client, service: ServiceId, front: Option<Front>) -> Self {
+    fn new(client: Client, service: ServiceId, front: Option<Front>, handlers: &[Handler]) -> Self {
         let timeout = match front.filter(|front| front.idle_timeout < client.timeout) {
             Some(front) if front.kind.routes_requests() => (front.idle_timeout, Symptom::Http504),
             Some(front) => (front.idle_timeout, Symptom::Reset),
             None => (client.timeout, Symptom::Timeout),
         };
+        let idle_limit = match client.connections {
+            Connections::Pooled { idle_max: 0, .. } => SimDuration::ZERO,
+            Connections::Pooled { idle_timeout, .. } => idle_timeout,
+            _ => SimDuration::MAX,
+        };
         let tokens = client.budget.map_or(0.0, |budget| budget.burst);
-        let (pools, deadlines) = Default::default();
         Self {
             client,
             service,
+            handler: handlers[service.index()].clone(),
             front,
             call: None,
             required: true,
-            pools,
+            is_open_loop: false,
+            first_pool: 0,
             timeout,
-            deadlines,
+            idle_limit: front.map_or(idle_limit, |front| front.idle_timeout.min(idle_limit)),
+            age_limit: client.connection_age_max.unwrap_or(SimDuration::MAX),
+            deadlines: VecDeque::new(),
             is_watching: false,
             books_ahead: front.is_none_or(|front| !front.counts_outstanding),
             tokens,
@@ -93,6 +111,11 @@ impl Sender {
     #[inline]
     pub fn is_proxied(&self) -> bool {
         self.front.is_some_and(|front| front.kind.routes_requests())
+    }
+
+    #[inline]
+    pub fn is_pooled(&self) -> bool {
+        matches!(self.client.connections, Connections::Pooled { .. })
     }
 
     #[inline]

@@ -5,42 +5,109 @@ use std::collections::VecDeque;
 use sim_kernel::{SimDuration, SimTime};
 
 use super::fabric::Path;
-use super::pool::Pool;
 use super::quota::Quota;
+use super::service::{Handler, Work};
+use super::workers::Workers;
 use crate::change::{Impairment, Process};
 use crate::ids::{NodeId, PodId, ServiceId, TryId, ZoneId};
 
+/// The fields that every request needs come first, to share cache lines.
 #[derive(Clone, Debug)]
+#[repr(C, align(64))]
 pub struct Server {
-    pub pod: PodId,
-    pub service: ServiceId,
-    pub node: NodeId,
+    /// Whether it serves, can be reached, and has no fault.
+    pub is_sound: bool,
     pub zone: ZoneId,
-    pub process: Process,
     /// Counts the ends of its process, so that work from an earlier life can be told apart.
     pub life: u16,
+    pub in_flight: u32,
+    /// The pool of connections for its Service's first call; the others follow.
+    pub first_pool: u32,
+    pub service: ServiceId,
+    pub process: Process,
     /// Peers know that the connections opened before this time are closed.
     pub closed: SimTime,
+    pub accepted: u64,
+    pub cpu_reserved_ns: u64,
+    pub workers: Workers,
+    pub quota: Option<Quota>,
+    /// Tries that wait for a worker, and since when.
+    pub queue: VecDeque<(SimTime, TryId)>,
+    /// Tries ahead of those, whose workers are booked: since and until when they wait. Some no longer do.
+    pub booked: VecDeque<(SimTime, SimTime)>,
+    /// When it will next look at its queue; [`SimTime::MAX`] if no wake-up is scheduled.
+    pub wake: SimTime,
+    pub pod: PodId,
+    pub node: NodeId,
     pub impairment: Impairment,
     /// What its own network interface adds to every path.
     pub link: Path,
-    pub workers: Workers,
-    /// Tries that wait for a worker, and since when.
-    pub queue: VecDeque<(SimTime, TryId)>,
-    /// When it will next look at its queue; [`SimTime::MAX`] if no wake-up is scheduled.
-    pub wake: SimTime,
-    pub quota: Option<Quota>,
-    /// Its connections for each of its Service's calls.
-    pub pools: Vec<Pool>,
-    pub accepted: u64,
-    pub in_flight: u32,
-    pub cpu_reserved_ns: u64,
+    /// Added to each of its answers.
+    pub delay: SimDuration,
+}
+
+/// A try's booked time with a worker.
+#[derive(Clone, Copy)]
+pub struct Job {
+    pub start: SimTime,
+    pub end: SimTime,
+    /// See [`Server::waiting`]; zero if it does not wait.
+    pub expected_wait: SimDuration,
 }
 
 impl Server {
+    /// Accepts a try and books its worker, if its start is known and lies before `until`, neither its wait nor its work
+    /// reaches `delay_max`, and the CPU limit does not delay it.
+    #[inline(always)]
+    pub fn book(
+        &mut self,
+        now: SimTime,
+        handler: &Handler,
+        work: Work,
+        delay_max: SimDuration,
+        until: SimTime,
+    ) -> Option<Job> {
+        if !self.queue.is_empty() || work.time >= delay_max {
+            return None;
+        }
+        let (start, mut expected_wait) = (self.workers.next_free(now), SimDuration::ZERO);
+        if start > now {
+            let length;
+            (length, expected_wait) = self.waiting(now);
+            if handler.holds_worker || start >= until || start - now >= delay_max || length >= handler.queue as usize {
+                return None;
+            }
+        }
+        if !self.quota.as_mut().is_none_or(|quota| quota.reserve_without_pause(start, work.cpu)) {
+            return None;
+        }
+        if start > now {
+            self.booked.push_back((now, start));
+        }
+        self.accepted += 1;
+        self.cpu_reserved_ns = self.cpu_reserved_ns.saturating_add(work.cpu.as_nanos());
+        self.workers.take_next(now);
+        let end = start + work.time;
+        if !handler.holds_worker {
+            self.workers.release_at(end);
+        }
+        Some(Job { start, end, expected_wait })
+    }
+
+    /// How many tries wait for a worker, and what wait one more can expect: just above that of the first so far.
+    #[inline]
+    pub fn waiting(&mut self, now: SimTime) -> (usize, SimDuration) {
+        while self.booked.front().is_some_and(|&(_, start)| start <= now) {
+            self.booked.pop_front();
+        }
+        let head = self.booked.front().map(|booked| booked.0).or(self.queue.front().map(|queued| queued.0));
+        (self.booked.len() + self.queue.len(), now - head.unwrap_or(now) + SimDuration::from_nanos(1))
+    }
+
     /// How long an HTTP probe would wait: as long as the head of the queue has waited, and then for CPU time.
     pub fn probe(&self, now: SimTime) -> Option<SimDuration> {
-        let queued = self.queue.front().map_or(SimDuration::ZERO, |&(since, _)| now - since);
+        let booked = self.booked.iter().find(|&&(_, start)| start >= now).map(|booked| booked.0);
+        let queued = now - booked.or(self.queue.front().map(|queued| queued.0)).unwrap_or(now);
         let throttled = self.quota.map_or(SimDuration::ZERO, |quota| quota.backlog(now));
         (self.process == Process::Serving).then_some(queued + throttled)
     }
@@ -63,66 +130,6 @@ impl Server {
         self.quota.iter_mut().for_each(Quota::clear);
         self.workers = Workers::new(self.workers.count);
         (self.wake, self.in_flight) = (SimTime::MAX, 0);
-        self.pools.fill(Pool::default());
         std::mem::take(&mut self.queue)
-    }
-}
-
-/// A pod's workers. One whose end is known needs no event: it is collected when a worker is needed.
-#[derive(Clone, Debug)]
-pub struct Workers {
-    count: u32,
-    /// Busy, or finished and not collected yet.
-    taken: u32,
-    ends: Vec<SimTime>,
-}
-
-impl Workers {
-    pub fn new(count: u32) -> Self {
-        Self { count, taken: 0, ends: Vec::new() }
-    }
-
-    /// Takes a worker, if one is free.
-    #[inline(always)]
-    pub fn take(&mut self, now: SimTime) -> bool {
-        if self.taken == self.count || self.ends.len() == self.ends.capacity() {
-            self.collect(now);
-        }
-        let is_free = self.taken < self.count;
-        self.taken += u32::from(is_free);
-        is_free
-    }
-
-    /// Whether searching their ends could cost more than an event for each.
-    pub fn are_many(&self) -> bool {
-        self.count > 64
-    }
-
-    pub fn release(&mut self) {
-        self.taken -= 1;
-    }
-
-    #[inline(always)]
-    pub fn release_at(&mut self, end: SimTime) {
-        self.ends.push(end);
-    }
-
-    /// The first known end; [`SimTime::MAX`] if there is none.
-    pub fn first_end(&self) -> SimTime {
-        self.ends.iter().copied().min().unwrap_or(SimTime::MAX)
-    }
-
-    #[inline(never)]
-    fn collect(&mut self, now: SimTime) {
-        // `retain` would branch on each end, and the processor cannot predict them.
-        let mut busy = 0;
-        for index in 0..self.ends.len() {
-            let end = self.ends[index];
-            self.ends[busy] = end;
-            busy += usize::from(end > now);
-        }
-        self.taken -= (self.ends.len() - busy) as u32;
-        self.ends.truncate(busy);
-        self.ends.reserve(busy + 16);
     }
 }

@@ -137,32 +137,55 @@ impl GroupState {
         };
     }
 
-    /// The choice of the balancer's node in `zone`.
-    #[inline]
+    /// The choice of the balancer's node in `zone`, and its place in the rotation.
+    #[inline(always)]
     pub fn choose(
-        &mut self,
+        &self,
         now: SimTime,
         zone: ZoneId,
         group: &TargetGroup,
         targets: &[TargetState],
-        draw: &mut Draw,
-    ) -> Option<TargetId> {
-        let (candidates, turn) = &mut self.rotations[zone.index()];
+        draw: impl FnOnce() -> Draw,
+    ) -> Option<(usize, TargetId)> {
+        if group.algorithm != Algorithm::RoundRobin || group.slow_start > SimDuration::ZERO {
+            return self.search(now, zone, group, targets, draw());
+        }
+        let (candidates, turn) = &self.rotations[zone.index()];
+        let next = if turn + 1 < candidates.len() { turn + 1 } else { 0 };
+        Some((next, *candidates.get(next)?))
+    }
+
+    #[inline(never)]
+    fn search(
+        &self,
+        now: SimTime,
+        zone: ZoneId,
+        group: &TargetGroup,
+        targets: &[TargetState],
+        mut draw: Draw,
+    ) -> Option<(usize, TargetId)> {
+        let (ref candidates, mut turn) = self.rotations[zone.index()];
         let count = candidates.len();
         for _ in 0..count {
-            let next = if *turn + 1 < count { *turn + 1 } else { 0 };
-            *turn = match group.algorithm {
+            let next = if turn + 1 < count { turn + 1 } else { 0 };
+            turn = match group.algorithm {
                 Algorithm::RoundRobin => next,
                 Algorithm::Random => draw.below(count as u64) as usize,
                 Algorithm::LeastOutstanding => {
                     (next..count).chain(0..next).min_by_key(|&index| targets[candidates[index].index()].outstanding)?
                 }
             };
-            let cold = targets[candidates[*turn].index()].warm.saturating_since(now);
+            let cold = targets[candidates[turn].index()].warm.saturating_since(now);
             if cold == SimDuration::ZERO || draw.part_of(group.slow_start) >= cold {
                 break;
             }
         }
-        candidates.get(*turn).copied()
+        Some((turn, *candidates.get(turn)?))
+    }
+
+    /// The node in `zone` goes on from this place of its rotation.
+    #[inline(always)]
+    pub fn take_turn(&mut self, zone: ZoneId, turn: usize) {
+        self.rotations[zone.index()].1 = turn;
     }
 }

@@ -17,6 +17,8 @@ pub struct Request {
     pub window: u32,
     /// The number of the source's client, or the calling pod's [`ServerId`](crate::ids::ServerId).
     pub client: u32,
+    /// The index of that client's pool of connections.
+    pub pool: u32,
     /// For a call: the try that made it.
     pub parent: TryId,
     pub flow: FlowId,
@@ -35,7 +37,9 @@ pub enum Phase {
     Ended,
 }
 
+/// Two cache lines.
 #[derive(Clone, Copy, Debug)]
+#[repr(align(64))]
 pub struct Try {
     /// Keys its random draws, and orders its steps among others of the same instant.
     pub key: u64,
@@ -51,6 +55,8 @@ pub struct Try {
     /// Whether a pod holds it, and in which of that pod's lives.
     pub is_held: bool,
     pub life: u16,
+    /// That pod's first pool of connections.
+    pub first_pool: u32,
     /// The next of its Service's calls; how many of the present one's are pending; the latest end among the others.
     pub next_call: u16,
     pub pending: u16,
@@ -61,6 +67,8 @@ pub struct Try {
     pub failure: Failure,
     pub blamed_us: u32,
 }
+
+const _: () = assert!(size_of::<Try>() == 128);
 
 #[derive(Clone, Debug, Default)]
 pub struct Tries {
@@ -82,6 +90,7 @@ impl Tries {
             opened_behind: SimTime::ZERO,
             is_held: false,
             life: 0,
+            first_pool: 0,
             next_call: 0,
             pending: 0,
             calls_end: SimTime::ZERO,
@@ -141,6 +150,12 @@ impl IndexMut<TryId> for Tries {
     fn index_mut(&mut self, id: TryId) -> &mut Try {
         &mut self.slots[id.index()]
     }
+}
+
+/// The key of call `number` of those that a try makes at once.
+#[inline(always)]
+pub fn key_of_call(key: u64, flow: FlowId, number: u16) -> u64 {
+    derived(key, (u64::from(flow.0) + 1) << 16 | u64::from(number))
 }
 
 /// The key of descendant `number` of a key, by SplitMix64.

@@ -64,7 +64,21 @@ impl Dice {
                 Default::default();
         }
         self.vary_balancer(&mut layout.balancers[0], &mut layout.groups[0]);
+        if self.flip() {
+            self.favour_bulk(&mut layout);
+        }
         layout
+    }
+
+    /// One short time-out or one odd fan-out keeps most requests off the bulk way.
+    fn favour_bulk(&mut self, layout: &mut Layout) {
+        let timeout = ms(self.pick(&[100, 400, 3000]));
+        layout.sources.iter_mut().for_each(|source| source.client.timeout = timeout);
+        layout.services[0].calls.truncate(self.pick(&[0, 1, 2, 2]));
+        for call in layout.services.iter_mut().flat_map(|service| &mut service.calls) {
+            (call.fan_out, call.client.timeout) = (1.0, timeout);
+        }
+        layout.balancers[0].capacity = None;
     }
 
     fn vary_service(&mut self, service: &mut Service) {
@@ -101,7 +115,7 @@ impl Dice {
         let number = self.0.below((PODS * SERVICES).into()) as u32;
         let (pod, service, zone) = (PodId(number), (number / PODS) as u16, node(number).zone);
         let share = self.pick(&[0.0, 0.0, 0.3, 1.0]);
-        vec![match self.0.below(22) {
+        vec![match self.0.below(25) {
             0..4 => return new_pod(number, service, self.pick(&[None, Some(300)])).into(),
             4..8 => Change::Process(pod, self.pick(&[Down, Serving, Closing, Frozen, Gone])),
             8..10 => Change::Endpoint(
@@ -122,6 +136,9 @@ impl Dice {
             18 => Change::Rate(SourceId(0), 3.0 * share),
             19 => Change::PodLink { pod, delay: ms(self.pick(&[0, 10])), loss: share },
             20 => Change::PodCpu(pod, self.pick(&[None, Some(100), Some(2000)])),
+            21 => Change::PodDelay(pod, ms(self.pick(&[0, 30]))),
+            22 => Change::DnsErrors(share),
+            23 => Change::ServiceImpaired(ServiceId(service), Impairment { slowdown: 1.0 + share, errors: 0.0 }),
             _ => Change::Settled,
         }]
     }
@@ -180,4 +197,16 @@ fn a_clone_goes_on_like_its_original_and_a_branch_does_not() {
     let expected = std::thread::spawn(move || total(&mut original, 10)).join().unwrap();
     assert_eq!(total(&mut clone, 10), expected);
     assert_ne!(total(&mut branch, 10), expected);
+}
+
+#[test]
+fn a_shared_connection_to_an_alb_outlives_the_target_of_its_last_request() {
+    let mut layout = alb();
+    layout.groups[0].deregistration_delay = Some(secs(0));
+    layout.sources[0].client.connections = Connections::Multiplexed { dead_after: secs(900) };
+    let mut traffic = start(layout, 3);
+    traffic.change(at(10), Change::Endpoint(PodId(0), Endpoint::Absent));
+    let slow = |zone| Change::Link { from: None, to: ZoneId(zone), delay: ms(5), loss: 0.0 };
+    tell(&mut traffic, 12, (0..3).map(slow));
+    assert_eq!(total(&mut traffic, 30).connections, 60);
 }

@@ -87,3 +87,11 @@ fn an_optional_call_that_hangs_exhausts_a_thread_pool_but_not_an_event_loop() {
         assert_eq!(failures(&total(&mut traffic, 20)), expected);
     }
 }
+
+#[test]
+fn a_look_up_that_ends_in_an_error_fails_at_once() {
+    let mut traffic = start(cluster_ip(), 3);
+    traffic.change(at(0), Change::DnsErrors(1.0));
+    let counts = total(&mut traffic, 1);
+    assert_eq!((counts.failed(), failures(&counts)), (120, vec![(Symptom::NameNotResolved, Cause::Dns)]));
+}

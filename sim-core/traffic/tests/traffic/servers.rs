@@ -43,3 +43,21 @@ fn a_retry_storm_outlasts_its_peak_unless_the_queue_is_short_or_retries_have_a_b
         assert_within(after.answered() as f64 / after.sent as f64, answered);
     }
 }
+
+#[test]
+fn a_slow_link_delays_the_handshake_too_and_a_delayed_answer_does_not() {
+    let mean_with = |change| {
+        let mut traffic = start(cluster_ip(), 1);
+        traffic.change(at(0), change);
+        total(&mut traffic, 10).latencies.mean().unwrap()
+    };
+    assert_within(mean_with(Change::PodDelay(PodId(0), secs(1))), ms(1010)..=ms(1012));
+    assert_within(mean_with(Change::PodLink { pod: PodId(0), delay: secs(1), loss: 0.0 }), ms(2010)..=ms(2012));
+}
+
+#[test]
+fn a_pod_that_loses_cpu_answers_what_the_rest_allows() {
+    let mut traffic = start(cluster_ip(), 1);
+    traffic.change(at(0), Change::PodCpu(PodId(0), Some(500)));
+    assert_within(total(&mut traffic, 100).answered(), 4990..=5000);
+}

@@ -1,0 +1,171 @@
+//! The bulk way: a first try to which nothing unusual happens is worked out in one go.
+//!
+//! ```text
+//! clear way? -> a worker, now or at a known time? -> each call likewise? -> answered in time? -> booked
+//!     no                      no                              no                   no
+//!   `send`                `reach_pod`                    `call_ended`           `reply`
+//! ```
+//!
+//! At its first "no" a try goes on step by step. So no rule of failure is stated here: where this module is in doubt
+//! it says no. `tests/traffic/exactness.rs` compares all counts with it switched off.
+
+mod clear_way;
+
+use sim_kernel::SimTime;
+
+use super::serving::WORK;
+use super::{Step, TICK};
+use crate::change::Impairment;
+use crate::facts::Cause;
+use crate::ids::{FlowId, TryId};
+use crate::stations::pool::Connection;
+use crate::stations::tries::{Phase, Request, key_of_call};
+use crate::traffic::Traffic;
+use clear_way::ClearWay;
+
+impl Traffic {
+    /// Sends the first try of a request or a call. If that settles it, returns when its answer arrives.
+    #[inline(always)]
+    pub(super) fn send_first<const IS_CALL: bool>(
+        &mut self,
+        now: SimTime,
+        key: u64,
+        mut request: Request,
+    ) -> Option<SimTime> {
+        let flow = request.flow.index();
+        let sender = &self.senders[flow];
+        if !sender.books_ahead {
+            return self.go_on_at_client(now, key, request);
+        }
+        // Drawn first, so that the processor works on it while it waits for the connections.
+        let work = sender.handler.draw_work([Impairment::NONE; 2], &mut self.run.draw(WORK, key, 0));
+        let Some(way) = self.take_clear_way::<IS_CALL>(now, key, request) else {
+            return self.go_on_at_client(now, key, request);
+        };
+        let (sender, server) = (&mut self.senders[flow], &mut self.servers[way.route.server.index()]);
+        let (window, counts) = self.flows[flow].count_sent(now, self.layout.window);
+        request.window = window;
+        sender.earn();
+        counts.connections += u64::from(way.is_new);
+
+        let Some(job) = server.book(now, &sender.handler, work, self.notable_delay, self.horizon) else {
+            let id = self.enter(now, key, request, way);
+            return self.go_on_at_pod(now, id);
+        };
+        counts.carry(sender.handler.bytes, [way.route.from, way.via, server.zone]);
+        if job.start > now {
+            counts.wait(job.start - now);
+        }
+
+        let (due, makes_calls) = (job.end + way.travel, sender.handler.calls > 0);
+        if makes_calls || due >= self.horizon || due - now >= sender.timeout.0 {
+            server.in_flight += 1;
+            let held = (true, server.life, server.first_pool);
+            let id = self.enter(now, key, request, way);
+            let this = &mut self.tries[id];
+            (this.is_held, this.life, this.first_pool) = held;
+            if job.start > now {
+                self.blame(id, Cause::Queueing, job.expected_wait);
+            }
+            let (at, step) = if makes_calls { (job.end, Step::Call(id)) } else { (due, Step::Answer(id)) };
+            self.steps.schedule(at, step);
+            self.watch_deadline(request.flow, id);
+            return None;
+        }
+        counts.latencies.record(due - now);
+        let kept = |opened| Connection::new(due, opened, way.route);
+        if !IS_CALL && sender.is_proxied() {
+            sender.books_ahead &= self.targets[way.route.target.index()].pool.put(kept(way.opened_behind));
+        }
+        if sender.is_pooled() {
+            sender.books_ahead &= self.pools[request.pool as usize].put(kept(way.opened));
+        }
+        if IS_CALL && job.start > now {
+            let service = sender.service;
+            self.blame_service(request.parent, service, Cause::Queueing, job.expected_wait);
+        }
+        Some(due)
+    }
+
+    /// Makes a try's next call, and if that is its last one and is settled at once, books the try's answer too.
+    #[inline(always)]
+    pub(super) fn call_in_bulk(&mut self, now: SimTime, id: TryId) {
+        let this = &mut self.tries[id];
+        let sender = &self.senders[this.request.flow.index()];
+        let handler = &sender.handler;
+        if !sender.books_ahead || !handler.calls_each_once || this.request.sent < self.changed {
+            return self.call(now, id);
+        }
+        let (flow, client) = (FlowId(handler.first_flow.0 + this.next_call), this.route.server);
+        let pool = this.first_pool + u32::from(this.next_call);
+        (this.next_call, this.pending) = (this.next_call + 1, 1);
+        let is_last = this.next_call == handler.calls;
+        let request = Request { sent: now, window: 0, client: client.0, pool, parent: id, flow, attempt: 0 };
+        let key = key_of_call(this.key, flow, 0);
+        let Some(end) = self.send_first::<true>(now, key, request) else { return };
+        if !is_last {
+            self.steps.schedule(end + TICK, Step::Call(id));
+        } else if !self.book_answer(end, id) {
+            self.last_call_ended(end, id);
+        }
+    }
+
+    /// Books the answer to an open-loop request whose last call ends at `end`, if it is certain and in time.
+    #[inline(always)]
+    fn book_answer(&mut self, end: SimTime, id: TryId) -> bool {
+        let this = &self.tries[id];
+        let (flow, due) = (this.request.flow.index(), end + this.travel);
+        let sender = &mut self.senders[flow];
+        let is_in_time = this.phase == Phase::Waiting && due < this.deadline.min(self.horizon);
+        if !is_in_time || !sender.is_open_loop || sender.handler.holds_worker {
+            return false;
+        }
+        self.servers[this.route.server.index()].in_flight -= 1;
+        self.flows[flow].windows[this.request.window as usize].latencies.record(due - this.request.sent);
+        let kept = |opened| Connection::new(due, opened, this.route);
+        if sender.is_proxied() {
+            sender.books_ahead &= self.targets[this.route.target.index()].pool.put(kept(this.opened_behind));
+        }
+        if sender.is_pooled() {
+            sender.books_ahead &= self.pools[this.request.pool as usize].put(kept(this.opened));
+        }
+        self.tries.let_go(id);
+        self.tries.end(id);
+        true
+    }
+
+    /// Puts a try that has reached its pod into the table.
+    #[inline(always)]
+    fn enter(&mut self, now: SimTime, key: u64, request: Request, way: ClearWay) -> TryId {
+        let sender = &self.senders[request.flow.index()];
+        let id = self.tries.add(key, request);
+        let this = &mut self.tries[id];
+        (this.phase, this.deadline, this.failure.at) = (Phase::Waiting, now + sender.timeout.0, sender.service);
+        (this.route, this.travel) = (way.route, way.travel);
+        (this.opened, this.opened_behind) = (way.opened, way.opened_behind);
+        id
+    }
+
+    #[inline(always)]
+    fn go_on_at_client(&mut self, now: SimTime, key: u64, request: Request) -> Option<SimTime> {
+        let id = self.tries.add(key, request);
+        self.send(now, id);
+        None
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn go_on_at_pod(&mut self, now: SimTime, id: TryId) -> Option<SimTime> {
+        let (key, flow) = (self.tries[id].key, self.tries[id].request.flow);
+        self.reach_pod(now, id);
+        if self.tries.is_waiting(id, key) {
+            self.watch_deadline(flow, id);
+        }
+        None
+    }
+
+    #[inline(never)]
+    fn last_call_ended(&mut self, end: SimTime, id: TryId) {
+        self.call_ended(end, id, None);
+    }
+}
