@@ -1,5 +1,7 @@
 //! What the users of services saw: the table of requests, and why they failed or were slow.
 
+mod faults;
+
 use crate::Document;
 use crate::numbers::{NONE, show};
 use crate::reason::Reason;
@@ -73,7 +75,7 @@ pub(crate) fn reason(plan: &Plan, record: &Record, measure: &str) -> Option<Reas
     let split = |what| Some((measure.strip_suffix(what)?.strip_suffix('.')?, what));
     let (whose, what) = request_measures().find_map(split).filter(|_| is_about_requests(measure))?;
     if what.starts_with("latency") || ["queued", "throttled"].contains(&what) {
-        return Some(why_slow(plan, record));
+        return Some(why_slow(plan, record, !what.ends_with(".before") && !what.ends_with(".after")));
     }
     let is_meant = |failed: &&FailedRequests| match whose.strip_prefix("service.") {
         Some(name) => name == name_of(plan, failed.to),
@@ -95,8 +97,10 @@ pub(crate) fn reason(plan: &Plan, record: &Record, measure: &str) -> Option<Reas
         )
     };
     let clauses = told().map(|failed| clause(failed) + &kept_connections(plan, failed)).collect::<Vec<_>>().join("; ");
+    let faults = faults::behind(plan, record, main, root(record, main));
     let sentence = format!(
-        "in one run, {} failed{} {clauses}",
+        "{}in one run, {} failed{} {clauses}",
+        faults.iter().flat_map(|fault| [&fault.text, "; "]).collect::<String>(),
         story::counted(all, "request"),
         if causes.len() > 1 { ":" } else { "" }
     );
@@ -185,22 +189,33 @@ fn seen(symptom: Symptom) -> &'static str {
     }
 }
 
+/// Names the faults that slow requests down, and what requests waited for.
+fn why_slow(plan: &Plan, record: &Record, counts_faults: bool) -> Reason {
+    let faults = if counts_faults { faults::slowing(plan, record) } else { Vec::new() };
+    let clauses: Vec<String> = faults.iter().map(|fact| fact.text.clone()).chain(waits(plan, record)).collect();
+    if clauses.is_empty() {
+        return Reason::plain(
+            "hardly any request waited for a worker or for CPU: the time goes to service times, calls and the network",
+        );
+    }
+    Reason::plain(clauses.join("; ")).resting_on(faults.iter().map(|fact| fact.id))
+}
+
 /// Names the service where most requests waited, or else retries.
-fn why_slow(plan: &Plan, record: &Record) -> Reason {
+fn waits(plan: &Plan, record: &Record) -> Option<String> {
     let value = |name: &str| record.measures.iter().find(|it| it.name == name).and_then(|it| it.value).unwrap_or(0.0);
     let waits = plan.traffic.servers.iter().flat_map(|server| {
         let kinds = [("queued", "a worker"), ("throttled", "CPU")];
         kinds.map(|(measure, what)| (value(&format!("service.{}.{measure}", server.name)), &server.name, what))
     });
     let retries = value("traffic.retries");
-    Reason::plain(match waits.max_by(|one, other| one.0.total_cmp(&other.0)).filter(|(share, ..)| *share >= TELLING) {
-        Some((share, name, what)) => format!("{:.0} % of the requests to {name} waited for {what}", share * 100.0),
+    match waits.max_by(|one, other| one.0.total_cmp(&other.0)).filter(|(share, ..)| *share >= TELLING) {
+        Some((share, name, what)) => {
+            Some(format!("{:.0} % of the requests to {name} waited for {what}", share * 100.0))
+        }
         None if retries > TELLING * value("traffic.answered") => {
-            format!("clients retried {} times", show(Unit::Count, retries))
+            Some(format!("clients retried {} times", show(Unit::Count, retries)))
         }
-        None => {
-            "hardly any request waited for a worker or for CPU: the time goes to service times, calls and the network"
-                .to_owned()
-        }
-    })
+        None => None,
+    }
 }

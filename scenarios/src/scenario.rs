@@ -408,6 +408,7 @@ fn resolve(
         autoscaler,
         capacity_buffers,
         steps,
+        stop_conditions: steps::stop_conditions::resolve(file, errors),
         objectives,
         settings: settings.list(errors),
         parameters: settings.parameters,

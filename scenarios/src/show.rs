@@ -46,7 +46,8 @@ pub fn show(plan: &Plan) -> String {
     );
     page.section("Faults and changes");
     let steps = plan.steps.iter().map(|step| vec![show_time(step.at), plan.describe(&step.change)]);
-    page.rows(&steps.collect::<Vec<_>>());
+    let stops = plan.stop_conditions.iter().map(|stop| vec!["stop if".to_owned(), stop.describe()]);
+    page.rows(&steps.chain(stops).collect::<Vec<_>>());
     page.section("Objectives");
     let objectives = plan.objectives.iter().map(|objective| vec![objective.measure.clone(), objective.text.clone()]);
     page.rows(&objectives.collect::<Vec<_>>());

@@ -187,6 +187,13 @@ const WEBHOOK: Keys = &[
 
 /// What may fail for a while or for good.
 const FAULTS: &[&str] = &[
+    "[[faults]]\nkind = \"network.partition\"\ncount = 1",
+    "[[faults]]\nkind = \"pod.stress\"\ndeployment = \"web\"\ncpu = \"500m\"\nmemory = \"2Gi\"",
+    "[[faults]]\nkind = \"node.stress\"\ncpu = \"90%\"\nmemory = \"95%\"",
+    "[[faults]]\nkind = \"node.taint\"\nshare = \"50%\"\ntaint = \"chaos=true:NoExecute\"",
+    "[[faults]]\nkind = \"disk.fill\"\nshare = \"50%\"\nused = \"95%\"",
+    "[[faults]]\nkind = \"cloud_api.error\"\nservice = \"ec2\"\nshare = \"50%\"",
+    "[[faults]]\nkind = \"quota.reached\"\nvcpus = 8\nspot = false",
     "[[faults]]\nkind = \"dns.upstream_loss\"",
     "[[faults]]\nkind = \"aws_api.outage\"\nservice = \"ec2\"",
     "[[faults]]\nkind = \"node.never_joins\"",
@@ -213,6 +220,7 @@ const FAULTS: &[&str] = &[
 
 /// What happens at a moment.
 const STEPS: &[&str] = &[
+    "[[faults]]\nkind = \"node.reboot\"\nshare = \"50%\"",
     "[[faults]]\nkind = \"node.terminate\"\nshare = \"50%\"",
     "[[faults]]\nkind = \"pod.kill\"\ndeployment = \"coredns\"",
     "[[faults]]\nkind = \"apiserver.crash\"\nzone = \"a\"",

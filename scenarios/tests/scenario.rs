@@ -122,7 +122,8 @@ fn every_key_of_the_format_is_read() {
     assert_eq!((render.requests.milli_cpu, render.requests.memory_mib, render.tolerations.len()), (1500, 2048, 3));
     assert!(web.spread_zones && coredns.name == "coredns");
     let at: Vec<u64> = plan.steps.iter().map(|step| step.at.as_nanos() / 60_000_000_000).collect();
-    assert_eq!(at, [5, 10, 20, 30, 40, 45, 47, 50, 55, 56, 56, 56, 57, 58, 58, 58, 59, 59, 59, 59]);
+    assert_eq!(at[..16], [5, 10, 20, 30, 40, 45, 47, 50, 55, 56, 56, 56, 57, 58, 58, 58]);
+    assert_eq!(at[16..], [59; 23]);
     assert!(web.control.priority == 1_000 && web.control.never_preempts);
     assert!(render.control.priority == 0 && coredns.control.priority == SYSTEM_CLUSTER_CRITICAL);
     let placing = &web.control.placing;

@@ -30,6 +30,7 @@ const ENDINGS: &[&str] = &[
     "stateful/back",
     "job/failed",
     "fault/no-target",
+    "fault/stopped",
 ];
 /// Measures that are no news at 0.
 const QUIET: &[&str] =
@@ -167,6 +168,13 @@ fn shown_by(change: &Change) -> &'static [&'static str] {
         Disturbance { what: Fault::UpstreamDnsLoss, .. } => &["dns.names.failed", "pods.image_backoff"],
         Disturbance { what: Fault::RevokedRole(_), .. } => &["client.*.outage"],
         Disturbance { what: Fault::SlowWebhook(..), .. } => &["slo.mutating", "api.availability"],
+        Disturbance { what: Fault::DnsLoss(_) | Fault::DnsErrors(_), .. } => &["dns.names.failed", "dns.delay.worst"],
+        Disturbance { what: Fault::SlowDns(_), .. } => &["dns.delay.worst", "dns.names.failed"],
+        Disturbance { what: Fault::VcpuQuota { .. }, .. } => &["nodes.limited.capacity", "pods.pending.end"],
+        Disturbance { what, .. } if what.takes_memory() => {
+            &["memory.evicted", "memory.killed", "workload.availability"]
+        }
+        TaintNodes { .. } => &["pods.evicted", "workload.recovery", "workload.availability", "pods.pending.end"],
         Disturbance { .. } => &["workload.recovery", "workload.availability", "nodes.not_ready", "pods.pending.end"],
         CapacityShortage { .. } => &["nodes.limited.capacity"],
         UpgradeControlPlane | ChangeTier { .. } | RestartApiServers => {

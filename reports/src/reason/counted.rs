@@ -11,7 +11,7 @@ use sim_kernel::{SimDuration, SimTime};
 use sim_study::Unit;
 
 /// Kinds of facts that keep a pod that has been created from starting.
-const NO_START: &[&str] = &["pod/no-address", "pod/no-image", "pod/no-service", "pod/bound-to-zone"];
+const NO_START: &[&str] = &["pod/no-address", "pod/no-image", "pod/no-service", "aws/no-image", "pod/bound-to-zone"];
 /// Kinds of facts that bring new nodes.
 const NEW_NODES: &[&str] =
     &["karpenter/provisions", "autoscaler/decides", "group/scaled", "update/scale-up", "instance/replaced"];
@@ -20,6 +20,7 @@ const LOST_PODS: &[&str] = &[
     "pods/dead",
     "pods/killed",
     "memory/evicted",
+    "disk/evicted",
     "memory/limit",
     "node/not-ready-falsely",
     "pod/preempted",
@@ -29,6 +30,7 @@ const LOST_PODS: &[&str] = &[
     "karpenter/ends",
     "fargate/patch",
     "deployment/updated",
+    "taint/set",
     "fault/begins",
 ];
 
@@ -61,13 +63,13 @@ const BEHIND: &[(&[&str], &[&[&str]])] = &[
     (&["ec2.throttled"], &[&["ec2/throttled"]]),
     (
         &["pods.image", "pods.without_image", "registry.", "kubelet.pulls"],
-        &[&["pod/no-image", "pod/no-service", "image/pull"]],
+        &[&["pod/no-image", "pod/no-service", "aws/no-image", "image/pull"]],
     ),
     (&["pods.pending", "pods.ready", "pods.finished"], &[NO_START, NO_ROOM, &["pod/no-room"]]),
     (&["pods.start", "scheduler."], &[&["pod/no-address", "volume/wait", "etcd/no-quorum", "deployment/scaled"]]),
     (&["autoscaler."], &[&["autoscaler/idle", "autoscaler/unhealthy", "autoscaler/cannot", "autoscaler/decides"]]),
     (&["workload.", "pods.recreated"], &[LOST_PODS, NO_START, &["pod/no-room"]]),
-    (&["dns."], &[&["dns/loses", "pods/dead"]]),
+    (&["dns."], &[&["dns/loses", "pods/dead", "fault/begins"]]),
     (&["etcd.election"], &[&["etcd/no-quorum", "etcd/elected", "etcd/leader-lost"]]),
     (&["etcd.writes_lost"], &[&["etcd/write-lost"]]),
     (&["etcd.write.", "etcd.read."], &[&["etcd/disk", "zone/impaired", "etcd/defragmentation", "etcd/waited"]]),
@@ -149,7 +151,11 @@ pub(super) fn lasting(plan: &Plan, record: &Record, facts: &[&Fact]) -> Option<R
     let commonest = facts.iter().rev().max_by_key(|fact| fact.count)?;
     let why = told(plan, record, commonest);
     let fault = plan.steps.iter().find(|step| commonest.cause.is_none() && step.at == commonest.first);
-    let time = match (fault.and_then(|step| step.change.lasts()), facts.iter().map(|fact| fact.count).sum()) {
+    let stop = record.timeline.iter().find(|fact| fact.kind == "fault/stopped");
+    let until_stop =
+        fault.filter(|step| step.change.is_fault()).zip(stop).map(|(step, stop)| stop.first.saturating_since(step.at));
+    let lasts = fault.and_then(|step| step.change.lasts()).map(|lasts| lasts.min(until_stop.unwrap_or(lasts)));
+    let time = match (lasts, facts.iter().map(|fact| fact.count).sum()) {
         (Some(lasts), _) => format!("for {}", of_the_run(plan, lasts)),
         (None, 1) => when(plan, facts),
         (None, times) => format!("{} {}", counted(times, "time"), when(plan, facts)),

@@ -46,6 +46,7 @@ pub(super) const NO_ROOM: &[&str] = &[
     "fargate/no-size",
     "karpenter/cannot",
     "autoscaler/cannot",
+    "aws/no-instance",
     "group/throttled",
     "karpenter/throttled",
     "fargate/throttled",
@@ -80,8 +81,15 @@ impl Stage {
                 &["etcd/no-quorum", "evictions/stop", "etcd/no-space", "webhook/unanswered", "change/refused"]
             }
             Stage::Room => NO_ROOM,
-            Stage::Belongings => &["volume/stuck", "pod/no-address", "volume/wait", "volume/forced", "pod/no-service"],
-            Stage::Image => &["pod/no-image", "pod/no-service"],
+            Stage::Belongings => &[
+                "volume/stuck",
+                "pod/no-address",
+                "aws/no-attachment",
+                "volume/wait",
+                "volume/forced",
+                "pod/no-service",
+            ],
+            Stage::Image => &["pod/no-image", "pod/no-service", "aws/no-image"],
             Stage::Start | Stage::Endpoint => &["traffic/no-credentials", "etcd/no-quorum", "webhook/unanswered"],
         }
     }
@@ -285,6 +293,12 @@ fn obstacle<'r>(plan: &Plan, record: &'r Record, pod: &LastPod, span: Span) -> O
     let mut lasting = found.iter().filter(|fact| lasted(fact) * 3 > span.took);
     // While EC2 has no instances, no autoscaler could have done better.
     let lasting = lasting.clone().find(is_shortage).or_else(|| lasting.next());
+    // The Cluster Autoscaler backs off for minutes from a group whose launches a fault has refused.
+    let is_refusal = |fact: &&&Fact| {
+        fact.kind == "group/no-capacity" && causes(record, fact).any(|cause| cause.kind == "fault/begins")
+    };
+    let is_backed_off = lasting.is_some_and(|fact| fact.kind == "autoscaler/cannot");
+    let lasting = found.iter().find(is_refusal).filter(|_| is_backed_off).or(lasting);
     let is_passing =
         |fact: &Fact| ["etcd/no-quorum", "webhook/unanswered", "autoscaler/idle"].contains(&fact.kind.as_str());
     lasting.or_else(|| found.iter().find(|fact| !is_passing(fact))).copied()
@@ -338,7 +352,7 @@ fn not_replaced(plan: &Plan, record: &Record, pod: &LastPod, span: Span) -> Reas
         (Some(_), _) if is_stateful => {
             "a StatefulSet replaces a pod of a lost node only once the old pod is gone".to_owned()
         }
-        _ if after("pod/evicted") => format!("{evicted} (tolerationSeconds)"),
+        _ if after("pod/evicted") && !after("taint/set") => format!("{evicted} (tolerationSeconds)"),
         (Some(_), _) if after("node/deleted") => format!("{evicted}, or go when its instance is terminated"),
         (Some(_), _) if span.stage == Stage::Return => format!("{evicted}, and this one was not"),
         _ if after("deployment/scaled") && !is_stateful => {
@@ -365,6 +379,12 @@ fn without_room(plan: &Plan, record: &Record, pod: &LastPod, span: Span) -> Reas
     let Some(pending) = own_fact(record, pod, span, "pod/no-room") else {
         return Reason::plain("the scheduler binds pods one after another, within its client's rate limit");
     };
+    if let Some(taint) = taint_in_force(record, span) {
+        let why = told(plan, record, taint);
+        return Reason::plain(format!("{}, and no other node has room", why.cause))
+            .resting_on(why.facts)
+            .resting_on([pending.id]);
+    }
     let ordered = of_kinds(&["autoscaler/decides", "karpenter/provisions", "instance/replaced"]);
     let ready = of_kinds(&["node/ready", "node/replacement-ready", "node/ready-again"]).filter(|_| pod.bound.is_some());
     let is_spread = workload(plan, pod).is_some_and(|of| of.spread_zones || of.control.placing.zone_skew.is_some());
@@ -379,4 +399,14 @@ fn without_room(plan: &Plan, record: &Record, pod: &LastPod, span: Span) -> Reas
     let which = if is_spread { " that the topology spread allows" } else { "" };
     let facts = [Some(pending), ordered, ready].into_iter().flatten().map(|fact| fact.id);
     Reason::plain(format!("no node{which} has room{until}")).resting_on(facts)
+}
+
+/// The fact of a taint that kept pods off some nodes in the middle of a span.
+fn taint_in_force(record: &Record, span: Span) -> Option<&Fact> {
+    let middle = span.from + span.took / 2;
+    let so_far = |kinds: [&'static str; 2]| {
+        record.timeline.iter().filter(move |fact| fact.first <= middle && kinds.contains(&fact.kind.as_str()))
+    };
+    let has_ended = |taint: &Fact| so_far(["fault/ends", "disk/relief"]).any(|end| end.cause == Some(taint.id));
+    so_far(["taint/set", "disk/pressure"]).rfind(|taint| !has_ended(taint))
 }

@@ -45,6 +45,7 @@ pub fn plan() -> Plan {
         webhooks: vec![],
         autoscaler: None,
         capacity_buffers: vec![],
+        stop_conditions: Vec::new(),
         steps: vec![Step {
             at: SimTime::ZERO + SimDuration::from_mins(10),
             change: Change::ZonePowerLoss { zone: ZoneId(0), lasts: Some(SimDuration::from_mins(15)) },

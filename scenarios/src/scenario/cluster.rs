@@ -2,7 +2,7 @@
 
 use super::allocatable;
 use super::fargate;
-use super::fields::{Errors, Fields, Placed};
+use super::fields::{Errors, Fields};
 use super::network;
 use super::settings::CONTROL_PLANE_ZONES;
 use super::tree::{Line, quoted};
@@ -337,7 +337,7 @@ pub(crate) fn taints(fields: &Fields, errors: &mut Errors) -> Option<Vec<Taint>>
     let texts = fields.texts("taints").map_or(&[][..], Vec::as_slice);
     let mut taints = Vec::new();
     for (index, placed) in texts.iter().enumerate() {
-        match taint(placed) {
+        match taint(&placed.text) {
             Some(taint) => taints.push(taint),
             None => {
                 let problem = format!(
@@ -351,8 +351,8 @@ pub(crate) fn taints(fields: &Fields, errors: &mut Errors) -> Option<Vec<Taint>>
     (taints.len() == texts.len() && !fields.is_spoilt("taints")).then_some(taints)
 }
 
-fn taint(placed: &Placed) -> Option<Taint> {
-    let (pair, effect) = placed.text.rsplit_once(':')?;
+pub(crate) fn taint(text: &str) -> Option<Taint> {
+    let (pair, effect) = text.rsplit_once(':')?;
     let (key, value) = pair.split_once('=').unwrap_or((pair, ""));
     (!key.is_empty()).then_some(Taint { key: key.to_owned(), value: value.to_owned(), effect: taint_effect(effect)? })
 }

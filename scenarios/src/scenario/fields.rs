@@ -480,7 +480,8 @@ fn variant(
         return None;
     };
     let Some((name, shape)) = variants.iter().find(|(name, _)| name == word) else {
-        errors.add(kind.line, format!("{path}.kind"), not_one_of(word, names));
+        let advice = super::steps::other_names::advice(word).map(|advice| format!("found {}; {advice}", quoted(word)));
+        errors.add(kind.line, format!("{path}.kind"), advice.unwrap_or_else(|| not_one_of(word, names)));
         return None;
     };
     let mut fields = check_with(item, shape, STEP, path, Some("kind"), errors);

@@ -9,6 +9,7 @@ mod traffic;
 mod workload;
 
 use network::NETWORK;
+use steps::STOP_CONDITION;
 pub(crate) use steps::{CHANGES, FAULTS, STEP};
 use traffic::{CALL, LOAD_BALANCER, SERVICE, TRAFFIC};
 use workload::{AUTOSCALER, CAPACITY_BUFFER, CLIENT, DAEMON_SET, DEPLOYMENT, JOB, NODE_POOL, WEBHOOK, WORKLOAD};
@@ -173,6 +174,7 @@ pub(crate) static SCENARIO: Shape = Shape {
         key("calls", Tables(&CALL), Then("none"), "The calls between workloads that requests cause."),
         key("faults", Variants(FAULTS), Then("none"), "What fails, and when."),
         key("changes", Variants(CHANGES), Then("none"), "What people change, and when."),
+        key("stop_conditions", Tables(&STOP_CONDITION), Then("none"), "What ends the faults early."),
         key(
             "objectives",
             Objectives,
@@ -236,6 +238,7 @@ static VARIANT: Shape = Shape {
         key("calls", Tables(&CALL), AS_THE_SCENARIO, "The calls between workloads that requests cause."),
         key("faults", Variants(FAULTS), AS_THE_SCENARIO, "What fails, and when."),
         key("changes", Variants(CHANGES), AS_THE_SCENARIO, "What people change, and when."),
+        key("stop_conditions", Tables(&STOP_CONDITION), AS_THE_SCENARIO, "What ends the faults early."),
         key(
             "objectives",
             Objectives,

@@ -1,9 +1,13 @@
 //! What fails and what is changed, and when, on the plan's own cluster.
 
+mod chaos;
 mod control_plane;
 mod disturbances;
 mod network;
+pub(super) mod other_names;
+mod repetition;
 mod sequence;
+pub(super) mod stop_conditions;
 mod targets;
 
 use super::fields::{Errors, Fields, not_one_of};
@@ -55,7 +59,8 @@ pub(crate) fn resolve(file: &Fields, stage: &Stage<'_>, notes: &mut Vec<Note>, e
     for (fields, at) in tables.into_iter().zip(times) {
         let at = at.and_then(|at| time(fields, at, stage, notes, errors));
         let change = change(fields, stage, notes, errors);
-        if let (Some(at), Some(change)) = (at, change) {
+        let beginnings = repetition::beginnings(fields, at, stage.duration, steps.len(), errors);
+        for (at, change) in beginnings.into_iter().filter_map(|at| Some((at, change.clone()?))) {
             let keeps_ranges = !fields.has("public_access_cidrs");
             let (line, field) = (fields.line, fields.path.clone());
             steps.push(Written { step: Step { at, change }, line, field, keeps_ranges });
@@ -134,7 +139,8 @@ fn change(fields: &Fields, stage: &Stage<'_>, notes: &mut Vec<Note>, errors: &mu
         "etcd.slow_disk" | "etcd.stalled_disk" | "etcd.fill" | "etcd.space_repair" => {
             Some(Change::EtcdStorage { what: storage(fields, stage.cluster, errors)?, lasts })
         }
-        "node.stop" => {
+        "node.taint" => chaos::taint(fields, stage, lasts, errors),
+        "node.stop" if fields.has("zone") && !fields.has("node_group") && !fields.has("count") => {
             let zone = zone(fields, stage.cluster, stage.cluster.zones.len(), errors)?;
             Some(Change::NodeLoss { zone, share: share(fields, errors)?, lasts })
         }

@@ -8,7 +8,7 @@ mod names;
 mod rates_file;
 mod servers;
 pub(super) mod stand_in;
-mod values;
+pub(super) mod values;
 
 use super::fields::{Errors, Fields, Leaf};
 use super::tree::{quoted, shortened};

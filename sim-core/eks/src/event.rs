@@ -150,6 +150,10 @@ pub enum Event {
     OwnTolerationEnds(NodeId, u32, u16),
     /// Something between the cluster and the requests of applications.
     Traffic(TrafficStep),
+    /// A kubelet looks at a disk that a fault has filled: which alarm.
+    Disk(NodeId, u32),
+    /// The stop condition with this index in the plan gets a data point.
+    StopCondition(u32),
 }
 
 const _: () = assert!(size_of::<Event>() <= 16, "events are stored inline in the calendar");

@@ -13,6 +13,7 @@ pub mod nodes;
 pub mod pods;
 pub mod power;
 pub mod steps;
+mod stop_conditions;
 mod traffic;
 
 pub use api::{

@@ -222,7 +222,7 @@ pub(crate) const ALWAYS: &[&[Declared]] = &[
         "kubelet.pulls.refused" => Count, Down, List, "image pulls refused by kubelets", "Pulls that a kubelet refused because it had started too many (registryPullQPS).";
         "dns.utilization.peak" => Share, Down, List, "peak demand, CoreDNS", "Peak demand for a replica of CoreDNS in any window, as a share of the queries that it can answer.";
         "dns.names.failed" => Count, Down, List, "DNS look-ups that failed", "Names that pods asked CoreDNS for in vain, after all attempts, at the assumed rate of look-ups.";
-        "dns.delay.worst" => Seconds, Down, List, "longest DNS delay", "Mean delay that unanswered queries to CoreDNS added to a look-up, in the worst window.";
+        "dns.delay.worst" => Seconds, Down, List, "longest DNS delay", "Mean delay that unanswered queries and faults of CoreDNS added to a look-up, in the worst window.";
         "dns.resolver.dropped" => Count, Down, List, "DNS packets dropped", "Packets of CoreDNS that the VPC's resolver dropped because they exceeded its limit for a network interface, or in an outage.";
         "etcd.write.p50" => Seconds, Down, List, "etcd's writes p50", "Median time from a successful write's arrival at an etcd member until the API server has the answer.";
         "etcd.write.p99" => Seconds, Down, List, "etcd's writes p99", "99th percentile of the latency of etcd's writes, as in etcd.write.p50.";
@@ -286,8 +286,8 @@ pub(crate) const ALWAYS: &[&[Declared]] = &[
         "nodes.start.initialised" => Seconds, Down, List, "a node's launch to its network, p50", "Median time from the launch of an instance until the network of its node is up.";
         "nodes.start.p50" => Seconds, Down, Summary, "a node's launch to Ready, p50", "Median time from the launch of an instance until its node is Ready.";
         "nodes.start.p99" => Seconds, Down, List, "a node's launch to Ready, p99", "99th percentile of the time from the launch of an instance until its node is Ready.";
-        "nodes.limited.capacity" => Seconds, Down, List, "node groups short of capacity", "Time in which a node group had fewer instances than its desired size because EC2 had no capacity or its subnets had no address.";
-        "nodes.limited.throttling" => Seconds, Down, List, "node groups throttled", "Time in which a node group had fewer instances than its desired size because EC2 throttled its launches.";
+        "nodes.limited.capacity" => Seconds, Down, List, "node groups short of capacity", "Time in which a node group had fewer instances than its desired size because EC2 had no capacity, a quota was reached, or its subnets had no address.";
+        "nodes.limited.throttling" => Seconds, Down, List, "node groups throttled", "Time in which a node group had fewer instances than its desired size because EC2 throttled or failed its launches.";
         "nodes.limited.size" => Seconds, Down, List, "node groups at their largest size", "Time in which pods were unschedulable and every node group that could take them was at its largest size, as the Cluster Autoscaler saw it.";
     },
     COST_OF_RUN,

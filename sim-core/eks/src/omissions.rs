@@ -126,7 +126,7 @@ pub const OMISSIONS: &[Omission] = &[
     Omission {
         concern: Concern::Traffic,
         what: "in pods that serve: CPU contention between the pods of a node, memory for each request, warm-up, kinds of request, a grace period after a failed liveness probe",
-        effect: "each pod can use its CPU limit or its whole node, so crowded nodes look faster than they are, and overload never ends in an out-of-memory kill",
+        effect: "each pod can use its CPU limit or its whole node, so crowded nodes look faster than they are, and overload ends in an out-of-memory kill only under the fault pod.oom",
     },
     Omission {
         concern: Concern::Traffic,
@@ -149,9 +149,29 @@ pub const OMISSIONS: &[Omission] = &[
         effect: "each new connection in the cluster needs an answer from CoreDNS, whose load is coredns.names_per_second whatever the traffic",
     },
     Omission {
+        concern: Concern::PodNetworks,
+        what: "in network faults of pods and nodes: direction, single peers, a share of the flows, jitter, congestion; latency and partial loss on the way to the API servers; a struck pod's own DNS queries and calls to AWS",
+        effect: "a fault strikes every request of its targets alike, a lost packet costs a whole retransmission time-out, and a node turns NotReady only when it is cut off",
+    },
+    Omission {
+        concern: Concern::PodNetworks,
+        what: "the kubelet's probes of workloads without traffic",
+        effect: "such a pod stays Ready while it answers nobody",
+    },
+    Omission {
+        concern: Concern::Stress,
+        what: "under stress or with a full disk: a slow kubelet, slow CoreDNS, failing writes, the eviction of DaemonSet pods, the CPU limit of a workload without traffic",
+        effect: "the node stays Ready; a server competes with stress in its container as one thread, and on a stressed node gets no more than what is left or what it requests, so it may look slower than it is",
+    },
+    Omission {
+        concern: Concern::AwsLimits,
+        what: "errors of single operations or roles, the SDK's own retries; vCPU quotas by instance family",
+        effect: "a failed call waits for its caller's next try, and all instance types share one quota for On-Demand and one for Spot",
+    },
+    Omission {
         concern: Concern::Disturbances,
-        what: "in faults of dependencies: the name of the API endpoint when outside names fail, calls to AWS that fail in part, Fargate in an outage of EC2, the I/O of volumes, a node's other calls to AWS once its credentials are gone; the kube-proxy and agents that outlive a stopped kubelet",
-        effect: "kubelets keep finding the API, running pods keep their volumes, and nodes without credentials still pull images",
+        what: "in faults of dependencies: the name of the API endpoint when outside names fail, Fargate in an outage of EC2, slow I/O of volumes, a graceful shutdown before a reboot, a node's other calls to AWS once its credentials are gone; the kube-proxy and agents that outlive a stopped kubelet",
+        effect: "kubelets keep finding the API, a volume works at full speed or not at all, pods die at once in a reboot, and nodes without credentials still pull images",
     },
     Omission {
         concern: Concern::Volumes,
@@ -231,12 +251,12 @@ pub const OMISSIONS: &[Omission] = &[
     Omission {
         concern: Concern::Memory,
         what: "memory that Jobs, DaemonSets, bare pods and the node's own programs use beyond their requests, page cache, soft eviction thresholds, the end of a Fargate micro-VM's memory, the request that taints a node for its memory pressure",
-        effect: "a node runs short only by what the pods of Deployments and StatefulSets use, a pod on Fargate has a memory limit or none, and a node is tainted as soon as its kubelet says so",
+        effect: "a node runs short only by stress and by what the pods of Deployments and StatefulSets use, a pod on Fargate has a memory limit or none, and a node is tainted as soon as its kubelet says so",
     },
     Omission {
         concern: Concern::Everything,
-        what: "pressure on a node's disk and its process ids: the removal of unused images from a full disk, and eviction for it; layers that images share, pods of several containers, sidecars; startup probes, and liveness probes without traffic; what a registry's servers and the internet can bring",
-        effect: "no disk is ever full; a pod that has room for its CPU, memory and pod slot, an address and its image always starts, an image is pulled whole, and pulls are bound by the node's network and disk and by the registry's limits of requests",
+        what: "what images and pods take of a node's disk and its process ids, and the removal of unused images; layers that images share, pods of several containers, sidecars; startup probes, and liveness probes without traffic; what a registry's servers and the internet can bring",
+        effect: "no disk is full but by the fault disk.fill; a pod that has room for its CPU, memory and pod slot, an address and its image always starts, an image is pulled whole, and pulls are bound by the node's network and disk and by the registry's limits of requests",
     },
     Omission {
         concern: Concern::Nodes,

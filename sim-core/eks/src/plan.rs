@@ -13,10 +13,12 @@ mod node_pool;
 mod offering;
 mod placing;
 mod start;
+mod stop_condition;
 mod storage;
 mod support;
 pub mod traffic;
 mod variant;
+mod victims;
 mod workload;
 
 use crate::ids::GroupId;
@@ -25,7 +27,7 @@ pub use ami::AmiFamily;
 pub use capacity_buffer::CapacityBuffer;
 pub use change::{Change, PartitionTarget, Step, StsTrouble};
 pub use creation::{Creation, CreationTask, Wishes, Work};
-pub use disturbance::{Disturbance, NodeChoice, PodChoice};
+pub use disturbance::Disturbance;
 pub use fargate::{FargateProfile, FargateSelector};
 pub(crate) use max_pods::PREFIX;
 pub use max_pods::{max_pods, pods_recommended};
@@ -42,9 +44,11 @@ use sim_kernel::{Digest, SimDuration, SimTime};
 pub use sim_study::{Bound, Objective};
 pub use start::{Image, Images, InitContainer, PodStart, PodStop, Readiness, Registry};
 use std::collections::BTreeMap;
+pub use stop_condition::{StopCondition, StopMetric};
 pub use storage::{MemberChoice, StorageChange};
 pub use support::Support;
 pub use variant::Variant;
+pub use victims::{NodeChoice, PodChoice, Victims};
 pub use workload::{
     Amount, AutoscalerBounds, AutoscalerKind, Client, Control, DaemonSet, Deployment, DisruptionBudget, Expander,
     ExternalClient, Job, NodeAutoscaler, PodMemory, PodTrace, SYSTEM_CLUSTER_CRITICAL, SYSTEM_NODE_CRITICAL, Selection,
@@ -98,6 +102,9 @@ pub struct Plan {
     pub traffic: traffic::Traffic,
     /// Faults and changes, in the order of their times.
     pub steps: Vec<Step>,
+    /// What ends the faults early.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stop_conditions: Vec<StopCondition>,
     /// What the run must reach.
     pub objectives: Vec<Objective>,
     /// Every parameter.
@@ -249,6 +256,14 @@ pub struct Taint {
     pub value: String,
     /// What it does to pods that do not tolerate it.
     pub effect: TaintEffect,
+}
+
+/// As kubectl writes it: `key=value:NoSchedule`.
+impl std::fmt::Display for Taint {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let equals = if self.value.is_empty() { "" } else { "=" };
+        write!(out, "{}{equals}{}:{:?}", self.key, self.value, self.effect)
+    }
 }
 
 /// What a taint does.

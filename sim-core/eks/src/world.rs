@@ -143,6 +143,7 @@ impl World {
         self.node_autoscaler_begins(future);
         self.traffic_begins(future);
         self.await_step(0, future);
+        self.stop_conditions_begin(future);
         self.etcd_storage_begins(future);
         self.etcd_turn(SimTime::ZERO, None, future, |etcd, turn| etcd.begin(turn));
     }
@@ -385,6 +386,8 @@ impl Model for World {
             Event::Pod(pod, generation, step) => self.pod(now, pod, generation, step, future),
             Event::Instance(node, generation, step) => self.instance(now, node, generation, step, future),
             Event::AddressPool(node, generation, step) => self.address_pool(now, node, generation, step, future),
+            Event::Disk(node, turn) => self.kubelet_looks_at_disk(now, node, turn, future),
+            Event::StopCondition(index) => self.check_stop_condition(now, index, future),
             Event::Memory(node, turn) => self.memory_is_due(now, node, turn, future),
             Event::Images(node, life, generation) => self.images_arrive(now, node, life, generation, future),
             Event::NodeGroup(group) => self.node_group(now, group, future),

@@ -6,7 +6,7 @@ mod traffic;
 mod workloads;
 
 use sim_eks::Plan;
-use sim_eks::plan::{Change, Disturbance};
+use sim_eks::plan::{Change, Disturbance, Victims};
 
 /// One change to a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -82,9 +82,12 @@ fn strikes_a_zone(plan: &Plan) -> bool {
 
 /// Whether nodes may turn NotReady with pods on them.
 fn loses_nodes(plan: &Plan) -> bool {
-    use Disturbance::{KubeletStop, NodeCredentials, Termination};
+    use Disturbance::{KubeletStop, NodeCredentials, Partition, Reboot, Stop, Termination};
     happens(plan, |change| match change {
-        Change::Disturbance { what, .. } => matches!(what, Termination(_) | KubeletStop(_) | NodeCredentials(..)),
+        Change::Disturbance { what, .. } => matches!(
+            what,
+            Termination(_) | Stop(_) | Reboot(_) | Partition(Victims::Nodes(_)) | KubeletStop(_) | NodeCredentials(..)
+        ),
         other => other.zone().is_some() || matches!(other, Change::NatLoss { .. }),
     })
 }

@@ -1,11 +1,12 @@
 //! The keys that faults and changes share.
 
 mod changes;
+mod chaos;
 mod faults;
 
 use super::Absent::{Default, Refused, Then};
 use super::Kind::*;
-use super::{Key, key};
+use super::{Key, MANY, Shape, key};
 pub(crate) use changes::CHANGES;
 pub(crate) use faults::FAULTS;
 
@@ -18,7 +19,35 @@ pub(crate) static STEP: &[Key] = &[
     key("name", Text, Then("none"), "A name by which other steps can refer to it with `after`."),
     key("after", Text, Then("when `at` says"), "The name of another step: this one counts from that one's beginning."),
     key("wait", Duration, Then("0s"), "How long after the beginning of the step that `after` names."),
+    key(
+        "repeat",
+        Count(1, 1000),
+        Then("once"),
+        "How many times it happens in all; needs `every`. Targets are drawn anew each time.",
+    ),
+    key("every", Duration, Then("no repetition"), "The time from one beginning to the next; needs `repeat`."),
 ];
+
+/// A stop condition.
+pub(super) static STOP_CONDITION: Shape = Shape {
+    about: "An alarm that ends the faults in force and cancels those to come, as in AWS Fault Injection Service.",
+    keys: &[
+        key(
+            "measure",
+            OneOf(&["traffic.availability", "workload.availability"]),
+            Refused,
+            "What it watches: the requests that are answered, or the wanted replicas that serve.",
+        ),
+        key("below", Text, Refused, "The threshold, such as \"95%\"."),
+        key("for", Duration, Refused, "How long every data point must be below it."),
+        key(
+            "period",
+            Duration,
+            Default("10s"),
+            "The time between data points, 1s to 1h. The default is assumed; take that of your alarm.",
+        ),
+    ],
+};
 
 const ZONE: Key =
     key("zone", Text, Refused, "The zone: a letter, a name, or \"first\" or \"second\" for the cluster's own.");
@@ -27,4 +56,5 @@ const ANY_GROUP: Key = key("node_group", Text, Then("every node group"), "The no
 const WORKLOAD: Key =
     key("deployment", Text, Refused, "The Deployment or StatefulSet, with its namespace where its name is not unique.");
 const SHARE: Key = key("share", Text, Default("100%"), "The share of them, in percent; which ones is drawn.");
+const COUNT: Key = key("count", Count(1, MANY), Then("as `share` says"), "How many of them, in place of `share`.");
 const BY: Key = key("by", Duration, Refused, "How much longer it takes.");

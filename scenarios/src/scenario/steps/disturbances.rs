@@ -11,15 +11,14 @@ pub(super) fn read(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> O
     let time = |key: &str| fields.duration(key).copied();
     Some(match fields.variant {
         "dns.upstream_loss" => Disturbance::UpstreamDnsLoss,
-        "aws_api.outage" => {
-            let name = fields.text("service")?;
-            Disturbance::AwsOutage(AwsService::ALL.into_iter().find(|service| service.name() == name)?)
-        }
+        "aws_api.outage" => Disturbance::AwsOutage(aws_service(fields)?),
         "registry.outage" => Disturbance::RegistryOutage,
         "launch.slow" => Disturbance::SlowLaunch(time("by")?),
         "node.never_joins" => Disturbance::NeverJoins(nodes(fields, stage, errors)?),
         "node.never_initialises" => Disturbance::NeverInitialises(nodes(fields, stage, errors)?),
         "node.terminate" => Disturbance::Termination(nodes(fields, stage, errors)?),
+        "node.stop" => Disturbance::Stop(nodes(fields, stage, errors)?),
+        "node.reboot" => Disturbance::Reboot(nodes(fields, stage, errors)?),
         "kubelet.stop" => Disturbance::KubeletStop(nodes(fields, stage, errors)?),
         "node.credentials_loss" => Disturbance::NodeCredentials(nodes(fields, stage, errors)?, time("within")?),
         "role.revoke" => Disturbance::RevokedRole(client_with_role(fields, stage.clients, errors)?),
@@ -29,19 +28,33 @@ pub(super) fn read(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> O
         "container.kill" => Disturbance::ContainerKill(pods(fields, stage, errors)?),
         "pod.crash_loop" => Disturbance::CrashLoop(pods(fields, stage, errors)?),
         "webhook.slow" => Disturbance::SlowWebhook(webhook(fields, stage.webhooks, errors)?, time("by")?),
-        other => unreachable!("the format has the kind {other}, and nothing reads it"),
+        _ => super::chaos::read(fields, stage, errors)?,
     })
 }
 
-fn nodes(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<NodeChoice> {
-    let (place, share) = (instances(fields, stage.cluster, errors), share(fields, errors));
-    let (zone, node_group) = place?;
-    Some(NodeChoice { zone, node_group, share: share? })
+pub(super) fn aws_service(fields: &Fields) -> Option<AwsService> {
+    let name = fields.text("service")?;
+    AwsService::ALL.into_iter().find(|service| service.name() == name)
 }
 
-fn pods(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<PodChoice> {
-    let (deployment, share) = (deployment(fields, stage.deployments, errors), share(fields, errors));
-    Some(PodChoice { deployment: deployment?, share: share? })
+pub(super) fn nodes(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<NodeChoice> {
+    let (place, amount) = (instances(fields, stage.cluster, errors), amount(fields, errors));
+    let ((zone, node_group), (share, count)) = (place?, amount?);
+    Some(NodeChoice { zone, node_group, share, count })
+}
+
+pub(super) fn pods(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<PodChoice> {
+    let (deployment, zone) = (deployment(fields, stage.deployments, errors), any_zone(fields, stage, errors));
+    let (share, count) = amount(fields, errors)?;
+    Some(PodChoice { deployment: deployment?, zone: zone?, share, count })
+}
+
+/// The share of the targets, and their number if that is given in its place.
+fn amount(fields: &Fields, errors: &mut Errors) -> Option<(f64, Option<u32>)> {
+    if fields.has("share") && fields.has("count") {
+        errors.add(fields.line_of("count"), fields.field("count"), "is given together with share; give one of the two");
+    }
+    Some((share(fields, errors)?, fields.count("count").map(|count| *count as u32)))
 }
 
 /// The zone that a fault names, if it names one.

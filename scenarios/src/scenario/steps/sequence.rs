@@ -50,6 +50,11 @@ pub(super) fn refuse_overlaps(steps: &[Written], errors: &mut Errors) {
                 continue;
             };
             if what == same && start < until && from < end {
+                if earlier.field == later.field {
+                    let problem =
+                        format!("repeats the fault while {} is still gone; lasts may be as long at most", what.0);
+                    return errors.add(later.line, format!("{}.every", later.field), problem);
+                }
                 let time = |nanos| show_duration(SimDuration::from_nanos(nanos));
                 let back = if until == u64::MAX { "on".to_owned() } else { format!("to {}", time(until)) };
                 let problem = format!(

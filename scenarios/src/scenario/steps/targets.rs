@@ -134,13 +134,16 @@ pub(super) fn node_group_of(
 
 /// A share in percent, more than none and at most all.
 pub(super) fn share(fields: &Fields, errors: &mut Errors) -> Option<f64> {
-    let Some(text) = fields.text("share") else {
-        return (!fields.is_spoilt("share")).then_some(1.0);
-    };
+    if fields.has("share") { share_of(fields, "share", errors) } else { Some(1.0) }
+}
+
+/// The same under any key, if it is given.
+pub(super) fn share_of(fields: &Fields, key: &str, errors: &mut Errors) -> Option<f64> {
+    let text = fields.text(key)?;
     let share = percent(text).filter(|share| *share > 0.0 && *share <= 1.0);
     if share.is_none() {
         let problem = format!("found {}; wanted is a share such as \"60%\", above 0% and at most 100%", quoted(text));
-        errors.add(fields.line_of("share"), fields.field("share"), problem);
+        errors.add(fields.line_of(key), fields.field(key), problem);
     }
     share
 }

@@ -10,11 +10,11 @@ use std::ops::RangeInclusive;
 
 pub(super) const ZERO: SimDuration = SimDuration::ZERO;
 pub(super) const MILLISECOND: SimDuration = SimDuration::from_millis(1);
-pub(super) const SECOND: SimDuration = SimDuration::from_secs(1);
-pub(super) const HOUR: SimDuration = SimDuration::from_mins(60);
-pub(super) const MONTH: SimDuration = SimDuration::from_secs(31 * 86_400);
+pub(crate) const SECOND: SimDuration = SimDuration::from_secs(1);
+pub(crate) const HOUR: SimDuration = SimDuration::from_mins(60);
+pub(crate) const MONTH: SimDuration = SimDuration::from_secs(31 * 86_400);
 
-pub(super) fn refuse(fields: &Fields, key: &str, problem: impl Into<String>, errors: &mut Errors) {
+pub(crate) fn refuse(fields: &Fields, key: &str, problem: impl Into<String>, errors: &mut Errors) {
     errors.add(fields.line_of(key), fields.field(key), problem);
 }
 
@@ -24,7 +24,7 @@ pub(super) fn refuse_any(fields: &Fields, keys: &[&str], problem: &str, errors: 
 }
 
 /// Reads a text, if it is given; `wanted` says what it should be.
-pub(super) fn parsed<T>(
+pub(crate) fn parsed<T>(
     fields: &Fields,
     key: &str,
     wanted: &str,
@@ -39,7 +39,7 @@ pub(super) fn parsed<T>(
     read
 }
 
-pub(super) fn time(
+pub(crate) fn time(
     fields: &Fields,
     key: &str,
     allowed: RangeInclusive<SimDuration>,

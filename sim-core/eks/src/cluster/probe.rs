@@ -227,6 +227,16 @@ impl ClusterProbe {
         self.reach.endpoint_changes(zone, before, after);
     }
 
+    /// The share of the wanted pods that serve now, if any are wanted.
+    pub(crate) fn share_serving(&self) -> Option<f64> {
+        (self.all.wanted > 0).then(|| self.all.met as f64 / self.all.wanted as f64)
+    }
+
+    /// The faults of the run have other times than were planned.
+    pub(crate) fn faults_change(&mut self, plan: &Plan) {
+        self.faults = Faults::of(plan);
+    }
+
     /// Zones reach each other as this says.
     pub fn ways_change(&mut self, now: SimTime, reaches: impl Fn(ZoneId, ZoneId) -> bool) {
         self.reach.ways_change(reaches);

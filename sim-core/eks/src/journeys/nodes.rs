@@ -1,6 +1,7 @@
 //! Journeys of instances and their nodes, from launch to termination, and the groups that they belong to.
 
 pub mod cloud_node;
+mod disk;
 pub mod drain;
 pub mod group_update;
 pub mod instance;
@@ -15,3 +16,4 @@ pub mod out_of_service;
 pub mod rebalancing;
 pub mod shutdown;
 pub mod spot;
+mod taints;

@@ -24,6 +24,11 @@ impl World {
     /// A step of the plan is due.
     #[cold]
     pub(crate) fn step(&mut self, now: SimTime, index: u32, future: &mut Future) {
+        // A stop condition may have cancelled the step that was due, so that a later one has its index.
+        if self.plan.steps.get(index as usize).is_none_or(|step| step.at > now) {
+            return self.await_step(index, future);
+        }
+        self.faults.begun = index as usize + 1;
         self.await_step(index + 1, future);
         self.end_steps(now, future);
         let change = self.plan.steps[index as usize].change.clone();
@@ -37,7 +42,8 @@ impl World {
     /// kubectl retries a write that the API server had rejected, unless the time for it is over.
     pub(crate) fn step_again(&mut self, now: SimTime, index: u32, future: &mut Future) {
         let Step { at, change } = self.plan.steps[index as usize].clone();
-        if change.lasts().is_none_or(|lasts| now < at + lasts) {
+        let is_cancelled = self.faults.are_stopped && change.is_fault();
+        if !is_cancelled && change.lasts().is_none_or(|lasts| now < at + lasts) {
             self.change(now, index, &change, future);
         }
     }
@@ -137,6 +143,7 @@ impl World {
                 self.drain_nodes(now, index, GroupId(node_group as u16), nodes, future);
             }
             Change::Disturbance { what, .. } => self.disturbance_begins(now, index, what, future),
+            Change::TaintNodes { nodes, ref taint, .. } => self.kubectl_taints(now, index, nodes, taint, future),
             Change::SetPriority { deployment, priority } => {
                 self.note_change(now, index, change);
                 self.priority_changes(now, DeploymentId(deployment as u32), priority);
@@ -237,6 +244,7 @@ impl World {
             | Change::SetPriority { .. }
             | Change::SetParameter { .. }
             | Change::ScaleNodeGroup { .. } => {}
+            Change::TaintNodes { ref taint, .. } => self.kubectl_untaints(now, index, &taint.clone(), future),
             Change::Disturbance { .. } => self.disturbance_ends(now, index, future),
             Change::OutOfService { zone, .. } => self.put_out_of_service(now, index, zone, false, future),
             Change::ZoneImpairment { .. } => self.zone_cleared(now, index),

@@ -6,6 +6,7 @@
 //! ```
 
 mod credentials;
+mod disturbances;
 mod fail_open;
 mod faults;
 mod pods;
@@ -66,6 +67,7 @@ impl World {
         self.note_load_balancers(now);
         self.note_failed_requests(now);
         self.controller_checks_gates(now, future);
+        self.overloaded_containers_are_killed(now, future);
         self.kubelets_probe(now, future);
         self.metrics_server_scrapes(now);
         future.schedule(now + self.plan.parameters.server.sync_period, Event::Traffic(TrafficStep::Sync));

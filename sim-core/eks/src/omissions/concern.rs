@@ -1,7 +1,7 @@
 //! Which plans an omission matters to.
 
 use crate::plan::{
-    AmiFamily, AutoscalerKind, Change, Control, Family, Network, NodeGroup, Placing, Plan, WorkloadKind,
+    AmiFamily, AutoscalerKind, Change, Control, Disturbance, Family, Network, NodeGroup, Placing, Plan, WorkloadKind,
 };
 
 /// What a plan must have, or do, for an omission to change its results.
@@ -16,6 +16,12 @@ pub(super) enum Concern {
     Creation,
     CutZones,
     Disturbances,
+    /// Faults slow down or cut the network of pods or nodes.
+    PodNetworks,
+    /// Faults take CPU, memory or disk space.
+    Stress,
+    /// Calls to AWS fail in part, or a quota is reached.
+    AwsLimits,
     /// Something happens to etcd, or to a zone that holds a member.
     EtcdFaults,
     Fargate,
@@ -62,6 +68,9 @@ impl Concern {
         let changes = |which: fn(&Change) -> bool| plan.steps.iter().any(|step| which(&step.change));
         let groups = |which: fn(&NodeGroup) -> bool| plan.cluster.node_groups.iter().any(which);
         let pods = |which: fn(&Control) -> bool| plan.deployments.iter().any(|deployment| which(&deployment.control));
+        let disturbs = |which: fn(Disturbance) -> bool| {
+            plan.steps.iter().any(|step| matches!(step.change, Change::Disturbance { what, .. } if which(what)))
+        };
         let network = &plan.cluster.network;
         match self {
             Concern::Everything => true,
@@ -73,6 +82,11 @@ impl Concern {
             Concern::Creation => plan.creation.is_some() || changes(|it| matches!(it, Change::DeleteCluster { .. })),
             Concern::CutZones => changes(|it| matches!(it, Change::ZoneCut { .. })),
             Concern::Disturbances => changes(|change| matches!(change, Change::Disturbance { .. })),
+            Concern::PodNetworks => disturbs(hits_pod_networks),
+            Concern::Stress => disturbs(takes_resources),
+            Concern::AwsLimits => {
+                disturbs(|it| matches!(it, Disturbance::AwsErrors(..) | Disturbance::VcpuQuota { .. }))
+            }
             Concern::EtcdFaults => changes(hits_etcd),
             Concern::Fargate => !plan.cluster.fargate_profiles.is_empty(),
             Concern::Faults => !plan.steps.is_empty(),
@@ -84,10 +98,7 @@ impl Concern {
             Concern::Logins => changes(|it| matches!(it, Change::StsTrouble { .. })),
             Concern::LossyZones => changes(|it| matches!(it, Change::ZoneImpairment { .. })),
             Concern::ManagedGroups => groups(|group| group.managed && group.pool.is_none()),
-            Concern::Memory => {
-                changes(|it| matches!(it, Change::LeakMemory { .. }))
-                    || pods(|control| control.memory.used_mib.is_some())
-            }
+            Concern::Memory => changes(Change::takes_memory) || pods(|control| control.memory.used_mib.is_some()),
             Concern::Nodes => groups(|_| true),
             Concern::Placing => pods(|control| control.placing != Placing::default()),
             Concern::Priorities => pods(|control| control.priority != 0),
@@ -126,6 +137,16 @@ fn loses_capacity(change: &Change) -> bool {
             | Change::SpotReclaim { .. }
             | Change::ShiftCluster { .. }
     )
+}
+
+fn hits_pod_networks(fault: Disturbance) -> bool {
+    use Disturbance::*;
+    matches!(fault, Latency(..) | PacketLoss(..) | Partition(_) | PortBlackhole(_) | SlowZone(..))
+}
+
+fn takes_resources(fault: Disturbance) -> bool {
+    use Disturbance::*;
+    matches!(fault, PodStress(..) | NodeStress { .. } | OomUnderLoad { .. } | DiskFill(..))
 }
 
 fn hits_etcd(change: &Change) -> bool {

@@ -24,11 +24,12 @@ groups! {
         ec2_burst: u64 = "50", "1..100000", Documented, "https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-throttling.html: mutating actions", "Calls of one action of EC2 that an account may make at once.";
     }
 
-    /// What a kubelet does when its node runs out of memory.
+    /// What a kubelet does when its node runs out of memory or disk space.
     eviction: EvictionParameters {
         memory_mib: u64 = "100", "0..1000000", Documented, "awslabs/amazon-eks-ami nodeadm/internal/kubelet/config.go: hard eviction at memory.available below 100Mi; what is allocatable is less by it", "Free memory that a kubelet wants to see, MiB: below it, when pods use more than is allocatable, it evicts one after another.";
-        period: SimDuration = "10s", "1s..1h", Documented, "kubernetes/kubernetes pkg/kubelet/kubelet.go, evictionMonitoringPeriod", "How often a kubelet looks whether enough memory is free.";
-        transition: SimDuration = "5m", "0s..1d", Documented, "kubernetes/kubernetes pkg/kubelet/apis/config/v1beta1/defaults.go, evictionPressureTransitionPeriod", "How long a node says MemoryPressure after the last look that found too little free.";
+        disk_free: f64 = "0.1", "0..1", Documented, "awslabs/amazon-eks-ami nodeadm/internal/kubelet/config.go: hard eviction at nodefs.available below 10%", "Share of its disk that a kubelet wants to see free: below it, it reports DiskPressure and evicts pods.";
+        period: SimDuration = "10s", "1s..1h", Documented, "kubernetes/kubernetes pkg/kubelet/kubelet.go, evictionMonitoringPeriod", "How often a kubelet looks whether enough memory and disk space are free.";
+        transition: SimDuration = "5m", "0s..1d", Documented, "kubernetes/kubernetes pkg/kubelet/apis/config/v1beta1/defaults.go, evictionPressureTransitionPeriod", "How long a node says MemoryPressure or DiskPressure after the last look that found too little free.";
         grace: SimDuration = "1s", "0s..1h", Documented, "kubernetes/kubernetes pkg/kubelet/eviction/eviction_manager.go, immediateEvictionGracePeriodSeconds", "Time that an evicted pod has to stop.";
         cleanup_time: Law = "uniform(1s, 3s)", "0s..30s", Inferred, "kubernetes/kubernetes pkg/kubelet/eviction/eviction_manager.go: it asks once a second, for 30 s at most; what the container runtime takes is a proposal", "Time from the end of an evicted pod to the kubelet's next look, once nothing is left of the pod.";
         growth_spread: f64 = "0.2", "0..1", Inferred, "assumed: pods of one workload get more or fewer requests; not measured", "How much faster or slower than the others a container leaks memory, as a share, either way.";

@@ -4,7 +4,9 @@ mod description;
 mod properties;
 
 use crate::plan::traffic::TrafficFault;
-use crate::plan::{AwsService, Disturbance, EndpointAccess, Rule, StorageChange, WebhookTrouble, ZoneId};
+use crate::plan::{
+    AwsService, Disturbance, EndpointAccess, NodeChoice, Rule, StorageChange, Taint, WebhookTrouble, ZoneId,
+};
 use crate::quantity::Tier;
 use serde::{Deserialize, Serialize};
 use sim_kernel::{Law, SimDuration, SimTime};
@@ -214,6 +216,15 @@ pub enum Change {
         /// What.
         what: Disturbance,
         /// How long; `None` is for good, or has no end.
+        lasts: Option<SimDuration>,
+    },
+    /// Nodes get a taint.
+    TaintNodes {
+        /// Which.
+        nodes: NodeChoice,
+        /// The taint.
+        taint: Taint,
+        /// How long; `None` is for good.
         lasts: Option<SimDuration>,
     },
     /// The pods that a workload creates from then on have another priority; those that exist keep theirs.

@@ -81,6 +81,11 @@ impl Plan {
         let webhooks = self.webhooks.iter();
         things.extend(webhooks.map(|hook| Thing::of(format!("webhook {}", hook.name), "yes".to_owned(), hook)));
         things.extend(self.traffic.things());
+        things.extend(
+            self.stop_conditions
+                .iter()
+                .map(|stop| Thing::of(format!("faults stop if {}", stop.describe()), "yes".to_owned(), stop)),
+        );
         things.extend(self.steps.iter().map(|step| {
             let at = show_duration(step.at - SimTime::ZERO);
             Thing::new(format!("{} at {at}", self.describe(&step.change)), "yes")

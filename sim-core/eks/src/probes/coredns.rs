@@ -52,9 +52,9 @@ impl CoreDnsProbe {
         CoreDnsProbe { counted_from, looked, repeats, loses, busiest: 0.0, failed: 0.0, dropped: 0.0, slowest: 0.0 }
     }
 
-    /// So it has been since the last look, with so many names asked for in a second. Whether queries are lost now, if that
-    /// has changed.
-    pub fn look(&mut self, now: SimTime, names: Names, served: Served) -> Option<bool> {
+    /// So it has been since the last look, with so many names asked for in a second; answers come so `late`, and a share
+    /// of them are `errors`. Whether queries are lost now, if that has changed.
+    pub fn look(&mut self, now: SimTime, names: Names, served: Served, late: SimDuration, errors: f64) -> Option<bool> {
         let counted = now.saturating_since(self.looked.max(self.counted_from)).as_secs_f64();
         self.looked = now;
         if counted > 0.0 {
@@ -62,9 +62,9 @@ impl CoreDnsProbe {
             let failed = names.answered_here * in_vain(served.lost_by_replicas)
                 + names.handed_on * in_vain(served.lost_upstream());
             self.busiest = self.busiest.max(served.utilization);
-            self.failed += failed * counted;
+            self.failed += (failed + (names.answered_here + names.handed_on - failed) * errors) * counted;
             self.dropped += served.dropped * counted;
-            self.slowest = self.slowest.max(self.delay(names, served));
+            self.slowest = self.slowest.max(self.delay(names, served) + late.as_secs_f64());
         }
         let loses = served.lost > 0.0;
         (std::mem::replace(&mut self.loses, loses) != loses).then_some(loses)

@@ -76,7 +76,7 @@ mod tests {
     #[test]
     fn a_job_is_tried_three_times_with_doubling_pauses() {
         let retry = Parameters::default().ci;
-        let mut client = External::new(ExternalClient::Ci, Origin { place: Place::Internet(0), site: SiteId(1) });
+        let mut client = External::new(ExternalClient::Ci, Origin::new(Place::Internet(0), SiteId(1)));
         let pauses = [0, 1, 2].map(|_| client.job_failed(7, &retry));
         assert_eq!(pauses, [Some(SimDuration::from_secs(5)), Some(SimDuration::from_secs(10)), None]);
         assert_eq!(client.jobs_failed, 1);

@@ -6,6 +6,7 @@ pub mod dns;
 pub mod ec2_api;
 pub mod interfaces;
 pub mod packet_filter;
+pub(crate) mod pod_link;
 pub mod regions;
 pub mod trace;
 pub mod vpc;

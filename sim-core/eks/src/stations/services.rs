@@ -1,5 +1,6 @@
 //! Stations of what runs on the cluster: Deployments, their ReplicaSets, their pods, and what they keep to.
 
+pub(crate) mod alarm;
 pub mod autoscaler;
 pub mod bill;
 pub mod coredns;

@@ -183,6 +183,7 @@ impl World {
         let breach = targets.iter().find_map(|server| self.breach(origin, address, *server));
         let zone = |zone| self.zone_name(zone);
         let what = match (breach, targets.first()) {
+            (Some(Breach::Host), _) => "the network of the node".to_owned(),
             (Some(Breach::Nat(nat)), _) => format!("the NAT gateway in {}", zone(self.vpc.zone_of_nat(nat))),
             (Some(Breach::Zone(dark)), _) => format!("zone {}", zone(dark)),
             (Some(Breach::Interface(place)), _) => {
@@ -205,7 +206,7 @@ impl World {
                 let zone = self.zone_name(self.vpc.zone_of_nat(nat));
                 format!("dial through the dead NAT gateway in {zone} timed out")
             }
-            Some(Breach::Cut(_)) => {
+            Some(Breach::Cut(_) | Breach::Host) => {
                 format!("dial to the address {} timed out: a network on the way is cut", self.address_text(address))
             }
             None if server.is_some() => {
@@ -389,7 +390,7 @@ impl World {
             Some(zone) => Place::Zone(zone),
             None => Place::Internet(client().unwrap_or(0) as u32),
         };
-        Origin { place, site }
+        Origin::new(place, site)
     }
 }
 

@@ -111,7 +111,7 @@ impl Lanes {
 }
 
 /// Where a client is that no rule and no route concerns.
-const ON_CONTROL_PLANE: Origin = Origin { place: Place::Zone(ZoneId(0)), site: SiteId::CONTROL_PLANE };
+const ON_CONTROL_PLANE: Origin = Origin::new(Place::Zone(ZoneId(0)), SiteId::CONTROL_PLANE);
 
 /// The external clients of a plan, each where it is, and after them those that fill etcd.
 pub(super) fn externals(plan: &Plan, vpc: &Vpc) -> (Vec<External>, Vec<Runaway>) {
@@ -120,7 +120,7 @@ pub(super) fn externals(plan: &Plan, vpc: &Vpc) -> (Vec<External>, Vec<Runaway>)
         let site = vpc.client(kind);
         for _ in 0..client.count {
             let place = vpc.zone_of(site).map_or(Place::Internet(externals.len() as u32), Place::Zone);
-            externals.push(External::new(client.class, Origin { place, site }));
+            externals.push(External::new(client.class, Origin::new(place, site)));
         }
     }
     let runaways = runaways(plan, externals.len());

@@ -95,6 +95,7 @@ pub fn story(nodes: u32) -> Story {
         webhooks: Vec::new(),
         autoscaler: None,
         capacity_buffers: Vec::new(),
+        stop_conditions: Vec::new(),
         steps: Vec::new(),
         objectives: Vec::new(),
         parameters: Parameters::default(),

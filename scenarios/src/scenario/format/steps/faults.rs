@@ -1,6 +1,6 @@
 //! The keys of each kind of fault.
 
-use super::{ANY_GROUP, ANY_ZONE, AT, BY, LASTS, SHARE, WORKLOAD, ZONE};
+use super::{ANY_GROUP, ANY_ZONE, AT, BY, COUNT, LASTS, SHARE, WORKLOAD, ZONE, chaos};
 use crate::scenario::format::Absent::{Default, Refused, Then};
 use crate::scenario::format::Kind::*;
 use crate::scenario::format::{Key, Shape, key};
@@ -274,13 +274,8 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
     (
         "node.stop",
         &Shape {
-            about: "A share of a zone's nodes stops silently; the rest of the zone lives on.",
-            keys: &[
-                ZONE,
-                key("share", Text, Default("100%"), "The share of its nodes, in percent; which ones is drawn."),
-                AT,
-                LASTS,
-            ],
+            about: "Nodes stop silently, and start again at the end unless they were replaced.",
+            keys: &[ANY_ZONE, ANY_GROUP, SHARE, COUNT, AT, LASTS],
         },
     ),
     (
@@ -327,7 +322,7 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
             keys: &[
                 key(
                     "service",
-                    OneOf(&["ec2", "ecr.api", "ecr.dkr", "s3", "autoscaling"]),
+                    OneOf(chaos::AWS_SERVICES),
                     Refused,
                     "Without ec2 there are no new instances, addresses or attachments; without ECR or S3 no images; without autoscaling the Cluster Autoscaler does nothing.",
                 ),
@@ -365,14 +360,14 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
         "node.terminate",
         &Shape {
             about: "Instances are terminated without a drain; their groups replace them at once.",
-            keys: &[ANY_ZONE, ANY_GROUP, SHARE, AT],
+            keys: &[ANY_ZONE, ANY_GROUP, SHARE, COUNT, AT],
         },
     ),
     (
         "kubelet.stop",
         &Shape {
             about: "Kubelets stop; their instances and containers run on.",
-            keys: &[ANY_ZONE, ANY_GROUP, SHARE, AT, LASTS],
+            keys: &[ANY_ZONE, ANY_GROUP, SHARE, COUNT, AT, LASTS],
         },
     ),
     (
@@ -416,18 +411,21 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
         "pod.kill",
         &Shape {
             about: "Pods are deleted with their usual grace, whatever their disruption budget says.",
-            keys: &[WORKLOAD, SHARE, AT],
+            keys: &[WORKLOAD, ANY_ZONE, SHARE, COUNT, AT],
         },
     ),
     (
         "container.kill",
-        &Shape { about: "Containers are killed once; their kubelets restart them.", keys: &[WORKLOAD, SHARE, AT] },
+        &Shape {
+            about: "Containers are killed once; their kubelets restart them.",
+            keys: &[WORKLOAD, ANY_ZONE, SHARE, COUNT, AT],
+        },
     ),
     (
         "pod.crash_loop",
         &Shape {
             about: "The containers of running pods crash, and again at each restart; their kubelets back off.",
-            keys: &[WORKLOAD, SHARE, AT, LASTS],
+            keys: &[WORKLOAD, ANY_ZONE, SHARE, COUNT, AT, LASTS],
         },
     ),
     (
@@ -437,4 +435,22 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
             keys: &[key("webhook", Text, Refused, "Its name."), BY, AT, LASTS],
         },
     ),
+    ("network.latency", &chaos::NETWORK_LATENCY),
+    ("network.loss", &chaos::NETWORK_LOSS),
+    ("network.partition", &chaos::NETWORK_PARTITION),
+    ("network.port_blackhole", &chaos::NETWORK_PORT_BLACKHOLE),
+    ("zone.slowdown", &chaos::ZONE_SLOWDOWN),
+    ("pod.stress", &chaos::POD_STRESS),
+    ("node.stress", &chaos::NODE_STRESS),
+    ("pod.oom", &chaos::POD_OOM),
+    ("http.fault", &chaos::HTTP_FAULT),
+    ("dns.error", &chaos::DNS_ERROR),
+    ("dns.slow", &chaos::DNS_SLOW),
+    ("node.reboot", &chaos::NODE_REBOOT),
+    ("node.taint", &chaos::NODE_TAINT),
+    ("disk.fill", &chaos::DISK_FILL),
+    ("volume.pause_io", &chaos::VOLUME_PAUSE_IO),
+    ("volume.detach", &chaos::VOLUME_DETACH),
+    ("cloud_api.error", &chaos::CLOUD_API_ERROR),
+    ("quota.reached", &chaos::QUOTA_REACHED),
 ];

@@ -92,12 +92,13 @@ impl World {
             + self.added_delay(|fault| delay_of(webhook, fault));
         let share = draw.uniform();
         let planned = &self.plan.webhooks[webhook];
-        let is_heard = match self.api.webhooks.backend(webhook, share) {
-            Backend::Outside => true,
+        let on_the_way = match self.api.webhooks.backend(webhook, share) {
+            Backend::Outside => Some(SimDuration::ZERO),
             Backend::Nobody => return Reply { answered: false, after: SimDuration::ZERO },
-            Backend::Pod(pod) => self.webhook_hears(webhook, request.server, pod),
+            Backend::Pod(pod) if !self.webhook_hears(webhook, request.server, pod) => None,
+            Backend::Pod(pod) => self.link_of(pod).round_trip(self.plan.parameters.network.rto_min, &mut draw),
         };
-        self.api.webhooks.call(webhook, latency, planned.timeout, is_heard)
+        self.api.webhooks.call(webhook, latency + on_the_way.unwrap_or_default(), planned.timeout, on_the_way.is_some())
     }
 
     /// Whether a pod of a webhook answers a call that an API server sends it by its interface.

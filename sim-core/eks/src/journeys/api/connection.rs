@@ -149,7 +149,7 @@ impl World {
     /// The addresses that a dial finds. A pod finds one: the node's rules for the service `kubernetes` choose it.
     fn resolve(&mut self, now: SimTime, slot: u32) -> Addresses {
         let connection = self.connections.at(slot);
-        let Origin { place, site } = connection.origin;
+        let Origin { place, site, .. } = connection.origin;
         if matches!(connection.owner, Owner::Workload(_)) {
             let endpoints = self.network.interfaces.endpoints();
             let draw = &mut self.dial_draw(slot, ENDPOINT_PART);
@@ -372,6 +372,9 @@ impl World {
 
     /// Why an address, or the API server behind it, does not answer a client.
     pub(crate) fn cause_at(&self, origin: Origin, address: Address) -> Cause {
+        if let Some(partition) = self.partition_of_nodes().filter(|_| origin.is_isolated) {
+            return partition.cause;
+        }
         let nat = self.vpc.ways(origin.site).public_nat.filter(|_| matches!(address.of(), Addressed::Balancer(_)));
         let dark_gateway = |nat| self.zones.dark_since(self.vpc.zone_of_nat(nat));
         let gateway = nat.filter(|nat| !self.nat_lives(*nat));
@@ -660,7 +663,7 @@ impl World {
 
 /// Where a component is: on the instance of an API server.
 fn on_control_plane(zone: ZoneId) -> Origin {
-    Origin { place: Place::Zone(zone), site: SiteId::CONTROL_PLANE }
+    Origin::new(Place::Zone(zone), SiteId::CONTROL_PLANE)
 }
 
 /// The entity of a connection's random draws.

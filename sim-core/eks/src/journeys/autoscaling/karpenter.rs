@@ -14,6 +14,7 @@ use crate::aim::Aim;
 use crate::cause::Cause;
 use crate::event::{Event, Future, InstanceStep, KarpenterStep};
 use crate::ids::{GroupId, NodeId, OfferingId};
+use crate::journeys::disturbances::AwsCall;
 use crate::plan::{NodePool, ZoneId};
 use crate::quantity::counted;
 use crate::record::Weight;
@@ -213,6 +214,9 @@ impl World {
         if self.cluster.run_instances.take(now).is_err() {
             let note = || "EC2 throttles CreateFleet: the other nodes are asked for later".to_owned();
             self.probes.timeline.note(now, Weight::Step, cause, "karpenter/throttled", 0, note);
+            return Answer::Throttled;
+        }
+        if self.aws_call_fails(now, AwsCall::Launch, entity).is_some() {
             return Answer::Throttled;
         }
         let mut zones = claim

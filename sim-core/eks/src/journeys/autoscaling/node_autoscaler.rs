@@ -8,6 +8,7 @@
 
 use crate::event::{Event, Future, ScalerStep};
 use crate::ids::{Component, NodeId, PodId};
+use crate::journeys::disturbances::AwsCall;
 use crate::plan::{AutoscalerKind, AwsService};
 use crate::record::Weight;
 use crate::stations::compute::node_autoscaler::Demand;
@@ -184,7 +185,10 @@ impl World {
         } else {
             let Some(node) = self.cluster.pods[pod.index()].node else { return false };
             let site = self.origin_of(node).site;
-            let Some(service) = self.unreached(site, &needs) else { return true };
+            let Some(service) = self.unreached(site, &needs) else {
+                return !needs.contains(&AwsService::Autoscaling)
+                    || self.aws_call_fails(now, AwsCall::Scaling, 0).is_none();
+            };
             format!("AWS {} cannot be reached: {}", service.name(), self.why_unreached(site, service))
         };
         if !self.cluster.autoscaler.unschedulable.is_empty() {

@@ -9,6 +9,7 @@ use crate::event::{Event, Future};
 use crate::ids::{Controller, DeploymentId};
 use crate::record::Weight;
 use crate::stations::services::autoscaler::{Rule, Sample};
+use crate::stations::services::load::last_scrape;
 use crate::world::World;
 use sim_kernel::{Purpose, SimTime};
 
@@ -71,7 +72,7 @@ impl World {
         let hpa = &self.plan.parameters.hpa;
         let phase = hpa.metrics_period.scaled(self.key.draw(SCRAPE, 0, 0).uniform());
         let load = self.cluster.loads[deployment.index()].known(now, hpa.metrics_period, phase);
-        let used_milli_cpu = self.cpu_with_traffic(deployment, load)?;
+        let used_milli_cpu = self.cpu_in_use(deployment, load, last_scrape(now, hpa.metrics_period, phase))?;
         let state = &self.cluster.deployments[deployment.index()];
         let sets = state.sets().iter();
         let ready = sets.map(|set| self.cluster.replica_sets[set.index()].has().ready).sum();

@@ -1,13 +1,13 @@
-//! Nodes that are terminated, lose their kubelets or their credentials, or never come up.
+//! Nodes that are terminated, stop, reboot, lose their kubelets or their credentials, or never come up.
 
 use super::LOT;
 use crate::aim::Caller;
 use crate::cause::Cause;
-use crate::event::Future;
+use crate::event::{Future, InstanceStep};
 use crate::ids::NodeId;
 use crate::plan::{Disturbance, NodeChoice};
 use crate::record::Weight;
-use crate::stations::compute::node::Arrival;
+use crate::stations::compute::node::{Arrival, Instance, Node};
 use crate::world::{Lasting, World};
 use sim_kernel::{Purpose, SimTime};
 
@@ -15,36 +15,68 @@ const EXPIRY: Purpose = Purpose::new("disturbance/expiry");
 
 impl World {
     pub(super) fn strike_nodes(&mut self, now: SimTime, choice: NodeChoice, fault: &mut Lasting, future: &mut Future) {
-        let runs = |node: &NodeId| {
-            let state = &self.cluster.nodes[node.index()];
-            state.lives() && state.has_network() && !state.is_shutting_down() && self.is_among(*node, choice)
-        };
-        let running =
-            (0..self.cluster.node_count()).map(NodeId).filter(runs).map(|node| (u64::from(node.0), node)).collect();
-        for node in self.drawn(now, fault.step, running, choice.share) {
+        // EC2 acts on any instance that is up, whether it has joined the cluster or not.
+        let is_of_ec2 =
+            matches!(fault.what, Disturbance::Termination(_) | Disturbance::Stop(_) | Disturbance::Reboot(_));
+        let is_up =
+            |node: &Node| node.has_network() || is_of_ec2 && (node.lives() || node.instance() == Instance::Boots);
+        for node in self.drawn_nodes(now, fault.step, choice, is_up) {
             let state = &mut self.cluster.nodes[node.index()];
             state.story = fault.cause;
-            let (group, life, is_leaving) = (state.group, state.life(), state.is_cordoned());
-            if matches!(fault.what, Disturbance::KubeletStop(_)) {
-                fault.nodes.push((node, life));
-                self.kubelet_dies(now, node);
-                continue;
-            }
-            self.cluster.nodes[node.index()].is_taken_back = true;
-            if !is_leaving && !self.is_of_pool(group) {
-                self.cluster.groups[group.index()].lost_one(fault.cause);
-            }
-            if !self.shutdown_waits_for_pods(now, node, future) {
-                self.terminate(now, node, future);
+            match fault.what {
+                Disturbance::Termination(_) => self.instance_is_taken_away(now, node, fault.cause, future),
+                Disturbance::Reboot(_) => self.instance_reboots(now, node, fault.cause, future),
+                Disturbance::Stop(_) => {
+                    state.stopped_by = Some(fault.step);
+                    self.instance_stops(now, node, fault.cause, future);
+                }
+                Disturbance::KubeletStop(_) => {
+                    fault.kubelets.push((node, state.life()));
+                    self.kubelet_dies(now, node);
+                }
+                _ => {
+                    fault.nodes.insert(node);
+                }
             }
         }
+    }
+
+    /// Draws the nodes of a choice from those that are fit for a fault.
+    pub(crate) fn drawn_nodes(
+        &mut self,
+        now: SimTime,
+        step: u32,
+        choice: NodeChoice,
+        is_fit: impl Fn(&Node) -> bool,
+    ) -> Vec<NodeId> {
+        let all = (0..).map(NodeId).zip(&self.cluster.nodes);
+        let fit = all.filter(|(id, node)| is_fit(node) && !node.is_shutting_down() && self.is_among(*id, choice));
+        let candidates = fit.map(|(id, _)| (u64::from(id.0), id)).collect();
+        self.drawn(now, step, candidates, (choice.share, choice.count))
+    }
+
+    fn instance_is_taken_away(&mut self, now: SimTime, node: NodeId, cause: Cause, future: &mut Future) {
+        let state = &mut self.cluster.nodes[node.index()];
+        state.is_taken_back = true;
+        let (group, is_leaving) = (state.group, state.is_cordoned());
+        if !is_leaving && !self.is_of_pool(group) {
+            self.cluster.groups[group.index()].lost_one(cause);
+        }
+        if !self.shutdown_waits_for_pods(now, node, future) {
+            self.terminate(now, node, future);
+        }
+    }
+
+    fn instance_reboots(&mut self, now: SimTime, node: NodeId, cause: Cause, future: &mut Future) {
+        self.instance_stops(now, node, cause, future);
+        self.instance(now, node, self.cluster.nodes[node.index()].life(), InstanceStep::PowerReturns, future);
     }
 
     /// Stopped kubelets start again, unless their instances have stopped since or another fault holds them down.
     pub(super) fn kubelets_resume(&mut self, now: SimTime, nodes: &[(NodeId, u32)], cause: Cause, future: &mut Future) {
         for &(node, life) in nodes {
             let state = &self.cluster.nodes[node.index()];
-            let is_held = self.faults.disturbances.iter().any(|other| other.nodes.contains(&(node, life)));
+            let is_held = self.faults.disturbances.iter().any(|other| other.kubelets.contains(&(node, life)));
             if state.lives() && state.life() == life && !is_held {
                 self.kubelet_starts(now, node, cause, future);
                 self.workloads_start_on(now, node, future);

@@ -10,10 +10,10 @@ use crate::parameters::CorednsParameters;
 use crate::plan::Disturbance;
 use crate::probes::coredns::Names;
 use crate::record::Weight;
+use crate::stations::network::pod_link::PodLink;
 use crate::stations::services::coredns::{DnsSettings, Offered, Replica, Served, serve_repeated};
-use crate::stations::services::pod::Containers;
-use crate::world::World;
-use sim_kernel::SimTime;
+use crate::world::{Lasting, World};
+use sim_kernel::{SimDuration, SimTime};
 
 /// What `names` of a second come to as queries.
 pub fn offered(names: f64, parameters: &CorednsParameters) -> Offered {
@@ -60,18 +60,61 @@ impl World {
         let parameters = &self.coredns_now();
         let replicas = self.network.coredns.listed().iter().filter_map(|pod| {
             let state = &self.cluster.pods[pod.index()];
-            let answers = matches!(state.containers(), Containers::Running | Containers::Stopping);
-            Some(Replica { node: state.node?, answers })
+            Some(Replica { node: state.node?, answers: state.standing().answers })
         });
         let replicas: Vec<Replica> = replicas.collect();
         let (first, attempts) = (offered(names, parameters), parameters.client_attempts as u32);
         let served = serve_repeated(first, &replicas, &dns_settings(parameters), attempts);
-        (replicas, served)
+        (replicas, served.losing(self.link_to_dns().loss))
+    }
+
+    /// What faults do to a query, on average over the replicas that answer. An answer after the client's time-out is lost.
+    pub(crate) fn link_to_dns(&self) -> PodLink {
+        if self.faults.disturbances.is_empty() {
+            return PodLink::default();
+        }
+        let replicas =
+            self.network.coredns.listed().iter().filter(|pod| self.cluster.pods[pod.index()].standing().answers);
+        let links: Vec<PodLink> = replicas.map(|pod| self.with_dns_faults(self.link_of(*pod))).collect();
+        if links.is_empty() {
+            return self.with_dns_faults(PodLink::default());
+        }
+        PodLink {
+            delay: links.iter().map(|link| link.delay).sum::<SimDuration>() / links.len() as u64,
+            loss: links.iter().map(|link| link.loss).sum::<f64>() / links.len() as f64,
+        }
+    }
+
+    fn with_dns_faults(&self, link: PodLink) -> PodLink {
+        let link = self.faults.disturbances.iter().fold(link, |link, fault| match fault.what {
+            Disturbance::DnsLoss(share) => link.losing(share),
+            Disturbance::SlowDns(by) => link.slower(by),
+            _ => link,
+        });
+        if link.delay > self.plan.parameters.coredns.client_timeout { PodLink::default().losing(1.0) } else { link }
+    }
+
+    /// The share of look-ups that get an error for an answer.
+    pub(crate) fn dns_errors(&self) -> f64 {
+        let spared = |fault: &Lasting| if let Disturbance::DnsErrors(share) = fault.what { 1.0 - share } else { 1.0 };
+        1.0 - self.faults.disturbances.iter().map(spared).product::<f64>()
+    }
+
+    /// The fault by which queries are lost on their way, if any are.
+    fn dns_fault(&self) -> Option<&Lasting> {
+        use Disturbance::{DnsLoss, Latency, PacketLoss, Partition, PortBlackhole, SlowDns};
+        let listed = self.network.coredns.listed();
+        let own = self.faults.disturbances.iter().filter(|fault| matches!(fault.what, DnsLoss(_) | SlowDns(_)));
+        let on_replicas = listed.iter().flat_map(|pod| self.faults_on(*pod));
+        let on_links = on_replicas
+            .filter(|fault| matches!(fault.what, Latency(..) | PacketLoss(..) | Partition(_) | PortBlackhole(_)));
+        let loses = || self.link_to_dns().loss > 0.0 || listed.iter().any(|pod| self.link_of(*pod).is_cut());
+        own.chain(on_links).next().filter(|_| loses())
     }
 
     /// The share of the queries for the cluster's own names that get no answer now.
     pub(crate) fn dns_loss(&self) -> f64 {
-        let Some(coredns) = self.network.coredns.deployment() else { return 0.0 };
+        let Some(coredns) = self.network.coredns.deployment() else { return self.link_to_dns().loss };
         let all: u32 = self.cluster.deployments.iter().map(|of| of.serving).sum();
         let askers = all - self.cluster.deployments[coredns.index()].serving;
         let names = f64::from(askers) * self.plan.parameters.coredns.names_per_second;
@@ -92,12 +135,15 @@ impl World {
         let names = f64::from(askers) * parameters.names_per_second;
         let (replicas, served) = self.dns_serves(names);
         let names = names_by_answer(names, parameters);
-        let Some(loses) = self.probes.coredns.look(now, names, served) else { return };
+        let (late, errors) = (self.link_to_dns().delay, self.dns_errors());
+        let Some(loses) = self.probes.coredns.look(now, names, served, late, errors) else { return };
         let living = replicas.iter().filter(|replica| replica.answers).count();
         let upstream = self.faults.lasting(&[Disturbance::UpstreamDnsLoss]).map(|fault| fault.cause);
-        let cause = upstream.unwrap_or(self.cluster.deployments[coredns.index()].story);
+        let on_the_way = self.dns_fault().map(|fault| fault.cause);
+        let cause = upstream.or(on_the_way).unwrap_or(self.cluster.deployments[coredns.index()].story);
         self.probes.timeline.note(now, Weight::Turn, cause, "dns/loses", u64::from(loses), || match loses {
             true if replicas.is_empty() => "DNS queries are lost: no replica of CoreDNS is listed".to_owned(),
+            true if on_the_way.is_some() => "DNS look-ups time out".to_owned(),
             true if living < replicas.len() => {
                 format!("DNS queries are lost: {living} of {} replicas of CoreDNS that are listed live", replicas.len())
             }

@@ -191,7 +191,7 @@ impl World {
             let legs = self.legs(origin, through, server);
             legs.iter().find(|leg| !self.zones.passes(**leg)).copied().map(Breach::Cut)
         };
-        at_address.or_else(dead).or_else(cut)
+        origin.is_isolated.then_some(Breach::Host).or(at_address).or_else(dead).or_else(cut)
     }
 
     /// Whether messages pass between a client and what has an address.
@@ -202,6 +202,7 @@ impl World {
         };
         let zone = self.zone_of_address(through);
         match nat {
+            _ if origin.is_isolated => false,
             Some(nat) => {
                 let gateway = self.vpc.zone_of_nat(nat);
                 let legs = Legs::over(origin.place, &[gateway, zone]);

@@ -214,7 +214,8 @@ impl World {
         let of = &self.cluster.nodes[node.index()];
         let (zones, _) = self.plan.cluster.places_of(of.group.index());
         let nth = zones.iter().position(|zone| *zone == of.zone).expect("a node lies in a zone of its group");
-        Origin { place: Place::Zone(of.zone), site: self.vpc.nodes(of.group.index(), nth) }
+        let site = self.vpc.nodes(of.group.index(), nth);
+        Origin { place: Place::Zone(of.zone), site, is_isolated: self.is_isolated(node) }
     }
 
     /// Where the client is that submits pods. It is nobody's, so that no fault is meant for it: it sits at the control
@@ -222,6 +223,6 @@ impl World {
     pub(crate) fn origin_of_submitter(&self) -> Origin {
         let is_struck = |zone: &ZoneId| self.plan.steps.iter().any(|step| step.change.zone() == Some(*zone));
         let zone = (0..CONTROL_PLANE_ZONES).map(ZoneId).find(|zone| !is_struck(zone)).unwrap_or(ZoneId(0));
-        Origin { place: Place::Zone(zone), site: SiteId::CONTROL_PLANE }
+        Origin::new(Place::Zone(zone), SiteId::CONTROL_PLANE)
     }
 }

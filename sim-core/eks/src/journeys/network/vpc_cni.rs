@@ -12,6 +12,7 @@
 
 use crate::event::{Event, Future, PoolStep};
 use crate::ids::{NodeId, PodId};
+use crate::journeys::disturbances::AwsCall;
 use crate::plan::{AwsService, Cluster, Family, ZoneId};
 use crate::record::Weight;
 use crate::stations::compute::vpc_cni::{AddressPool, PoolSettings, Want};
@@ -271,6 +272,11 @@ impl World {
         let site = self.origin_of(node).site;
         if self.unreached(site, &[AwsService::Ec2]).is_some() {
             self.note_unreached(now, site, subnet);
+            self.pool_tries_again(now, node);
+            return None;
+        }
+        if let Some(error) = self.aws_call_fails(now, AwsCall::Addresses, u64::from(node.0)) {
+            self.network.address_stories[subnet] = error;
             self.pool_tries_again(now, node);
             return None;
         }

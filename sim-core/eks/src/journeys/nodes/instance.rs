@@ -168,6 +168,7 @@ impl World {
     /// A kubelet's report of its node's status is in the API.
     pub(crate) fn node_reports(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
         self.memory_is_told(now, node, future);
+        self.disk_is_told(now, node, future);
         let state = &mut self.cluster.nodes[node.index()];
         let (Some(was), Some(is)) = (state.reports(), state.ready()) else { return };
         if was == is {
@@ -243,6 +244,9 @@ impl World {
         let mut nodes: Vec<NodeId> = nodes.filter(lives).collect();
         nodes.sort_by_key(lot);
         let count = (nodes.len() as f64 * share).round() as usize;
+        if count == 0 {
+            self.no_target(now, step, "the fault's share comes to no running node: nothing happens");
+        }
         nodes.truncate(count);
         nodes.sort_unstable();
         let dead_before = self.cluster.probe.dead_endpoints();
@@ -281,7 +285,7 @@ impl World {
     }
 
     /// An instance stops silently, and with it its kubelet and containers.
-    fn instance_stops(&mut self, now: SimTime, node: NodeId, cause: Cause, future: &mut Future) {
+    pub(crate) fn instance_stops(&mut self, now: SimTime, node: NodeId, cause: Cause, future: &mut Future) {
         let lived = self.cluster.nodes[node.index()].lives();
         if !self.cluster.nodes[node.index()].goes_dark(cause) {
             return;

@@ -32,6 +32,8 @@ const MIB: u64 = 1 << 20;
 impl World {
     /// What runs from the start and uses other than it requests is known; each kubelet has its first look.
     pub(crate) fn memory_begins(&mut self, future: &mut Future) {
+        // Every run has the same measures, even one in which a stop condition cancels the fault.
+        self.cluster.memory.is_watched = self.plan.steps.iter().any(|step| step.change.takes_memory());
         if self.plan.deployments.iter().all(|planned| planned.control.memory.used_mib.is_none()) {
             return;
         }
@@ -70,6 +72,16 @@ impl World {
         let nodes = running.iter().filter_map(|pod| self.cluster.pods[pod.index()].node);
         for node in nodes.collect::<BTreeSet<NodeId>>() {
             self.await_memory(now, node, future);
+        }
+    }
+
+    /// A fault takes memory on some nodes, or has given it back.
+    pub(crate) fn memory_use_changes(&mut self, now: SimTime, nodes: &BTreeSet<NodeId>, future: &mut Future) {
+        self.cluster.memory.is_watched = true;
+        for &node in nodes {
+            if self.cluster.nodes[node.index()].lives() {
+                self.await_memory(now, node, future);
+            }
         }
     }
 
@@ -155,11 +167,24 @@ impl World {
         let workload = state.deployment;
         let limit = self.limit_of(workload).filter(|limit| self.usage_of(pod).at(now) > *limit);
         let cause = self.memory_trouble(node, pod);
-        let name = self.plan.workload_name(workload.index());
         let (kind, why) = match limit {
             Some(limit) => ("memory/limit", format!("it is beyond its memory limit of {} MiB", limit / MIB)),
             None => ("memory/none-left", "its node has no memory left".to_owned()),
         };
+        self.container_is_oom_killed(now, pod, cause, (kind, &why), future);
+    }
+
+    /// Notes and counts an out-of-memory kill, and restarts the container.
+    pub(crate) fn container_is_oom_killed(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        cause: Cause,
+        (kind, why): (&'static str, &str),
+        future: &mut Future,
+    ) {
+        let workload = self.cluster.pods[pod.index()].deployment;
+        let name = self.plan.workload_name(workload.index());
         let note = || format!("container of {name} killed: {why}");
         self.probes.timeline.note(now, Weight::Step, cause, kind, u64::from(workload.0), note);
         self.cluster.pods[pod.index()].story = cause; // so that further kills are counted with this one
@@ -181,12 +206,12 @@ impl World {
     fn kubelet_looks_at_memory(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
         let (tenants, [allocatable, _]) = (self.tenants(node), self.memory_of(node));
         let is_short = used(&tenants, now) > allocatable;
-        let victim = to_evict(&tenants, now).filter(|_| is_short);
+        let victim = is_short.then(|| to_evict(&self.evictable(node), now)).flatten();
         let transition = self.plan.parameters.eviction.transition;
         if let Some(is_short) = self.watch(node).looks(now, is_short, transition) {
             let (zone, watch) = (self.cluster.zone_of(node), *self.watch(node));
             let worst = to_kill(&tenants, now, is_short); // though another one may have to go
-            let cause = worst.map_or(watch.story, |worst| self.memory_trouble(node, worst));
+            let cause = worst.map_or(watch.story, |worst| self.memory_trouble(node, worst)).max(self.memory_hog(node));
             let (kind, what) = match is_short {
                 true => ("memory/pressure", "node short of memory: MemoryPressure"),
                 false => ("memory/relief", "node no longer short of memory"),
@@ -202,15 +227,19 @@ impl World {
         }
     }
 
-    /// A kubelet evicts a pod: it has next to no time to stop, and the kubelet waits until it is cleaned up.
     fn pod_is_evicted_for_memory(&mut self, now: SimTime, node: NodeId, pod: PodId, future: &mut Future) {
         let (workload, cause) = (self.cluster.pods[pod.index()].deployment, self.watch(node).story);
         let name = self.plan.workload_name(workload.index());
         let note = || format!("pod of {name} evicted by its kubelet, for memory");
         let subject = u64::from(workload.0);
         let story = self.probes.timeline.note(now, Weight::Step, cause, "memory/evicted", subject, note).or(cause);
-        self.stateful_pod_is_missed(now, pod, story);
         self.cluster.memory.evicted += 1;
+        self.watch(node).cleaned_up = Some(self.kubelet_evicts(now, pod, story, future));
+    }
+
+    /// A kubelet evicts a pod, which has next to no time to stop. Returns when it is cleaned up: the kubelet waits for that.
+    pub(super) fn kubelet_evicts(&mut self, now: SimTime, pod: PodId, story: Cause, future: &mut Future) -> SimTime {
+        self.stateful_pod_is_missed(now, pod, story);
         self.change_pod(now, pod, Pod::stops);
         let state = &mut self.cluster.pods[pod.index()];
         (state.story, state.has_failed) = (story, true);
@@ -218,7 +247,7 @@ impl World {
         let stopped = now + self.plan.parameters.eviction.grace;
         future.schedule(stopped, Event::Pod(pod, life, PodStep::Stopped));
         let cleanup = self.plan.parameters.eviction.cleanup_time.duration(&mut self.key.draw(CLEANUP, entity, 0));
-        self.watch(node).cleaned_up = Some(stopped + cleanup);
+        stopped + cleanup
     }
 
     /// The status of a node is in the API. While that says MemoryPressure, pods that request nothing are kept away by a taint.
@@ -238,7 +267,7 @@ impl World {
     fn memory_trouble(&mut self, node: NodeId, pod: PodId) -> Cause {
         let state = &self.cluster.pods[pod.index()];
         let leak = self.cluster.memory.leak_of(state.deployment).and_then(|leak| leak.story);
-        state.story.max(leak).or(self.watch(node).story)
+        state.story.max(leak).max(self.memory_hog(node)).or(self.watch(node).story)
     }
 
     fn watch(&mut self, node: NodeId) -> &mut Watch {
@@ -246,7 +275,7 @@ impl World {
     }
 
     /// The first look of a kubelet from a moment on, on its own round.
-    fn look_from(&self, node: NodeId, from: SimTime) -> SimTime {
+    pub(super) fn look_from(&self, node: NodeId, from: SimTime) -> SimTime {
         let period = self.plan.parameters.eviction.period;
         let phase = period.scaled(self.key.draw(LOOK_PHASE, u64::from(node.0), 0).uniform());
         let first = SimTime::ZERO + phase;
@@ -260,7 +289,8 @@ impl World {
             return [u64::MAX; 2];
         }
         let allocatable = self.plan.cluster.offering(self.cluster.nodes[node.index()].offering).allocatable.memory_mib;
-        [allocatable, allocatable + self.plan.parameters.eviction.memory_mib].map(bytes)
+        let left = allocatable - self.stress_on(node).memory_mib;
+        [left, left + self.plan.parameters.eviction.memory_mib].map(bytes)
     }
 
     fn pod_to_kill(&self, now: SimTime, node: NodeId) -> Option<PodId> {
@@ -274,7 +304,14 @@ impl World {
 
     fn usage_of(&self, pod: PodId) -> Usage {
         let request = self.cluster.placement.needs_of(self.cluster.pods[pod.index()].deployment)[1];
-        self.cluster.memory.usage_of(pod).unwrap_or(Usage::steady(bytes(request.unsigned_abs())))
+        let own = self.cluster.memory.usage_of(pod).unwrap_or(Usage::steady(bytes(request.unsigned_abs())));
+        own.plus(bytes(self.stress_in(pod, SimTime::MAX).memory_mib))
+    }
+
+    /// The pods that a kubelet may evict. Those of DaemonSets would come straight back, and are left alone.
+    pub(super) fn evictable(&self, node: NodeId) -> Vec<Tenant> {
+        let stays = |tenant: &Tenant| tenant.is_critical() || self.cluster.pods[tenant.pod.index()].is_daemon();
+        self.tenants(node).into_iter().filter(|tenant| !tenant.is_leaving && !stays(tenant)).collect()
     }
 
     /// The pods of a node that use memory.

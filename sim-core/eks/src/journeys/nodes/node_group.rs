@@ -3,6 +3,7 @@
 use crate::cause::Cause;
 use crate::event::{Event, Future, InstanceStep};
 use crate::ids::{GroupId, NodeId, OfferingId};
+use crate::journeys::disturbances::AwsCall;
 use crate::plan::{AwsService, Disturbance, ZoneId};
 use crate::quantity::counted;
 use crate::record::Weight;
@@ -77,6 +78,10 @@ impl World {
             if let Err(at) = self.cluster.run_instances.take(now) {
                 return self.wait_for_launch(now, group, at, future);
             }
+            let caller = u64::from(group.0) << 32 | u64::from(self.cluster.groups[group.index()].has());
+            if self.aws_call_fails(now, AwsCall::Launch, caller).is_some() {
+                return self.retry_failed_call(now, group, future);
+            }
             self.launch(now, group, zone, future);
         }
         self.group_is_limited(now, group, None);
@@ -107,6 +112,7 @@ impl World {
             || !self.zones.has_power(zone)
             || self.faults.lasting(&[Disturbance::AwsOutage(AwsService::Ec2)]).is_some()
             || self.cluster.shortages.iter().any(short)
+            || self.quota_in_the_way(self.plan.cluster.offering(offering)).is_some()
             || !self.has_address_for_node(group.index(), zone)
     }
 
@@ -138,10 +144,21 @@ impl World {
         }
     }
 
+    fn retry_failed_call(&mut self, now: SimTime, group: GroupId, future: &mut Future) {
+        self.group_is_limited(now, group, Some(Limit::Throttling));
+        if self.cluster.groups[group.index()].must_retry() {
+            future.schedule(now + self.plan.parameters.node_group.launch_failure_retry, Event::NodeGroup(group));
+        }
+    }
+
     /// What a group lacks in each of these zones, and the fact that brought it.
     pub(crate) fn why_no_launch(&self, group: GroupId, zones: &[ZoneId]) -> (Cause, &'static str) {
         if let Some(outage) = self.faults.lasting(&[Disturbance::AwsOutage(AwsService::Ec2)]) {
             return (outage.cause, "working EC2 API");
+        }
+        let mut offerings = self.plan.cluster.node_groups[group.index()].offerings.iter();
+        if let Some(quota) = offerings.find_map(|offering| self.quota_in_the_way(offering)) {
+            return (quota.cause, "vCPU quota left");
         }
         let is_short = |shortage: &&Shortage| zones.iter().any(|zone| shortage.concerns(group, *zone));
         let short = self.cluster.shortages.iter().find(is_short);

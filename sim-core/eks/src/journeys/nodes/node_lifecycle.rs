@@ -40,6 +40,7 @@ impl World {
         self.cluster.taint_alarm = None;
         future.schedule(first, Event::NodeLifecycle(generation, NodeLifecycleClock::Monitor));
         for node in (0..self.cluster.node_count()).map(NodeId) {
+            self.evict_for_taints(now, node, future);
             if self.cluster.nodes[node.index()].is_out_of_service() {
                 self.evict_from_out_of_service(now, node, future);
             }

@@ -9,8 +9,10 @@
 //! A pod whose images are on its node never comes here. The image of the pod that brings a node's network does not
 //! either: what was measured from launch to Ready has its pull in it.
 
+use crate::cause::Cause;
 use crate::event::{Event, Future, PodStep};
 use crate::ids::{ImageId, NodeId, PodId};
+use crate::journeys::disturbances::AwsCall;
 use crate::plan::{AwsService, Disturbance, Registry};
 use crate::quantity::MIB;
 use crate::record::Weight;
@@ -40,6 +42,8 @@ enum Refusal {
     TooManyRequests(Registry),
     /// A service of AWS cannot be reached.
     Unreached(AwsService),
+    /// A call to ECR or S3 has failed: the fact of that.
+    Error(Cause),
     /// The internet cannot be reached.
     NoInternet,
 }
@@ -166,6 +170,9 @@ impl World {
         let site = self.origin_of(node).site;
         if let Some(service) = self.ecr_unreached(site) {
             return Err(Refusal::Unreached(service));
+        }
+        if let Some(error) = self.aws_call_fails(now, AwsCall::Image, u64::from(node.0)) {
+            return Err(Refusal::Error(error));
         }
         let parameters = &self.plan.parameters.image;
         let store = self.cluster.image_stores.of(node);
@@ -301,6 +308,10 @@ impl World {
         let (subject, text) = match refusal {
             Refusal::Unreached(service) => {
                 self.cluster.pods[pod.index()].way.kept_by = self.note_no_service(now, node, service);
+                return;
+            }
+            Refusal::Error(fact) => {
+                self.cluster.pods[pod.index()].way.kept_by = fact;
                 return;
             }
             Refusal::NoInternet => (0, "the public registry cannot be reached".to_owned()),

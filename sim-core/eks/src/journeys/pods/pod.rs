@@ -42,6 +42,7 @@ impl World {
             PodStep::FinishSeen => self.finish_is_seen(now, pod, future),
             PodStep::Ungated => self.gate_is_lifted(now, pod, future),
             PodStep::Ready if self.crashes_again(now, pod, future) => {}
+            PodStep::Ready if self.start_is_held_up(now, pod, future) => {}
             PodStep::Ready if self.waits_for_credentials(now, pod, future) => {}
             PodStep::Ready => self.pod_changes(now, pod, PodChange::Runs, None, future),
             PodStep::Stopped => self.pod_changes(now, pod, PodChange::Stopped, None, future),

@@ -56,9 +56,11 @@ impl World {
         let before = state.standing();
         change(state);
         self.traffic_follows_pod(now, pod);
+        let is_unresponsive = !self.faults.disturbances.is_empty() && (self.hangs(pod) || self.link_of(pod).is_cut());
         let state = &mut self.cluster.pods[pod.index()];
         let zone = state.node.map_or(ZoneId(0), |node| self.cluster.nodes[node.index()].zone);
         state.is_cut_off = self.cluster.cut_off.contains(zone);
+        state.is_unresponsive = is_unresponsive;
         let after = state.standing();
         if before == after {
             return;
@@ -145,6 +147,7 @@ impl World {
 
     fn node_gains_pod(&mut self, now: SimTime, pod: PodId, node: NodeId, future: &mut Future) {
         self.cluster.nodes[node.index()].binds(pod);
+        self.evict_for_taints(now, node, future);
         if self.cluster.nodes[node.index()].is_tainted_no_execute() {
             self.tolerations_begin(now, node, future);
         }

@@ -14,6 +14,7 @@
 use crate::aim::Aim;
 use crate::event::{Event, Future, PodStep, VolumeStep};
 use crate::ids::{Controller, DeploymentId, NodeId, PodId, VolumeId};
+use crate::journeys::disturbances::AwsCall;
 use crate::plan::Disturbance;
 use crate::record::Weight;
 use crate::stations::compute::node::Ready;
@@ -311,6 +312,9 @@ impl World {
             _ if stuck.is_some() => {
                 let text = || "a volume waits for EBS to create, attach or detach it".to_owned();
                 self.probes.timeline.note(now, Weight::Step, stuck.flatten(), "volume/stuck", 0, text);
+                future.schedule(now + self.plan.parameters.volumes.stuck_retry, Event::Volume(id, life, step));
+            }
+            _ if self.aws_call_fails(now, AwsCall::Volume, u64::from(id.0)).is_some() => {
                 future.schedule(now + self.plan.parameters.volumes.stuck_retry, Event::Volume(id, life, step));
             }
             _ if is_dark => {

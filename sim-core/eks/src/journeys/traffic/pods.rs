@@ -37,6 +37,7 @@ impl World {
         let (before, endpoint) = known.unwrap_or((Process::Gone, Endpoint::Absent));
         let process = match (object, containers) {
             (Object::Gone, _) | (_, Containers::Stopped) => Process::Gone,
+            (_, Containers::Running) if self.hangs(pod) => Process::Frozen,
             (_, Containers::Running) => Process::Serving,
             (_, Containers::Stopping) => before,
             // A dead node resets no connection.
@@ -46,11 +47,15 @@ impl World {
         if before == Process::Gone && process != Process::Gone {
             self.add_server(now, pod, server, node);
         }
-        if before != Process::Serving && process == Process::Serving {
+        if self.faults_on(pod).next().is_some() {
+            self.impair_server(now, pod);
+        }
+        let [was_up, is_up] = [before, process].map(|process| matches!(process, Process::Serving | Process::Frozen));
+        if is_up && !was_up {
             self.probes_start(now, pod, server);
         }
         let runs = (object, containers) == (Object::Bound, Containers::Running);
-        if before == Process::Serving && !runs {
+        if was_up && !runs {
             self.serving().stories[server] = self.why_pod_leaves(pod, node);
         }
         // These two leave the EndpointSlice without a change of their Ready condition.
@@ -74,26 +79,14 @@ impl World {
         let traffic = &self.plan.traffic;
         let has_gate = traffic.load_balancers.iter().any(|each| each.server == server && each.readiness_gate);
         let gate = if has_gate && !self.cluster.pods[pod.index()].is_ready() { Gate::Closed } else { Gate::Open };
-        let of_node = self.cpu_for_pod(pod, node);
-        let limit = traffic.servers[server].cpu_limit_milli.map_or(of_node, |limit| limit.min(of_node));
         let added = Change::PodAdded {
             pod: sim_traffic::PodId(pod.0),
             service: ServiceId(server as u16),
             node: sim_traffic::NodeId(node.0),
-            cpu_limit_milli: Some(limit.max(1)),
+            cpu_limit_milli: Some(self.cpu_for_server(pod, node)),
         };
         self.serving().stream.change(now, added);
         self.serving().pods.insert(pod, ServingPod::new(now, server, node, gate));
-    }
-
-    /// The CPU of a pod's node, in thousandths of a core.
-    fn cpu_for_pod(&self, pod: PodId, node: NodeId) -> u64 {
-        match self.is_micro_vm(node) {
-            true => {
-                self.cluster.fargate.size_of(self.cluster.pods[pod.index()].deployment).map_or(0, |size| size.milli_cpu)
-            }
-            false => self.plan.cluster.offering(self.cluster.nodes[node.index()].offering).allocatable.milli_cpu,
-        }
     }
 
     fn probes_start(&mut self, now: SimTime, pod: PodId, server: usize) {

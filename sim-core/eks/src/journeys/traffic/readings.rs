@@ -11,7 +11,7 @@ use crate::ids::{DeploymentId, PodId};
 use crate::stations::services::pod::{Containers, Object};
 use crate::stations::services::serving::Gate;
 use crate::world::World;
-use sim_kernel::SimTime;
+use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::Endpoint;
 
 impl World {
@@ -52,6 +52,7 @@ impl World {
     }
 
     pub(super) fn kubelets_probe(&mut self, now: SimTime, future: &mut Future) {
+        let delays = self.probe_delays(now);
         let Some(serving) = self.serving.as_deref_mut() else { return };
         let (mut dead, mut unready, mut to_report) = (Vec::new(), Vec::new(), Vec::new());
         for (&pod, known) in &mut serving.pods {
@@ -59,7 +60,8 @@ impl World {
             if (state.object(), state.containers()) != (Object::Bound, Containers::Running) {
                 continue;
             }
-            let mut wait = || serving.stream.at(now).pod(sim_traffic::PodId(pod.0))?.probe;
+            let delay = || delays.get(&pod).copied().unwrap_or(Some(SimDuration::ZERO));
+            let mut wait = || Some(serving.stream.at(now).pod(sim_traffic::PodId(pod.0))?.probe? + delay()?);
             let turns = known.readiness.run(now, planned.readiness_probe, &mut wait);
             let fails = known.readiness.fails(planned.readiness_probe);
             unready.extend((turns && fails).then_some(known.server));
@@ -82,22 +84,27 @@ impl World {
     pub(super) fn metrics_server_scrapes(&mut self, now: SimTime) {
         let Some(serving) = self.serving.as_deref_mut().filter(|serving| serving.next_scrape <= now) else { return };
         serving.next_scrape += self.plan.parameters.hpa.metrics_period;
-        let mut cores = vec![0.0; serving.used_milli_cpu.len()];
+        let (mut cores, mut readings) = (vec![0.0; serving.used_milli_cpu.len()], Vec::new());
         for (pod, known) in serving.pods.iter_mut().filter(|(_, known)| known.scraped.0 < now) {
             let Some(load) = serving.stream.at(now).pod(sim_traffic::PodId(pod.0)) else { continue };
             let (since, before) = std::mem::replace(&mut known.scraped, (now, load.cpu));
             if self.cluster.pods[pod.index()].is_ready() {
-                cores[known.server] += (load.cpu.as_secs_f64() - before.as_secs_f64()) / (now - since).as_secs_f64();
+                let used = (load.cpu.as_secs_f64() - before.as_secs_f64()) / (now - since).as_secs_f64();
+                readings.push((*pod, known.server, used));
             }
         }
-        serving.used_milli_cpu = cores.into_iter().map(|cores| Some((cores * 1000.0).round() as u64)).collect();
+        for (pod, server, used) in readings {
+            cores[server] += used + self.cpu_of_stress(pod, now, (used * 1000.0) as u64) as f64 / 1000.0;
+        }
+        self.serving().used_milli_cpu = cores.into_iter().map(|cores| Some((cores * 1000.0).round() as u64)).collect();
     }
 
-    /// The CPU that a workload's pods used at the last scrape: for requests, and the part of its `load` that is not for them.
-    pub(crate) fn cpu_with_traffic(&self, workload: DeploymentId, load: Option<u64>) -> Option<u64> {
-        let Some(serving) = &self.serving else { return load };
-        let Some(server) = serving.server_of(workload) else { return load };
+    /// The CPU that a workload's pods used at the last scrape: for requests, stress, and the rest of its `load`.
+    pub(crate) fn cpu_in_use(&self, workload: DeploymentId, load: Option<u64>, scrape: SimTime) -> Option<u64> {
+        let Some(server) = self.serving.as_ref().and_then(|serving| serving.server_of(workload)) else {
+            return Some(load?.saturating_add(self.cpu_of_stress_in_workload(workload, scrape)));
+        };
         let other = load.unwrap_or(0).saturating_sub(self.plan.traffic.servers[server].replaces_load_milli);
-        Some(serving.used_milli_cpu[server]?.saturating_add(other))
+        Some(self.serving.as_ref()?.used_milli_cpu[server]?.saturating_add(other))
     }
 }

@@ -2,7 +2,7 @@
 //! load balancers.
 
 use crate::ids::{Component, NodeId};
-use crate::plan::{AwsService, ZoneId};
+use crate::plan::{AwsService, Disturbance, ZoneId};
 use crate::stations::compute::node::Ready;
 use crate::stations::network::Place;
 use crate::world::World;
@@ -23,7 +23,7 @@ impl World {
             host.ready() == Some(Ready::True) || serving.keeps_unknown_nodes && host.ready() == Some(Ready::Unknown);
         let state = sim_traffic::Node {
             zone: sim_traffic::ZoneId(host.zone.0),
-            reachable: host.has_network(),
+            reachable: host.has_network() && !self.is_isolated(node),
             watching: host.lives() && self.kubelet_hears(node),
             eligible: is_well && !host.takes_no_pods() && !self.is_micro_vm(node),
         };
@@ -44,11 +44,14 @@ impl World {
         for zone in (0..self.plan.cluster.zones.len() as u8).map(ZoneId) {
             states.push(Change::Zone { zone: sim_traffic::ZoneId(zone.0), dark: !self.zones.has_power(zone) });
             states.push(self.link_for_traffic(None, zone));
+            states.push(self.link_inside(zone));
             states.extend((0..zone.0).map(|other| self.link_for_traffic(Some(ZoneId(other)), zone)));
         }
         let away = self.cluster.shift.away().filter(|_| self.plan.parameters.elb.zonal_shift);
         states.push(Change::ZonalShift(away.map(|zone| sim_traffic::ZoneId(zone.0))));
-        states.push(Change::Dns { loss: self.dns_loss(), time: self.zones.mean(ZoneId(0), ZoneId(1)) * 2 });
+        let time = self.zones.mean(ZoneId(0), ZoneId(1)) * 2 + self.link_to_dns().delay;
+        states.push(Change::Dns { loss: self.dns_loss(), time });
+        states.push(Change::DnsErrors(self.dns_errors()));
         let (in_tree, own) = (
             self.leader(Component::CloudControllerManager).is_some() && !self.targets_are_frozen(),
             self.lb_controller_works(),
@@ -72,6 +75,16 @@ impl World {
             delay: self.zones.mean_added_latency(leg) * 2,
             loss: if self.zones.passes(leg) { self.zones.loss(&[leg, leg]) } else { 1.0 },
         }
+    }
+
+    /// The state of a round trip that stays inside a zone.
+    fn link_inside(&self, zone: ZoneId) -> Change {
+        let delay = self.added_delay(|fault| match fault {
+            Disturbance::SlowZone(slow, by) if slow == zone => Some(by),
+            _ => None,
+        });
+        let zone = sim_traffic::ZoneId(zone.0);
+        Change::Link { from: Some(zone), to: zone, delay, loss: 0.0 }
     }
 
     /// The AWS Load Balancer Controller needs a pod, the API server and the ELB API. In EKS Auto Mode, AWS runs it.

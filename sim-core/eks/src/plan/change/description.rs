@@ -114,6 +114,9 @@ impl Plan {
             Change::Traffic { what, .. } => what.describe(self),
             Change::Disturbance { what, .. } if what.is_momentary() => return what.describe(self),
             Change::Disturbance { what, .. } => what.describe(self),
+            Change::TaintNodes { nodes, taint, .. } => {
+                format!("kubectl taints {} with {taint}", nodes.describe("node", self))
+            }
             Change::SetPriority { deployment, priority } => {
                 format!("new pods of {} get the priority {priority}", self.workload_name(*deployment))
             }

@@ -4,6 +4,32 @@ use super::Change;
 use crate::plan::{Disturbance, StorageChange, ZoneId};
 use sim_kernel::SimDuration;
 
+/// The pattern of all changes that can have a duration.
+macro_rules! with_duration {
+    ($lasts:ident) => {
+        Change::NatLoss { lasts: $lasts, .. }
+            | Change::CapacityShortage { lasts: $lasts, .. }
+            | Change::InterfaceLoss { lasts: $lasts, .. }
+            | Change::ServiceEndpointLoss { lasts: $lasts, .. }
+            | Change::EtcdPartition { lasts: $lasts, .. }
+            | Change::ZonePowerLoss { lasts: $lasts, .. }
+            | Change::ApiServerLoss { lasts: $lasts, .. }
+            | Change::NodeLoss { lasts: $lasts, .. }
+            | Change::StsTrouble { lasts: $lasts, .. }
+            | Change::ZonalShift { lasts: $lasts, .. }
+            | Change::ShiftCluster { lasts: $lasts, .. }
+            | Change::ZoneImpairment { lasts: $lasts, .. }
+            | Change::ZoneCut { lasts: $lasts, .. }
+            | Change::WebhookTrouble { lasts: $lasts, .. }
+            | Change::Traffic { lasts: $lasts, .. }
+            | Change::EtcdMemberLoss { lasts: $lasts, .. }
+            | Change::OutOfService { lasts: $lasts, .. }
+            | Change::Disturbance { lasts: $lasts, .. }
+            | Change::EtcdStorage { lasts: $lasts, .. }
+            | Change::TaintNodes { lasts: $lasts, .. }
+    };
+}
+
 impl Change {
     /// Whether the cluster is to be larger or smaller from then on, and with it what it costs.
     pub fn resizes(&self) -> bool {
@@ -14,6 +40,14 @@ impl Change {
                 | Change::ChangeLoad { .. }
                 | Change::ChangeTier { .. }
         )
+    }
+
+    /// Whether it makes pods or nodes use memory that no pod has requested.
+    pub fn takes_memory(&self) -> bool {
+        match self {
+            Change::Disturbance { what, .. } => what.takes_memory(),
+            other => matches!(other, Change::LeakMemory { .. }),
+        }
     }
 
     /// Whether somebody makes it by a write to the Kubernetes API.
@@ -27,6 +61,7 @@ impl Change {
                 | Change::OutOfService { .. }
                 | Change::ForceDeletePods { .. }
                 | Change::SetPriority { .. }
+                | Change::TaintNodes { .. }
                 | Change::Disturbance { what: Disturbance::PodKill(_), .. }
         )
     }
@@ -34,26 +69,7 @@ impl Change {
     /// How long it lasts; `None` for good, and for changes that have no end.
     pub fn lasts(&self) -> Option<SimDuration> {
         match self {
-            Change::NatLoss { lasts, .. }
-            | Change::CapacityShortage { lasts, .. }
-            | Change::InterfaceLoss { lasts, .. }
-            | Change::ServiceEndpointLoss { lasts, .. }
-            | Change::EtcdPartition { lasts, .. }
-            | Change::ZonePowerLoss { lasts, .. }
-            | Change::ApiServerLoss { lasts, .. }
-            | Change::NodeLoss { lasts, .. }
-            | Change::StsTrouble { lasts, .. }
-            | Change::ZonalShift { lasts, .. }
-            | Change::ShiftCluster { lasts, .. }
-            | Change::ZoneImpairment { lasts, .. }
-            | Change::ZoneCut { lasts, .. }
-            | Change::WebhookTrouble { lasts, .. }
-            | Change::Traffic { lasts, .. }
-            | Change::EtcdMemberLoss { lasts, .. }
-            | Change::OutOfService { lasts, .. }
-            | Change::Disturbance { lasts, .. }
-            | Change::EtcdStorage { lasts, .. }
-            | Change::SpotReclaim { recommended: lasts, .. } => *lasts,
+            with_duration!(lasts) | Change::SpotReclaim { recommended: lasts, .. } => *lasts,
             Change::ApiServerCrash { .. }
             | Change::ApiServerTermination { .. }
             | Change::EndpointAccess { .. }
@@ -77,6 +93,19 @@ impl Change {
             | Change::SetPriority { .. }
             | Change::SetParameter { .. }
             | Change::ScaleNodeGroup { .. } => None,
+        }
+    }
+
+    /// Ends a fault after so long. Returns whether it would have lasted longer.
+    pub(crate) fn cut_short(&mut self, after: SimDuration) -> bool {
+        let is_fault = self.is_fault();
+        match self {
+            Change::Disturbance { what, .. } if what.is_momentary() => false,
+            with_duration!(lasts) if is_fault && lasts.is_none_or(|lasts| lasts > after) => {
+                *lasts = Some(after);
+                true
+            }
+            _ => false,
         }
     }
 
@@ -110,6 +139,7 @@ impl Change {
             | Change::CapacityShortage { zone, .. }
             | Change::SpotReclaim { zone, .. } => zone.as_mut(),
             Change::Disturbance { what, .. } => what.zone_mut(),
+            Change::TaintNodes { nodes, .. } => nodes.zone.as_mut(),
             _ => None,
         };
         match zone {
@@ -142,6 +172,7 @@ impl Change {
             | Change::WebhookTrouble { .. }
             | Change::Traffic { .. }
             | Change::Disturbance { .. }
+            | Change::TaintNodes { .. }
             | Change::LeakMemory { .. } => true,
             Change::ZonalShift { .. }
             | Change::ShiftCluster { .. }

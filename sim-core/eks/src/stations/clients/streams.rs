@@ -95,7 +95,7 @@ mod tests {
 
     #[test]
     fn a_place_is_used_again_and_an_old_name_does_not_find_it() {
-        let origin = Origin { place: Place::Internet(0), site: SiteId(1) };
+        let origin = Origin::new(Place::Internet(0), SiteId(1));
         let mut streams = Streams::default();
         let mut open = || {
             let address = Address::balancer(ZoneId(0));

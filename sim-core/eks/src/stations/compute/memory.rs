@@ -37,6 +37,11 @@ impl Usage {
         Usage { since: now, bytes: self.at(now), per_second, most }
     }
 
+    /// The same with so many bytes on top.
+    pub fn plus(self, bytes: u64) -> Self {
+        Usage { bytes: self.bytes.saturating_add(bytes), most: self.most.saturating_add(bytes), ..self }
+    }
+
     /// Bytes at a moment.
     pub fn at(&self, now: SimTime) -> u64 {
         let grown = u128::from(self.per_second) * u128::from(now.saturating_since(self.since).as_nanos()) / NANOS;
@@ -68,7 +73,7 @@ pub struct Tenant {
 
 impl Tenant {
     /// Whether its kubelet never evicts it.
-    fn is_critical(&self) -> bool {
+    pub fn is_critical(&self) -> bool {
         self.priority >= SYSTEM_CLUSTER_CRITICAL
     }
 
@@ -133,7 +138,7 @@ pub struct Leak {
     pub story: Cause,
 }
 
-/// A node as its kubelet sees its memory.
+/// A node as its kubelet sees its memory, or its disk.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Watch {
     /// Which alarm is the valid one.

@@ -1,7 +1,7 @@
 //! Where a pod can go and where it goes best: the scheduler's filters and scores, as functions of plain data.
 //!
 //! Filters: requests against what is free, pods against the node's limit, Ready and untainted, node selector and
-//! affinity, taints of the group, spread over zones and hosts, affinity between pods, the zone of a pod's volume, and the
+//! affinity, taints, spread over zones and hosts, affinity between pods, the zone of a pod's volume, and the
 //! volumes that a node takes. Scores, after
 //! `kubernetes/kubernetes pkg/scheduler`: least allocated (weight 1), spread of the Deployment's pods over zones and hosts,
 //! preferred nodes, and preferred neighbours (weight 2 each). Beyond 100 nodes only a share of
@@ -20,12 +20,13 @@ mod groups;
 mod micro_vms;
 mod rules;
 mod sample;
+mod taints;
 
 use super::preemption::Amounts;
 use super::scheduler::Reasons;
 use crate::balance::Balance;
 use crate::ids::{DeploymentId, NodeId, OfferingId};
-use crate::plan::{Offering, Plan, PodTerm, Topology, ZoneId};
+use crate::plan::{Offering, Plan, PodTerm, Taint, Toleration, Topology, ZoneId};
 use crate::quantity::Resources;
 use crate::stations::services::pod::{Object, Pod};
 use crate::stations::services::pods::Pods;
@@ -34,6 +35,8 @@ pub use groups::Admits;
 use rules::Wishes;
 pub use rules::is_tolerated;
 use sample::{Sample, feasible_wanted};
+use std::collections::BTreeMap;
+pub use taints::disk_pressure;
 
 /// Nodes of a block.
 const BLOCK: usize = 32;
@@ -74,6 +77,7 @@ struct Need {
     claims_volume: bool,
     /// Its affinities to other pods, and theirs to it that keep it away.
     terms: Vec<PodTerm>,
+    tolerations: Vec<Toleration>,
     /// Whether its pods are counted, so that they spread: bare pods do not.
     counts: bool,
     /// By class, the nodes of an offering in a zone: whether they are possible at all, and what their labels add to a score.
@@ -120,6 +124,8 @@ pub struct Placement {
     freed: u64,
     /// Nodes that are tainted for their memory pressure.
     short_of_memory: u32,
+    /// By node: the taints that it has got during the run.
+    taints: BTreeMap<usize, Vec<Taint>>,
     /// By node: pods that claim a volume, and the most of them; empty where none does.
     volumes_on: Vec<u16>,
     volumes_most: u16,
@@ -157,6 +163,7 @@ impl Placement {
                 set.requests,
                 &Wishes { selector, tolerations, required: &set.node_affinity, preferred: &[] },
             )
+            .for_daemons()
         });
         let needs = of_deployments.chain(of_daemon_sets).collect();
         let percent = plan.parameters.scheduler.percentage_of_nodes_to_score as usize;
@@ -177,6 +184,7 @@ impl Placement {
             taken: 0,
             freed: 0,
             short_of_memory: 0,
+            taints: BTreeMap::new(),
             volumes_on: Vec::new(),
             volumes_most: u16::MAX,
             class_score: Vec::new(),
@@ -290,7 +298,7 @@ impl Placement {
         let (room, need) = (&self.rooms[node.index()], &self.needs[workload.index()]);
         room.fits(need)
             && !(room.is_short && need.is_best_effort())
-            && need.possible[self.class_of(room)]
+            && self.is_possible(workload, node)
             && self.takes_volume(need, node.index())
             && self.neighbours_allow(need, node.index())
     }
@@ -325,9 +333,10 @@ impl Placement {
         Balance { station, arrived, left, refused: 0, lost: 0, inside }
     }
 
-    /// Whether pods may run on a node as far as its class goes: its labels and its taints.
+    /// Whether pods may run on a node as far as its labels and its taints go.
     pub fn is_possible(&self, workload: DeploymentId, node: NodeId) -> bool {
-        self.needs[workload.index()].possible[self.class_of(&self.rooms[node.index()])]
+        let need = &self.needs[workload.index()];
+        need.possible[self.class_of(&self.rooms[node.index()])] && !self.repels(need, node.index())
     }
 
     /// The same for new nodes of an offering in a zone.
@@ -360,7 +369,8 @@ impl Placement {
         let best_class = self.class_score.iter().flatten().copied().max();
         let need = &self.needs[deployment.index()];
         let per_host_pod = HUNDRED / i64::from(need.on_host_most.max(1));
-        let is_plain = need.is_plain() && (self.short_of_memory == 0 || !need.is_best_effort());
+        let is_plain =
+            need.is_plain() && self.taints.is_empty() && (self.short_of_memory == 0 || !need.is_best_effort());
         let fewest = self.fewest_on_a_host(need);
         let asker = Asker { deployment, need, per_host_pod };
         let mut sample = Sample::new(feasible_wanted(self.rooms.len(), self.percent));
@@ -417,7 +427,7 @@ impl Placement {
     fn score_of(&self, need: &Need, index: usize, per_host_pod: i64, fewest: u32) -> Option<i64> {
         let room = &self.rooms[index];
         let class = self.class_score[self.class_of(room)].filter(|_| room.fits(need))?;
-        if room.is_short && need.is_best_effort() {
+        if room.is_short && need.is_best_effort() || self.repels(need, index) {
             return None;
         }
         let on_host = need.on_host.get(index).map_or(0, |&pods| u32::from(pods));
@@ -529,6 +539,7 @@ impl Need {
             host_skew: None,
             claims_volume: false,
             terms: Vec::new(),
+            tolerations: wishes.tolerations.to_vec(),
             everywhere: everywhere(&possible, zones),
             possible,
             preference,
@@ -666,6 +677,7 @@ mod tests {
             host_skew: None,
             claims_volume: false,
             terms: Vec::new(),
+            tolerations: Vec::new(),
             counts: true,
             everywhere: vec![true; 3],
             possible: vec![true; 3],

@@ -7,6 +7,8 @@ use crate::plan::ZoneId;
 /// What lets nothing through on a way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Breach {
+    /// The network of the client's own host.
+    Host,
     /// A NAT gateway.
     Nat(u8),
     /// A zone without power.

@@ -249,7 +249,7 @@ mod tests {
     use super::super::zones::Place;
     use super::*;
 
-    const OUTSIDE: Origin = Origin { place: Place::Internet(0), site: SiteId(1) };
+    const OUTSIDE: Origin = Origin::new(Place::Internet(0), SiteId(1));
 
     fn at(seconds: u64) -> SimTime {
         SimTime::ZERO + SimDuration::from_secs(seconds)

@@ -33,6 +33,15 @@ pub struct Origin {
     pub place: Place,
     /// For rules and routes.
     pub site: SiteId,
+    /// Whether its own host is cut off from the network.
+    pub is_isolated: bool,
+}
+
+impl Origin {
+    /// A client whose host is connected.
+    pub const fn new(place: Place, site: SiteId) -> Self {
+        Origin { place, site, is_isolated: false }
+    }
 }
 
 /// The legs of a way, at most three.

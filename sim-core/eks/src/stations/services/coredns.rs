@@ -48,6 +48,12 @@ pub struct Served {
 }
 
 impl Served {
+    /// The same where a share of the answers is lost on the way.
+    pub(crate) fn losing(self, share: f64) -> Self {
+        let more = |lost: f64| lost + (1.0 - lost) * share;
+        Served { lost: more(self.lost), lost_by_replicas: more(self.lost_by_replicas), ..self }
+    }
+
     /// Share of the queries lost that need the VPC's resolver.
     pub fn lost_upstream(&self) -> f64 {
         1.0 - (1.0 - self.lost_by_replicas) * (1.0 - self.lost_by_resolver)

@@ -21,11 +21,16 @@ impl Load {
 
     /// What the last scrape saw; scrapes come each `period`, `phase` after its beginning. `None` where there was none.
     pub fn known(&self, now: SimTime, period: SimDuration, phase: SimDuration) -> Option<u64> {
-        let scrapes = (now.as_nanos() + period.as_nanos() - phase.as_nanos()) / period.as_nanos();
-        let last = (scrapes * period.as_nanos() + phase.as_nanos()).saturating_sub(period.as_nanos());
-        let seen = self.steps.iter().rev().find(|(at, _)| at.as_nanos() <= last);
+        let last = last_scrape(now, period, phase);
+        let seen = self.steps.iter().rev().find(|(at, _)| *at <= last);
         seen.map(|(_, milli_cpu)| *milli_cpu)
     }
+}
+
+/// When metrics were last scraped.
+pub fn last_scrape(now: SimTime, period: SimDuration, phase: SimDuration) -> SimTime {
+    let scrapes = (now.as_nanos() + period.as_nanos() - phase.as_nanos()) / period.as_nanos();
+    SimTime::from_nanos((scrapes * period.as_nanos() + phase.as_nanos()).saturating_sub(period.as_nanos()))
 }
 
 #[cfg(test)]

@@ -184,6 +184,8 @@ pub struct Pod {
     pub has_failed: bool,
     /// It is in a zone that most others do not reach.
     pub is_cut_off: bool,
+    /// It answers nobody even while it runs: it hangs, or no packet reaches it.
+    pub is_unresponsive: bool,
     /// Its kubelet has said that its containers run.
     start_told: bool,
     owner: Owner,
@@ -275,6 +277,7 @@ impl Pod {
             lacks_address: false,
             has_failed: false,
             is_cut_off: false,
+            is_unresponsive: false,
             start_told: false,
             owner: Owner::Set,
             object: Object::Pending,
@@ -341,7 +344,7 @@ impl Pod {
 
     /// What it counts for.
     pub fn standing(&self) -> Standing {
-        let answers = matches!(self.containers, Containers::Running | Containers::Stopping);
+        let answers = matches!(self.containers, Containers::Running | Containers::Stopping) && !self.is_unresponsive;
         let serving = self.listed && answers && !self.is_cut_off;
         let is_client = answers && self.object != Object::Gone;
         let (pending, listed, outdated) = (self.is_pending(), self.listed, self.outdated);

@@ -1,0 +1,45 @@
+//! The faults of pods, nodes and DNS that a reason about requests names.
+
+use super::CAUSES;
+use sim_eks::plan::{Change, Disturbance};
+use sim_eks::record::{Fact, FailedRequests};
+use sim_eks::{Plan, Record};
+
+/// The beginnings of the faults that slow requests down.
+pub(super) fn slowing<'r>(plan: &Plan, record: &'r Record) -> Vec<&'r Fact> {
+    first_few(
+        record.timeline.iter().filter(|fact| begun_by(plan, record, fact).is_some_and(Disturbance::slows_requests)),
+    )
+}
+
+/// The fault that the timeline traces some failures to, and the others that acted on requests at that time: the timeline
+/// cannot tell which of several has failed a request.
+pub(super) fn behind<'r>(plan: &Plan, record: &'r Record, failed: &FailedRequests, root: Option<u32>) -> Vec<&'r Fact> {
+    let root = root.and_then(|id| record.timeline.get(id as usize));
+    let root = root.filter(|fact| fact.kind == "taint/set" || begun_by(plan, record, fact).is_some());
+    let acts = |what: Disturbance| what.slows_requests() || what.victims().is_some() && !what.is_momentary();
+    let others = record
+        .timeline
+        .iter()
+        .filter(|fact| fact.first <= failed.last && begun_by(plan, record, fact).is_some_and(acts));
+    let ends = || record.timeline.iter().filter(|fact| fact.kind == "fault/ends" && fact.first < failed.first);
+    first_few(root.into_iter().chain(others).filter(|fact| ends().all(|end| end.cause != Some(fact.id))))
+}
+
+/// The fault whose beginning a fact is, if it has found a target.
+fn begun_by(plan: &Plan, record: &Record, fact: &Fact) -> Option<Disturbance> {
+    let next = record.timeline.get(fact.id as usize + 1);
+    if fact.kind != "fault/begins" || next.is_some_and(|next| next.kind == "fault/no-target") {
+        return None;
+    }
+    plan.steps.iter().find_map(|step| match step.change {
+        Change::Disturbance { what, .. } if step.at == fact.first && what.describe(plan) == fact.text => Some(what),
+        _ => None,
+    })
+}
+
+/// The repetitions of a fault count as one.
+fn first_few<'r>(facts: impl Iterator<Item = &'r Fact>) -> Vec<&'r Fact> {
+    let mut seen = std::collections::BTreeSet::new();
+    facts.filter(|fact| seen.insert(&fact.text)).take(CAUSES).collect()
+}

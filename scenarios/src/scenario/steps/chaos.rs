@@ -1,0 +1,116 @@
+//! Faults of the network, CPU, memory, disks and answers of single pods and nodes; errors of DNS and of AWS.
+
+use super::Stage;
+use super::disturbances::{aws_service, nodes, pods};
+use super::targets::{deployment, share, share_of, zone};
+use crate::scenario::cluster;
+use crate::scenario::fields::{Errors, Fields};
+use crate::scenario::traffic::values::{HOUR, parsed, refuse, time};
+use sim_eks::plan::{Change, Disturbance, PodChoice, TaintEffect, Victims};
+use sim_eks::quantity::Resources;
+use sim_kernel::SimDuration;
+
+/// Reads such a fault; what is wrong is noted.
+pub(super) fn read(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<Disturbance> {
+    use Disturbance::*;
+    match fields.variant {
+        "network.latency" => both(Latency, victims(fields, stage, errors), delay(fields, "latency", errors)),
+        "network.loss" => both(PacketLoss, victims(fields, stage, errors), share_of(fields, "loss", errors)),
+        "network.partition" => victims(fields, stage, errors).map(Partition),
+        "network.port_blackhole" => pods(fields, stage, errors).map(PortBlackhole),
+        "zone.slowdown" => {
+            let zone = zone(fields, stage.cluster, stage.cluster.zones.len(), errors);
+            both(SlowZone, zone, delay(fields, "latency", errors))
+        }
+        "pod.stress" => pod_stress(fields, stage, errors),
+        "node.stress" => node_stress(fields, stage, errors),
+        "pod.oom" => {
+            let deployment = deployment(fields, stage.deployments, errors)?;
+            Some(OomUnderLoad { deployment, in_flight: *fields.count("in_flight")? as u32 })
+        }
+        "http.fault" => http_fault(fields, stage, errors),
+        "dns.error" => share(fields, errors).map(if fields.text("answer")? == "silent" { DnsLoss } else { DnsErrors }),
+        "dns.slow" => delay(fields, "by", errors).map(SlowDns),
+        "disk.fill" => both(DiskFill, nodes(fields, stage, errors), share_of(fields, "used", errors)),
+        "volume.pause_io" => pods_with_volumes(fields, stage, errors).map(PausedVolumes),
+        "volume.detach" => pods_with_volumes(fields, stage, errors).map(DetachedVolumes),
+        "cloud_api.error" => both(AwsErrors, aws_service(fields), share(fields, errors)),
+        "quota.reached" => Some(VcpuQuota { spot: *fields.flag("spot")?, vcpus: *fields.count("vcpus")? }),
+        other => unreachable!("the format has the kind {other}, and nothing reads it"),
+    }
+}
+
+pub(super) fn taint(
+    fields: &Fields,
+    stage: &Stage<'_>,
+    lasts: Option<SimDuration>,
+    errors: &mut Errors,
+) -> Option<Change> {
+    let wanted = "key=value:effect or key:effect, the effect NoSchedule or NoExecute";
+    let parse = |text: &str| cluster::taint(text).filter(|taint| taint.effect != TaintEffect::PreferNoSchedule);
+    let (nodes, taint) = (nodes(fields, stage, errors), parsed(fields, "taint", wanted, parse, errors));
+    Some(Change::TaintNodes { nodes: nodes?, taint: taint?, lasts })
+}
+
+/// A fault of two values that have both been read, so that the errors of both are noted.
+fn both<A, B>(fault: fn(A, B) -> Disturbance, one: Option<A>, other: Option<B>) -> Option<Disturbance> {
+    Some(fault(one?, other?))
+}
+
+fn victims(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<Victims> {
+    if !fields.has("deployment") {
+        return nodes(fields, stage, errors).map(Victims::Nodes);
+    }
+    if fields.has("node_group") {
+        refuse(fields, "node_group", "is given together with deployment; the fault strikes nodes or pods", errors);
+    }
+    pods(fields, stage, errors).map(Victims::Pods)
+}
+
+fn pods_with_volumes(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<PodChoice> {
+    let pods = pods(fields, stage, errors)?;
+    let planned = &stage.deployments[pods.deployment];
+    if planned.control.volume_gib.is_none() {
+        refuse(
+            fields,
+            "deployment",
+            format!("{} has no volume; name a StatefulSet that has one", planned.name),
+            errors,
+        );
+    }
+    Some(pods)
+}
+
+fn pod_stress(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<Disturbance> {
+    require_either(fields, ["cpu", "memory"], errors);
+    let [milli_cpu, memory_mib] = ["cpu", "memory"].map(|key| {
+        if fields.count(key) == Some(&0) {
+            refuse(fields, key, "is nothing; give more, or leave it out", errors);
+        }
+        fields.count(key).copied().unwrap_or(0)
+    });
+    Some(Disturbance::PodStress(pods(fields, stage, errors)?, Resources { milli_cpu, memory_mib }))
+}
+
+fn node_stress(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<Disturbance> {
+    require_either(fields, ["cpu", "memory"], errors);
+    let [cpu, memory] = ["cpu", "memory"].map(|key| share_of(fields, key, errors).unwrap_or(0.0));
+    Some(Disturbance::NodeStress { nodes: nodes(fields, stage, errors)?, cpu, memory })
+}
+
+fn http_fault(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<Disturbance> {
+    require_either(fields, ["abort", "delay"], errors);
+    let abort = share_of(fields, "abort", errors).unwrap_or(0.0);
+    let delay = delay(fields, "delay", errors).unwrap_or_default();
+    Some(Disturbance::HttpFault { pods: pods(fields, stage, errors)?, abort, delay })
+}
+
+fn require_either(fields: &Fields, [one, other]: [&str; 2], errors: &mut Errors) {
+    if !fields.has(one) && !fields.has(other) {
+        refuse(fields, one, format!("is missing: give {one}, {other}, or both"), errors);
+    }
+}
+
+fn delay(fields: &Fields, key: &str, errors: &mut Errors) -> Option<SimDuration> {
+    time(fields, key, SimDuration::from_micros(1)..=HOUR, errors)
+}

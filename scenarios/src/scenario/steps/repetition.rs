@@ -1,0 +1,38 @@
+//! Steps that repeat: each repetition is a step of the plan.
+
+use crate::scenario::fields::{Errors, Fields};
+use crate::scenario::traffic::values::{MONTH, SECOND, refuse, time};
+use sim_eks::quantity::show_duration;
+use sim_kernel::{SimDuration, SimTime};
+
+/// The most steps that repetitions may bring a plan to: each is compared with each.
+const STEPS_MAX: u64 = 10_000;
+
+/// When a step begins, each time, in a plan that has some steps `so_far`; what is wrong is noted.
+pub(super) fn beginnings(
+    fields: &Fields,
+    first: Option<SimTime>,
+    duration: SimDuration,
+    so_far: usize,
+    errors: &mut Errors,
+) -> Vec<SimTime> {
+    match (fields.has("repeat"), fields.has("every")) {
+        (true, false) => refuse(fields, "every", "is missing: the time from one repetition to the next", errors),
+        (false, true) => refuse(fields, "repeat", "is missing: how many times it happens in all", errors),
+        _ => {}
+    }
+    let every = time(fields, "every", SECOND..=MONTH, errors);
+    let (Some(first), Some(&times), Some(every)) = (first, fields.count("repeat"), every) else {
+        return first.into_iter().collect();
+    };
+    let fitting = (duration.as_nanos() - first.as_nanos()).div_ceil(every.as_nanos());
+    let problem = if times > fitting {
+        format!("found {times}; the run ends at {}, which leaves time for {fitting}", show_duration(duration))
+    } else if so_far as u64 + times > STEPS_MAX {
+        format!("brings the scenario to more than {STEPS_MAX} steps")
+    } else {
+        return (0..times).map(|time| first + every * time).collect();
+    };
+    refuse(fields, "repeat", problem, errors);
+    Vec::new()
+}

@@ -1,0 +1,68 @@
+//! An experiment that is called off:
+//!
+//! ```text
+//! a data point each period -> below the threshold for long enough -> faults in force end, later ones never begin
+//! ```
+//!
+//! Changes go on as planned, and what a fault has destroyed stays destroyed.
+
+use crate::event::{Event, Future};
+use crate::plan::{StopCondition, StopMetric};
+use crate::quantity::counted;
+use crate::record::Weight;
+use crate::world::World;
+use sim_kernel::{Purpose, SimTime};
+use sim_traffic::Counts;
+use std::sync::Arc;
+
+const PHASE: Purpose = Purpose::new("stop-condition/phase");
+
+impl World {
+    pub(crate) fn stop_conditions_begin(&mut self, future: &mut Future) {
+        for (index, condition) in (0..).zip(&self.plan.stop_conditions) {
+            let phase = self.key.draw(PHASE, u64::from(index), 0).part_of(condition.period);
+            future.schedule(SimTime::ZERO + phase, Event::StopCondition(index));
+        }
+    }
+
+    /// Data points count from the first fault on.
+    #[cold]
+    pub(crate) fn check_stop_condition(&mut self, now: SimTime, index: u32, future: &mut Future) {
+        let condition = self.plan.stop_conditions[index as usize];
+        let value = match condition.metric {
+            StopMetric::Requests => self.share_answered(now, index as usize),
+            StopMetric::Replicas => self.cluster.probe.share_serving(),
+        };
+        match self.faults.alarms[index as usize].fires(self.faults.first.and(value), condition) {
+            true => self.faults_are_stopped(now, condition, future),
+            false => future.schedule(now + condition.period, Event::StopCondition(index)),
+        }
+    }
+
+    fn share_answered(&mut self, now: SimTime, alarm: usize) -> Option<f64> {
+        let flows = &self.serving.as_mut()?.stream.at(now).flows()[..self.plan.traffic.sources.len()];
+        let windows = || flows.iter().flat_map(|flow| &flow.windows);
+        let [answered, failed] = [Counts::answered, Counts::failed].map(|count| windows().map(count).sum());
+        self.faults.alarms[alarm].share_answered(answered, failed)
+    }
+
+    /// The run goes on with a copy of the plan in which every fault is over by now.
+    fn faults_are_stopped(&mut self, now: SimTime, condition: StopCondition, future: &mut Future) {
+        self.faults.are_stopped = true;
+        let steps = &mut Arc::make_mut(&mut self.plan).steps;
+        let mut stopped = steps.extract_if(self.faults.begun.., |step| step.change.is_fault()).count();
+        for (index, step) in (0..).zip(&mut steps[..self.faults.begun]) {
+            if step.change.cut_short(now.saturating_since(step.at)) {
+                self.faults.open.retain(|(_, open)| *open != index);
+                self.faults.open.push((now, index));
+                stopped += 1;
+            }
+        }
+        if stopped > 0 {
+            let text = || format!("a stop condition calls off {}: {}", counted(stopped, "fault"), condition.describe());
+            self.probes.timeline.note(now, Weight::Turn, self.faults.latest, "fault/stopped", 0, text);
+            self.cluster.probe.faults_change(&self.plan);
+            self.end_steps(now, future);
+        }
+    }
+}

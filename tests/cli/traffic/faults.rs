@@ -1,0 +1,205 @@
+//! What faults of single pods and nodes do to requests, and what is said of wrong ones.
+
+use super::{Seen, run, written};
+use crate::support::Place;
+
+/// Four pods that take 10 ms for each of 100 requests a second, on connections that stay open.
+const WEB: &str = r#"warm_up = "0s"
+deployments = [{ name = "web", replicas = 4, cpu = "100m", service_time = "10ms" }]
+traffic = [{ name = "web", rate = "100/s" }]
+"#;
+const NEW_CONNECTIONS: &str = "traffic.web.via=cluster-ip; traffic.web.connections=per-request";
+const PROBED: &str = "deployments.web.readiness_probe.timeout=1s";
+
+/// Each fault lasts from just after the first minute to the third; it is given as its kind and its other keys.
+fn tables(faults: &[&str]) -> String {
+    let table = |fault: &&str| {
+        let (kind, keys) = fault.split_once(' ').unwrap_or((fault, ""));
+        format!("[[faults]]\nkind = '{kind}'\nat = '60.001s'\nlasts = '119.998s'\n{}\n", keys.replace(", ", "\n"))
+    };
+    WEB.to_owned() + &faults.iter().map(table).collect::<String>()
+}
+
+fn with(faults: &[&str], sets: &str) -> Seen {
+    run(&written(&tables(faults), sets).unwrap_or_else(|errors| panic!("{errors}")))
+}
+
+/// Asserts what a quantile of the latency gains during the faults, within the resolution of the histogram, and that it is gone after.
+#[track_caller]
+fn slower(seen: &Seen, quantile: &str, by: f64) {
+    let name = format!("traffic.latency.{quantile}");
+    let usual = seen.value(&format!("{name}.before"));
+    seen.has(&format!("{name}.during"), 0.95 * (usual + by)..1.05 * (usual + by));
+    seen.has(&format!("{name}.after"), ..1.05 * usual);
+}
+
+#[test]
+fn latencies_of_a_pod_and_its_node_add_up_on_each_round_trip() {
+    let faults = ["network.latency deployment = 'web', latency = '200ms'", "network.latency latency = '100ms'"];
+    slower(&with(&faults, ""), "p50", 0.3);
+    // A handshake and a request, after a query to CoreDNS, whose nodes are slow too.
+    slower(&with(&faults, NEW_CONNECTIONS), "p50", 0.3 + 0.3 + 0.1);
+}
+
+#[test]
+fn a_lost_packet_costs_a_retransmission_time_out() {
+    // Of two round trips, one loses a packet in 8 % of the requests; more are lost in 0.5 %.
+    let seen = with(&["network.loss deployment = 'web', loss = '4%'"], NEW_CONNECTIONS);
+    slower(&seen, "p50", 0.0);
+    slower(&seen, "p95", 0.2);
+}
+
+#[test]
+fn a_slow_zone_delays_only_the_requests_that_stay_in_it() {
+    let seen = with(&["zone.slowdown zone = 'a', latency = '200ms'"], NEW_CONNECTIONS);
+    slower(&seen, "p50", 0.0);
+    slower(&seen, "p99", 0.4);
+}
+
+#[test]
+fn probes_find_a_blackholed_port_and_miss_a_partition() {
+    let sets = format!("{NEW_CONNECTIONS}; {PROBED}");
+    // A quarter of the requests: for 120 s, or until the third probe has failed and kube-proxy knows.
+    for (kind, failed) in [("network.partition", 2_830.0..3_170.0), ("network.port_blackhole", 450.0..900.0)] {
+        with(&[&format!("{kind} deployment = 'web', count = 1")], &sets)
+            .has("traffic.failed", failed)
+            .has("traffic.failed.after", ..=0.0);
+    }
+}
+
+#[test]
+fn a_webhook_times_out_behind_a_slow_link() {
+    let sets = "traffic=[]; webhooks=[{ name = 'guard', deployment = 'web', timeout = '2s' }];
+        changes=[{ kind = 'deployment.scale', deployment = 'coredns', replicas = 3, at = '70s' }]";
+    with(&["network.latency deployment = 'web', latency = '1s'"], sets).has("workload.growth", 1.0..30.0);
+    with(&["network.latency deployment = 'web', latency = '3s'"], sets).has("workload.growth", 110.0..);
+}
+
+#[test]
+fn aborts_are_independent_and_a_delay_holds_no_worker() {
+    let abort = "http.fault deployment = 'web', abort = '20%'";
+    with(&[abort, abort], "").has("traffic.availability.during", 0.626..0.654).has("traffic.failed.after", ..=0.0);
+    slower(
+        &with(
+            &["http.fault deployment = 'web', delay = '2s'"],
+            &format!("{NEW_CONNECTIONS}; deployments.web.workers=4"),
+        ),
+        "p50",
+        2.0,
+    );
+}
+
+#[test]
+fn faults_of_dns_strike_new_connections() {
+    slower(&with(&["dns.slow by = '500ms'"], NEW_CONNECTIONS), "p50", 0.5);
+    with(&["dns.error share = '50%'"], NEW_CONNECTIONS).has("traffic.availability.during", 0.486..0.514);
+    // A resolver that gets no answer asks once more.
+    with(&["dns.error share = '50%', answer = 'silent'"], NEW_CONNECTIONS)
+        .has("traffic.availability.during", 0.738..0.762);
+}
+
+#[test]
+fn cpu_stress_throttles_a_server_that_needs_more_than_is_left() {
+    // Each pod needs 200m.
+    let busy = "deployments.web.cpu_per_request=8ms";
+    let in_pods = "pod.stress deployment = 'web', cpu = 4";
+    let is_overloaded =
+        |fault, more: &str| with(&[fault], &format!("{busy}; {more}")).value("traffic.latency.p50.during") > 1.0;
+    // One thread of five gets a fifth of the limit; on a stressed node a pod gets its request.
+    assert!(is_overloaded(in_pods, "deployments.web.cpu_limit=800m"));
+    assert!(!is_overloaded(in_pods, "deployments.web.cpu_limit=1300m"));
+    assert!(is_overloaded("node.stress cpu = '100%'", "deployments.web.cpu=160m"));
+    assert!(!is_overloaded("node.stress cpu = '100%'", "deployments.web.cpu=260m"));
+}
+
+#[test]
+fn the_autoscaler_sees_stress_in_pods_with_and_without_traffic() {
+    let sets = "deployments.web.hpa_min=4; deployments.web.hpa_max=20; deployments.web.hpa_target=50%";
+    for traffic in ["traffic.web.rate=1/s", "traffic=[]; deployments.web.load=1m"] {
+        // 4 x 95m at 50m a pod.
+        let seen = with(&["pod.stress deployment = 'web', cpu = '95m'"], &format!("{sets}; {traffic}"));
+        let scaled: Vec<_> = seen.0.timeline.iter().filter(|fact| fact.kind == "deployment/autoscaled").collect();
+        assert!(matches!(scaled[..], [only] if only.text.contains("8 pods instead of 4")), "{scaled:?}");
+    }
+}
+
+#[test]
+fn a_container_is_killed_only_above_its_requests_in_flight() {
+    let oom = "pod.oom deployment = 'web', in_flight = 20";
+    with(&[oom], "").has("memory.killed", ..=0.0);
+    // 25 requests a second pile up in each pod.
+    let seen = with(&[oom, "deployment.impair deployment = 'web', slowdown = '200x'"], "");
+    assert!((60.5..62.5).contains(&seen.has("memory.killed", 4.0..).first("memory/limit")));
+}
+
+#[test]
+fn a_pod_on_a_paused_volume_answers_nothing_and_is_ready_again_afterwards() {
+    let sets = format!("{NEW_CONNECTIONS}; {PROBED}; deployments.web.kind=StatefulSet; deployments.web.volume=1Gi");
+    with(&["volume.pause_io deployment = 'web', count = 1"], &sets)
+        .has("traffic.failed.timeout", 450.0..900.0)
+        .has("workload.recovery", 120.0..135.0);
+}
+
+#[test]
+fn a_step_repeats_and_draws_its_targets_each_time() {
+    let kills = "faults=[{ kind = 'pod.kill', deployment = 'web', count = 2, at = 'PT1M', repeat = 3, every = '1m' }]";
+    with(&[], kills).has("pods.recreated", 6.0..=6.0);
+}
+
+#[test]
+fn a_stop_condition_ends_a_fault_and_its_phase() {
+    let stop = "stop_conditions=[{ measure = 'traffic.availability', below = '95%', for = '30s' }]";
+    let seen = with(&["http.fault deployment = 'web', abort = '100%'"], stop);
+    assert!((80.0..91.0).contains(&seen.first("fault/ends")));
+    seen.has("traffic.availability.during", ..0.34).has("traffic.failed.after", ..=0.0);
+}
+
+#[test]
+fn a_fault_without_a_target_says_so() {
+    for (fault, sets) in [
+        ("http.fault deployment = 'coredns', abort = '5%'", ""),
+        ("network.latency deployment = 'web', latency = '1s'", "traffic=[]"),
+        ("network.partition deployment = 'web'", "deployments.web.replicas=0"),
+        ("node.stop zone = 'a', share = '1%'", ""),
+    ] {
+        assert_eq!(with(&[fault], sets).first("fault/no-target").round(), 60.0, "{fault}");
+    }
+}
+
+#[test]
+fn the_summary_names_the_fault() {
+    let place = Place::new();
+    let head = "duration = '4m'\nreplications = 2\ncluster.node_groups = [{ name = 'general', desired = 3 }]";
+    let objectives = "objectives = { 'traffic.latency.p99' = '<= 500ms', 'traffic.availability' = '>= 99%' }";
+    let faults = tables(&["http.fault deployment = 'web', abort = '50%', delay = '1s'"]);
+    place.write("own.toml", &format!("{head}\n{objectives}\n{faults}"));
+    let summary = place.run("run own.toml --quiet").1.split_whitespace().collect::<Vec<_>>().join(" ");
+    let (reasons, _) = summary.split_once("effects:").expect("the headline");
+    assert_eq!(
+        reasons.matches("all pods of web abort 50 % of the requests and answer 1s late").count(),
+        2,
+        "{summary}"
+    );
+}
+
+#[test]
+fn wrong_faults_are_told_what_to_write() {
+    for (fault, message) in [
+        ("network.corrupt", "write network.loss"),
+        ("clock.skew", "not modelled: all parts share one clock"),
+        ("node.drain", "it belongs under [[changes]]"),
+        ("network.loss loss = '101%'", "loss: found \"101%\""),
+        ("network.latency latency = '2h'", "latency: found 2h"),
+        ("network.partition deployment = 'web', node_group = 'general'", "strikes nodes or pods"),
+        ("disk.fill share = '5%', count = 1", "count: is given together with share"),
+        ("pod.stress deployment = 'web'", "give cpu, memory, or both"),
+        ("node.taint taint = 'chaos'", "key=value:effect"),
+        ("volume.detach deployment = 'web'", "web has no volume"),
+        ("dns.error repeat = 2", "every: is missing"),
+        ("dns.error repeat = 5, every = '1m'", "leaves time for 4"),
+        ("sts.outage repeat = 2, every = '1m'", "repeats the fault while STS is still gone"),
+    ] {
+        let errors = written(&tables(&[fault]), "").expect_err(fault);
+        assert!(errors.contains(message), "{fault}: {errors}");
+    }
+}
