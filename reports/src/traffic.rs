@@ -160,6 +160,8 @@ fn turning_facts(plan: &Plan, record: &Record, failed: &FailedRequests) -> Vec<u
             "traffic/connection-kept",
             "traffic/recovered",
         ],
+        FailureCause::BalancerOverloaded => &["traffic/no-addresses"],
+        FailureCause::Dns => &["dns/out-of-memory", "dns/records-expire"],
         FailureCause::BalancerUnreachable => &["traffic/left-dns"],
         FailureCause::NoTarget | FailureCause::NoEndpoint => {
             &["node/not-ready", "traffic/endpoint-removed", "pod/evicted", "traffic/endpoint-added"]

@@ -319,6 +319,21 @@ static LIBRARY: &[BuiltIn] = &[
         "CoreDNS is gone",
         "Every replica of CoreDNS is gone for five minutes while all other pods stay Ready. Which requests still get their answer?"
     ),
+    built_in!(
+        "dns-overload",
+        "Retries overload CoreDNS",
+        "A backend fails for twenty seconds, and every retry looks its name up again. Does CoreDNS survive?"
+    ),
+    built_in!(
+        "dns-needs-the-api",
+        "An overloaded API takes DNS with it",
+        "A new agent on every node overloads the API servers. When do the users of services notice?"
+    ),
+    built_in!(
+        "balancer-without-addresses",
+        "The load balancer cannot grow",
+        "Nodes are added ahead of a peak, and take the last addresses of the subnets. Can the load balancer still grow?"
+    ),
 ];
 
 /// All built-in scenarios, in the order in which one would meet them.

@@ -198,6 +198,9 @@ fn spared(plan: &Plan, record: &Record, measure: &str) -> Option<Reason> {
             .or_else(|| Some(Reason::plain("a majority always serves"))),
         ("pods.pending.end", _) if record.creation.is_some() => creation(record),
         ("pods.pending.end", _) => Some(Reason::plain("every pod has found a node and started by the end")),
+        _ if sim_eks::record::is_about_requests(measure) && record.failed_requests.is_empty() => {
+            Some(Reason::plain("no request failed in this run"))
+        }
         _ if measure.starts_with("nodes.not_ready") => Some(Reason::plain(nodes)),
         _ if super::is_of_pods(measure) || measure == "pods.evicted" => {
             Some(Reason::plain(match value(record, "nodes.not_ready") {

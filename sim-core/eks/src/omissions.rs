@@ -135,7 +135,7 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         concern: Concern::Traffic,
-        what: "of load balancers: their creation, their own subnets and addresses, anomaly mitigation, their controller's leader election and API requests; cordoned nodes that stay instance targets; a kube-proxy with a connection of its own",
+        what: "of load balancers: their creation, the addresses that they take, anomaly mitigation, their controller's leader election and API requests; cordoned nodes that stay instance targets; a kube-proxy with a connection of its own",
         effect: "load balancers exist from the start in every zone of the cluster; their controller works while it has a pod and any node reaches the API; every cordoned node is deregistered; kube-proxy gets updates while its kubelet does",
     },
     Omission {
@@ -145,8 +145,8 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         concern: Concern::Traffic,
-        what: "the load that simulated requests put on CoreDNS, DNS caches in pods and on nodes, the add-on's autoscaler of CoreDNS",
-        effect: "each new connection in the cluster needs an answer from CoreDNS, whose load is coredns.names_per_second whatever the traffic",
+        what: "answers from DNS caches while CoreDNS is down, the memory that CoreDNS needs for each pod, its limits in your files, the add-on's autoscaler of CoreDNS",
+        effect: "each new connection in the cluster needs an answer from CoreDNS, whose CPU and memory are parameters; a cache on the node only lowers its load",
     },
     Omission {
         concern: Concern::PodNetworks,

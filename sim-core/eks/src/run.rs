@@ -286,7 +286,7 @@ impl World {
         digest.handled(end, &stream.flows());
         cost.add_traffic(&self.plan, stream.flows(), self.standing.as_ref().map(|standing| standing.end), end);
         balances.push(traffic::balance(stream.flows(), stream.in_flight()));
-        TrafficResults::of(&self.plan, stream.flows(), &self.probes.bursts, end)
+        TrafficResults::of(&self.plan, stream.flows(), &self.probes.bursts, serving.last_change, end)
     }
 
     fn control_plane_measures(&self, end: SimTime) -> Vec<Measure> {

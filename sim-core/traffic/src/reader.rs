@@ -19,6 +19,11 @@ impl<'a> Reader<'a> {
         &self.0.flows
     }
 
+    /// The names that clients in the cluster have looked up so far: one for each attempt to connect.
+    pub fn look_ups(self) -> u64 {
+        self.0.look_ups
+    }
+
     /// A pod's load; `None` if it was never added.
     pub fn pod(self, pod: PodId) -> Option<PodLoad> {
         let (server, now) = (&self.0.servers[self.0.pods.get(&pod)?.index()], self.0.now);

@@ -140,3 +140,36 @@ fn the_first_screen_says_why_requests_failed() {
     }
     assert!(place.read("out/plots/traffic.svg").contains("Requests a second"));
 }
+
+#[test]
+fn retries_keep_coredns_in_a_restart_loop_after_the_fault_has_ended() {
+    let [small, cures @ ..] = columns::<4>("dns-overload");
+    small.has("traffic.availability.after", ..0.1);
+    assert!((60.0..80.0).contains(&small.first("dns/out-of-memory")));
+    for cured in cures {
+        cured.has("traffic.availability.after", 0.99..);
+    }
+}
+
+#[test]
+fn an_overloaded_api_reaches_users_only_through_records_that_expire() {
+    let [expiring, kept, fair] = columns("dns-needs-the-api");
+    expiring.has("traffic.failed.before", ..=0.0).has("traffic.worst_minute", ..0.9);
+    assert!(expiring.first("dns/records-expire") < expiring.first("traffic/failing"));
+    kept.has("api.availability.kubelet", ..0.5).has("traffic.failed", ..=0.0);
+    fair.has("api.availability.kubelet", 0.99..).has("traffic.failed", ..=0.0);
+}
+
+#[test]
+fn an_alb_in_full_subnets_stays_at_its_capacity_and_an_nlb_grows() {
+    let [full, roomy] = columns("balancer-without-addresses");
+    // 60 of 90 requests a second.
+    full.has("traffic.worst_minute", 0.66..0.67);
+    roomy.has("traffic.failed", ..=0.0);
+    run(&plan("balancer-without-addresses", "load_balancers.web.type=nlb")).has("traffic.failed", ..=0.0);
+}
+
+#[test]
+fn the_time_after_a_rollout_begins_when_its_last_target_has_changed() {
+    run(&plan("rollout", "")).has("traffic.availability.during", ..0.95).has("traffic.failed.after", ..=0.0);
+}

@@ -5,10 +5,12 @@
 //! pods, endpoints, nodes, zones, CoreDNS --states--> the stream --readings--> probes, gates, HPA, timeline
 //! ```
 
+mod addresses;
 mod credentials;
 mod disturbances;
 mod fail_open;
 mod faults;
+mod look_ups;
 mod pods;
 mod readings;
 mod surroundings;
@@ -62,6 +64,8 @@ impl World {
     fn traffic_syncs(&mut self, now: SimTime, future: &mut Future) {
         self.note_surges(now);
         self.traffic_follows_nodes(now);
+        self.coredns_follows_traffic(now, future);
+        self.balancers_look_for_addresses(now);
         self.traffic_follows_surroundings(now);
         self.pod_targets_fail_open(now);
         self.note_load_balancers(now);

@@ -21,5 +21,11 @@ groups! {
         resolver_packets: u64 = "1024", "1..1000000", Documented, "https://docs.aws.amazon.com/whitepapers/latest/hybrid-cloud-dns-options-for-vpc/constraints.html: 1,024 packets a second for each network interface", "Packets that the VPC's resolver takes from a network interface in a second; it drops others.";
         client_timeout: SimDuration = "5s", "100ms..1m", Documented, "https://man7.org/linux/man-pages/man5/resolv.conf.5.html: timeout", "How long a pod waits for the answer to a query before it asks again.";
         client_attempts: u64 = "2", "1..10", Documented, "https://man7.org/linux/man-pages/man5/resolv.conf.5.html: attempts", "How often a pod asks in all.";
+        call_search_queries: u64 = "0", "0..32", Inferred, "assumed: services call each other by short names, which the first search domain completes", "With traffic: further look-ups along the search path for each new connection in the cluster; 4 for a full name under ndots 5.";
+        node_cache_hits: f64 = "0", "0..1", Inferred, "assumed: no NodeLocal DNSCache, which EKS does not install", "With traffic: share of the queries of requests that a cache on the node keeps from CoreDNS.";
+        memory_limit_mib: f64 = "170", "1..1000000", Documented, "coredns/deployment kubernetes/coredns.yaml.sed: the container's limit", "With traffic: memory of a replica beyond which it is killed, MiB.";
+        base_memory_mib: f64 = "47", "0..1000000", Measured, "coredns/deployment kubernetes/Scaling_CoreDNS.md: 49.1 MB, and 0.86 MB more for each 1,000 pods", "With traffic: memory of a replica that keeps up with its queries, MiB.";
+        query_memory_kib: f64 = "2", "0..1000", Inferred, "coredns/coredns plugin/forward/README.md: about 2 kB for each concurrent query, taken for all queries", "With traffic: memory that an unanswered query holds until its client's time-out, KiB.";
+        record_lifetime: SimDuration = "0s", "0s..31d", Inferred, "assumed: CoreDNS answers from its informer's cache for as long as it runs", "With traffic: time without the API server over which the records of the cluster's DNS expire; 0s for never.";
     }
 }

@@ -85,6 +85,7 @@ groups! {
         zone_detection: Law = "uniform(60s, 180s)", "0s..1h", Inferred, "assumed: 1 to 3 min; AWS does not publish it", "Time from the loss or return of a load balancer's node in a zone to the change in DNS.";
         dns_ttl: SimDuration = "60s", "1s..1d", Documented, "https://docs.aws.amazon.com/elasticloadbalancing/latest/userguide/how-elastic-load-balancing-works.html", "TTL of a load balancer's name.";
         zonal_shift: bool = "true", "", Inferred, "assumed: zonal shift is enabled on the load balancers too", "Whether a zonal shift of the cluster also shifts its load balancers.";
+        free_addresses: u64 = "8", "0..1000", Documented, "https://docs.aws.amazon.com/elasticloadbalancing/latest/application/application-load-balancers.html: eight free addresses in each subnet", "Free addresses that an ALB or a Classic Load Balancer with a given capacity needs in each zone to grow.";
         growth: f64 = "1.5", "1..100", Inferred, "assumed: 50 % in 5 min, as AWS advised for Classic Load Balancers; nothing newer is published", "Factor by which a load balancer with a given capacity outgrows its traffic in each period.";
         growth_period: SimDuration = "5m", "1s..1d", Inferred, "assumed: 50 % in 5 min, as AWS advised for Classic Load Balancers; nothing newer is published", "The period in which a load balancer with a given capacity grows once.";
     }

@@ -238,6 +238,11 @@ pub enum LoadBalancerKind {
 }
 
 impl LoadBalancerKind {
+    /// Whether it grows by nodes that need addresses; an NLB keeps one address in each zone.
+    pub fn grows_by_nodes(self) -> bool {
+        !matches!(self, Self::Nlb | Self::NlbInTree)
+    }
+
     /// Its short name: `ALB`.
     pub fn name(self) -> &'static str {
         match self {
@@ -356,7 +361,17 @@ impl Plan {
     /// From the start of the first fault, change, spike or ramp to the end of the last. One without an end of its own lasts
     /// to the end of the run. `None` if nothing happens.
     pub fn disturbance(&self) -> Option<(SimTime, SimTime)> {
-        let steps = self.steps.iter().map(|step| (step.at, step.change.lasts().map(|lasts| step.at + lasts)));
+        self.disturbance_with_updates_until(self.end())
+    }
+
+    /// The same, where rolling updates are over at `settled`.
+    pub(crate) fn disturbance_with_updates_until(&self, settled: SimTime) -> Option<(SimTime, SimTime)> {
+        let steps = self.steps.iter().map(|step| match step.change {
+            super::Change::UpdateDeployment { .. } | super::Change::UpdateNodeGroup { .. } if settled > step.at => {
+                (step.at, Some(settled))
+            }
+            _ => (step.at, step.change.lasts().map(|lasts| step.at + lasts)),
+        });
         let all = steps.chain(self.traffic.sources.iter().filter_map(|source| source.surge));
         let spans = all.map(|(from, to)| (from, to.map_or(self.end(), |to| to.min(self.end()))));
         spans.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)))

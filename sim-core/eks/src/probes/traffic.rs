@@ -24,12 +24,13 @@ pub(crate) struct TrafficResults {
 
 impl TrafficResults {
     /// The results of a run that ends at `end`. The flows are those of the plan's sources, then those of its calls.
-    pub fn of(plan: &Plan, flows: &[Flow], bursts: &[Bursts], end: SimTime) -> Self {
-        let all = Requests::of(plan, &flows[..plan.traffic.sources.len()], end);
+    /// No server or target has changed since `settled`.
+    pub fn of(plan: &Plan, flows: &[Flow], bursts: &[Bursts], settled: SimTime, end: SimTime) -> Self {
+        let all = Requests::of(plan, &flows[..plan.traffic.sources.len()], settled, end);
         let mut results = TrafficResults { series: all.series(), ..TrafficResults::default() };
         results.measure("traffic", &all);
         for (index, (sender, flow)) in senders(&plan.traffic).zip(flows).enumerate() {
-            let requests = Requests::of(plan, [flow], end);
+            let requests = Requests::of(plan, [flow], settled, end);
             results.measure(&sender, &requests);
             results.failed.extend(requests.total.losses.iter().map(|loss| {
                 FailedRequests {
@@ -50,7 +51,7 @@ impl TrafficResults {
         }
         for (index, server) in plan.traffic.servers.iter().enumerate() {
             let own = flows.iter().filter(|flow| flow.service.index() == index);
-            results.measure(&format!("service.{}", server.name), &Requests::of(plan, own, end));
+            results.measure(&format!("service.{}", server.name), &Requests::of(plan, own, settled, end));
         }
         results
     }
@@ -84,6 +85,7 @@ pub(super) fn windows_of(plan: &Plan, from: SimTime, to: SimTime) -> Range<usize
 /// The requests of some flows together, by window.
 struct Requests<'p> {
     plan: &'p Plan,
+    settled: SimTime,
     end: SimTime,
     windows: Vec<Counts>,
     /// The windows after the warm-up, and their sum.
@@ -92,13 +94,13 @@ struct Requests<'p> {
 }
 
 impl<'p> Requests<'p> {
-    fn of<'f>(plan: &'p Plan, flows: impl IntoIterator<Item = &'f Flow>, end: SimTime) -> Self {
+    fn of<'f>(plan: &'p Plan, flows: impl IntoIterator<Item = &'f Flow>, settled: SimTime, end: SimTime) -> Self {
         let counted = windows_of(plan, SimTime::ZERO + plan.warm_up, end);
         let mut windows = vec![Counts::default(); counted.end];
         for flow in flows {
             windows.iter_mut().zip(&flow.windows).for_each(|(sum, part)| sum.merge(part));
         }
-        Requests { plan, end, total: windows[counted.clone()].iter().sum(), windows, counted }
+        Requests { plan, settled, end, total: windows[counted.clone()].iter().sum(), windows, counted }
     }
 
     /// The value of a measure, by the end of its name.
@@ -116,7 +118,7 @@ impl<'p> Requests<'p> {
 
     /// A fault strikes requests that were sent just before it, so their window counts as "during".
     fn phase(&self, phase: &str) -> Option<Range<usize>> {
-        let (from, to) = self.plan.disturbance()?;
+        let (from, to) = self.plan.disturbance_with_updates_until(self.settled)?;
         let during = windows_of(self.plan, SimTime::from_nanos(from.as_nanos().saturating_sub(1)), to);
         let [start, end] = [during.start, during.end].map(|window| window.clamp(self.counted.start, self.counted.end));
         Some(match phase {

@@ -12,6 +12,7 @@ pub mod fargate_size;
 pub mod identity;
 pub mod job;
 pub mod load;
+pub(crate) mod look_ups;
 pub mod pod;
 pub mod pods;
 pub mod registry;

@@ -46,7 +46,10 @@ impl Traffic {
         let (window, counts) = self.flows[flow].count_sent(now, self.layout.window);
         request.window = window;
         sender.earn();
-        counts.connections += u64::from(way.is_new);
+        if way.is_new {
+            counts.connections += 1;
+            self.look_ups += u64::from(sender.front.is_none());
+        }
 
         let Some(job) = server.book(now, &sender.handler, work, self.notable_delay, self.horizon) else {
             let id = self.enter(now, key, request, way);

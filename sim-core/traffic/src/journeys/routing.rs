@@ -69,6 +69,7 @@ impl Traffic {
 
     #[inline(never)]
     fn look_up(&mut self, id: TryId) -> Result<(), Miss> {
+        self.look_ups += 1;
         self.tries[id].travel += self.dns_time;
         if self.dns_errors > 0.0 && self.run.draw(LOOK_UP, self.tries[id].key, 1).chance(self.dns_errors) {
             return Err(Miss::Fails(SimDuration::ZERO, Symptom::NameNotResolved, Cause::Dns));

@@ -150,7 +150,7 @@ fn facts(traffic: &mut Traffic, now: SimTime) -> impl PartialEq + std::fmt::Debu
     let totals = reader.flows().iter().map(Flow::total);
     assert_eq!(totals.map(|all| all.sent - all.answered() - all.failed()).sum::<u64>(), reader.in_flight());
     let pods: Vec<_> = (0..PODS * SERVICES).map(|pod| reader.pod(PodId(pod))).collect();
-    (moments, pods, reader.open_connections(BalancerId(0)), reader.flows().to_vec())
+    (moments, pods, reader.look_ups(), reader.open_connections(BalancerId(0)), reader.flows().to_vec())
 }
 
 proptest! {

@@ -63,7 +63,8 @@ impl World {
             Some(Replica { node: state.node?, answers: state.standing().answers })
         });
         let replicas: Vec<Replica> = replicas.collect();
-        let (first, attempts) = (offered(names, parameters), parameters.client_attempts as u32);
+        let (mut first, attempts) = (offered(names, parameters), parameters.client_attempts as u32);
+        first.queries += self.queries_of_traffic();
         let served = serve_repeated(first, &replicas, &dns_settings(parameters), attempts);
         (replicas, served.losing(self.link_to_dns().loss))
     }
@@ -97,7 +98,8 @@ impl World {
     /// The share of look-ups that get an error for an answer.
     pub(crate) fn dns_errors(&self) -> f64 {
         let spared = |fault: &Lasting| if let Disturbance::DnsErrors(share) = fault.what { 1.0 - share } else { 1.0 };
-        1.0 - self.faults.disturbances.iter().map(spared).product::<f64>()
+        let expired = self.serving.as_ref().map_or(0.0, |serving| serving.look_ups.expired);
+        1.0 - (1.0 - expired) * self.faults.disturbances.iter().map(spared).product::<f64>()
     }
 
     /// The fault by which queries are lost on their way, if any are.
@@ -112,13 +114,15 @@ impl World {
         own.chain(on_links).next().filter(|_| loses())
     }
 
-    /// The share of the queries for the cluster's own names that get no answer now.
-    pub(crate) fn dns_loss(&self) -> f64 {
-        let Some(coredns) = self.network.coredns.deployment() else { return self.link_to_dns().loss };
+    /// What becomes of queries now.
+    pub(crate) fn dns_now(&self) -> Served {
+        let Some(coredns) = self.network.coredns.deployment() else {
+            return Served::default().losing(self.link_to_dns().loss);
+        };
         let all: u32 = self.cluster.deployments.iter().map(|of| of.serving).sum();
         let askers = all - self.cluster.deployments[coredns.index()].serving;
         let names = f64::from(askers) * self.plan.parameters.coredns.names_per_second;
-        self.dns_serves(names.max(1.0)).1.lost_by_replicas
+        self.dns_serves(names.max(1.0)).1
     }
 
     /// Once in a window: what CoreDNS made of the queries since the last look.

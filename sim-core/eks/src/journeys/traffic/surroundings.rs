@@ -50,14 +50,16 @@ impl World {
         let away = self.cluster.shift.away().filter(|_| self.plan.parameters.elb.zonal_shift);
         states.push(Change::ZonalShift(away.map(|zone| sim_traffic::ZoneId(zone.0))));
         let time = self.zones.mean(ZoneId(0), ZoneId(1)) * 2 + self.link_to_dns().delay;
-        states.push(Change::Dns { loss: self.dns_loss(), time });
+        states.push(Change::Dns { loss: self.dns_now().lost_by_replicas, time });
         states.push(Change::DnsErrors(self.dns_errors()));
         let (in_tree, own) = (
             self.leader(Component::CloudControllerManager).is_some() && !self.targets_are_frozen(),
             self.lb_controller_works(),
         );
+        let lacks_addresses = self.serving().lacks_addresses;
         for (balancer, planned) in (0..).map(BalancerId).zip(self.plan.traffic.distinct_load_balancers()) {
             states.push(Change::Controller { balancer, works: if planned.kind.is_in_tree() { in_tree } else { own } });
+            states.push(Change::CanGrow(balancer, !(lacks_addresses && planned.kind.grows_by_nodes())));
             states.push(Change::ChecksFail(balancer, self.share_of_failing_checks()));
         }
         for (service, planned) in (0..).map(ServiceId).zip(&self.plan.traffic.servers) {

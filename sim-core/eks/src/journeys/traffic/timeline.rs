@@ -14,6 +14,7 @@ impl World {
         for (at, moment) in self.serving().stream.take_moments(now) {
             // The timeline stays in order, so a fact may be late by less than a sync period.
             let at = at.max(self.probes.timeline.newest());
+            self.serving().last_change = now;
             match moment {
                 Moment::Target(group, target, event) => self.note_target_event(at, group, target, event),
                 Moment::Group(group, health) => self.note_group_health(at, group, health),

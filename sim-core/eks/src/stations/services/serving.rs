@@ -1,6 +1,7 @@
 //! The cluster's side of its traffic: what the stream of requests has been told, and what kubelets, controllers and
 //! metrics-server remember about the pods that serve.
 
+use super::look_ups::LookUps;
 use crate::cause::Cause;
 use crate::ids::{DeploymentId, NodeId, PodId};
 use crate::plan::Plan;
@@ -29,6 +30,11 @@ pub(crate) struct Serving {
     pub faults: Vec<(u32, TrafficFault, Cause)>,
     /// Whether nodes of unknown state stay instance targets.
     pub keeps_unknown_nodes: bool,
+    /// Whether the subnets are too full for load balancers to grow.
+    pub lacks_addresses: bool,
+    pub look_ups: LookUps,
+    /// When a server or a target last changed.
+    pub last_change: SimTime,
     /// When metrics-server scrapes next.
     pub next_scrape: SimTime,
     /// By server: why a pod of it last stopped serving.
@@ -89,6 +95,9 @@ impl Serving {
             used_milli_cpu: vec![None; plan.traffic.servers.len()],
             faults: Vec::new(),
             keeps_unknown_nodes: false,
+            lacks_addresses: false,
+            look_ups: LookUps::default(),
+            last_change: SimTime::ZERO,
             next_scrape,
             stories: vec![None; plan.traffic.servers.len()],
             controller: controller.map(|index| DeploymentId(index as u32)),
@@ -125,7 +134,7 @@ impl Serving {
     /// Tells the stream of a pod's server, if it has changed.
     pub fn set_process(&mut self, now: SimTime, pod: PodId, process: Process) {
         if let Some(known) = self.pods.get_mut(&pod).filter(|known| known.process != process) {
-            known.process = process;
+            (known.process, self.last_change) = (process, now);
             self.stream.change(now, Change::Process(sim_traffic::PodId(pod.0), process));
             self.forget_if_over(pod);
         }
