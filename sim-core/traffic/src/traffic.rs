@@ -179,8 +179,8 @@ impl Traffic {
         }
         for (id, service) in (0..).map(ServiceId).zip(&self.layout.services) {
             self.services.push(ServiceState { endpoints: Endpoints::default(), impairment: Impairment::NONE });
-            let calls = (0..).zip(&service.calls);
-            senders.extend(calls.map(|(index, call)| (Caller::Service(id), Sender::of_call(index, call, &handlers))));
+            let calls = service.calls.iter();
+            senders.extend(calls.map(|call| (Caller::Service(id), Sender::of_call(call, &handlers))));
         }
         for (caller, sender) in senders {
             let balancer = sender.front.map(|front| front.balancer);

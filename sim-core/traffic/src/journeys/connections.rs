@@ -64,8 +64,7 @@ impl Traffic {
             Some(front) => self.balancer_and_pod_keep(now, front, kept),
             None => {
                 let Request { flow, client, .. } = self.tries[id].request;
-                self.pod_keeps(now, kept)
-                    && (sender.call.is_some() || self.place_of(flow, client).0 == kept.route().from)
+                self.pod_keeps(now, kept) && (sender.is_call || self.place_of(flow, client).0 == kept.route().from)
             }
         }
     }

@@ -155,7 +155,7 @@ impl Traffic {
                 return;
             }
             (this.failure.cause, this.failure.at, this.blamed_us) = (cause, at, delay_us);
-            if self.senders[this.request.flow.index()].call.is_none() {
+            if !self.senders[this.request.flow.index()].is_call {
                 return;
             }
             id = this.request.parent;
@@ -215,7 +215,7 @@ impl Traffic {
     fn may_retry(&mut self, id: TryId) -> bool {
         let request = self.tries[id].request;
         let sender = &self.senders[request.flow.index()];
-        let caller_is_dead = sender.call.is_some() && self.halted(&self.tries[request.parent]).is_some();
+        let caller_is_dead = sender.is_call && self.halted(&self.tries[request.parent]).is_some();
         if u32::from(request.attempt) >= sender.client.retries || caller_is_dead {
             return false;
         }
@@ -230,9 +230,9 @@ impl Traffic {
         let Try { key, request, .. } = self.tries[id];
         self.end_try(id);
         let sender = &self.senders[request.flow.index()];
-        match sender.call {
-            Some(_) => self.call_ended(at, request.parent, failure.filter(|_| sender.required)),
-            None => self.user_continues(at, key, request),
+        match sender.is_call {
+            true => self.call_ended(at, request.parent, failure.filter(|_| sender.required)),
+            false => self.user_continues(at, key, request),
         }
     }
 

@@ -108,7 +108,7 @@ impl Traffic {
     /// The zone and node of a client in the cluster. Each client of a source is on a node of its own, without pods.
     #[inline(always)]
     pub(super) fn place_of(&self, flow: FlowId, client: u32) -> (ZoneId, NodeId) {
-        if self.senders[flow.index()].call.is_some() {
+        if self.senders[flow.index()].is_call {
             let caller = &self.servers[client as usize];
             return (caller.zone, caller.node);
         }
@@ -288,7 +288,7 @@ impl Traffic {
     #[inline(always)]
     pub(super) fn round_trip(&mut self, id: TryId, path: Path) {
         let request = &self.tries[id].request;
-        let is_call = self.senders[request.flow.index()].call.is_some();
+        let is_call = self.senders[request.flow.index()].is_call;
         let path = if is_call { path.then(self.servers[request.client as usize].link) } else { path };
         let time =
             if path.loss > 0.0 { path.round_trip + self.retransmissions(id, path.loss) } else { path.round_trip };

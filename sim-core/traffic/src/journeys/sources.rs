@@ -44,6 +44,7 @@ impl Traffic {
         let (source, arrivals) = (&self.layout.sources[id.index()], &mut self.arrivals[id.index()]);
         arrivals.count += 1;
         let mut draw = self.run.draw(ARRIVAL, id.0.into(), arrivals.count);
+        // `Draw::below` without its loop, which is slow here and corrects a bias of less than 1 in 10^13.
         let client = ((u128::from(draw.next_u64()) * u128::from(source.clients)) >> 64) as u32;
         let is_poisson = matches!(source.load, Load::Open { poisson: true, .. });
         arrivals.wait(now, if is_poisson { exponential(draw.next_u64()) } else { 1.0 });

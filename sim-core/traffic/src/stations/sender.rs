@@ -15,11 +15,11 @@ pub struct Sender {
     pub service: ServiceId,
     pub handler: Handler,
     pub front: Option<Front>,
-    /// Which of its Service's calls this is; `None` for a source.
-    pub call: Option<u16>,
+    /// Whether its clients are the pods of a Service, rather than those of a source.
+    pub is_call: bool,
     /// Whether its failure fails the request that made the call.
     pub required: bool,
-    /// Whether nobody waits for its answers to send something else.
+    /// Whether it is a source whose clients send without waiting for answers.
     pub is_open_loop: bool,
     /// The pool of connections of a source's first client; the others follow. Those of calls belong to the pods.
     pub first_pool: u32,
@@ -51,8 +51,8 @@ pub struct Front {
 }
 
 impl Sender {
-    pub fn of_call(index: u16, call: &Call, handlers: &[Handler]) -> Self {
-        Self { call: Some(index), required: call.required, ..Self::new(call.client, call.to, None, handlers) }
+    pub fn of_call(call: &Call, handlers: &[Handler]) -> Self {
+        Self { is_call: true, required: call.required, ..Self::new(call.client, call.to, None, handlers) }
     }
 
     pub fn of_source(layout: &Layout, source: &Source, handlers: &[Handler], first_pool: u32) -> Self {
@@ -93,7 +93,7 @@ impl Sender {
             service,
             handler: handlers[service.index()].clone(),
             front,
-            call: None,
+            is_call: false,
             required: true,
             is_open_loop: false,
             first_pool: 0,

@@ -50,7 +50,7 @@ impl Change {
         }
     }
 
-    /// Whether somebody makes it by a write to the Kubernetes API.
+    /// Whether an administrator makes it by a write to the Kubernetes API.
     pub fn is_a_write(&self) -> bool {
         matches!(
             self,
@@ -150,7 +150,7 @@ impl Change {
         self
     }
 
-    /// Whether it breaks something, rather than being somebody's will.
+    /// Whether it is a fault, rather than a planned change.
     pub fn is_fault(&self) -> bool {
         match self {
             Change::EtcdStorage { what, .. } => what.is_fault(),
