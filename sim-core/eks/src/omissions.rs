@@ -150,7 +150,7 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         concern: Concern::PodNetworks,
-        what: "in network faults of pods and nodes: direction, single peers, a share of the flows, jitter, congestion; latency and partial loss on the way to the API servers; a struck pod's own DNS queries and calls to AWS",
+        what: "in network faults of pods and nodes: direction, single peers, a share of the flows, jitter, congestion; latency and partial loss on the way to the API servers; partial loss in the health checks of load balancers; a struck pod's own DNS queries and calls to AWS",
         effect: "a fault strikes every request of its targets alike, a lost packet costs a whole retransmission time-out, and a node turns NotReady only when it is cut off",
     },
     Omission {

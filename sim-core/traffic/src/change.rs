@@ -32,7 +32,8 @@ pub enum Change {
     PodCpu(PodId, Option<u64>),
     /// A pod's answers take this much longer, without holding a worker, as behind a proxy that delays them.
     PodDelay(PodId, SimDuration),
-    /// A pod's own network interface has changed. This affects requests to the pod, its calls and its health checks.
+    /// A pod's own network interface has changed. This affects requests to the pod and its calls. Health checks see
+    /// the delay and a cut, but no partial loss.
     PodLink {
         /// The pod.
         pod: PodId,

@@ -174,3 +174,14 @@ fn an_alb_in_full_subnets_stays_at_its_capacity_and_an_nlb_grows() {
 fn the_time_after_a_rollout_begins_when_its_last_target_has_changed() {
     run(&plan("rollout", "")).has("traffic.availability.during", ..0.95).has("traffic.failed.after", ..=0.0);
 }
+
+#[test]
+fn a_replica_of_coredns_that_no_query_reaches_does_not_run_out_of_memory() {
+    let tables = r#"deployments = [{ name = "web", replicas = 3 }]
+        traffic = [{ name = "web", rate = "10/s" }]
+        faults = [{ kind = "network.partition", deployment = "kube-system/coredns", count = 1, at = "10s" }]
+        changes = [{ kind = "parameter.set", parameter = "coredns.names_per_second", value = "100000", at = "4m58s" }]"#;
+    let seen = run(&super::written(tables, "").expect("a plan"));
+    let kills = seen.0.timeline.iter().filter(|fact| fact.kind == "dns/out-of-memory");
+    assert_eq!(kills.map(|fact| fact.count).collect::<Vec<_>>(), [1]);
+}

@@ -34,7 +34,7 @@ impl World {
             let state = &self.cluster.pods[pod.index()];
             let Some(node) = state.node.filter(|_| state.containers() == Containers::Running) else { continue };
             let mut replica = before.get(&pod).copied().unwrap_or_default();
-            replica.takes(excess, period, coredns.client_timeout);
+            replica.takes(if state.is_unresponsive { 0.0 } else { excess }, period, coredns.client_timeout);
             replica.cut_off = (!self.kubelet_hears(node)).then(|| replica.cut_off.unwrap_or(now));
             self.keep_or_kill_replica(now, pod, replica, future);
         }

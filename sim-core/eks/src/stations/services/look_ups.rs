@@ -10,7 +10,7 @@ pub(crate) struct LookUps {
     /// Look-ups in all, and their rate in the last period.
     pub total: u64,
     pub per_second: f64,
-    /// The listed replicas that answer.
+    /// The listed replicas that run.
     pub replicas: BTreeMap<PodId, DnsReplica>,
     /// The share of their records that has expired.
     pub expired: f64,
