@@ -93,6 +93,7 @@ botched-node-rollover traffic Requests a second
 dns-outage variants failed requests a second
 dns-overload variants failed requests a second
 dns-needs-the-api variants failed requests a second
+balancer-without-addresses variants failed requests a second
 create-managed pods Number of pods
 create-fargate pods Number of pods
 END

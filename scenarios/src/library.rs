@@ -329,6 +329,11 @@ static LIBRARY: &[BuiltIn] = &[
         "An overloaded API takes DNS with it",
         "A new agent on every node overloads the API servers. When do the users of services notice?"
     ),
+    built_in!(
+        "balancer-without-addresses",
+        "The load balancer cannot grow",
+        "Nodes are added ahead of a peak, and take the last addresses of the subnets. Can the load balancer still grow?"
+    ),
 ];
 
 /// All built-in scenarios, in the order in which one would meet them.

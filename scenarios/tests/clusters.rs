@@ -29,7 +29,8 @@ fn services(plan: &Plan) -> u32 {
 }
 
 /// What some clusters lack that a built-in scenario asks about.
-const LACKS: [(&str, &str); 7] = [
+const LACKS: [(&str, &str); 8] = [
+    ("balancer-without-addresses", "the cluster has no node group"),
     ("botched-node-rollover", "the cluster has no node group"),
     ("node-update-with-traffic", "the cluster has no managed node group"),
     ("capacity-buffer", "capacity buffers need autoscaler.kind = \"karpenter\""),

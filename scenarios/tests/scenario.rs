@@ -36,7 +36,7 @@ fn every_built_in_scenario_opens_with_its_question_and_loads() {
         // Time alone takes a version into extended support, and who asks what small subnets or a strict budget lead to has
         // them; neither is a fault of the scenario.
         let is_asked = |note: &&Note| match built_in.name {
-            "ip-exhaustion" => note.text.contains("addresses"),
+            "ip-exhaustion" | "balancer-without-addresses" => note.text.contains("addresses"),
             "asg-rebalance" | "nodegroup-upgrade" => note.text.contains("disruption budget"),
             _ => false,
         };

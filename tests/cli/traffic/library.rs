@@ -162,12 +162,11 @@ fn an_overloaded_api_reaches_users_only_through_records_that_expire() {
 
 #[test]
 fn an_alb_in_full_subnets_stays_at_its_capacity_and_an_nlb_grows() {
-    let [full, roomy] = columns("tests/cli/traffic/balancer-without-addresses.toml");
+    let [full, roomy] = columns("balancer-without-addresses");
     // 60 of 90 requests a second.
     full.has("traffic.worst_minute", 0.66..0.67);
     roomy.has("traffic.failed", ..=0.0);
-    run(&plan("tests/cli/traffic/balancer-without-addresses.toml", "load_balancers.web.type=nlb"))
-        .has("traffic.failed", ..=0.0);
+    run(&plan("balancer-without-addresses", "load_balancers.web.type=nlb")).has("traffic.failed", ..=0.0);
 }
 
 #[test]
