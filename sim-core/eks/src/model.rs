@@ -3,6 +3,7 @@
 mod node_labels;
 mod observed_nodes;
 mod services;
+mod topology;
 
 use crate::objects::{LabelIndex, Objects, Workload};
 use crate::plan::{Note, NoteKind, Plan};

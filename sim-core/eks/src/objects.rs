@@ -13,6 +13,7 @@ mod rollout;
 mod scheduling;
 mod selector;
 mod service;
+mod traffic;
 mod volume;
 mod webhook;
 
@@ -28,6 +29,7 @@ pub use selector::*;
 use serde::{Deserialize, Serialize};
 pub use service::*;
 use std::collections::BTreeMap;
+pub use traffic::*;
 pub use volume::*;
 pub use webhook::*;
 
@@ -48,6 +50,9 @@ pub struct Objects {
     /// Services.
     #[serde(skip_serializing_if = "is_default")]
     pub services: Vec<Service>,
+    /// Settings of traffic.
+    #[serde(skip_serializing_if = "is_default")]
+    pub traffic: TrafficSettings,
     /// The pods that webhooks intercept, where that is not all.
     #[serde(skip_serializing_if = "is_default")]
     pub webhook_scopes: Vec<WebhookScope>,

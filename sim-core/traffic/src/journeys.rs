@@ -1,6 +1,7 @@
 //! Where the stations meet. All that can happen is a [`Step`] of a request or a [`Control`] around the requests.
 
 mod bulk;
+mod calls;
 mod changes;
 mod connections;
 mod health_checks;

@@ -31,6 +31,7 @@ mod latencies;
 mod layout;
 mod reader;
 mod stations;
+mod topology;
 mod traffic;
 mod wheel;
 
@@ -45,4 +46,5 @@ pub use layout::{
     HealthCheck, Layout, LayoutError, Load, Network, RetryBudget, Service, Source, TargetGroup, TargetType,
 };
 pub use reader::Reader;
+pub use topology::*;
 pub use traffic::Traffic;

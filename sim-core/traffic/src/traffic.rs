@@ -26,6 +26,7 @@ use crate::stations::server::Server;
 use crate::stations::service::{Handler, ServiceState};
 use crate::stations::target_group::{GroupState, TargetState};
 use crate::stations::tries::Tries;
+use crate::topology::Topology;
 use crate::wheel::Wheel;
 
 /// The requests of one run, and everything that they meet. A clone goes on exactly as its original.
@@ -88,18 +89,16 @@ impl Traffic {
     /// # Errors
     /// Those of [`Layout::check`].
     pub fn new(layout: Layout, run: RunKey) -> Result<Self, LayoutError> {
-        Self::with_shared_services(layout, &[], run)
+        Self::of_topology(layout.into(), run)
     }
 
-    /// The same where some Services select the pods of others, as one Service does over a stable and a canary Deployment.
-    ///
-    /// `members[n]` lists the Services whose pods are the endpoints of Service `n`, and is empty or absent for a Service with
-    /// its own pods. Of a shared Service only the `distribution` counts: each pod serves and calls as its own Service says.
+    /// The same for a layout with options.
     ///
     /// # Errors
-    /// Those of [`Layout::check_with_shared_services`].
-    pub fn with_shared_services(layout: Layout, members: &[Vec<ServiceId>], run: RunKey) -> Result<Self, LayoutError> {
-        layout.check_with_shared_services(members)?;
+    /// Those of [`Topology::check`].
+    pub fn of_topology(topology: Topology, run: RunKey) -> Result<Self, LayoutError> {
+        topology.check()?;
+        let layout = topology.layout.clone();
         let mut traffic = Self {
             run,
             now: SimTime::ZERO,
@@ -137,8 +136,8 @@ impl Traffic {
             layout,
         };
         traffic.add_flows();
-        for (shared, members) in (0..).map(ServiceId).zip(members) {
-            traffic.share_service(shared, members);
+        for (shared, options) in (0..).map(ServiceId).zip(&topology.services) {
+            traffic.share_service(shared, &options.members);
         }
         (0..traffic.layout.sources.len() as u16).for_each(|source| traffic.start_source(SourceId(source)));
         Ok(traffic)

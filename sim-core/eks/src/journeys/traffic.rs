@@ -34,11 +34,10 @@ impl World {
             return;
         }
         let (now, parameters) = (SimTime::ZERO, &self.plan.parameters);
-        let mut layout = self.plan.traffic_layout();
-        layout.network.round_trip_in_zone = self.zones.mean(ZoneId(0), ZoneId(0)) * 2;
-        layout.network.round_trip_across_zones = self.zones.mean(ZoneId(0), ZoneId(1)) * 2;
-        let stream = Traffic::with_shared_services(layout, &self.plan.service_member_ids(), self.key)
-            .expect("a plan's traffic has been checked");
+        let mut topology = self.plan.traffic_topology();
+        topology.layout.network.round_trip_in_zone = self.zones.mean(ZoneId(0), ZoneId(0)) * 2;
+        topology.layout.network.round_trip_across_zones = self.zones.mean(ZoneId(0), ZoneId(1)) * 2;
+        let stream = Traffic::of_topology(topology, self.key).expect("a plan's traffic has been checked");
         let mut draw = self.key.draw(PHASE, 0, 0);
         future.schedule(now + draw.part_of(parameters.server.sync_period), Event::Traffic(TrafficStep::Sync));
         let scrape = now + parameters.server.sync_period + draw.part_of(parameters.hpa.metrics_period);

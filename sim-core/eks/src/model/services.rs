@@ -2,7 +2,6 @@
 
 use super::Model;
 use crate::objects::{Container, HorizontalPodAutoscaler, Metric, MetricProblem, MetricResource, MetricTarget};
-use sim_traffic::{LayoutError, ServiceId};
 use std::collections::BTreeMap;
 
 impl Model {
@@ -71,20 +70,6 @@ impl Model {
             (0..self.workload_count()).filter(is_exempt).collect()
         };
         self.webhooks.iter().map(exempt).collect()
-    }
-
-    /// Checks the limits of the traffic.
-    ///
-    /// # Errors
-    /// The first limit that it exceeds.
-    pub fn check_traffic(&self) -> Result<(), LayoutError> {
-        self.traffic_layout().check_with_shared_services(&self.service_member_ids())
-    }
-
-    /// [`Model::service_members`] as `sim-traffic` takes them.
-    pub(crate) fn service_member_ids(&self) -> Vec<Vec<ServiceId>> {
-        let ids = |servers: Vec<usize>| servers.into_iter().map(|server| ServiceId(server as u16)).collect();
-        self.service_members().into_iter().map(ids).collect()
     }
 
     /// For each of the plan's servers that is a shared Service, the servers whose pods it selects. Empty for the others.

@@ -42,14 +42,11 @@ impl Layout {
     /// Also for a duration above 365 days, more than 30,000 items of a kind, a chain of calls that is a cycle or has
     /// more than 64 services, and a request that causes more than 100,000 calls on average.
     pub fn check(&self) -> Checked {
-        self.check_with_shared_services(&[])
+        self.check_with_members(&[])
     }
 
-    /// The same with the `members` of [`Traffic::with_shared_services`](crate::Traffic::with_shared_services).
-    ///
-    /// # Errors
-    /// Those of [`Layout::check`], and for a member that does not exist or has members itself.
-    pub fn check_with_shared_services(&self, members: &[Vec<ServiceId>]) -> Checked {
+    /// The same with the [`members`](crate::ServiceOptions::members) of each Service.
+    pub(crate) fn check_with_members(&self, members: &[Vec<ServiceId>]) -> Checked {
         within("zones", self.zones, 1..=15)?;
         within("window", self.window, SimDuration::from_millis(1)..=YEAR)?;
         within("network.round_trip_in_zone", self.network.round_trip_in_zone, ANY_TIME)?;

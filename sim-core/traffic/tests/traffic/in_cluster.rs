@@ -101,8 +101,9 @@ fn shared(change: impl Fn(&mut Layout)) -> Traffic {
     let mut layout = cluster_ip();
     layout.services.resize(4, layout.services[0].clone());
     change(&mut layout);
-    let members = [vec![ServiceId(1), ServiceId(2)]];
-    let mut traffic = Traffic::with_shared_services(layout, &members, sim_kernel::RunKey::new(1, 0)).unwrap();
+    let mut topology = Topology::from(layout);
+    topology.services[0].members = vec![ServiceId(1), ServiceId(2)];
+    let mut traffic = Traffic::of_topology(topology, sim_kernel::RunKey::new(1, 0)).unwrap();
     let pods = (0..).zip([1, 2, 2, 2, 3]).flat_map(|(pod, service)| new_pod(pod, service, None));
     tell(&mut traffic, 0, pods.chain([Change::Settled]));
     traffic

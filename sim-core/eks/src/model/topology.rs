@@ -1,0 +1,23 @@
+//! A model's traffic as `sim-traffic` takes it.
+
+use super::Model;
+use sim_traffic::{LayoutError, ServiceId, Topology};
+
+impl Model {
+    /// Checks the limits of the traffic.
+    ///
+    /// # Errors
+    /// The first limit that it exceeds.
+    pub fn check_traffic(&self) -> Result<(), LayoutError> {
+        self.traffic_topology().check()
+    }
+
+    /// The plan's layout, with what the objects add to it.
+    pub(crate) fn traffic_topology(&self) -> Topology {
+        let mut topology = Topology::from(self.traffic_layout());
+        for (service, members) in topology.services.iter_mut().zip(self.service_members()) {
+            service.members = members.into_iter().map(|server| ServiceId(server as u16)).collect();
+        }
+        topology
+    }
+}

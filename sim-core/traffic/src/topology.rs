@@ -1,0 +1,92 @@
+//! A [`Layout`] together with the options that it cannot hold.
+//!
+//! Every struct here can grow: start from `Default::default()`, which changes nothing, and set its fields.
+
+use crate::ids::ServiceId;
+use crate::layout::{Layout, LayoutError};
+
+/// Everything that is fixed for a run.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Topology {
+    /// Services, load balancers and clients.
+    pub layout: Layout,
+    /// One entry for each of [`Layout::services`].
+    pub services: Vec<ServiceOptions>,
+    /// One entry for each of [`Layout::groups`].
+    pub groups: Vec<GroupOptions>,
+    /// One entry for each of [`Layout::sources`].
+    pub sources: Vec<SourceOptions>,
+}
+
+/// The options of a [`Service`](crate::Service).
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct ServiceOptions {
+    /// The Services whose pods are its endpoints, as those of a stable and a canary Deployment are. Empty if it has its own
+    /// pods. Of a Service with members only the `distribution` counts: each pod serves and calls as its own Service says.
+    pub members: Vec<ServiceId>,
+    /// One entry for each of its calls.
+    pub calls: Vec<CallOptions>,
+}
+
+/// The options of a [`Call`](crate::Call).
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct CallOptions {}
+
+/// The options of a [`TargetGroup`](crate::TargetGroup).
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct GroupOptions {}
+
+/// The options of a [`Source`](crate::Source).
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct SourceOptions {}
+
+impl From<Layout> for Topology {
+    fn from(layout: Layout) -> Self {
+        let options = |service: &crate::layout::Service| ServiceOptions {
+            calls: vec![CallOptions::default(); service.calls.len()],
+            ..ServiceOptions::default()
+        };
+        Self {
+            services: layout.services.iter().map(options).collect(),
+            groups: vec![GroupOptions::default(); layout.groups.len()],
+            sources: vec![SourceOptions::default(); layout.sources.len()],
+            layout,
+        }
+    }
+}
+
+impl Topology {
+    /// Checks the layout and the options.
+    ///
+    /// # Errors
+    /// Those of [`Layout::check`]; for a list of options of the wrong length; and for a member that does not exist or has
+    /// members itself.
+    pub fn check(&self) -> Result<(), LayoutError> {
+        self.check_lengths()?;
+        let members: Vec<_> = self.services.iter().map(|service| service.members.clone()).collect();
+        self.layout.check_with_members(&members)
+    }
+
+    fn check_lengths(&self) -> Result<(), LayoutError> {
+        let layout = &self.layout;
+        let lists = [
+            ("services", self.services.len(), layout.services.len()),
+            ("groups", self.groups.len(), layout.groups.len()),
+            ("sources", self.sources.len(), layout.sources.len()),
+        ];
+        let services = self.services.iter().zip(&layout.services);
+        let calls = services.map(|(options, service)| ("calls", options.calls.len(), service.calls.len()));
+        match lists.into_iter().chain(calls).find(|(_, found, expected)| found != expected) {
+            Some((field, found, expected)) => Err(LayoutError {
+                field: field.to_owned(),
+                problem: format!("expected options for {expected} entries, found {found}"),
+            }),
+            None => Ok(()),
+        }
+    }
+}
