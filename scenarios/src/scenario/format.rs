@@ -15,6 +15,7 @@ mod network;
 mod node_autoscaling;
 mod pod_autoscalers;
 mod pod_template;
+mod proxies;
 mod selector;
 mod steps;
 mod traffic;
@@ -127,7 +128,7 @@ pub(crate) const OBJECT_KEYS: &[Key] =
 /// A whole scenario file.
 pub(crate) static SCENARIO: Shape = Shape {
     about: "A scenario of ekssim: a question, a cluster, what runs on it, what happens to it, and what must hold.",
-    keys: keys![SCENARIO_KEYS, OBJECT_KEYS],
+    keys: keys![SCENARIO_KEYS, proxies::TOP_LEVEL, OBJECT_KEYS],
 };
 
 const SCENARIO_KEYS: &[Key] = &[
@@ -240,8 +241,8 @@ const SCENARIO_KEYS: &[Key] = &[
 /// What a variant has of its own is laid over the scenario. Not among its keys is what must stay equal, or nothing could
 /// be compared: the length of the run and of its warm-up, and the number of replications.
 static VARIANT: Shape = Shape {
-    about: "The same scenario with something of its own: tables are laid over those of the scenario key by key, and so are the Deployments, Jobs, DaemonSets, traffic, Services, load balancers and calls of the same name; other lists take the place of its lists.",
-    keys: keys![VARIANT_KEYS, OBJECT_KEYS],
+    about: "The same scenario with something of its own: tables are laid over those of the scenario key by key, and so are the Deployments, Jobs, DaemonSets, traffic, Services, load balancers, proxies, routes and calls of the same name; other lists take the place of its lists.",
+    keys: keys![VARIANT_KEYS, proxies::TOP_LEVEL, OBJECT_KEYS],
 };
 
 const VARIANT_KEYS: &[Key] = &[

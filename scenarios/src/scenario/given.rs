@@ -7,7 +7,7 @@ use super::tree::{Entry, Item, Line, Node};
 use std::path::{Path, PathBuf};
 
 /// The keys of a scenario that describe what people have, with [`OBJECT_KEYS`]. All others belong to the question.
-pub(crate) const OF_PEOPLE: [&str; 18] = [
+pub(crate) const OF_PEOPLE: [&str; 22] = [
     "cluster",
     "network",
     "workload",
@@ -26,6 +26,10 @@ pub(crate) const OF_PEOPLE: [&str; 18] = [
     "objectives",
     "parameters",
     "notes",
+    "proxies",
+    "routes",
+    "mesh_policies",
+    "unknown_entries",
 ];
 
 fn is_of_people(key: &str) -> bool {
@@ -33,7 +37,8 @@ fn is_of_people(key: &str) -> bool {
 }
 
 /// Lists in which those of the scenario stand beside what is given: its faults may be about them.
-const BESIDE: [&str; 6] = ["clients", "webhooks", "capacity_buffers", "traffic", "services", "calls"];
+const BESIDE: [&str; 9] =
+    ["clients", "webhooks", "capacity_buffers", "traffic", "services", "calls", "proxies", "routes", "mesh_policies"];
 
 /// Tables in which the scenario's keys win: they are what it asks about.
 const BELOW: [&str; 2] = ["network", "parameters"];

@@ -6,7 +6,18 @@ use super::tree::{Entry, Item, Line, Node};
 use std::collections::BTreeMap;
 
 /// The lists whose tables are laid over those of the same name. All other lists take the place of the scenario's.
-const BY_NAME: [&str; 7] = ["deployments", "jobs", "daemon_sets", "traffic", "services", "load_balancers", "calls"];
+const BY_NAME: [&str; 10] = [
+    "deployments",
+    "jobs",
+    "daemon_sets",
+    "traffic",
+    "services",
+    "load_balancers",
+    "calls",
+    "proxies",
+    "routes",
+    "mesh_policies",
+];
 
 /// The Deployment that every cluster has. A variant that lists it alone changes it, and nothing else.
 const OF_EVERY_CLUSTER: &str = "coredns";

@@ -25,7 +25,7 @@ pub(crate) struct Set {
 pub(crate) const NODES: &str = "nodes";
 
 /// The lists in which `--set` creates the table that it names: the name says which workload is meant.
-const CREATED: [&str; 3] = ["traffic", "services", "load_balancers"];
+const CREATED: [&str; 6] = ["traffic", "services", "load_balancers", "proxies", "routes", "mesh_policies"];
 
 /// What of `--set` goes to keys of the scenario, and what to parameters.
 pub(crate) fn split(sets: &[String]) -> (Vec<Set>, Vec<String>) {

@@ -4,7 +4,7 @@ use super::Absent::{Default, Refused, Then};
 use super::Kind::*;
 use super::selector::SELECTOR_EXPRESSIONS;
 use super::traffic::PROBE;
-use super::{Key, MANY, Shape, controllers, key, pod_autoscalers, pod_template};
+use super::{Key, MANY, Shape, controllers, key, pod_autoscalers, pod_template, proxies};
 
 const PRIORITY: Key = key(
     "priority",
@@ -88,7 +88,13 @@ pub(super) static WORKLOAD: Shape = Shape {
 
 pub(super) static DEPLOYMENT: Shape = Shape {
     about: "A Deployment.",
-    keys: keys![DEPLOYMENT_KEYS, controllers::DEPLOYMENT, pod_autoscalers::DEPLOYMENT, pod_template::DEPLOYMENT],
+    keys: keys![
+        DEPLOYMENT_KEYS,
+        controllers::DEPLOYMENT,
+        pod_autoscalers::DEPLOYMENT,
+        pod_template::DEPLOYMENT,
+        proxies::DEPLOYMENT
+    ],
 };
 
 const DEPLOYMENT_KEYS: &[Key] = &[
