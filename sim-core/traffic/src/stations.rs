@@ -6,6 +6,7 @@ pub mod endpoints;
 pub mod fabric;
 pub mod pool;
 pub mod quota;
+pub mod script;
 pub mod sender;
 pub mod server;
 pub mod service;

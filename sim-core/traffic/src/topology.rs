@@ -2,7 +2,10 @@
 //!
 //! Every struct here can grow: start from `Default::default()`, which changes nothing, and set its fields.
 
-use crate::ids::ServiceId;
+use sim_kernel::SimDuration;
+
+use crate::call_options::{Alternative, ClassCost};
+use crate::ids::{ServiceId, SourceId};
 use crate::layout::{Layout, LayoutError};
 
 /// Everything that is fixed for a run.
@@ -28,12 +31,25 @@ pub struct ServiceOptions {
     pub members: Vec<ServiceId>,
     /// One entry for each of its calls.
     pub calls: Vec<CallOptions>,
+    /// What the requests of some sources cost. The first entry with a request's source counts.
+    pub class_costs: Vec<ClassCost>,
+    /// Its pods ask their peers to stop using a connection of this age, as gRPC's GOAWAY does. No request is lost by it.
+    pub connection_age_max: Option<SimDuration>,
+    /// Whether a worker skips a queued request whose client no longer waits for it.
+    pub drops_abandoned: bool,
 }
 
 /// The options of a [`Call`](crate::Call).
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
-pub struct CallOptions {}
+pub struct CallOptions {
+    /// Only the requests that began at these sources make the call, through however many calls they came. `None`: all.
+    pub sources: Option<Vec<SourceId>>,
+    /// Makes it one of several adjacent calls, of which a request makes exactly one.
+    pub alternative: Option<Alternative>,
+    /// Whether it is made at the same time as the call before it, instead of after it.
+    pub with_previous: bool,
+}
 
 /// The options of a [`TargetGroup`](crate::TargetGroup).
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -69,7 +85,8 @@ impl Topology {
     pub fn check(&self) -> Result<(), LayoutError> {
         self.check_lengths()?;
         let members: Vec<_> = self.services.iter().map(|service| service.members.clone()).collect();
-        self.layout.check_with_members(&members)
+        self.layout.check_with_members(&members)?;
+        self.check_call_options()
     }
 
     fn check_lengths(&self) -> Result<(), LayoutError> {

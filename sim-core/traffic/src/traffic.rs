@@ -21,6 +21,7 @@ use crate::stations::balancer::BalancerState;
 use crate::stations::endpoints::Endpoints;
 use crate::stations::fabric::Fabric;
 use crate::stations::pool::Pool;
+use crate::stations::script::Script;
 use crate::stations::sender::Sender;
 use crate::stations::server::Server;
 use crate::stations::service::{Handler, ServiceState};
@@ -66,6 +67,8 @@ pub struct Traffic {
     pub(crate) services: Vec<ServiceState>,
     /// By Service: how its own pods handle a request.
     pub(crate) handlers: Vec<Handler>,
+    /// By Service: which calls a request makes.
+    pub(crate) scripts: Vec<Script>,
     /// The Services whose endpoints have changed at this instant; all those changes make one version.
     pub(crate) unpublished: BTreeSet<ServiceId>,
     pub(crate) servers: Vec<Server>,
@@ -122,6 +125,7 @@ impl Traffic {
             proxy_delay_max: SimDuration::from_secs_f64(layout.network.proxy_delay.quantile(0.9999)),
             services: Vec::new(),
             handlers: Vec::new(),
+            scripts: Vec::new(),
             unpublished: BTreeSet::new(),
             servers: Vec::new(),
             needs_review: false,
@@ -135,7 +139,7 @@ impl Traffic {
             moments: Vec::new(),
             layout,
         };
-        traffic.add_flows();
+        traffic.add_flows(&topology);
         for (shared, options) in (0..).map(ServiceId).zip(&topology.services) {
             traffic.share_service(shared, &options.members);
         }
@@ -179,10 +183,12 @@ impl Traffic {
         self.run = run;
     }
 
-    fn add_flows(&mut self) {
+    fn add_flows(&mut self, topology: &Topology) {
         let (mut handlers, mut first_flow) = (Vec::new(), self.layout.sources.len());
-        for service in &self.layout.services {
-            handlers.push(Handler::new(service, FlowId(first_flow as u16)));
+        for (service, options) in self.layout.services.iter().zip(&topology.services) {
+            let script = Script::new(options, self.layout.sources.len());
+            handlers.push(Handler::new(service, options, &script, FlowId(first_flow as u16)));
+            self.scripts.push(script);
             first_flow += service.calls.len();
         }
         let mut senders = Vec::new();

@@ -38,7 +38,7 @@ impl Traffic {
             return self.go_on_at_client(now, key, request);
         }
         // Drawn first, so that the processor works on it while it waits for the connections.
-        let work = sender.handler.draw_work([Impairment::NONE; 2], &mut self.run.draw(WORK, key, 0));
+        let work = sender.handler.draw_work(request.source, [Impairment::NONE; 2], &mut self.run.draw(WORK, key, 0));
         let Some(way) = self.take_clear_way::<IS_CALL>(now, key, request) else {
             return self.go_on_at_client(now, key, request);
         };
@@ -103,7 +103,8 @@ impl Traffic {
         let pool = this.first_pool + u32::from(this.next_call);
         (this.next_call, this.pending) = (this.next_call + 1, 1);
         let is_last = this.next_call == handler.calls;
-        let request = Request { sent: now, window: 0, client: client.0, pool, parent: id, flow, attempt: 0 };
+        let request =
+            Request { sent: now, window: 0, client: client.0, pool, parent: id, flow, attempt: 0, ..this.request };
         let key = key_of_call(this.key, flow, 0);
         let Some(end) = self.send_first::<true>(now, key, request) else { return };
         if !is_last {

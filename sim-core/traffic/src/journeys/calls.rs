@@ -8,43 +8,56 @@ use crate::ids::{FlowId, TryId};
 use crate::stations::tries::{Request, Try, key_of_call};
 use crate::traffic::Traffic;
 
+const ALTERNATIVE: Purpose = Purpose::new("traffic/alternative");
 const FAN_OUT: Purpose = Purpose::new("traffic/fan-out");
 
 impl Traffic {
-    /// Makes a try's next call, or replies if it has none left.
+    /// Makes the calls of a try's next stage, or replies if it has none left.
     #[inline(never)]
     pub(super) fn call(&mut self, now: SimTime, id: TryId) {
-        let Try { key, route, .. } = self.tries[id];
         if self.halted(&self.tries[id]).is_some() {
             return self.finish_calls(now, id);
         }
-        let Some((flow, count)) = self.next_call(id) else { return self.finish_calls(now, id) };
-        self.tries[id].pending = count;
-        let pool = self.tries[id].first_pool + u32::from(self.tries[id].next_call - 1);
-        let request = Request { sent: now, window: 0, client: route.server.0, pool, parent: id, flow, attempt: 0 };
+        let Try { key, route, request, next_call, .. } = self.tries[id];
+        let (service, source) = (self.servers[route.server.index()].service.index(), request.source);
+        let mut next = self.scripts[service].first_for(source, next_call);
+        // One more is pending until all are sent, so that a call that is settled at once does not end the stage.
+        self.tries[id].pending = 1;
+        let mut made = 0;
+        while made == 0
+            && let Some(mut stage) = self.scripts[service].stage(next)
+        {
+            next = self.scripts[service].first_for(source, stage.end);
+            while !stage.is_empty() {
+                let first = stage.start.into();
+                let uniform = || self.run.draw(ALTERNATIVE, key, first).uniform();
+                if let Some(index) = self.scripts[service].choose(&mut stage, source, uniform) {
+                    made += self.fan_out(now, id, service, index);
+                }
+            }
+        }
+        self.tries[id].next_call = next;
+        self.call_ended(now, id, None);
+    }
+
+    /// Sends one of a Service's calls as often as its fan-out says, and returns how often that is.
+    #[inline(always)]
+    fn fan_out(&mut self, now: SimTime, id: TryId, service: usize, index: u16) -> u16 {
+        let Try { key, route, request, first_pool, .. } = self.tries[id];
+        let fan_out = self.layout.services[service].calls[usize::from(index)].fan_out;
+        let fraction = fan_out - f64::from(fan_out as u16);
+        let one_more = fraction > 0.0 && self.run.draw(FAN_OUT, key, index.into()).chance(fraction);
+        let count = fan_out as u16 + u16::from(one_more);
+        self.tries[id].pending += count;
+        let (flow, pool) = (FlowId(self.handlers[service].first_flow.0 + index), first_pool + u32::from(index));
+        let request =
+            Request { sent: now, window: 0, client: route.server.0, pool, parent: id, flow, attempt: 0, ..request };
         for number in 0..count {
             if let Some(answered) = self.send_first::<true>(now, key_of_call(key, flow, number), request) {
                 self.call_ended(answered, id, None);
             }
         }
-    }
-
-    /// The flow and the fan-out of the next call that a try does make.
-    #[inline(always)]
-    fn next_call(&mut self, id: TryId) -> Option<(FlowId, u16)> {
-        let this = &mut self.tries[id];
-        let service = self.servers[this.route.server.index()].service.index();
-        loop {
-            let index = this.next_call;
-            let fan_out = self.layout.services[service].calls.get(usize::from(index))?.fan_out;
-            this.next_call += 1;
-            let fraction = fan_out - f64::from(fan_out as u16);
-            let one_more = fraction > 0.0 && self.run.draw(FAN_OUT, this.key, index.into()).chance(fraction);
-            let count = fan_out as u16 + u16::from(one_more);
-            if count > 0 {
-                return Some((FlowId(self.handlers[service].first_flow.0 + index), count));
-            }
-        }
+        count
     }
 
     /// One of a try's calls ends at `at`, which may lie ahead if it succeeds.

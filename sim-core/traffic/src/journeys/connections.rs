@@ -77,8 +77,10 @@ impl Traffic {
     #[inline(always)]
     fn pod_keeps(&self, now: SimTime, kept: &Connection) -> bool {
         let server = &self.servers[kept.route().server.index()];
-        let keep_alive = self.layout.services[server.service.index()].keep_alive;
-        kept.opened >= server.closed && keep_alive.is_none_or(|limit| now - kept.idle_since < limit)
+        let handler = &self.handlers[server.service.index()];
+        kept.opened >= server.closed
+            && now - kept.idle_since < handler.keep_alive
+            && now - kept.opened < handler.connection_age_max
     }
 
     #[inline(always)]

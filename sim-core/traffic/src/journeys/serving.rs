@@ -1,7 +1,7 @@
 //! A request in its pod.
 //!
 //! ```text
-//! (503 | queue) -> worker -> own work, within the CPU limit -> calls, one after another -> reply
+//! (503 | queue) -> worker -> own work, within the CPU limit -> calls, stage by stage -> reply
 //! ```
 
 use sim_kernel::{Purpose, SimDuration, SimTime};
@@ -11,7 +11,7 @@ use crate::change::Process;
 use crate::facts::{Cause, Failure, Symptom};
 use crate::ids::{ServerId, TryId};
 use crate::stations::service::Work;
-use crate::stations::tries::Try;
+use crate::stations::tries::{Phase, Try};
 use crate::traffic::Traffic;
 
 pub const WORK: Purpose = Purpose::new("traffic/work");
@@ -74,7 +74,8 @@ impl Traffic {
         let server = &mut self.servers[this.route.server.index()];
         let (own, shared) = (server.impairment, self.services[server.service.index()].impairment);
         let mut draw = self.run.draw(WORK, this.key, 0);
-        let Work { time, cpu } = self.handlers[server.service.index()].draw_work([own, shared], &mut draw);
+        let Work { time, cpu } =
+            self.handlers[server.service.index()].draw_work(this.request.source, [own, shared], &mut draw);
         let errors = own.errors + shared.errors - own.errors * shared.errors;
         if errors > 0.0 && draw.chance(errors) {
             this.error = Some(Failure { symptom: Symptom::Http500, cause: Cause::Application, at: server.service });
@@ -145,10 +146,16 @@ impl Traffic {
     }
 
     fn serve_queue(&mut self, now: SimTime, server: ServerId) {
+        let drops_abandoned = self.handlers[self.servers[server.index()].service.index()].drops_abandoned;
         while let Some(&(since, id)) = self.servers[server.index()].queue.front()
             && self.servers[server.index()].workers.take(now)
         {
             self.servers[server.index()].queue.pop_front();
+            if drops_abandoned && self.tries[id].phase != Phase::Waiting {
+                self.servers[server.index()].workers.release();
+                self.leave_pod(id);
+                continue;
+            }
             self.counts(id).wait(now - since);
             if now - since >= self.notable_delay {
                 self.blame(id, Cause::Queueing, now - since);

@@ -64,7 +64,7 @@ impl Traffic {
     #[inline(always)]
     fn request_of(&self, flow: FlowId, client: u32, sent: SimTime) -> Request {
         let pool = self.senders[flow.index()].first_pool + client;
-        Request { sent, window: 0, client, pool, parent: TryId::default(), flow, attempt: 0 }
+        Request { sent, window: 0, client, pool, parent: TryId::default(), flow, source: SourceId(flow.0), attempt: 0 }
     }
 }
 

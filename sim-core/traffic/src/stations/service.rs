@@ -3,10 +3,12 @@
 use sim_kernel::{Draw, Law, SimDuration};
 
 use super::endpoints::Endpoints;
+use super::script::Script;
 use crate::change::Impairment;
 use crate::exponential::exponential;
-use crate::ids::{FlowId, ServiceId};
+use crate::ids::{FlowId, ServiceId, SourceId};
 use crate::layout::Service;
+use crate::topology::ServiceOptions;
 
 /// No request's own work takes longer (11 days), so that no slowdown can outrun the clock.
 const WORK_MAX_NS: i64 = 10_i64.pow(15);
@@ -26,17 +28,34 @@ pub struct Handler {
     pub bytes: u32,
     /// [`SimDuration::MAX`] if it never closes an idle connection.
     pub keep_alive: SimDuration,
+    /// [`SimDuration::MAX`] if it keeps connections of any age.
+    pub connection_age_max: SimDuration,
+    pub drops_abandoned: bool,
     /// The number of its calls, and the flow of the first; the others follow.
     pub calls: u16,
     pub first_flow: FlowId,
-    /// Whether all its calls have a fan-out of exactly one.
+    /// Whether every request makes each of its calls exactly once, one after another.
     pub calls_each_once: bool,
     /// Whether it has calls, and its worker waits for them.
     pub holds_worker: bool,
+    cost: Cost,
+    /// By source, as far as any has a cost of its own.
+    cost_by_source: Vec<Cost>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+struct Cost {
     service_time: Law,
     /// The mean of that law if it is exponential, which has a faster draw.
     exponential_mean: Option<f64>,
     cpu_share: f64,
+}
+
+impl Cost {
+    fn new(law: &Law, cpu_share: f64) -> Self {
+        let is_exponential = |&mean: &f64| mean > 0.0 && mean <= 1e9 && *law == Law::exponential(mean);
+        Self { service_time: law.clone(), exponential_mean: Some(law.mean()).filter(is_exponential), cpu_share }
+    }
 }
 
 /// What one request asks of a worker.
@@ -48,20 +67,27 @@ pub struct Work {
 }
 
 impl Handler {
-    pub fn new(service: &Service, first_flow: FlowId) -> Self {
-        let law = &service.service_time;
+    pub fn new(service: &Service, options: &ServiceOptions, script: &Script, first_flow: FlowId) -> Self {
+        let cost = Cost::new(&service.service_time, service.cpu_share);
+        let mut cost_by_source = Vec::new();
+        for class in options.class_costs.iter().rev() {
+            for source in &class.sources {
+                cost_by_source.resize(cost_by_source.len().max(source.index() + 1), cost.clone());
+                cost_by_source[source.index()] = Cost::new(&class.service_time, class.cpu_share);
+            }
+        }
         Self {
             queue: service.queue,
             bytes: service.bytes,
             keep_alive: service.keep_alive.unwrap_or(SimDuration::MAX),
+            connection_age_max: options.connection_age_max.unwrap_or(SimDuration::MAX),
+            drops_abandoned: options.drops_abandoned,
             calls: service.calls.len() as u16,
             first_flow,
-            calls_each_once: service.calls.iter().all(|call| call.fan_out == 1.0),
+            calls_each_once: script.is_sequence() && service.calls.iter().all(|call| call.fan_out == 1.0),
             holds_worker: service.holds_worker && !service.calls.is_empty(),
-            service_time: law.clone(),
-            exponential_mean: Some(law.mean())
-                .filter(|&mean| mean > 0.0 && mean <= 1e9 && *law == Law::exponential(mean)),
-            cpu_share: service.cpu_share,
+            cost,
+            cost_by_source,
         }
     }
 
@@ -69,24 +95,26 @@ impl Handler {
     pub fn can_stand_in_for(&self, other: &Self) -> bool {
         (self.calls, other.calls) == (0, 0)
             && (self.queue, self.bytes, self.keep_alive) == (other.queue, other.bytes, other.keep_alive)
-            && (&self.service_time, self.cpu_share) == (&other.service_time, other.cpu_share)
+            && self.connection_age_max == other.connection_age_max
+            && (&self.cost, &self.cost_by_source) == (&other.cost, &other.cost_by_source)
     }
 
     /// A request's own work, given the impairments of its pod and of the Service.
     #[inline(always)]
-    pub fn draw_work(&self, [own, shared]: [Impairment; 2], draw: &mut Draw) -> Work {
-        let seconds = match self.exponential_mean {
+    pub fn draw_work(&self, source: SourceId, [own, shared]: [Impairment; 2], draw: &mut Draw) -> Work {
+        let cost = self.cost_by_source.get(source.index()).unwrap_or(&self.cost);
+        let seconds = match cost.exponential_mean {
             Some(mean) => mean * exponential(draw.next_u64()),
             None => {
                 // On a copy, so that the other case can keep the draw in registers.
                 let mut copy = *draw;
-                let seconds = self.service_time.sample(&mut copy);
+                let seconds = cost.service_time.sample(&mut copy);
                 *draw = copy;
                 seconds
             }
         };
         let nanos = seconds * (1e9 * own.slowdown * shared.slowdown);
         let duration = |nanos: f64, least| SimDuration::from_nanos((nanos as i64).clamp(least, WORK_MAX_NS) as u64);
-        Work { time: duration(nanos, 1), cpu: duration(nanos * self.cpu_share, 0) }
+        Work { time: duration(nanos, 1), cpu: duration(nanos * cost.cpu_share, 0) }
     }
 }

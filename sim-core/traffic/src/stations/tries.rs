@@ -6,7 +6,7 @@ use sim_kernel::{SimDuration, SimTime};
 
 use super::pool::Route;
 use crate::facts::{Cause, Failure, Symptom};
-use crate::ids::{FlowId, ServiceId, TryId, ZoneId};
+use crate::ids::{FlowId, ServiceId, SourceId, TryId, ZoneId};
 
 /// A request, as all of its tries know it.
 #[derive(Clone, Copy, Debug)]
@@ -22,6 +22,8 @@ pub struct Request {
     /// For a call: the try that made it.
     pub parent: TryId,
     pub flow: FlowId,
+    /// The source of the request, or of the one that led to this call.
+    pub source: SourceId,
     /// Tries before this one.
     pub attempt: u8,
 }
@@ -57,7 +59,7 @@ pub struct Try {
     pub life: u16,
     /// That pod's first pool of connections.
     pub first_pool: u32,
-    /// The next of its Service's calls; how many of the present one's are pending; the latest end among the others.
+    /// The next of its Service's calls; how many of the present stage are pending; the latest end among the others.
     pub next_call: u16,
     pub pending: u16,
     pub calls_end: SimTime,

@@ -181,6 +181,7 @@ impl Traffic {
         let (opened, time) = match kept {
             Some(kept) if kept.opened < server.closed => return None,
             Some(kept) if now - kept.idle_since + round_trip >= sender.handler.keep_alive => return None,
+            Some(kept) if now - kept.opened >= sender.handler.connection_age_max => return None,
             Some(kept) => (kept.opened, round_trip),
             None => (now, round_trip * 2),
         };

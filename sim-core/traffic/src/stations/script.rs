@@ -1,0 +1,91 @@
+//! Which of a Service's calls a request makes, and which of them at the same time.
+//!
+//! The calls are split into *stages*, which follow each other. A stage is split into *choices*, which are made at the
+//! same time. A choice is a single call, or alternatives of which one is drawn.
+
+use std::ops::Range;
+
+use crate::ids::SourceId;
+use crate::topology::ServiceOptions;
+
+#[derive(Clone, Debug)]
+pub struct Script(Vec<Line>);
+
+/// One call.
+#[derive(Clone, Debug)]
+struct Line {
+    /// By source: whether its requests make the call. Empty if all do.
+    is_for: Vec<bool>,
+    weight: f64,
+    /// The first call after its choice, and after its stage.
+    choice_end: u16,
+    stage_end: u16,
+}
+
+impl Line {
+    #[inline(always)]
+    fn weight_for(&self, source: SourceId) -> f64 {
+        if self.is_for.get(source.index()) == Some(&false) { 0.0 } else { self.weight }
+    }
+}
+
+impl Script {
+    pub fn new(options: &ServiceOptions, sources: usize) -> Self {
+        let count = options.calls.len() as u16;
+        let (mut lines, mut choice_end, mut stage_end) = (Vec::new(), count, count);
+        for (index, call) in options.calls.iter().enumerate().rev() {
+            let all = (0..sources as u16).map(SourceId);
+            let is_for = call.sources.as_ref().map(|only| all.map(|source| only.contains(&source)).collect());
+            let is_for = is_for.filter(|is_for: &Vec<bool>| is_for.contains(&false)).unwrap_or_default();
+            let weight = call.alternative.map_or(1.0, |alternative| alternative.weight);
+            lines.push(Line { is_for, weight, choice_end, stage_end });
+            if !options.joins_choice(index) {
+                choice_end = index as u16;
+            }
+            if !options.joins_stage(index) {
+                stage_end = index as u16;
+            }
+        }
+        lines.reverse();
+        Self(lines)
+    }
+
+    /// Whether every request makes every call, one after another.
+    pub fn is_sequence(&self) -> bool {
+        self.0.iter().zip(1..).all(|(line, next)| line.is_for.is_empty() && line.weight > 0.0 && line.stage_end == next)
+    }
+
+    /// The first call from `start` on that a request of this source may make; the number of calls if there is none.
+    #[inline(always)]
+    pub fn first_for(&self, source: SourceId, start: u16) -> u16 {
+        let skipped = self.0[usize::from(start)..].iter().take_while(|line| line.weight_for(source) == 0.0);
+        start + skipped.count() as u16
+    }
+
+    /// What is left of a call's stage, from that call on.
+    #[inline(always)]
+    pub fn stage(&self, call: u16) -> Option<Range<u16>> {
+        self.0.get(usize::from(call)).map(|line| call..line.stage_end)
+    }
+
+    /// Takes the first choice off a stage, and returns the call that a request of this source makes of it.
+    #[inline(always)]
+    pub fn choose(&self, stage: &mut Range<u16>, source: SourceId, uniform: impl FnOnce() -> f64) -> Option<u16> {
+        let (first, end) = (stage.start, self.0[usize::from(stage.start)].choice_end);
+        stage.start = end;
+        let weights = (first..end).map(|call| (call, self.0[usize::from(call)].weight_for(source)));
+        let mut candidates = weights.filter(|&(_, weight)| weight > 0.0);
+        let (mut chosen, mut weight) = candidates.next()?;
+        let others: f64 = candidates.clone().map(|(_, weight)| weight).sum();
+        if others > 0.0 {
+            let mut rest = uniform() * (weight + others);
+            while rest >= weight
+                && let Some(next) = candidates.next()
+            {
+                rest -= weight;
+                (chosen, weight) = next;
+            }
+        }
+        Some(chosen)
+    }
+}
