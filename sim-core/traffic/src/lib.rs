@@ -22,6 +22,7 @@
 //! - Load balancers have no passive health checks, anomaly mitigation, sticky sessions or surge queue.
 //! - Pods on one node do not compete for its CPUs.
 
+mod balancing;
 mod call_options;
 mod change;
 mod exponential;
@@ -36,6 +37,7 @@ mod topology;
 mod traffic;
 mod wheel;
 
+pub use balancing::*;
 pub use call_options::{Alternative, ClassCost};
 pub use change::{Change, Endpoint, Impairment, Node, Process};
 pub use facts::{

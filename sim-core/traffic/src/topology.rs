@@ -4,6 +4,7 @@
 
 use sim_kernel::SimDuration;
 
+use crate::balancing::{Balancing, Proxy};
 use crate::call_options::{Alternative, ClassCost};
 use crate::ids::{ServiceId, SourceId};
 use crate::layout::{Layout, LayoutError};
@@ -49,6 +50,10 @@ pub struct CallOptions {
     pub alternative: Option<Alternative>,
     /// Whether it is made at the same time as the call before it, instead of after it.
     pub with_previous: bool,
+    /// The caller picks a pod for each request, from an endpoint list of its own. `None`: it connects to the ClusterIP.
+    pub balancing: Option<Balancing>,
+    /// The call passes through a proxy in the calling pod.
+    pub proxy: Option<Proxy>,
 }
 
 /// The options of a [`TargetGroup`](crate::TargetGroup).
