@@ -252,3 +252,16 @@ fn a_rare_list_does_not_wait_for_the_cache_and_frequent_ones_wait_together() {
     let frequent = lists("uniform(0.1s, 0.3s)", "1s") - lists("uniform(0.1s, 0.3s)", "0s");
     assert!((0.2..0.8).contains(&frequent), "{frequent}");
 }
+
+/// Ticks, messages and fsyncs share one goroutine, so members that are all blocked hold no election.
+#[test]
+fn members_that_are_blocked_in_fsync_do_not_campaign() {
+    let stall = |plan: Story, zone| {
+        let what = StorageChange::StalledDisk { member: MemberChoice::Zone(sim_eks::plan::ZoneId(zone)) };
+        plan.at(6, Change::EtcdStorage { what, lasts: Some(SimDuration::from_secs(55)) })
+    };
+    let record = (0..3).fold(story(30).minutes(9), stall).record();
+    let elected: Vec<_> = record.timeline.iter().filter(|event| event.text.contains("elected for term")).collect();
+    assert!(elected.iter().all(|event| event.text.contains("term 2,")), "{elected:?}");
+    assert!(record.timeline.iter().any(|event| event.text.contains("writes go on")));
+}

@@ -32,6 +32,11 @@ impl Raft {
         if !state.up || state.clock != clock || state.hears.is_some() || state.lead.is_some() {
             return;
         }
+        // Ticks share a goroutine with the fsync (etcd, server/etcdserver/raft.go), so a blocked member's clock stands still.
+        let resumes = self.sends(member, turn.now);
+        if resumes - turn.now >= self.rules.tick {
+            return self.set_clock(turn, member, resumes);
+        }
         if !self.is_voter(member) {
             return self.set_clock(turn, member, turn.now); // a learner does not stand for election
         }
@@ -105,7 +110,7 @@ impl Raft {
         }
         if term < own {
             if pre {
-                self.send(turn, voter, candidate, Content::Vote { term: own, granted: false, pre });
+                self.send_after_fsync(turn, voter, candidate, Content::Vote { term: own, granted: false, pre });
             }
             return;
         }
@@ -118,7 +123,7 @@ impl Raft {
         let granted = may && state.log.is_up_to_date_with(last_term, last);
         if pre {
             let term = if granted { term } else { state.term };
-            return self.send(turn, voter, candidate, Content::Vote { term, granted, pre });
+            return self.send_after_fsync(turn, voter, candidate, Content::Vote { term, granted, pre });
         }
         if granted {
             state.vote = Some(candidate);
@@ -127,6 +132,14 @@ impl Raft {
         let saved = self.save(turn, voter);
         let answer = Content::Send { to: candidate, content: Box::new(Content::Vote { term, granted, pre }) };
         self.set_itself(turn, voter, saved, answer);
+    }
+
+    /// A member that is blocked in an fsync sends nothing until it ends.
+    fn send_after_fsync<G: Ground>(&mut self, turn: &mut Turn<'_, G>, from: MemberId, to: MemberId, content: Content) {
+        match self.sends(from, turn.now) {
+            at if at > turn.now => self.set_itself(turn, from, at, Content::Send { to, content: Box::new(content) }),
+            _ => self.send(turn, from, to, content),
+        }
     }
 
     /// A vote, or the answer if one would be given, reaches who asked for it.
