@@ -1,5 +1,5 @@
 //! M1: what an API request costs the API server, and how long it takes. M2: when watchers learn of a change. Measured on
-//! Kubernetes 1.36.2 and etcd 3.6.13: one client, one request after another, JSON, everything on one machine with 2 vCPUs.
+//! Kubernetes 1.36.2 and etcd 3.6.13: one client, one request after another, JSON with gzip, everything on one machine with 2 vCPUs.
 
 use crate::story::{Story, story, verb};
 use crate::table::{Allowed, Row, check};
@@ -19,8 +19,7 @@ fn row(result: &'static str, what: String, published: f64, found: f64, allowed: 
 /// The mean CPU time that an idle API server spends for a request: on its way, on waking up for it, and on the change that
 /// comes back from etcd.
 fn cpu_ms(aim: Aim, objects: u64, bytes: u64) -> f64 {
-    let mut parameters = Parameters::default();
-    parameters.api_server.gzip_from_bytes = u64::MAX; // the client took no compressed answers
+    let parameters = Parameters::default();
     let key = RunKey::new(1, 0);
     let one = |number| {
         let draw = &mut key.draw(Purpose::new("m1/cpu"), number, 0);
@@ -89,7 +88,6 @@ fn one_machine(pods: u32, bytes: u64, calls: &[WorkloadCall]) -> Story {
         ("nlb.added_latency", "0s"),
         ("etcd.fsync", "lognormal(median 0.14ms, p95 0.21ms)"),
         ("api_server.protobuf_speedup", "1"),
-        ("api_server.gzip_from_bytes", "1000000000"),
         ("etcd.network_mb_per_s", "100000"), // the memory's speed, and that of a disk beside it
         ("etcd.disk_throughput", "1000"),
     ] {
