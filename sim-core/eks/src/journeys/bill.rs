@@ -1,8 +1,8 @@
 //! What the account rents goes on its bill: the control plane by tier and support, instances from their launch to their
 //! end, and the room on them that pods take.
 
-use crate::ids::{DeploymentId, NodeId, PodId};
-use crate::plan::{KubernetesVersion, Support};
+use crate::ids::{DeploymentId, ImageId, NodeId, PodId};
+use crate::plan::{AwsService, KubernetesVersion, Registry, Support};
 use crate::stations::control_plane::placement::PodKey;
 use crate::stations::services::pod::Object;
 use crate::world::World;
@@ -60,6 +60,17 @@ impl World {
         let is_public = place.is_some_and(|subnet| self.plan.cluster.network.subnets[*subnet].public);
         self.bill.rents(now, node, offering, zone, is_public);
         self.bill_way_out(now, node);
+    }
+
+    /// A NAT gateway processes the layers of an image, unless they come from ECR through an S3 gateway endpoint.
+    /// Source: <https://docs.aws.amazon.com/AmazonECR/latest/userguide/vpc-endpoints.html>
+    pub(crate) fn bill_pull(&mut self, now: SimTime, node: NodeId, image: ImageId) {
+        let image = self.cluster.images.image(image);
+        let uses_endpoint = image.registry == Registry::Ecr && self.vpc.has_endpoint(AwsService::S3);
+        if let Some(nat) = self.vpc.ways(self.origin_of(node).site).nat.filter(|_| !uses_endpoint) {
+            let crosses_zones = self.vpc.zone_of_nat(nat) != self.cluster.zone_of(node);
+            self.bill.add_pull(now, image.size_mib.unwrap_or(self.plan.parameters.image.size_mib), crosses_zones);
+        }
     }
 
     /// By which NAT gateway an instance gets out of the VPC: traffic to another zone has its price.

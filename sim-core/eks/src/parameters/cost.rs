@@ -22,7 +22,7 @@ groups! {
         volume_gb_month: Price = "us-east-1 0.08", "0..1000", Documented, "yeo/ec2.shop data/ebs/ebs.json (AWS's price list for EBS): gp3 with 3,000 IOPS and 125 MiB/s", "Price of a GiB of root volume for a month.";
         nat_gateway_hour: Price = "us-east-1 0.045", "0..1000", Documented, "https://aws.amazon.com/vpc/pricing/: us-east-1; other regions by their own price lists", "Price of a NAT gateway for an hour.";
         nat_gb: Price = "us-east-1 0.045", "0..1000", Documented, "https://aws.amazon.com/vpc/pricing/: as much as an hour, in every region", "Price of a GB that a NAT gateway processes.";
-        nat_gb_per_hour: f64 = "1", "0..1000000", Inferred, "assumed: image pulls, logs and calls of AWS's APIs; not simulated", "GB an hour through all NAT gateways together.";
+        nat_gb_per_hour: f64 = "1", "0..1000000", Inferred, "assumed: logs and calls to AWS APIs and the internet; not simulated", "GB an hour through all NAT gateways together, besides the simulated image pulls.";
         vpc_endpoint_hour: Price = "us-east-1 0.01", "0..1000", Documented, "https://aws.amazon.com/privatelink/pricing/: for each endpoint and zone; gateway endpoints (S3) are free", "Price of an interface endpoint in one zone for an hour.";
         public_address_hour: Price = "0.005", "0..1000", Documented, "https://aws.amazon.com/vpc/pricing/: public IPv4 addresses, in use or not", "Price of a public IPv4 address for an hour: of nodes in public subnets, and of NAT gateways.";
         load_balancers: u64 = "0", "0..10000", Inferred, "assumed: none but those that get simulated traffic", "Load balancers that the account pays for, beside those that get simulated traffic.";

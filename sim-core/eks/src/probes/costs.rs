@@ -361,6 +361,21 @@ impl Costs<'_> {
         );
         self.cross_zone(&bill.zones);
         self.cross_zone_to_nat(bill);
+        self.image_pulls(bill);
+    }
+
+    fn image_pulls(&mut self, bill: &Bill) {
+        let cost = &self.plan.parameters.cost;
+        let [near, far] = bill.pulled_mib.map(|mib| mib as f64 / 1024.0);
+        if near + far > 0.0 {
+            let price = (&cost.nat_gb, Some(Service::NatGateway), "cost.nat_gb");
+            self.at_price("nat_gateways", "image pulls".to_owned(), (near + far, "GB"), price);
+        }
+        if far > 0.0 {
+            let what = "image pulls through a NAT gateway in another zone, both sides".to_owned();
+            let price = (&cost.cross_zone_gb, None, "cost.cross_zone_gb");
+            self.at_price("cross_zone", what, (cross_zone_gb(far, 1.0), "GB"), price);
+        }
     }
 
     /// Nodes whose NAT gateway lies in another zone: all that they send and get through it crosses zones.

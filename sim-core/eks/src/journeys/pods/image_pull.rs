@@ -50,11 +50,11 @@ enum Refusal {
     NoInternet,
 }
 
-/// How many times as long a pull takes as the median one, where the slowest of a hundred gets this share of its speed:
-/// log-normal.
+/// How many times as long a pull takes as network and disk allow, where the slowest of a hundred gets this share of their
+/// speed. It is the upper half of a log-normal factor: the rates are hard limits, so noise only slows a pull down.
 fn slowdown(slowest_share: f64, normal: f64) -> f64 {
     const Z_99: f64 = 2.326_347_874;
-    libm::exp(-libm::log(slowest_share) / Z_99 * normal)
+    libm::exp(-libm::log(slowest_share) / Z_99 * normal.max(0.0))
 }
 
 impl World {
@@ -153,6 +153,7 @@ impl World {
         }
         if !is_there {
             self.note_pull(now, pod, image.0);
+            self.bill_pull(now, node, image.0);
         }
         Ok(now + self.registry_takes(pod))
     }
@@ -346,5 +347,6 @@ mod tests {
     fn one_pull_of_a_hundred_has_a_quarter_of_the_speed() {
         assert!((slowdown(0.25, 2.326_347_874) - 4.0).abs() < 1e-9);
         assert_eq!((slowdown(0.25, 0.0), slowdown(1.0, 3.0)), (1.0, 1.0));
+        assert_eq!(slowdown(0.25, -2.0), 1.0, "no pull is faster than the disk");
     }
 }

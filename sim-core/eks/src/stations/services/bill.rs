@@ -120,6 +120,8 @@ pub struct Bill {
     pub gateways: Meter,
     /// Instances that get out of the VPC by a NAT gateway: one in their own zone, or one in another.
     pub behind_nat: [Meter; 2],
+    /// MiB of images pulled through a NAT gateway: one in the node's own zone, or one in another.
+    pub(crate) pulled_mib: [u64; 2],
     counted_from: SimTime,
     /// What an instance is billed for at least.
     minimum: SimDuration,
@@ -140,6 +142,7 @@ impl Bill {
             claimed_gib: meter,
             gateways: meter,
             behind_nat: [meter; 2],
+            pulled_mib: [0; 2],
             counted_from,
             minimum,
             fargate: (offerings, SimDuration::ZERO),
@@ -170,6 +173,7 @@ impl Bill {
     }
 
     fn counts_anew(&mut self, now: SimTime) {
+        self.pulled_mib = [0; 2];
         let Bill { control_plane, offerings, zones, claimed_gib, gateways, behind_nat, .. } = self;
         let prices = control_plane.iter_mut().map(|part| &mut part.meter);
         let instances =
@@ -217,6 +221,13 @@ impl Bill {
         }
         if let Some(is_elsewhere) = nat {
             self.behind_nat[usize::from(is_elsewhere)].add(now, 1);
+        }
+    }
+
+    /// An image is pulled through a NAT gateway.
+    pub(crate) fn add_pull(&mut self, now: SimTime, mib: u64, crosses_zones: bool) {
+        if now >= self.counted_from {
+            self.pulled_mib[usize::from(crosses_zones)] += mib;
         }
     }
 

@@ -1,0 +1,34 @@
+//! The limits and the cost of image pulls.
+
+use crate::manifests::{load, metric, run};
+
+/// One pod with an image of 4 GiB starts on one private node.
+fn pull(image: &str, network: &str) -> String {
+    format!(
+        r#"
+duration = "15m"
+warm_up = "10s"
+cluster = {{ region = "us-east-1", node_groups = [{{ name = "main", desired = 1, private = true }}] }}
+deployments = [{{ name = "model", replicas = 0, image_size = "4Gi" {image} }}]
+changes = [{{ kind = "deployment.scale", deployment = "model", replicas = 1, at = "1m" }}]
+{network}
+"#
+    )
+}
+
+#[test]
+fn no_pull_is_faster_than_the_disk() {
+    let model = load(&[], &pull("", ""));
+    for replication in 0..8 {
+        let seconds = metric(&run(&model, replication), "pods.image.p50");
+        assert!(seconds >= 3.0 * 4096.0 / 125.0, "{seconds}");
+    }
+}
+
+#[test]
+fn an_s3_endpoint_takes_the_layers_of_ecr_off_the_nat_gateway() {
+    let cost = |image, network| metric(&run(&load(&[], &pull(image, network)), 0), "cost.nat_gateways");
+    let (endpoint, public) = (r#"network = { vpc_endpoints = ["s3"] }"#, r#", registry = "public""#);
+    assert!((cost("", "") - cost("", endpoint) - 4.0 * 0.045).abs() < 1e-9);
+    assert_eq!(cost(public, endpoint), cost("", ""));
+}
