@@ -135,8 +135,8 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         concern: Concern::Traffic,
-        what: "of load balancers: their creation, the addresses that they take, anomaly mitigation, their controller's leader election and API requests; cordoned nodes that stay instance targets; a kube-proxy with a connection of its own",
-        effect: "load balancers exist from the start in every zone of the cluster; their controller works while it has a pod and any node reaches the API; every cordoned node is deregistered; kube-proxy gets updates while its kubelet does",
+        what: "of load balancers: their creation, the addresses that they take, anomaly mitigation, their controller's leader election and API requests; a kube-proxy with a connection of its own",
+        effect: "load balancers exist from the start in every zone of the cluster; their controller works while it has a pod and any node reaches the API; kube-proxy gets updates while its kubelet does",
     },
     Omission {
         concern: Concern::Traffic,

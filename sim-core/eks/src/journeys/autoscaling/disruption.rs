@@ -432,7 +432,7 @@ impl World {
             return old.into_iter().for_each(|node| self.karpenter_ends(now, node, why, future));
         }
         for node in &old {
-            self.order(now, Aim::CordonNode(*node), self.cluster.nodes[node.index()].story, future);
+            self.cordon_for_removal(now, *node, self.cluster.nodes[node.index()].story, future);
         }
         self.cluster.karpenter.replacements.push(Replacement { new, old, why: (why.0.name(), why.1) });
     }

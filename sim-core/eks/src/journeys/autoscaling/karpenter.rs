@@ -384,7 +384,7 @@ impl World {
             _ => "its pods fit elsewhere",
         };
         self.note_end(now, node, (kind, cause), why);
-        self.order(now, Aim::CordonNode(node), self.cluster.nodes[node.index()].story, future);
+        self.cordon_for_removal(now, node, self.cluster.nodes[node.index()].story, future);
         self.cluster.karpenter.leaving.push((node, now));
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
             // Such a pod stays until it ends by itself or the pool's `terminationGracePeriod` is over: `IsEvictable`.

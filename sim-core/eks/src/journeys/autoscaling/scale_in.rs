@@ -286,7 +286,7 @@ impl World {
         let subject = Involved::from(group).in_zone(self.cluster.zone_of(node));
         let story = self.probes.timeline.record(now, Weight::Turn, cause, kind, subject, note);
         self.cluster.nodes[node.index()].story = story.or(cause);
-        self.order(now, Aim::CordonNode(node), story.or(cause), future);
+        self.cordon_for_removal(now, node, story.or(cause), future);
         let parameters = &self.plan.parameters;
         let drains =
             now + parameters.cluster_autoscaler.node_delete_delay_after_taint + parameters.controllers.pace * nth;

@@ -38,6 +38,12 @@ impl World {
         self.drain_next(now, future);
     }
 
+    /// Cordons a node that is to be terminated, which also takes it out of load balancers.
+    pub(crate) fn cordon_for_removal(&mut self, now: SimTime, node: NodeId, cause: Cause, future: &mut Future) {
+        self.cluster.nodes[node.index()].mark_for_removal();
+        self.order(now, Aim::CordonNode(node), cause, future);
+    }
+
     /// A node takes no new pods.
     pub(crate) fn node_is_cordoned(&mut self, node: NodeId) {
         self.cluster.nodes[node.index()].is_made_unschedulable();

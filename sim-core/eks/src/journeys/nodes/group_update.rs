@@ -10,7 +10,6 @@
 //!
 //! The Auto Scaling group launches a new instance for each that is terminated. A failed update leaves everything as it is.
 
-use crate::aim::Aim;
 use crate::cause::Cause;
 use crate::event::UpdateStep;
 use crate::events::{Event, Future};
@@ -159,7 +158,7 @@ impl World {
         );
         for node in old {
             self.cluster.nodes[node.index()].story = story;
-            self.order(now, Aim::CordonNode(node), story, future);
+            self.cordon_for_removal(now, node, story, future);
         }
         let wait = now + self.plan.parameters.node_group.update_wait;
         self.update_looks_later(wait, update, future);

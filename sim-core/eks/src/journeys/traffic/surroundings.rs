@@ -9,6 +9,9 @@ use crate::world::World;
 use sim_kernel::SimTime;
 use sim_traffic::{BalancerId, Change, ServiceId};
 
+/// Keeps a node out of target groups, whatever its value.
+const EXCLUSION_LABEL: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
+
 impl World {
     pub(super) fn traffic_follows_nodes(&mut self, now: SimTime) {
         self.serving().keeps_unknown_nodes = self.node_targets_fail_open();
@@ -25,7 +28,7 @@ impl World {
             zone: sim_traffic::ZoneId(host.zone.0),
             reachable: host.has_network() && !self.is_isolated(node),
             watching: host.lives() && self.kubelet_hears(node),
-            eligible: is_well && !host.takes_no_pods() && !self.is_micro_vm(node),
+            eligible: is_well && !host.is_being_removed() && !self.is_micro_vm(node) && !self.has_exclusion_label(node),
         };
         let before = self.serving().set_node(now, node, state);
         if state.reachable && before.is_some_and(|before| !before.reachable) {
@@ -33,6 +36,13 @@ impl World {
                 self.traffic_follows_pod(now, pod);
             }
         }
+    }
+
+    fn has_exclusion_label(&self, node: NodeId) -> bool {
+        let group = &self.plan.cluster.node_groups[self.cluster.nodes[node.index()].group.index()];
+        let observed = self.cluster.placement.observed_index(node).map(|index| &self.plan.objects.nodes[index]);
+        group.labels.contains_key(EXCLUSION_LABEL)
+            || observed.is_some_and(|node| node.labels.contains_key(EXCLUSION_LABEL))
     }
 
     /// Zones, links, DNS or controllers may have changed.

@@ -100,6 +100,8 @@ pub struct Node {
     no_execute: bool,
     cordoned: bool,
     unschedulable: bool,
+    /// Whether the cordon comes with a taint or label that load balancers heed.
+    is_marked_for_removal: bool,
     out_of_service: bool,
     has_been_ready: bool,
     shuts_down: bool,
@@ -131,6 +133,7 @@ impl Node {
             no_execute: false,
             cordoned: false,
             unschedulable: false,
+            is_marked_for_removal: false,
             out_of_service: false,
             has_been_ready: false,
             shuts_down: false,
@@ -276,7 +279,18 @@ impl Node {
 
     /// That is taken back.
     pub fn is_made_schedulable(&mut self) {
-        self.unschedulable = false;
+        (self.unschedulable, self.is_marked_for_removal) = (false, false);
+    }
+
+    /// Its next cordon is that of a node autoscaler or of a node group update.
+    pub(crate) fn mark_for_removal(&mut self) {
+        self.is_marked_for_removal = true;
+    }
+
+    /// Whether load balancers deregister it as an instance target. A plain cordon is no reason; the taints of both node
+    /// autoscalers and the label that a node group update sets are (aws-load-balancer-controller, `endpoint_utils.go`).
+    pub(crate) fn is_being_removed(&self) -> bool {
+        self.cordoned || self.unschedulable && self.is_marked_for_removal
     }
 
     /// Whether somebody's will keeps new pods away.

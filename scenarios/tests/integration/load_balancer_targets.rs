@@ -1,0 +1,38 @@
+//! Which nodes and pods are targets of a load balancer, and from when.
+
+use crate::manifests::{deployment, load, metric, nodes, run};
+use serde_json::{Value, json};
+
+const INSTANCE_TARGETS: &str = r#"
+duration = "4m"
+warm_up = "10s"
+load_balancers = [{ name = "web", target_type = "instance" }]
+traffic = [{ name = "web", rate = "5/s" }]
+"#;
+
+fn cluster() -> Vec<Value> {
+    let mut objects = nodes("abc");
+    objects.push(deployment("web", "web", 3, json!({})));
+    objects
+}
+
+#[test]
+fn cordoned_nodes_stay_instance_targets() {
+    let mut objects = cluster();
+    let budget = json!({"maxUnavailable": 0, "selector": {"matchLabels": {"app": "web"}}});
+    objects.push(
+        json!({"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": {"name": "web"}, "spec": budget}),
+    );
+    let drain = r#"changes = [{ kind = "node.drain", node_group = "main", nodes = 3, at = "1m" }]"#;
+    let record = run(&load(&objects, &format!("{INSTANCE_TARGETS}{drain}")), 0);
+    assert_eq!(metric(&record, "traffic.availability"), 1.0);
+}
+
+#[test]
+fn nodes_with_the_exclusion_label_are_no_targets() {
+    let mut objects = cluster();
+    for node in &mut objects[..3] {
+        node["metadata"]["labels"]["node.kubernetes.io/exclude-from-external-load-balancers"] = json!("true");
+    }
+    assert_eq!(metric(&run(&load(&objects, INSTANCE_TARGETS), 0), "traffic.availability"), 0.0);
+}
