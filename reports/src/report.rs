@@ -6,7 +6,7 @@ use crate::reason::{Topic, reason_for_verdict};
 use crate::{Document, ReadError, VariantFindings, story};
 use serde::Deserialize;
 use serde_json::Value;
-use sim_eks::objects::Objects;
+use sim_eks::objects::{Objects, ScheduledStep};
 use sim_eks::plan::Zone;
 use sim_eks::record::{DetailedRecord, Details};
 use sim_eks::{Model, Plan, Record};
@@ -48,6 +48,11 @@ impl Report {
             Report { document, objects, variant_objects, details: BTreeMap::new(), variant_topics: BTreeMap::new() };
         report.document.records = records.into_iter().map(|record| report.keep_details(record)).collect();
         report
+    }
+
+    /// The faults and changes, in the order of their times.
+    pub(crate) fn schedule(&self) -> Vec<ScheduledStep> {
+        self.objects.schedule(&self.plan)
     }
 
     /// A copy of the model that was run.

@@ -10,7 +10,8 @@ use crate::table::{Side, Table, Tone};
 use crate::text::{cut, harmless, width, wrap};
 use crate::variants::{self, Change};
 use crate::{Document, Judged, Judgement, Report, cost, verdict};
-use sim_eks::plan::{NoteKind, Step};
+use sim_eks::objects::ScheduledStep;
+use sim_eks::plan::NoteKind;
 use sim_eks::record::{Fact, Weight};
 use sim_eks::{Plan, Record};
 use sim_study::{Estimate, Findings};
@@ -179,9 +180,10 @@ impl Screen {
         }
         let replications = story::counted(u64::from(document.findings.replications), "replication");
         let length = format!("{} simulated, {replications}", sim_eks::quantity::show_duration(plan.duration));
-        let step = |step: &Step| format!("; at {} {}", story::clock(step.at), plan.describe(&step.change));
-        let steps: String = plan.steps.iter().take(3).map(step).collect();
-        let more = match plan.steps.len().saturating_sub(3) {
+        let schedule = document.schedule();
+        let step = |step: &ScheduledStep| format!("; at {} {}", story::clock(step.at), step.description);
+        let steps: String = schedule.iter().take(3).map(step).collect();
+        let more = match schedule.len().saturating_sub(3) {
             0 => String::new(),
             more => format!("; {}", story::counted(more as u64, "more step")),
         };

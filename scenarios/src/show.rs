@@ -52,7 +52,7 @@ pub fn show_model(model: &Model) -> String {
             .collect::<Vec<_>>(),
     );
     page.section("Faults and changes");
-    let steps = plan.steps.iter().map(|step| vec![show_time(step.at), plan.describe(&step.change)]);
+    let steps = model.objects.schedule(plan).into_iter().map(|step| vec![show_time(step.at), step.description]);
     let stops = plan.stop_conditions.iter().map(|stop| vec!["stop if".to_owned(), stop.describe()]);
     page.rows(&steps.chain(stops).collect::<Vec<_>>());
     page.section("Objectives");

@@ -63,10 +63,10 @@ pub fn summary(report: &Report) -> Summary {
             story::counted(u64::from(findings.replications), "replication"),
             document.seed,
         ),
-        steps: plan
-            .steps
+        steps: report
+            .schedule()
             .iter()
-            .map(|step| harmless(&format!("At {} {}.", story::clock(step.at), plan.describe(&step.change))))
+            .map(|step| harmless(&format!("At {} {}.", story::clock(step.at), step.description)))
             .collect(),
         since: if plan.steps.is_empty() { "Since the start" } else { "Since the first step" },
         verdict: verdict.outcome().map_or("none", |outcome| outcome.word()),

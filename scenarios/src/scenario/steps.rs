@@ -4,6 +4,7 @@ mod chaos;
 mod control_plane;
 mod disturbances;
 mod network;
+pub(super) mod objects;
 pub(super) mod other_names;
 mod repetition;
 mod sequence;
@@ -20,13 +21,12 @@ use crate::problem::did_you_mean;
 use control_plane::{cut_off, member, storage};
 use network::{change_of_network, interface_loss, latency, loss, nat_loss, service_endpoint_loss, shift_cluster};
 use sequence::{keep_ranges, refuse_lost_rules, refuse_overlaps};
-use sim_eks::objects::PodKill;
+use sim_eks::Parameters;
 use sim_eks::plan::{
     Change, Client, Cluster, Deployment, NodeGroup, Note, NoteKind, Step, StsTrouble, Webhook, WebhookTrouble,
     WorkloadClient,
 };
 use sim_eks::quantity::show_duration;
-use sim_eks::{Parameters, Plan};
 use sim_kernel::{SimDuration, SimTime};
 pub(crate) use targets::deployment;
 use targets::{daemon_set, instances, node_group, node_group_of, share, webhook, workload, zone};
@@ -57,7 +57,7 @@ struct Written {
 /// Reads faults and changes, in the order of their times; what is wrong is noted.
 pub(crate) fn resolve(file: &Fields, stage: &Stage<'_>, notes: &mut Vec<Note>, errors: &mut Errors) -> Vec<Step> {
     let mut steps = Vec::new();
-    let tables: Vec<&Fields> = ["faults", "changes"].iter().filter_map(|key| file.tables(key)).flatten().collect();
+    let tables = tables(file);
     let times = times::resolve(&tables, errors);
     for (fields, at) in tables.into_iter().zip(times) {
         let at = at.and_then(|at| time(fields, at, stage, notes, errors));
@@ -76,18 +76,9 @@ pub(crate) fn resolve(file: &Fields, stage: &Stage<'_>, notes: &mut Vec<Note>, e
     steps.into_iter().map(|written| written.step).collect()
 }
 
-/// The `pod.kill` faults that have a grace period of their own. Call it only after [`resolve`] has found no error.
-pub(crate) fn pod_kills(file: &Fields, plan: &Plan, errors: &mut Errors) -> Vec<PodKill> {
-    let tables: Vec<&Fields> = ["faults", "changes"].iter().filter_map(|key| file.tables(key)).flatten().collect();
-    let mut kills = Vec::new();
-    for (fields, at) in tables.iter().zip(times::resolve(&tables, errors)) {
-        let Some(&grace) = fields.duration("grace").filter(|_| fields.variant == "pod.kill") else { continue };
-        let Some(workload) = deployment(fields, &plan.deployments, errors) else { continue };
-        let first = at.filter(|at| *at < plan.duration).map(|at| SimTime::ZERO + at);
-        let times = repetition::beginnings(fields, first, plan.duration, 0, errors);
-        kills.extend(times.into_iter().map(|at| PodKill::new(plan.workload_full_name(workload), at, grace)));
-    }
-    kills
+/// The tables of all faults and changes.
+fn tables(file: &Fields) -> Vec<&Fields> {
+    ["faults", "changes"].iter().filter_map(|key| file.tables(key)).flatten().collect()
 }
 
 /// The time of a step within the run.
@@ -245,6 +236,8 @@ fn change(fields: &Fields, stage: &Stage<'_>, notes: &mut Vec<Note>, errors: &mu
             let deployment = deployment(fields, stage.deployments, errors)?;
             Some(Change::SetPriority { deployment, priority: super::workload::priority(fields, errors)? })
         }
+        // See `objects`.
+        "dependency.failover" | "dependency.down" => None,
         "parameter.set" => parameter(fields, errors),
         _ => Some(Change::Disturbance { what: disturbances::read(fields, stage, errors)?, lasts }),
     }

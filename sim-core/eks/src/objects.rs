@@ -5,6 +5,7 @@
 
 mod container;
 mod disruption_budget;
+mod fault;
 mod node;
 mod node_autoscaling;
 mod pod_autoscaler;
@@ -19,6 +20,7 @@ mod webhook;
 
 pub use container::*;
 pub use disruption_budget::*;
+pub use fault::*;
 pub use node::*;
 pub use node_autoscaling::*;
 pub use pod_autoscaler::*;
@@ -59,6 +61,9 @@ pub struct Objects {
     /// ResourceQuotas.
     #[serde(skip_serializing_if = "is_default")]
     pub resource_quotas: Vec<ResourceQuota>,
+    /// The faults that [`crate::Plan::steps`] cannot hold.
+    #[serde(skip_serializing_if = "is_default")]
+    pub faults: Vec<Fault>,
     /// The grace periods of `pod.kill` faults.
     #[serde(skip_serializing_if = "is_default")]
     pub pod_kills: Vec<PodKill>,

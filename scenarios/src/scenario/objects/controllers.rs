@@ -23,7 +23,7 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
     budgets::resolve(file, workloads, model, errors);
     quotas::resolve(file, model, errors);
     if errors.are_none() {
-        model.objects.pod_kills = steps::pod_kills(file, model, errors);
+        steps::objects::resolve(file, model, errors);
     }
 }
 

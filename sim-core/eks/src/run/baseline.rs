@@ -1,6 +1,7 @@
 //! The baseline: how the pods stand just before the first fault or change. Problems that exist then are not its effects.
 
 use crate::ids::DeploymentId;
+use crate::model::Model;
 use crate::plan::Plan;
 use crate::record::{Baseline, EventDetails, EventKind, Fact, UnschedulablePods};
 use crate::world::World;
@@ -17,10 +18,10 @@ pub(super) struct PodCensus {
 
 /// The last instant before the first fault or change, or the end of the warm-up if there is neither.
 /// `None` if the cluster does not run undisturbed for any time.
-pub(super) fn baseline_time(plan: &Plan) -> Option<SimTime> {
-    let first = plan.steps.iter().map(|step| step.at).min().unwrap_or(SimTime::ZERO + plan.warm_up);
+pub(super) fn baseline_time(model: &Model) -> Option<SimTime> {
+    let first = model.objects.first_step(model).unwrap_or(SimTime::ZERO + model.warm_up);
     let before = first.as_nanos().checked_sub(1).map(SimTime::from_nanos);
-    before.filter(|_| plan.creation.is_none() && !plan.modes.probes_off)
+    before.filter(|_| model.creation.is_none() && !model.modes.probes_off)
 }
 
 impl PodCensus {

@@ -1,0 +1,34 @@
+//! The faults, and the settings of faults, that a model stores in its objects because a plan cannot hold them.
+
+use super::{deployment, repetition, tables};
+use crate::scenario::fields::{Errors, Fields};
+use crate::scenario::times;
+use sim_eks::Model;
+use sim_eks::objects::{Fault, FaultKind, PodKill};
+use sim_kernel::SimTime;
+
+/// Adds them to the model. Call it only after [`super::resolve`] has found no error.
+pub(crate) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
+    let tables = tables(file);
+    for (fields, at) in tables.iter().zip(times::resolve(&tables, errors)) {
+        let first = at.filter(|at| *at < model.duration).map(|at| SimTime::ZERO + at);
+        let times = repetition::beginnings(fields, first, model.duration, 0, errors).into_iter();
+        if let Some(kind) = kind(fields) {
+            let lasts = fields.duration("lasts").copied();
+            model.objects.faults.extend(times.map(|at| Fault::new(at, lasts, kind.clone())));
+        } else if let Some(&grace) = fields.duration("grace").filter(|_| fields.variant == "pod.kill") {
+            let Some(workload) = deployment(fields, &model.deployments, errors) else { continue };
+            let name = model.workload_full_name(workload);
+            model.objects.pod_kills.extend(times.map(|at| PodKill::new(name.clone(), at, grace)));
+        }
+    }
+    model.objects.faults.sort_by_key(|fault| fault.at);
+}
+
+fn kind(fields: &Fields) -> Option<FaultKind> {
+    match fields.variant {
+        "dependency.failover" => fields.text("dependency").cloned().map(FaultKind::DependencyFailover),
+        "dependency.down" => fields.text("dependency").cloned().map(FaultKind::DependencyDown),
+        _ => None,
+    }
+}

@@ -1,0 +1,96 @@
+//! Faults that [`crate::plan::Change`] has no variant for, and the schedule of all faults and changes.
+
+use super::Objects;
+use crate::plan::Plan;
+use crate::quantity::show_duration;
+use serde::{Deserialize, Serialize};
+use sim_kernel::{SimDuration, SimTime};
+
+/// A fault that a run treats like those in [`Plan::steps`].
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Fault {
+    /// When it begins, from the start of the run.
+    pub at: SimTime,
+    /// How long it lasts; `None` is until the end of the run. A fault that happens at one moment ignores it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lasts: Option<SimDuration>,
+    /// What fails.
+    pub kind: FaultKind,
+}
+
+/// What fails in a [`Fault`].
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum FaultKind {
+    /// The dependency of this name fails over to its standby.
+    DependencyFailover(String),
+    /// The dependency of this name does not answer.
+    DependencyDown(String),
+}
+
+/// A fault or change of a model, as reports list it.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct ScheduledStep {
+    /// When it begins, from the start of the run.
+    pub at: SimTime,
+    /// How long it lasts, if it has a planned end.
+    pub lasts: Option<SimDuration>,
+    /// Whether it is a fault, rather than a planned change.
+    pub is_fault: bool,
+    /// What happens, and for how long.
+    pub description: String,
+}
+
+impl Fault {
+    /// A fault that begins at `at`.
+    pub fn new(at: SimTime, lasts: Option<SimDuration>, kind: FaultKind) -> Fault {
+        Fault { at, lasts, kind }
+    }
+
+    fn scheduled(&self) -> ScheduledStep {
+        let (lasts, summary) = (self.lasts.filter(|_| !self.kind.is_momentary()), self.kind.describe());
+        let description = match lasts {
+            Some(lasts) => format!("{summary} for {}", show_duration(lasts)),
+            None if self.kind.is_momentary() => summary,
+            None => format!("{summary} for good"),
+        };
+        ScheduledStep { at: self.at, lasts, is_fault: true, description }
+    }
+}
+
+impl FaultKind {
+    /// What happens, without the duration.
+    pub fn describe(&self) -> String {
+        match self {
+            FaultKind::DependencyFailover(name) => format!("dependency {name} fails over"),
+            FaultKind::DependencyDown(name) => format!("dependency {name} is down"),
+        }
+    }
+
+    fn is_momentary(&self) -> bool {
+        matches!(self, FaultKind::DependencyFailover(_))
+    }
+}
+
+impl Objects {
+    /// The steps of a plan and the faults of these objects, in the order of their times.
+    pub fn schedule(&self, plan: &Plan) -> Vec<ScheduledStep> {
+        let planned = plan.steps.iter().map(|step| ScheduledStep {
+            at: step.at,
+            lasts: step.change.lasts(),
+            is_fault: step.change.is_fault(),
+            description: plan.describe(&step.change),
+        });
+        let mut schedule: Vec<ScheduledStep> = planned.chain(self.faults.iter().map(Fault::scheduled)).collect();
+        schedule.sort_by_key(|step| step.at);
+        schedule
+    }
+
+    /// The time of the first entry of [`Objects::schedule`].
+    pub fn first_step(&self, plan: &Plan) -> Option<SimTime> {
+        plan.steps.iter().map(|step| step.at).chain(self.faults.iter().map(|fault| fault.at)).min()
+    }
+}
