@@ -7,12 +7,16 @@ mod connections;
 mod health_checks;
 mod registration;
 mod request;
+mod retransmission;
 mod routing;
 mod serving;
 mod sources;
+mod suspension;
 mod zonal_dns;
 
 pub use registration::Reconciler;
+pub use retransmission::Timers;
+pub use suspension::Suspended;
 
 use sim_kernel::{SimDuration, SimTime};
 
@@ -31,8 +35,8 @@ pub const CUT_NOTICE: SimDuration = SimDuration::from_secs(1);
 pub enum Step {
     /// A back-off or a user's pause is over.
     Send(TryId),
-    /// CoreDNS has answered a repeated query.
-    Resolved(TryId),
+    /// Timers of tries with a lost packet may be due.
+    Timers,
     /// A worker of a pod with a queue may be free.
     Wake(ServerId),
     /// A worker is free, if the pod is still in this life.
@@ -55,7 +59,8 @@ impl Step {
             Step::Wake(server) | Step::WorkerFree(server, _) => (1, server.0.into()),
             Step::Fail(id) => (2, tries[id].key),
             Step::Deadline(flow) => (3, flow.0.into()),
-            Step::Send(id) | Step::Resolved(id) | Step::Call(id) => (4, tries[id].key),
+            Step::Send(id) | Step::Call(id) => (4, tries[id].key),
+            Step::Timers => (5, 0),
         }
     }
 }
@@ -88,8 +93,9 @@ impl Traffic {
     #[inline]
     pub(crate) fn step(&mut self, now: SimTime, step: Step) {
         match step {
+            Step::Send(id) if self.is_draining && !self.tries[id].is_open() => self.tries.end(id),
             Step::Send(id) => self.send(now, id),
-            Step::Resolved(id) => self.resolved(now, id),
+            Step::Timers => self.run_timers(now),
             Step::Wake(server) => self.wake(now, server),
             Step::WorkerFree(server, life) => self.worker_free(now, server, life),
             Step::Call(id) => self.call_in_bulk(now, id),

@@ -18,13 +18,17 @@
 //! - A request reaches its pod at the instant it is sent; the time on the network is added to the answer. TLS
 //!   handshakes and bandwidth take no time.
 //! - Clients retry every kind of failure, do not cancel work that has timed out, and try one address for each try.
-//! - A request that meets a partition is lost even if the partition heals before its time-out.
+//! - TCP has no fast retransmit and no congestion control, and the requests on one HTTP/2 connection retransmit
+//!   separately. A pod's own packet loss does not affect its DNS queries.
+//! - A pause does not lengthen work in flight, which ends at its own time or when the process resumes. A pod on a node
+//!   that is cut off makes no calls, not even to pods on the same node.
 //! - Load balancers have no passive health checks, anomaly mitigation, sticky sessions or surge queue.
 //! - Pods on one node do not compete for its CPUs.
 
 mod balancing;
 mod call_options;
 mod change;
+mod drain;
 mod exponential;
 mod facts;
 mod ids;
@@ -33,6 +37,7 @@ mod latencies;
 mod layout;
 mod reader;
 mod stations;
+mod tcp;
 mod topology;
 mod traffic;
 mod wheel;
@@ -50,5 +55,6 @@ pub use layout::{
     HealthCheck, Layout, LayoutError, Load, Network, RetryBudget, Service, Source, TargetGroup, TargetType,
 };
 pub use reader::Reader;
+pub use tcp::Tcp;
 pub use topology::*;
 pub use traffic::Traffic;

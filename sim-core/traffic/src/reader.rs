@@ -89,11 +89,6 @@ impl<'a> Reader<'a> {
 
     /// The requests and calls that were sent, and have neither been answered nor failed for good.
     pub fn in_flight(self) -> u64 {
-        let open = self.0.tries.iter().filter(|(_, one)| match one.phase {
-            Phase::Unsent => one.request.attempt > 0,
-            Phase::Waiting | Phase::Failing => true,
-            Phase::Ended => false,
-        });
-        open.count() as u64
+        self.0.tries.iter().filter(|(_, one)| one.is_open()).count() as u64
     }
 }

@@ -8,6 +8,7 @@ use crate::balancing::{Balancing, Proxy};
 use crate::call_options::{Alternative, ClassCost};
 use crate::ids::{ServiceId, SourceId};
 use crate::layout::{Layout, LayoutError};
+use crate::tcp::Tcp;
 
 /// Everything that is fixed for a run.
 #[derive(Clone, Debug, PartialEq)]
@@ -21,6 +22,8 @@ pub struct Topology {
     pub groups: Vec<GroupOptions>,
     /// One entry for each of [`Layout::sources`].
     pub sources: Vec<SourceOptions>,
+    /// How lost packets are retransmitted.
+    pub tcp: Tcp,
 }
 
 /// The options of a [`Service`](crate::Service).
@@ -76,6 +79,7 @@ impl From<Layout> for Topology {
             services: layout.services.iter().map(options).collect(),
             groups: vec![GroupOptions::default(); layout.groups.len()],
             sources: vec![SourceOptions::default(); layout.sources.len()],
+            tcp: Tcp::default(),
             layout,
         }
     }

@@ -13,7 +13,7 @@ use sim_kernel::{Calendar, RunKey, SimDuration, SimTime};
 use crate::change::{Change, Impairment};
 use crate::facts::{Caller, Flow, Moment};
 use crate::ids::{FlowId, PodId, ServerId, ServiceId, SourceId, ZoneId};
-use crate::journeys::{CUT_NOTICE, Control, Reconciler, Step, TICK};
+use crate::journeys::{CUT_NOTICE, Control, Reconciler, Step, Suspended, TICK, Timers};
 use crate::layout::{Layout, LayoutError};
 use crate::reader::Reader;
 use crate::stations::arrivals::Arrivals;
@@ -27,6 +27,7 @@ use crate::stations::server::Server;
 use crate::stations::service::{Handler, ServiceState};
 use crate::stations::target_group::{GroupState, TargetState};
 use crate::stations::tries::Tries;
+use crate::tcp::Tcp;
 use crate::topology::Topology;
 use crate::wheel::Wheel;
 
@@ -55,6 +56,11 @@ pub struct Traffic {
     pub(crate) tries: Tries,
     /// An eighth of the shortest time-out. Shorter work does not explain a time-out, and is not noted as a cause.
     pub(crate) notable_delay: SimDuration,
+    pub(crate) tcp: Tcp,
+    pub(crate) timers: Timers,
+    pub(crate) suspended: Suspended,
+    /// Whether the run is over, so that users send no further requests.
+    pub(crate) is_draining: bool,
 
     pub(crate) fabric: Fabric,
     /// The last change. A try sent since then still has the path that it was sent on.
@@ -116,6 +122,10 @@ impl Traffic {
             pools: Vec::new(),
             tries: Tries::default(),
             notable_delay: SimDuration::MAX,
+            tcp: topology.tcp,
+            timers: Timers::default(),
+            suspended: Suspended::default(),
+            is_draining: false,
             fabric: Fabric::new(&layout),
             changed: SimTime::ZERO,
             dns_loss: 0.0,
@@ -163,6 +173,7 @@ impl Traffic {
         self.catch_up(now);
         self.changed = now;
         self.apply(now, change);
+        self.resume_pods(now);
     }
 
     /// The results and the state at `now`.

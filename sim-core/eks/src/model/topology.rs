@@ -18,6 +18,10 @@ impl Model {
         for (service, members) in topology.services.iter_mut().zip(self.service_members()) {
             service.members = members.into_iter().map(|server| ServiceId(server as u16)).collect();
         }
+        let parameters = &self.parameters;
+        topology.tcp.syn_timeout = parameters.connection.syn_retry;
+        topology.tcp.timeout_max = parameters.network.rto_max;
+        topology.tcp.give_up = parameters.network.tcp_give_up;
         topology
     }
 }

@@ -16,7 +16,10 @@ impl Traffic {
     #[inline(never)]
     pub(super) fn call(&mut self, now: SimTime, id: TryId) {
         if self.halted(&self.tries[id]).is_some() {
-            return self.finish_calls(now, id);
+            if !self.suspend_calls(id) {
+                self.finish_calls(now, id);
+            }
+            return;
         }
         let Try { key, route, request, next_call, .. } = self.tries[id];
         let (service, source) = (self.servers[route.server.index()].service.index(), request.source);

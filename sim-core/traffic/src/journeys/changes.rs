@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use sim_kernel::{SimDuration, SimTime};
 
+use super::retransmission::Segment;
 use crate::change::{Change, Endpoint, Impairment, Node, Process};
 use crate::facts::Cause;
 use crate::ids::{GroupId, NodeId, PodId, ServerId, ServiceId, ZoneId};
@@ -149,11 +150,14 @@ impl Traffic {
             self.pools[first_pool as usize..][..self.layout.services[service.index()].calls.len()]
                 .fill(Pool::default());
             for (_, queued) in self.servers[id.index()].exit(now) {
-                self.blame(queued, silence.unwrap_or(Cause::PodKilled), SimDuration::MAX);
+                self.stall(now, queued, Segment::Response, silence.unwrap_or(Cause::PodKilled));
                 self.tries.let_go(queued);
             }
         }
         self.servers[id.index()].process = process;
+        if before == Process::Frozen || process == Process::Frozen {
+            self.follow_freeze(now, id);
+        }
         self.review(id.index());
     }
 

@@ -5,6 +5,7 @@
 
 use sim_kernel::{SimDuration, SimTime};
 
+use super::retransmission::Segment;
 use super::routing::Miss;
 use crate::change::Process;
 use crate::facts::{Cause, Symptom};
@@ -117,18 +118,19 @@ impl Traffic {
         if sender.front.is_some_and(|front| idle >= front.idle_timeout) {
             return reset(SimDuration::ZERO, Cause::IdleClosed);
         }
-        let path = self.path_of(kept.route()).map_err(Miss::Silent)?;
         let server = &self.servers[kept.route().server.index()];
-        if matches!(server.process, Process::Down | Process::Closing) {
+        let keep_alive = self.handlers[server.service.index()].keep_alive;
+        let expires = SimTime::from_nanos(kept.idle_since.as_nanos().saturating_add(keep_alive.as_nanos()));
+        let segment = Segment::RequestToPod { life: server.life, expires };
+        let path = self.path_of(kept.route()).map_err(|cause| Miss::Lost(segment, cause))?;
+        if matches!(server.process, Process::Down | Process::Closing) || kept.opened < server.closed {
             return reset(path.round_trip, Cause::PortClosed);
         }
         // The request and the server's FIN cross on the wire.
-        if self.layout.services[server.service.index()].keep_alive.is_some_and(|limit| idle + path.round_trip >= limit)
-        {
+        if now + path.round_trip >= expires {
             return reset(path.round_trip, Cause::IdleClosed);
         }
-        self.round_trip(id, path);
-        Ok(())
+        self.round_trip(now, id, path).map_err(|cause| Miss::Lost(segment, cause))
     }
 
     /// The client has opened a connection along a try's route so far.

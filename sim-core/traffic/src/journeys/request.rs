@@ -23,7 +23,8 @@ impl Traffic {
         let this = &mut self.tries[id];
         let (key, flow) = (this.key, this.request.flow);
         let sender = &mut self.senders[flow.index()];
-        (this.phase, this.deadline, this.failure.at) = (Phase::Waiting, now + sender.timeout.0, sender.service);
+        let deadline = now + sender.timeout.0;
+        (this.phase, this.deadline, this.failure.at) = (Phase::Waiting, deadline, sender.service);
         if this.request.attempt == 0 {
             this.request.window = self.flows[flow.index()].count_sent(now, self.layout.window).0;
             sender.earn();
@@ -32,21 +33,15 @@ impl Traffic {
         }
         let outcome = self.route(now, id);
         self.routed(now, id, outcome);
-        if self.tries.is_waiting(id, key) {
+        // A try whose deadline has moved has a timer of its own.
+        if self.tries.is_waiting(id, key) && self.tries[id].deadline == deadline {
             self.watch_deadline(flow, id);
         }
     }
 
-    pub(super) fn resolved(&mut self, now: SimTime, id: TryId) {
-        let outcome = self.connect_to_cluster_ip(now, id);
-        self.routed(now, id, outcome);
-    }
-
     #[inline(always)]
     fn routed(&mut self, now: SimTime, id: TryId, outcome: Result<(), Miss>) {
-        if let Some(outstanding) = self.outstanding(id) {
-            *outstanding += 1;
-        }
+        self.count_outstanding(id, 1);
         match outcome {
             Ok(()) => self.reach_pod(now, id),
             Err(miss) => self.missed(now, id, miss),
@@ -54,31 +49,14 @@ impl Traffic {
     }
 
     #[cold]
-    fn missed(&mut self, now: SimTime, id: TryId, miss: Miss) {
-        let sender = &self.senders[self.tries[id].request.flow.index()];
-        let (timeout, at) = (sender.client.timeout, sender.service);
+    pub(super) fn missed(&mut self, now: SimTime, id: TryId, miss: Miss) {
+        let at = self.senders[self.tries[id].request.flow.index()].service;
         match miss {
             Miss::Fails(after, symptom, cause) => {
                 self.blame(id, cause, after.max(TICK));
                 self.doom(now + after + self.tries[id].travel, id, Failure { symptom, cause, at });
             }
-            Miss::Silent(cause) => self.blame(id, cause, SimDuration::MAX),
-            Miss::NoBalancer(after, symptom) => {
-                // The balancer's idle time-out does not apply to a request that it never saw.
-                self.tries[id].deadline = SimTime::MAX;
-                let symptom = if after <= timeout { symptom } else { Symptom::Timeout };
-                self.doom(
-                    now + after.clamp(TICK, timeout),
-                    id,
-                    Failure { symptom, cause: Cause::BalancerUnreachable, at },
-                );
-            }
-            Miss::Resolving(after) => {
-                self.blame(id, Cause::Dns, after);
-                if now + after < self.tries[id].deadline {
-                    self.steps.schedule(now + after, Step::Resolved(id));
-                }
-            }
+            Miss::Lost(segment, cause) => self.stall(now, id, segment, cause),
         }
     }
 
@@ -98,16 +76,19 @@ impl Traffic {
     pub(super) fn answer_due(&mut self, now: SimTime, id: TryId) {
         match self.lost(&self.tries[id]) {
             None => self.answer(now, id),
-            Some(cause) => {
-                self.blame(id, cause, SimDuration::MAX);
-                self.leave_pod(id);
-            }
+            Some(cause) => self.delay_response(now, id, cause),
         }
     }
 
     /// The answer arrives. `at` may lie ahead, so nothing here may depend on the order of answers.
     fn answer(&mut self, at: SimTime, id: TryId) {
         self.leave_pod(id);
+        self.deliver(at, id);
+    }
+
+    /// The same for an answer that has left its pod.
+    #[inline(always)]
+    pub(super) fn deliver(&mut self, at: SimTime, id: TryId) {
         let Try { phase, deadline, error, .. } = self.tries[id];
         if phase != Phase::Waiting || at >= deadline {
             return;
@@ -123,7 +104,7 @@ impl Traffic {
     }
 
     /// A try that is waiting will fail at `at`, unless it times out first.
-    fn doom(&mut self, at: SimTime, id: TryId, failure: Failure) {
+    pub(super) fn doom(&mut self, at: SimTime, id: TryId, failure: Failure) {
         let this = &mut self.tries[id];
         if at < this.deadline {
             (this.phase, this.failure) = (Phase::Failing, failure);
@@ -238,18 +219,18 @@ impl Traffic {
 
     #[inline(always)]
     fn end_try(&mut self, id: TryId) {
-        if let Some(outstanding) = self.outstanding(id) {
-            *outstanding -= 1;
-        }
+        self.count_outstanding(id, -1);
         self.tries.end(id);
     }
 
-    /// The balancer's count of requests in flight at a try's target, if it keeps one.
+    /// Changes the balancer's count of requests in flight at a try's target, if it keeps one.
     #[inline(always)]
-    fn outstanding(&mut self, id: TryId) -> Option<&mut u32> {
+    pub(super) fn count_outstanding(&mut self, id: TryId, change: i32) {
         let Try { request, route, .. } = &self.tries[id];
-        let is_counted = self.senders[request.flow.index()].counts_outstanding() && route.target != Route::NO_TARGET;
-        is_counted.then(|| &mut self.targets[route.target.index()].outstanding)
+        if self.senders[request.flow.index()].counts_outstanding() && route.target != Route::NO_TARGET {
+            let outstanding = &mut self.targets[route.target.index()].outstanding;
+            *outstanding = outstanding.checked_add_signed(change).expect("a try is counted before it ends");
+        }
     }
 
     #[inline(always)]

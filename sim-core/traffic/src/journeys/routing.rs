@@ -11,6 +11,7 @@ use std::sync::Arc;
 use sim_kernel::{Draw, Purpose, SimDuration, SimTime};
 
 use super::TICK;
+use super::retransmission::Segment;
 use crate::change::Process;
 use crate::facts::{Cause, Symptom};
 use crate::ids::{FlowId, NodeId, ServerId, ServiceId, TargetId, TryId, ZoneId};
@@ -20,7 +21,7 @@ use crate::stations::fabric::Path;
 use crate::stations::pool::{Connection, Route};
 use crate::stations::sender::Front;
 use crate::stations::target_group::Backend;
-use crate::stations::tries::Try;
+use crate::stations::tries::{Try, derived};
 use crate::traffic::Traffic;
 
 pub const TARGET: Purpose = Purpose::new("traffic/target");
@@ -29,20 +30,13 @@ const PROXY: Purpose = Purpose::new("traffic/kube-proxy");
 const LOOK_UP: Purpose = Purpose::new("traffic/look-up");
 const LOSS: Purpose = Purpose::new("traffic/packet-loss");
 
-/// Linux gives up after this many retransmissions (`tcp_retries2`).
-const RETRANSMISSIONS_MAX: u32 = 15;
-
 /// Why a try does not reach a pod now.
 #[derive(Clone, Copy, Debug)]
 pub enum Miss {
     /// It fails after this time.
     Fails(SimDuration, Symptom, Cause),
-    /// It vanishes on an open connection.
-    Silent(Cause),
-    /// It does not reach the load balancer, and the client gives up after this time or its time-out.
-    NoBalancer(SimDuration, Symptom),
-    /// The name will be resolved after this time.
-    Resolving(SimDuration),
+    /// A packet is lost, and will be sent again.
+    Lost(Segment, Cause),
 }
 
 /// Why a connection is not established.
@@ -71,19 +65,19 @@ impl Traffic {
     fn look_up(&mut self, id: TryId) -> Result<(), Miss> {
         self.look_ups += 1;
         self.tries[id].travel += self.dns_time;
-        if self.dns_errors > 0.0 && self.run.draw(LOOK_UP, self.tries[id].key, 1).chance(self.dns_errors) {
+        self.query(id, 0)
+    }
+
+    /// Asks CoreDNS, after `lost` queries without an answer.
+    pub(super) fn query(&self, id: TryId, lost: u32) -> Result<(), Miss> {
+        let draw = |ordinal| self.run.draw(LOOK_UP, self.tries[id].key, 2 * u64::from(lost) + ordinal);
+        if self.dns_loss > 0.0 && draw(0).chance(self.dns_loss) {
+            return Err(Miss::Lost(Segment::Query, Cause::Dns));
+        }
+        if self.dns_errors > 0.0 && draw(1).chance(self.dns_errors) {
             return Err(Miss::Fails(SimDuration::ZERO, Symptom::NameNotResolved, Cause::Dns));
         }
-        if self.dns_loss <= 0.0 {
-            return Ok(());
-        }
-        let (timeout, attempts) = (self.layout.network.dns_timeout, u64::from(self.layout.network.dns_attempts));
-        let mut draw = self.run.draw(LOOK_UP, self.tries[id].key, 0);
-        match (0..attempts).find(|_| !draw.chance(self.dns_loss)) {
-            Some(0) => Ok(()),
-            Some(lost) => Err(Miss::Resolving((timeout * lost).max(TICK))),
-            None => Err(Miss::Fails(timeout * attempts, Symptom::NameNotResolved, Cause::Dns)),
-        }
+        Ok(())
     }
 
     #[inline(never)]
@@ -91,9 +85,7 @@ impl Traffic {
         let Try { key, request, .. } = self.tries[id];
         let server = self.endpoint_for(now, key, request.flow, request.client);
         self.tries[id].route.from = self.place_of(request.flow, request.client).0;
-        self.connect(id, server.ok_or(Unconnected::Refused(Cause::NoEndpoint)))?;
-        self.client_connected(now, id);
-        Ok(())
+        self.connect(now, id, server.ok_or(Unconnected::Refused(Cause::NoEndpoint)))
     }
 
     /// kube-proxy's choice for a new connection to a ClusterIP.
@@ -126,74 +118,81 @@ impl Traffic {
         front: Front,
         kept: Option<Connection>,
     ) -> Result<(), Miss> {
-        self.reach_balancer(now, id, front, kept)?;
-        let is_proxy = front.kind.routes_requests();
-        if is_proxy && kept.is_none() {
+        let Try { key, request, .. } = &self.tries[id];
+        self.tries[id].route.from = kept.map_or_else(
+            || self.resolve_balancer(now, *key, request.flow, request.client, front.balancer),
+            |kept| kept.route().from,
+        );
+        if kept.is_none() {
+            self.connect_to_balancer(now, id)?;
+        }
+        self.send_to_balancer(now, id, front, kept)
+    }
+
+    /// The handshake with the load balancer's address in a try's route.
+    #[inline(always)]
+    pub(super) fn connect_to_balancer(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
+        let path = self.fabric.path_to_balancer(self.tries[id].route.from);
+        path.and_then(|path| self.round_trip(now, id, path)).map_err(|cause| Miss::Lost(Segment::SynToBalancer, cause))
+    }
+
+    /// Sends a try to that address, and on from there.
+    #[inline(always)]
+    pub(super) fn send_to_balancer(
+        &mut self,
+        now: SimTime,
+        id: TryId,
+        front: Front,
+        kept: Option<Connection>,
+    ) -> Result<(), Miss> {
+        let path = self.fabric.path_to_balancer(self.tries[id].route.from);
+        path.and_then(|path| self.round_trip(now, id, path))
+            .map_err(|cause| Miss::Lost(Segment::RequestToBalancer(kept), cause))?;
+        if front.kind.routes_requests() && kept.is_none() {
             self.client_connected(now, id);
         }
+        self.forward(now, id, front, kept)
+    }
+
+    /// A load balancer passes a try on to a target.
+    #[inline(always)]
+    pub(super) fn forward(
+        &mut self,
+        now: SimTime,
+        id: TryId,
+        front: Front,
+        kept: Option<Connection>,
+    ) -> Result<(), Miss> {
+        let is_proxy = front.kind.routes_requests();
         if self.balancers[front.balancer.index()].size.as_mut().is_some_and(|size| !size.admit(now)) {
-            return Err(self.rejection(id, front, Cause::BalancerOverloaded));
+            return Err(rejection(front, kept, Cause::BalancerOverloaded));
         }
         if let Some(kept) = kept.filter(|_| !is_proxy) {
             return self.reuse(now, id, kept);
         }
-        let target = self.choose_target(now, id, front)?;
+        self.choose_target(now, id, front)?;
         if is_proxy && let Some(kept) = self.take_target_connection(now, id, front) {
             return self.reuse(now, id, kept);
         }
-        let this = &self.tries[id];
-        let server = self.pod_behind(now, this.route.from, target, &mut self.run.draw(ENDPOINT, this.key, 0));
-        self.connect(id, server)?;
-        self.tries[id].opened_behind = now;
-        if !is_proxy {
-            self.client_connected(now, id);
-        }
-        Ok(())
+        self.connect_to_target(now, id)
+    }
+
+    /// Opens a connection to the target in a try's route, and sends the try on it.
+    pub(super) fn connect_to_target(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
+        let Try { key, route, .. } = self.tries[id];
+        let server = self.pod_behind(now, route.from, route.target, &mut self.run.draw(ENDPOINT, key, 0));
+        self.connect(now, id, server)
     }
 
     #[inline(always)]
-    fn reach_balancer(&mut self, now: SimTime, id: TryId, front: Front, kept: Option<Connection>) -> Result<(), Miss> {
-        let Try { key, request, .. } = &self.tries[id];
-        let address = kept.map_or_else(
-            || self.resolve_balancer(now, *key, request.flow, request.client, front.balancer),
-            |kept| kept.route().from,
-        );
-        self.tries[id].route.from = address;
-        let Ok(path) = self.fabric.path_to_balancer(address) else {
-            let client = &self.senders[self.tries[id].request.flow.index()].client;
-            return Err(match kept {
-                Some(_) => Miss::NoBalancer(client.timeout, Symptom::Timeout),
-                None => Miss::NoBalancer(client.connect_timeout, Symptom::ConnectTimeout),
-            });
-        };
-        if kept.is_none() {
-            self.round_trip(id, path);
-        }
-        self.round_trip(id, path);
-        Ok(())
-    }
-
-    #[inline(always)]
-    fn choose_target(&mut self, now: SimTime, id: TryId, front: Front) -> Result<TargetId, Miss> {
+    fn choose_target(&mut self, now: SimTime, id: TryId, front: Front) -> Result<(), Miss> {
         let (this, group) = (&self.tries[id], front.group.index());
         let draw = || self.run.draw(TARGET, this.key, 0);
         let chosen = self.groups[group].choose(now, this.route.from, &self.layout.groups[group], &self.targets, draw);
-        let (turn, target) = chosen.ok_or_else(|| self.rejection(id, front, Cause::NoTarget))?;
+        let (turn, target) = chosen.ok_or_else(|| rejection(front, None, Cause::NoTarget))?;
         self.groups[group].take_turn(this.route.from, turn);
         self.tries[id].route.target = target;
-        Ok(target)
-    }
-
-    /// How a balancer turns a try away. AWS does not document it for an NLB; it is assumed to drop the packets.
-    #[cold]
-    fn rejection(&self, id: TryId, front: Front, cause: Cause) -> Miss {
-        match front.kind {
-            BalancerKind::Application | BalancerKind::ClassicHttp => {
-                Miss::Fails(SimDuration::ZERO, Symptom::Http503, cause)
-            }
-            BalancerKind::ClassicTcp => Miss::Fails(SimDuration::ZERO, Symptom::Reset, cause),
-            BalancerKind::Network => self.unconnected(id, Unconnected::Dropped(cause)),
-        }
+        Ok(())
     }
 
     /// The pod to which a new connection to a target leads.
@@ -234,14 +233,23 @@ impl Traffic {
 
     /// Opens a connection to a pod, and sends a try on it.
     #[inline(never)]
-    fn connect(&mut self, id: TryId, server: Result<ServerId, Unconnected>) -> Result<(), Miss> {
-        let server = server.map_err(|why| self.unconnected(id, why))?;
-        let route = Route { server, ..self.tries[id].route };
-        let path = self.handshake(route).map_err(|why| self.unconnected(id, why))?;
-        self.tries[id].route = route;
-        self.round_trip(id, path);
-        self.round_trip(id, path);
-        Ok(())
+    pub(super) fn connect(
+        &mut self,
+        now: SimTime,
+        id: TryId,
+        server: Result<ServerId, Unconnected>,
+    ) -> Result<(), Miss> {
+        let server = server.map_err(|why| self.unconnected(id, Segment::SynToNode, why))?;
+        let (route, syn) = (Route { server, ..self.tries[id].route }, Segment::SynToPod(server));
+        let path = self.handshake(route).map_err(|why| self.unconnected(id, syn, why))?;
+        self.round_trip(now, id, path).map_err(|cause| Miss::Lost(syn, cause))?;
+        let this = &mut self.tries[id];
+        (this.route, this.opened_behind) = (route, now);
+        if !self.senders[this.request.flow.index()].is_proxied() {
+            self.client_connected(now, id);
+        }
+        let request = Segment::RequestToPod { life: self.servers[server.index()].life, expires: SimTime::MAX };
+        self.round_trip(now, id, path).map_err(|cause| Miss::Lost(request, cause))
     }
 
     pub(super) fn handshake(&self, route: Route) -> Result<Path, Unconnected> {
@@ -253,18 +261,13 @@ impl Traffic {
     }
 
     #[cold]
-    fn unconnected(&self, id: TryId, why: Unconnected) -> Miss {
+    fn unconnected(&self, id: TryId, syn: Segment, why: Unconnected) -> Miss {
         let sender = &self.senders[self.tries[id].request.flow.index()];
-        match (why, sender.front) {
-            (Unconnected::Refused(cause), _) => {
+        match why {
+            Unconnected::Refused(cause) => {
                 Miss::Fails(self.layout.network.round_trip_in_zone, sender.sees(Symptom::Refused), cause)
             }
-            (Unconnected::Dropped(cause), Some(front)) if sender.is_proxied() => {
-                Miss::Fails(self.layout.balancers[front.balancer.index()].connect_timeout, Symptom::Http504, cause)
-            }
-            (Unconnected::Dropped(cause), _) => {
-                Miss::Fails(sender.client.connect_timeout, Symptom::ConnectTimeout, cause)
-            }
+            Unconnected::Dropped(cause) => Miss::Lost(syn, cause),
         }
     }
 
@@ -284,26 +287,40 @@ impl Traffic {
         if server.link.loss >= 1.0 { Err(Cause::Network) } else { Ok(path.then(server.link)) }
     }
 
-    /// Adds a round trip to a try's time on the network.
+    /// Adds a round trip to a try's time on the network, unless it loses a packet.
     #[inline(always)]
-    pub(super) fn round_trip(&mut self, id: TryId, path: Path) {
+    pub(super) fn round_trip(&mut self, now: SimTime, id: TryId, path: Path) -> Result<(), Cause> {
         let request = &self.tries[id].request;
         let is_call = self.senders[request.flow.index()].is_call;
         let path = if is_call { path.then(self.servers[request.client as usize].link) } else { path };
-        let time =
-            if path.loss > 0.0 { path.round_trip + self.retransmissions(id, path.loss) } else { path.round_trip };
-        self.tries[id].travel += time;
-        if time > self.fabric.usual_round_trip {
-            self.blame(id, Cause::Network, time);
+        if path.loss > 0.0 && self.loses_packet(now, id, path) {
+            return Err(Cause::Network);
         }
+        self.tries[id].travel += path.round_trip;
+        if path.round_trip > self.fabric.usual_round_trip {
+            self.blame(id, Cause::Network, path.round_trip);
+        }
+        Ok(())
     }
 
-    /// The time that lost packets add to a round trip: at least a tick, so that the next one has a draw of its own.
+    /// Each draw adds a tick to the try's time on the network, so that the next one is independent of it.
     #[cold]
-    fn retransmissions(&self, id: TryId, loss: f64) -> SimDuration {
-        let mut draw = self.run.draw(LOSS, self.tries[id].key, self.tries[id].travel.as_nanos());
-        let lost = (0..RETRANSMISSIONS_MAX).take_while(|_| draw.chance(loss)).count();
-        self.layout.network.retransmission * ((1 << lost) - 1) + TICK
+    pub(super) fn loses_packet(&mut self, now: SimTime, id: TryId, path: Path) -> bool {
+        let this = &mut self.tries[id];
+        this.travel += TICK;
+        self.run.draw(LOSS, derived(this.key, this.travel.as_nanos()), now.as_nanos()).chance(path.loss)
+    }
+}
+
+/// How a balancer turns a try away. AWS does not document it for an NLB; it is assumed to drop the packets.
+#[cold]
+fn rejection(front: Front, kept: Option<Connection>, cause: Cause) -> Miss {
+    match front.kind {
+        BalancerKind::Application | BalancerKind::ClassicHttp => {
+            Miss::Fails(SimDuration::ZERO, Symptom::Http503, cause)
+        }
+        BalancerKind::ClassicTcp => Miss::Fails(SimDuration::ZERO, Symptom::Reset, cause),
+        BalancerKind::Network => Miss::Lost(Segment::AtBalancer(kept), cause),
     }
 }
 

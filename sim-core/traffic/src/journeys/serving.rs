@@ -10,6 +10,7 @@ use super::Step;
 use crate::change::Process;
 use crate::facts::{Cause, Failure, Symptom};
 use crate::ids::{ServerId, TryId};
+use crate::stations::fabric::Path;
 use crate::stations::service::Work;
 use crate::stations::tries::{Phase, Try};
 use crate::traffic::Traffic;
@@ -23,7 +24,7 @@ impl Traffic {
         let server_id = this.route.server;
         let server = &mut self.servers[server_id.index()];
         if server.process == Process::Frozen {
-            return self.blame(id, Cause::PodFrozen, SimDuration::MAX);
+            return self.reach_frozen_pod(now, id);
         }
         (this.is_held, this.life, this.first_pool) = (true, server.life, server.first_pool);
         server.in_flight += 1;
@@ -46,7 +47,7 @@ impl Traffic {
     }
 
     #[inline(always)]
-    fn count_accepted(&mut self, id: TryId) {
+    pub(super) fn count_accepted(&mut self, id: TryId) {
         let route = self.tries[id].route;
         let server = &mut self.servers[route.server.index()];
         server.accepted += 1;
@@ -118,7 +119,7 @@ impl Traffic {
         self.wake_at(self.servers[id.index()].workers.first_end(), id);
     }
 
-    fn wake_at(&mut self, at: SimTime, id: ServerId) {
+    pub(super) fn wake_at(&mut self, at: SimTime, id: ServerId) {
         let server = &mut self.servers[id.index()];
         if at < server.wake {
             server.wake = at;
@@ -133,7 +134,8 @@ impl Traffic {
         }
         self.serve_queue(now, id);
         self.servers[id.index()].wake = SimTime::MAX;
-        if !self.servers[id.index()].queue.is_empty() {
+        let server = &self.servers[id.index()];
+        if !server.queue.is_empty() && server.process != Process::Frozen {
             self.wake_at_first_end(id);
         }
     }
@@ -146,6 +148,9 @@ impl Traffic {
     }
 
     fn serve_queue(&mut self, now: SimTime, server: ServerId) {
+        if self.servers[server.index()].process == Process::Frozen {
+            return;
+        }
         let drops_abandoned = self.handlers[self.servers[server.index()].service.index()].drops_abandoned;
         while let Some(&(since, id)) = self.servers[server.index()].queue.front()
             && self.servers[server.index()].workers.take(now)
@@ -187,8 +192,21 @@ impl Traffic {
 
     #[cold]
     fn lost_by_change(&self, this: &Try) -> Option<Cause> {
-        let front = self.senders[this.request.flow.index()].front;
-        let cut_off = front.and_then(|_| self.fabric.path_to_balancer(this.route.from).err());
-        cut_off.or(self.halted(this)).or(self.path_of(this.route).err())
+        match self.path_back(this) {
+            Err(Cause::BalancerUnreachable) => Some(Cause::BalancerUnreachable),
+            path => self.halted(this).or(path.err()),
+        }
+    }
+
+    /// The path from a try's pod all the way to its client, or why packets vanish on it.
+    pub(super) fn path_back(&self, this: &Try) -> Result<Path, Cause> {
+        let sender = &self.senders[this.request.flow.index()];
+        let last_leg = match sender.front {
+            Some(_) => self.fabric.path_to_balancer(this.route.from)?,
+            None if sender.is_call => self.servers[this.request.client as usize].link,
+            None => Path::default(),
+        };
+        let path = self.path_of(this.route)?;
+        if last_leg.loss >= 1.0 { Err(Cause::Network) } else { Ok(path.then(last_leg)) }
     }
 }

@@ -72,6 +72,17 @@ pub struct Try {
 
 const _: () = assert!(size_of::<Try>() == 128);
 
+impl Try {
+    /// Whether its request was sent, and has neither been answered nor failed for good.
+    pub fn is_open(&self) -> bool {
+        match self.phase {
+            Phase::Unsent => self.request.attempt > 0,
+            Phase::Waiting | Phase::Failing => true,
+            Phase::Ended => false,
+        }
+    }
+}
+
 #[derive(Clone, Debug, Default)]
 pub struct Tries {
     slots: Vec<Try>,

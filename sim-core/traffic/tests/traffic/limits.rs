@@ -37,6 +37,6 @@ fn absurd_times_end_in_time_outs() {
     traffic
         .change(at(1), Change::ServiceImpaired(ServiceId(0), Impairment { slowdown: f64::INFINITY, errors: f64::NAN }));
     traffic.change(at(1), Change::Link { from: None, to: ZoneId(0), delay: SimDuration::MAX, loss: 0.999 });
-    let counts = total(&mut traffic, 260);
+    let counts: Counts = traffic.at(at(270)).flows()[0].windows[..200].iter().sum();
     assert_eq!((counts.answered(), counts.failed()), (0, 200 * 120));
 }

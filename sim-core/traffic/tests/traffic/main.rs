@@ -5,6 +5,7 @@ mod balancers;
 mod clients;
 mod exactness;
 mod in_cluster;
+mod interruptions;
 mod limits;
 mod rig;
 mod servers;

@@ -1,0 +1,45 @@
+//! The end of a run: requests that are still open finish or fail, so that none is left out of the results.
+
+use sim_kernel::{SimDuration, SimTime};
+
+use crate::facts::{Failure, Flow, Loss, Symptom};
+use crate::stations::tries::Phase;
+use crate::traffic::Traffic;
+
+/// A request that is still open this long after the end counts as timed out.
+const DRAIN_MAX: SimDuration = SimDuration::from_secs(2 * 3600);
+
+impl Traffic {
+    /// The flows once every request and call that is open at `now` has been answered or has failed. Pods, nodes and
+    /// the network stay as they are, and no source sends a new request. This traffic itself stays at `now`.
+    pub fn drained_flows(&mut self, now: SimTime) -> Vec<Flow> {
+        if self.at(now).in_flight() == 0 {
+            return self.flows.clone();
+        }
+        let mut rest = self.clone();
+        rest.is_draining = true;
+        for arrivals in &mut rest.arrivals {
+            arrivals.set_rate(now, arrivals.curve, 0.0);
+        }
+        let mut waited = SimDuration::from_millis(100);
+        while rest.at(now + waited).in_flight() > 0 && waited < DRAIN_MAX {
+            waited = (waited * 2).min(DRAIN_MAX);
+        }
+        rest.time_out_all();
+        rest.flows
+    }
+
+    fn time_out_all(&mut self) {
+        for (_, this) in self.tries.iter().filter(|(_, this)| this.is_open()) {
+            let at = self.senders[this.request.flow.index()].service;
+            let failure = match this.phase {
+                Phase::Failing => this.failure,
+                Phase::Waiting => Failure { symptom: Symptom::Timeout, ..this.failure },
+                _ => Failure { symptom: Symptom::Timeout, at, ..this.failure },
+            };
+            let (request, sent) = (this.request, this.request.sent);
+            let counts = &mut self.flows[request.flow.index()].windows[request.window as usize];
+            counts.lose(Loss { failure, count: 1, first: sent, last: sent });
+        }
+    }
+}

@@ -1,0 +1,268 @@
+//! A lost packet is sent again, and meets the network and the pod as they are then.
+//!
+//! | lost | sent again after | until |
+//! | --- | --- | --- |
+//! | DNS query | the resolver's timeout | its attempts are used up |
+//! | SYN | 1, 2, 4 ... s | the connect timeout, or `tcp_syn_retries` |
+//! | request, response | 0.2, 0.4, 0.8 ... s | the try's timeout, or `tcp_retries2` |
+//!
+//! A retransmission goes where the first packet went: conntrack and an NLB's flow table keep their choice.
+
+use std::collections::BTreeMap;
+
+use sim_kernel::{SimDuration, SimTime};
+
+use super::routing::Miss;
+use super::{Step, TICK};
+use crate::change::Process;
+use crate::facts::{Cause, Failure, Symptom};
+use crate::ids::{ServerId, TryId};
+use crate::stations::pool::Connection;
+use crate::stations::sender::Front;
+use crate::stations::tries::Phase;
+use crate::traffic::Traffic;
+
+/// A packet that was lost, with what is needed to continue from there.
+#[derive(Clone, Copy, Debug)]
+pub enum Segment {
+    /// A query to CoreDNS.
+    Query,
+    /// The client's SYN to the load balancer's address in the try's route.
+    SynToBalancer,
+    /// The request to that address, on a reused connection or a new one.
+    RequestToBalancer(Option<Connection>),
+    /// A packet that an NLB has dropped, for lack of capacity or targets.
+    AtBalancer(Option<Connection>),
+    /// A SYN to the node port of the try's target. kube-proxy has not chosen a pod.
+    SynToNode,
+    SynToPod(ServerId),
+    /// The request to the pod in the try's route. The connection belongs to this `life` of its process, which closes it
+    /// as idle at `expires`.
+    RequestToPod {
+        life: u16,
+        expires: SimTime,
+    },
+    /// The pod's response, or the FIN of a process that ended before it had one.
+    Response,
+}
+
+impl Segment {
+    fn is_syn(self) -> bool {
+        matches!(self, Self::SynToBalancer | Self::AtBalancer(None) | Self::SynToNode | Self::SynToPod(_))
+    }
+
+    fn is_before_balancer(self) -> bool {
+        matches!(self, Self::SynToBalancer | Self::RequestToBalancer(_))
+    }
+}
+
+/// A segment that has not arrived yet.
+#[derive(Clone, Copy, Debug)]
+struct Stall {
+    segment: Segment,
+    /// When and why it was first lost.
+    since: SimTime,
+    cause: Cause,
+    losses: u32,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Timer {
+    Retransmit(Stall),
+    /// A deadline that differs from that of the flow's other tries.
+    Deadline(Symptom),
+}
+
+/// The timers of stalled tries, by time and by the try's key. A try may have ended before its timer.
+#[derive(Clone, Debug, Default)]
+pub struct Timers(BTreeMap<(SimTime, u64), (TryId, Timer)>);
+
+impl Traffic {
+    /// A segment of a try is lost for the first time.
+    #[cold]
+    pub(super) fn stall(&mut self, now: SimTime, id: TryId, segment: Segment, cause: Cause) {
+        if self.tries[id].phase != Phase::Waiting {
+            return;
+        }
+        let sender = &self.senders[self.tries[id].request.flow.index()];
+        if segment.is_before_balancer() && sender.client.timeout > sender.timeout.0 {
+            // The balancer's idle timeout does not apply to a request that it has not seen.
+            self.set_deadline(id, now + sender.client.timeout, Symptom::Timeout);
+        }
+        self.back_off(now, id, Stall { segment, since: now, cause, losses: 1 }, cause);
+    }
+
+    /// Handles the timers that are due.
+    #[cold]
+    pub(super) fn run_timers(&mut self, now: SimTime) {
+        while let Some(entry) = self.timers.0.first_entry().filter(|entry| entry.key().0 <= now) {
+            let ((_, key), (id, timer)) = entry.remove_entry();
+            if !self.tries.is_waiting(id, key) {
+                continue;
+            }
+            match timer {
+                Timer::Retransmit(stall) => self.retransmit(now, id, stall),
+                Timer::Deadline(symptom) => {
+                    self.tries[id].failure.symptom = symptom;
+                    self.fail(now, id);
+                }
+            }
+        }
+    }
+
+    fn set_timer(&mut self, at: SimTime, id: TryId, timer: Timer) {
+        self.timers.0.insert((at, self.tries[id].key), (id, timer));
+        self.steps.schedule(at, Step::Timers);
+    }
+
+    fn set_deadline(&mut self, id: TryId, at: SimTime, symptom: Symptom) {
+        self.tries[id].deadline = at;
+        self.set_timer(at, id, Timer::Deadline(symptom));
+    }
+
+    /// Schedules the next retransmission, or else the failure. `latest` is the cause of the last loss.
+    fn back_off(&mut self, now: SimTime, id: TryId, stall: Stall, latest: Cause) {
+        let network = &self.layout.network;
+        let delay = match stall.segment {
+            Segment::Query => network.dns_timeout.max(TICK),
+            segment if segment.is_syn() => self.tcp.backoff(self.tcp.syn_timeout, stall.losses),
+            _ => self.tcp.backoff(network.retransmission, stall.losses),
+        };
+        let (limit, symptom) = self.patience(id, stall.segment);
+        let waited = now + delay - stall.since;
+        // The address of a pod that is gone never answers again, which saves trying.
+        let is_hopeless = latest == Cause::PodGone && stall.segment.is_syn();
+        if waited < limit && !is_hopeless {
+            self.blame(id, stall.cause, waited);
+            if now + delay < self.tries[id].deadline {
+                self.set_timer(now + delay, id, Timer::Retransmit(stall));
+            }
+            return;
+        }
+        self.blame(id, stall.cause, limit.max(TICK));
+        // When the pod's kernel gives up on a response, the client is not told.
+        if !matches!(stall.segment, Segment::Response) {
+            let at = self.senders[self.tries[id].request.flow.index()].service;
+            let due = (stall.since + limit).max(now) + self.tries[id].travel;
+            self.doom(due, id, Failure { symptom, cause: stall.cause, at });
+        }
+    }
+
+    /// How long a segment is sent again, and what the client sees after that.
+    fn patience(&self, id: TryId, segment: Segment) -> (SimDuration, Symptom) {
+        let sender = &self.senders[self.tries[id].request.flow.index()];
+        let proxy = sender.front.filter(|_| sender.is_proxied() && !segment.is_before_balancer());
+        let network = &self.layout.network;
+        match (segment, proxy) {
+            (Segment::Query, _) => {
+                (network.dns_timeout.max(TICK) * u64::from(network.dns_attempts), Symptom::NameNotResolved)
+            }
+            (_, Some(front)) if segment.is_syn() => {
+                let timeout = self.layout.balancers[front.balancer.index()].connect_timeout;
+                (timeout.min(self.tcp.connect_limit()), Symptom::Http504)
+            }
+            (_, None) if segment.is_syn() => {
+                (sender.client.connect_timeout.min(self.tcp.connect_limit()), Symptom::ConnectTimeout)
+            }
+            (_, Some(_)) => (self.tcp.give_up, Symptom::Http504),
+            (_, None) => (self.tcp.give_up, Symptom::Timeout),
+        }
+    }
+
+    fn retransmit(&mut self, now: SimTime, id: TryId, stall: Stall) {
+        // Routing may choose a target only now, so the try is counted again afterwards.
+        self.count_outstanding(id, -1);
+        let outcome = self.send_again(now, id, stall);
+        self.count_outstanding(id, 1);
+        let is_before_balancer = matches!(outcome, Err(Miss::Lost(segment, _)) if segment.is_before_balancer());
+        if stall.segment.is_before_balancer() && !is_before_balancer {
+            let (timeout, symptom) = self.senders[self.tries[id].request.flow.index()].timeout;
+            if now + timeout < self.tries[id].deadline {
+                self.set_deadline(id, now + timeout, symptom);
+            }
+        }
+        match outcome {
+            Ok(()) if matches!(stall.segment, Segment::Response) => self.deliver(now, id),
+            Ok(()) => self.reach_pod(now, id),
+            Err(Miss::Lost(segment, cause)) => {
+                let next = match self.shares_timer(id, stall.segment, segment) {
+                    true => Stall { segment, losses: stall.losses + 1, ..stall },
+                    false => Stall { segment, since: now, cause, losses: 1 },
+                };
+                self.back_off(now, id, next, cause);
+            }
+            Err(miss) => self.missed(now, id, miss),
+        }
+    }
+
+    /// Whether two losses are those of one packet. A layer 4 balancer forwards the client's own SYN.
+    fn shares_timer(&self, id: TryId, before: Segment, after: Segment) -> bool {
+        let is_proxied = self.senders[self.tries[id].request.flow.index()].is_proxied();
+        let is_same_connection = !is_proxied || before.is_before_balancer() == after.is_before_balancer();
+        std::mem::discriminant(&before) == std::mem::discriminant(&after)
+            || before.is_syn() && after.is_syn() && is_same_connection
+    }
+
+    fn send_again(&mut self, now: SimTime, id: TryId, stall: Stall) -> Result<(), Miss> {
+        match stall.segment {
+            Segment::Query => {
+                self.query(id, stall.losses)?;
+                self.connect_to_cluster_ip(now, id)
+            }
+            Segment::SynToBalancer => {
+                self.connect_to_balancer(now, id)?;
+                self.send_to_balancer(now, id, self.front_of(id), None)
+            }
+            Segment::RequestToBalancer(kept) => self.send_to_balancer(now, id, self.front_of(id), kept),
+            Segment::AtBalancer(kept) => self.forward(now, id, self.front_of(id), kept),
+            Segment::SynToNode => self.connect_to_target(now, id),
+            Segment::SynToPod(server) => self.connect(now, id, Ok(server)),
+            Segment::RequestToPod { life, expires } => self.send_request_again(now, id, life, expires),
+            Segment::Response => self.send_response_again(now, id),
+        }
+    }
+
+    fn front_of(&self, id: TryId) -> Front {
+        self.senders[self.tries[id].request.flow.index()].front.expect("the try was sent to a load balancer")
+    }
+
+    fn send_request_again(&mut self, now: SimTime, id: TryId, life: u16, expires: SimTime) -> Result<(), Miss> {
+        let (segment, route) = (Segment::RequestToPod { life, expires }, self.tries[id].route);
+        let lost = |cause| Miss::Lost(segment, cause);
+        self.check_life(id, life, segment)?;
+        let path = self.path_of(route).map_err(lost)?;
+        let process = self.servers[route.server.index()].process;
+        match process {
+            Process::Down | Process::Closing => Err(self.connection_reset(id, Cause::PortClosed)),
+            Process::Frozen if self.is_queue_full(now, route.server) => Err(lost(Cause::PodFrozen)),
+            Process::Serving if now >= expires => Err(self.connection_reset(id, Cause::IdleClosed)),
+            _ => self.round_trip(now, id, path).map_err(lost),
+        }
+    }
+
+    fn send_response_again(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
+        let lost = |cause| Miss::Lost(Segment::Response, cause);
+        self.check_life(id, self.tries[id].life, Segment::Response)?;
+        let path = self.path_back(&self.tries[id]).map_err(lost)?;
+        if self.loses_packet(now, id, path) { Err(lost(Cause::Network)) } else { Ok(()) }
+    }
+
+    /// A connection whose process has ended during the interruption is reset once packets get through again.
+    fn check_life(&self, id: TryId, life: u16, segment: Segment) -> Result<(), Miss> {
+        let route = self.tries[id].route;
+        let server = &self.servers[route.server.index()];
+        if server.life == life {
+            return Ok(());
+        }
+        Err(match self.path_of(route) {
+            Err(Cause::PodGone) if server.link.loss >= 1.0 => Miss::Lost(segment, Cause::Network),
+            Ok(_) | Err(Cause::PodGone) => self.connection_reset(id, Cause::PodKilled),
+            Err(cause) => Miss::Lost(segment, cause),
+        })
+    }
+
+    fn connection_reset(&self, id: TryId, cause: Cause) -> Miss {
+        let sender = &self.senders[self.tries[id].request.flow.index()];
+        Miss::Fails(SimDuration::ZERO, sender.sees(Symptom::Reset), cause)
+    }
+}

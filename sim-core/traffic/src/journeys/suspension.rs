@@ -1,0 +1,94 @@
+//! A pod that cannot work for a while: its process is frozen, or its node is cut off.
+//!
+//! The kernel of a frozen pod accepts requests until the queue is full, and drops further ones, which TCP retransmits.
+//! Work in flight ends at its own time or when the pod resumes, whichever is later.
+
+use std::collections::BTreeMap;
+
+use sim_kernel::{SimDuration, SimTime};
+
+use super::Step;
+use super::retransmission::Segment;
+use crate::change::Process;
+use crate::facts::Cause;
+use crate::ids::{ServerId, TryId};
+use crate::traffic::Traffic;
+
+/// The steps that wait for a pod to resume, by the pod and the life of its process.
+#[derive(Clone, Debug, Default)]
+pub struct Suspended(BTreeMap<(ServerId, u16), Vec<Step>>);
+
+impl Traffic {
+    #[cold]
+    pub(super) fn reach_frozen_pod(&mut self, now: SimTime, id: TryId) {
+        let server_id = self.tries[id].route.server;
+        if self.is_queue_full(now, server_id) {
+            let segment = Segment::RequestToPod { life: self.servers[server_id.index()].life, expires: SimTime::MAX };
+            return self.stall(now, id, segment, Cause::PodFrozen);
+        }
+        let (this, server) = (&mut self.tries[id], &mut self.servers[server_id.index()]);
+        (this.is_held, this.life, this.first_pool) = (true, server.life, server.first_pool);
+        server.in_flight += 1;
+        server.queue.push_back((now, id));
+        self.count_accepted(id);
+        self.blame(id, Cause::PodFrozen, SimDuration::MAX);
+    }
+
+    pub(super) fn is_queue_full(&mut self, now: SimTime, id: ServerId) -> bool {
+        let server = &mut self.servers[id.index()];
+        server.waiting(now).0 >= self.layout.services[server.service.index()].queue as usize
+    }
+
+    /// A pod's process has been frozen, or has resumed.
+    pub(super) fn follow_freeze(&mut self, now: SimTime, id: ServerId) {
+        let server = &self.servers[id.index()];
+        if server.process == Process::Frozen {
+            for (_, queued) in server.queue.clone() {
+                self.blame(queued, Cause::PodFrozen, SimDuration::MAX);
+            }
+        } else if !server.queue.is_empty() {
+            self.wake_at(now, id);
+        }
+    }
+
+    /// Postpones a try's next call while its pod cannot make it. Returns whether it did.
+    #[cold]
+    pub(super) fn suspend_calls(&mut self, id: TryId) -> bool {
+        self.suspend(id, Step::Call(id))
+    }
+
+    /// The response to a try is due, and cannot reach the client now.
+    #[cold]
+    pub(super) fn delay_response(&mut self, now: SimTime, id: TryId, cause: Cause) {
+        let is_frozen = self.servers[self.tries[id].route.server.index()].process == Process::Frozen;
+        if !(is_frozen && self.suspend(id, Step::Answer(id))) {
+            self.stall(now, id, Segment::Response, cause);
+            self.leave_pod(id);
+        }
+    }
+
+    fn suspend(&mut self, id: TryId, step: Step) -> bool {
+        let pod = (self.tries[id].route.server, self.tries[id].life);
+        let Some(cause) = self.suspension(pod) else { return false };
+        self.blame(id, cause, SimDuration::MAX);
+        self.suspended.0.entry(pod).or_default().push(step);
+        true
+    }
+
+    /// Why a process that still exists cannot go on.
+    fn suspension(&self, (id, life): (ServerId, u16)) -> Option<Cause> {
+        let server = &self.servers[id.index()];
+        let frozen = (server.process == Process::Frozen).then_some(Cause::PodFrozen);
+        self.fabric.path_to_node(server.zone, server.node).err().or(frozen).filter(|_| server.life == life)
+    }
+
+    /// After a change, continues the work of the processes that have resumed or ended.
+    pub(crate) fn resume_pods(&mut self, now: SimTime) {
+        let resumed: Vec<_> = self.suspended.0.keys().copied().filter(|&pod| self.suspension(pod).is_none()).collect();
+        for pod in resumed {
+            for step in self.suspended.0.remove(&pod).unwrap_or_default() {
+                self.steps.schedule(now, step);
+            }
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! The kernel's retransmission timers.
+
+use sim_kernel::SimDuration;
+
+/// How TCP retransmits, apart from its first timeout for data, which is [`Network::retransmission`](crate::Network).
+/// The default values are those of Linux.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Tcp {
+    /// The delay before the first retransmission of a SYN; it doubles with each further one (`TCP_TIMEOUT_INIT`).
+    pub syn_timeout: SimDuration,
+    /// How often a SYN is retransmitted (`tcp_syn_retries`).
+    pub syn_retries: u8,
+    /// The longest delay between two retransmissions (`TCP_RTO_MAX`).
+    pub timeout_max: SimDuration,
+    /// How long unacknowledged data is retransmitted before the connection is aborted (`tcp_retries2`).
+    pub give_up: SimDuration,
+}
+
+impl Default for Tcp {
+    fn default() -> Self {
+        Self {
+            syn_timeout: SimDuration::from_secs(1),
+            syn_retries: 6,
+            timeout_max: SimDuration::from_secs(120),
+            give_up: SimDuration::from_secs(924),
+        }
+    }
+}
+
+impl Tcp {
+    /// The delay after a segment has been lost `losses` times, from 1. It doubles from `first` on, as in Linux's
+    /// `tcp_retransmit_timer`, and is at least one jiffy.
+    pub(crate) fn backoff(&self, first: SimDuration, losses: u32) -> SimDuration {
+        let jiffy = SimDuration::from_millis(1);
+        let doubled = first.max(jiffy).as_nanos().saturating_mul(1 << (losses - 1).min(63));
+        SimDuration::from_nanos(doubled).min(self.timeout_max).max(jiffy)
+    }
+
+    /// How long `connect` waits for an answer to its SYNs.
+    pub(crate) fn connect_limit(&self) -> SimDuration {
+        let delays = (0..=u32::from(self.syn_retries)).map(|retry| self.backoff(self.syn_timeout, retry + 1));
+        SimDuration::from_nanos(delays.map(SimDuration::as_nanos).fold(0, u64::saturating_add))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn linux_gives_up_connecting_after_127_seconds() {
+        assert_eq!(Tcp::default().connect_limit(), SimDuration::from_secs(127));
+    }
+}

@@ -1,0 +1,172 @@
+//! A short interruption delays requests, and requests that are open at the end are counted.
+
+use sim_kernel::{Draw, Law, Purpose, RunKey, SimTime};
+use sim_traffic::*;
+
+use crate::rig::*;
+
+const POD: PodId = PodId(0);
+
+fn pick<T: Clone>(draw: &mut Draw, options: &[T]) -> T {
+    options[draw.below(options.len() as u64) as usize].clone()
+}
+
+fn partition(loss: f64) -> Change {
+    Change::PodLink { pod: POD, delay: ms(0), loss }
+}
+
+/// Two lightly loaded tiers behind any entry, whose shortest timeout is 10 s.
+fn any_layout(draw: &mut Draw) -> Layout {
+    use BalancerKind::*;
+    let target_type = pick(draw, &[TargetType::Ip, TargetType::Instance, TargetType::InstanceLocal]);
+    let kind = pick(draw, &[None, Some(Application), Some(Network), Some(ClassicTcp), Some(ClassicHttp)]);
+    let mut layout = kind.map_or_else(cluster_ip, |kind| behind(kind, target_type));
+    let all = [Connections::PerRequest, POOLED, Connections::Multiplexed { dead_after: secs(900) }];
+    let mut client = |timeout| Client { timeout, connect_timeout: secs(20), connections: pick(draw, &all), ..CLIENT };
+    layout.sources[0].client = client(secs(70));
+    let caller = client(secs(30));
+    layout.sources[0].load = steady(20.0, true);
+    layout.services[0].service_time = Law::exponential(0.1);
+    layout.services[0].holds_worker = draw.chance(0.5);
+    layout
+        .groups
+        .iter_mut()
+        .for_each(|group| group.algorithm = pick(draw, &[Algorithm::LeastOutstanding, Algorithm::Random]));
+    add_tier(&mut layout, caller);
+    layout
+}
+
+/// The changes that begin and end an interruption.
+fn any_interruption(draw: &mut Draw) -> [Change; 2] {
+    let number = draw.below(6) as u32;
+    let (pod, zone, share) = (PodId(number), node(number).zone, pick(draw, &[0.5, 0.9, 1.0]));
+    let from = pick(draw, &[None, Some(ZoneId(0)), Some(ZoneId(1))]);
+    let all = [
+        [share, 0.0].map(|loss| Change::PodLink { pod, delay: ms(0), loss }),
+        [share, 0.0].map(|loss| Change::Link { from, to: zone, delay: ms(0), loss }),
+        [share, 0.0].map(|loss| Change::Dns { loss, time: ms(0) }),
+        [false, true].map(|reachable| Change::Node(NodeId(number), Node { reachable, ..node(number) })),
+        [true, false].map(|dark| Change::Zone { zone, dark }),
+        [Process::Frozen, Process::Serving].map(|process| Change::Process(pod, process)),
+    ];
+    pick(draw, &all)
+}
+
+#[test]
+fn an_interruption_much_shorter_than_every_timeout_fails_no_request() {
+    for seed in 0..600 {
+        let mut draw = RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0);
+        let mut traffic = start(any_layout(&mut draw), 3);
+        let [begins, ends] = any_interruption(&mut draw);
+        traffic.change(at(3), begins.clone());
+        traffic.change(at(3) + draw.part_of(secs(3)), ends);
+        let [requests, calls] = [0, 1].map(|flow| traffic.drained_flows(at(7))[flow].total());
+        assert_eq!(failures(&requests), [], "seed {seed}: {begins:?}");
+        assert_eq!((requests.answered(), calls.answered()), (requests.sent, requests.sent), "seed {seed}: {begins:?}");
+    }
+}
+
+/// One client, which sends a request just before 1 s and another at 10 s, to one pod.
+fn two_requests(mut layout: Layout, client: Client) -> Traffic {
+    let second = [(ms(9999), 0.0), (ms(9999), 1000.0), (secs(10), 1000.0), (secs(10), 0.0)];
+    let rates = [(ms(999), 0.0), (ms(999), 1000.0), (secs(1), 1000.0), (secs(1), 0.0)].into_iter().chain(second);
+    layout.sources[0].load = Load::Open { rates: rates.collect(), period: None, poisson: false };
+    (layout.sources[0].clients, layout.sources[0].client) = (1, client);
+    start(layout, 1)
+}
+
+/// The counts of the second request.
+fn second_request(traffic: &mut Traffic, second: u64) -> Counts {
+    traffic.at(at(second)).flows()[0].windows[9].clone()
+}
+
+#[test]
+fn syns_are_retransmitted_after_1_3_and_7_seconds_and_data_from_200_ms_on() {
+    for (connections, heals_ms, latency_ms) in [
+        (Connections::PerRequest, 500, 1000),
+        (Connections::PerRequest, 1500, 3000),
+        (Connections::PerRequest, 3500, 7000),
+        (POOLED, 100, 200),
+        (POOLED, 500, 600),
+        (POOLED, 3500, 6200),
+    ] {
+        let mut traffic = two_requests(cluster_ip(), Client { connections, connect_timeout: secs(30), ..CLIENT });
+        traffic.change(at(5), partition(1.0));
+        traffic.change(at(10) + ms(heals_ms), partition(0.0));
+        let latency = second_request(&mut traffic, 30).latencies.mean().unwrap();
+        assert_within(latency, ms(latency_ms + 10)..=ms(latency_ms + 12));
+    }
+}
+
+#[test]
+fn the_kernel_gives_up_before_a_client_that_waits_for_an_hour() {
+    for (connections, seconds, symptom) in
+        [(Connections::PerRequest, 127, Symptom::ConnectTimeout), (POOLED, 924, Symptom::Timeout)]
+    {
+        let client = Client { connections, timeout: secs(3600), connect_timeout: secs(3600), ..CLIENT };
+        let mut traffic = two_requests(cluster_ip(), client);
+        traffic.change(at(5), partition(1.0));
+        assert_eq!(second_request(&mut traffic, 10 + seconds - 1).failed(), 0);
+        assert_eq!(failures(&second_request(&mut traffic, 10 + seconds + 1)), [(symptom, Cause::Network)]);
+    }
+}
+
+#[test]
+fn a_balancers_idle_timeout_starts_when_it_gets_the_request() {
+    let outside = |loss| (0..3).map(move |zone| Change::Link { from: None, to: ZoneId(zone), delay: ms(0), loss });
+    let mut traffic = two_requests(alb(), Client { connections: POOLED, timeout: secs(600), ..CLIENT });
+    tell(&mut traffic, 5, outside(1.0).chain([Change::Process(POD, Process::Frozen)]));
+    tell(&mut traffic, 100, outside(0.0));
+    // The ninth retransmission gets through, 102.2 s after the request.
+    assert_eq!(second_request(&mut traffic, 172).failed(), 0);
+    assert_eq!(second_request(&mut traffic, 173).losses[0].failure.symptom, Symptom::Http504);
+}
+
+#[test]
+fn a_process_that_restarts_during_a_partition_resets_the_connection_afterwards() {
+    // The request is lost on its way to the pod, or is in the pod when the partition begins.
+    for begins in [at(5), at(10) + ms(1)] {
+        let mut traffic = two_requests(cluster_ip(), Client { connections: POOLED, ..CLIENT });
+        traffic.change(begins, partition(1.0));
+        tell(&mut traffic, 11, [Process::Down, Process::Serving].map(|process| Change::Process(POD, process)));
+        assert_eq!(second_request(&mut traffic, 12).failed(), 0);
+        traffic.change(at(12), partition(0.0));
+        assert_eq!(failures(&second_request(&mut traffic, 14)), [(Symptom::Reset, Cause::PodKilled)]);
+    }
+}
+
+#[test]
+fn a_frozen_process_answers_nothing_until_it_resumes_and_then_everything() {
+    // 360 requests arrive meanwhile. The queue takes 100, and the others are retransmitted.
+    let mut traffic = start(cluster_ip(), 1);
+    traffic.change(at(5), Change::Process(POD, Process::Frozen));
+    assert_eq!(total(&mut traffic, 5).answered(), total(&mut traffic, 8).answered());
+    assert_within(traffic.at(at(8)).pod(POD).unwrap().in_flight, 101..=102);
+    traffic.change(at(8), Change::Process(POD, Process::Serving));
+    let counts = traffic.drained_flows(at(10))[0].total();
+    assert_eq!((counts.sent, counts.answered()), (1200, 1200));
+    assert_within(counts.latencies.quantile(0.99).unwrap(), ms(2800)..=ms(3100));
+}
+
+#[test]
+fn requests_that_are_open_at_the_end_time_out_if_the_service_hangs() {
+    let users = Load::Closed { think: Law::constant(0.1), pace: ms(1) };
+    for (load, open) in [(steady(120.0, false), 600..=602), (users, 60..=60)] {
+        let mut layout = cluster_ip();
+        (layout.sources[0].load, layout.sources[0].client.retries) = (load, 1);
+        let mut traffic = start(layout, 3);
+        tell(&mut traffic, 5, (0..3).map(|pod| Change::Process(PodId(pod), Process::Frozen)));
+        let (before, drained) = (total(&mut traffic, 10), traffic.drained_flows(at(10))[0].total());
+        assert_eq!((before.failed(), before.sent), (0, drained.sent));
+        assert_eq!(failures(&drained), [(Symptom::Timeout, Cause::PodFrozen)]);
+        assert_within(drained.failed(), open);
+        assert_eq!(total(&mut traffic, 10), before);
+    }
+}
+
+#[test]
+fn a_request_with_an_endless_timeout_counts_as_failed_at_the_end() {
+    let mut traffic = two_requests(cluster_ip(), Client { timeout: secs(86_400), ..CLIENT });
+    traffic.change(SimTime::ZERO, Change::Process(POD, Process::Frozen));
+    assert_eq!(traffic.drained_flows(at(20))[0].total().failed(), 2);
+}
