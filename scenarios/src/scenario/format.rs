@@ -10,6 +10,7 @@ macro_rules! keys {
     };
 }
 
+mod calls;
 mod controllers;
 mod network;
 mod node_autoscaling;

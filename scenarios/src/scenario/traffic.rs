@@ -1,6 +1,7 @@
 //! The requests of applications: traffic, and the load balancers, workloads and calls that it reaches.
 
 mod calls;
+mod classes;
 mod demand;
 pub(super) mod faults;
 mod load_balancers;
@@ -8,6 +9,7 @@ mod names;
 mod rates_file;
 mod servers;
 pub(super) mod stand_in;
+mod tails;
 pub(super) mod values;
 
 use super::fields::{Errors, Fields, Leaf};
@@ -44,6 +46,7 @@ pub(super) fn resolve(file: &Fields, folder: &Path, plan: &mut Model, errors: &m
     if plan.has_traffic() && errors.are_none() {
         add_objective(plan, errors);
         check_limits(file, plan, errors);
+        tails::warn(plan);
     }
 }
 
@@ -59,7 +62,7 @@ fn assume(notes: &mut Vec<Note>, field: impl Into<String>, text: String) {
 fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     let directory = Directory::of(file, plan, errors);
     let (names, listed) = load_balancers::read(file, &directory, errors);
-    let calls = calls::read(file, &directory, errors);
+    let mut calls = calls::read(file, &directory, errors);
     for fields in tables(file, "traffic") {
         let demand = demand::read(fields, folder, plan.duration, errors);
         let client = values::client(fields, errors);
@@ -75,6 +78,7 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
         plan.traffic.sources.push(Source { name: name.clone(), server, load_balancer, demand, surge, client });
     }
     load_balancers::apply_zonal_shift(file, &listed, plan);
+    calls::guesses::settle(&mut calls, &directory, plan, errors);
     let entries = plan.traffic.sources.iter().map(|source| source.server);
     let Some(reached) = calls::reached(entries, &calls, &directory, errors) else { return };
     let place = |deployment: usize| reached.iter().position(|own| *own == deployment).expect("it is reached");
@@ -89,9 +93,11 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
         server.calls.iter_mut().for_each(|call| call.to = place(call.to));
         plan.traffic.servers.push(server);
     }
+    calls::store_settings(calls.iter().filter(|listed| reached.contains(&listed.from)), plan);
     let first_rates = rates(plan, |[first, _]| first);
     servers::complete(plan, &first_rates);
     servers::complete_shared_services(plan);
+    classes::read(file, plan, errors);
 }
 
 /// The target that traffic goes to, and the listed load balancer in front of it.
@@ -123,20 +129,15 @@ fn use_load_balancer(listed: Option<&LoadBalancer>, server: usize, directory: &D
     })
 }
 
-/// Requests a second at each server, by one of the [`Demand::rates`] of the sources. A shared Service divides its own by the
-/// replicas of its workloads.
+/// Requests a second at each server, by one of the [`Demand::rates`] of the sources.
 fn rates(plan: &Model, which: fn([f64; 2]) -> f64) -> Vec<f64> {
     let servers = &plan.traffic.servers;
     let mut rates = vec![0.0; servers.len()];
     for source in &plan.traffic.sources {
         let service_time = servers[source.server].service_time.as_ref().unwrap_or(&plan.parameters.server.service_time);
-        rates[source.server] += which(Demand::rates(&source.demand, service_time.mean()));
-    }
-    let replicas = |server: &usize| f64::from(plan.deployments[servers[*server].deployment].replicas);
-    for ((index, server), members) in servers.iter().enumerate().zip(plan.service_members()) {
-        let for_each_pod = rates[index] / members.iter().map(replicas).sum::<f64>().max(1.0);
-        members.iter().for_each(|member| rates[*member] += for_each_pod * replicas(member));
-        server.calls.iter().for_each(|call| rates[call.to] += rates[index] * call.fan_out);
+        let rate = which(Demand::rates(&source.demand, service_time.mean()));
+        let visits = plan.visits_per_request(source, source.server);
+        rates.iter_mut().zip(visits).for_each(|(sum, visits)| *sum += rate * visits);
     }
     rates
 }

@@ -1,5 +1,6 @@
 //! The model: a plan together with the Kubernetes objects that a [`Plan`] cannot hold.
 
+mod calls;
 mod node_labels;
 mod observed_nodes;
 mod services;

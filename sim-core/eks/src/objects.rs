@@ -3,6 +3,7 @@
 //! A workload is named as [`crate::Plan::workload_full_name`] names it: `namespace/name`, or the name of a DaemonSet.
 //! Every struct here can grow: start from `Default::default()` and set its fields.
 
+mod calls;
 mod container;
 mod disruption_budget;
 mod fault;
@@ -18,6 +19,7 @@ mod traffic;
 mod volume;
 mod webhook;
 
+pub use calls::*;
 pub use container::*;
 pub use disruption_budget::*;
 pub use fault::*;

@@ -2,7 +2,7 @@
 
 use super::Absent::{Default, Refused, Then};
 use super::Kind::*;
-use super::{Absent, Key, Shape, key};
+use super::{Absent, Key, Shape, calls, key};
 
 const NAMESPACE: Key = key("namespace", Text, Default("default"), "Its namespace.");
 const RETRIES: Key = key("retries", Count(0, 100), Then("as app_client.retries says"), "Tries after the first.");
@@ -24,64 +24,61 @@ const BY_TYPE: Absent = Then("the default of its type");
 
 pub(super) static TRAFFIC: Shape = Shape {
     about: "Requests to an application: open loop (rate or file) or closed loop (users).",
-    keys: &[
-        key("name", Text, Refused, "Its name in measures and reports."),
-        key("to", Text, Then("its name"), "The load balancer, Service or Deployment that gets the requests."),
-        key(
-            "via",
-            OneOf(&["load-balancer", "cluster-ip"]),
-            Default("load-balancer"),
-            "From outside through the workload's load balancer (an ALB is assumed if it has none), or from within the cluster.",
-        ),
-        key(
-            "rate",
-            Text,
-            Then("file or users"),
-            "Requests in a second, minute or hour: \"200/s\", \"600/m\". With users, the most that they send together.",
-        ),
-        key("arrivals", OneOf(&["poisson", "even"]), Default("poisson"), "Random arrivals, or evenly spaced ones."),
-        key(
-            "shape",
-            OneOf(&["constant", "ramp", "spike", "daily"]),
-            Default("constant"),
-            "How the rate moves to its peak: not at all, for good, for a while, or in a sine wave.",
-        ),
-        key(
-            "peak",
-            Text,
-            Then("none"),
-            "The rate of a ramp's end, a spike, or the daily peak: \"600/s\", or \"3x\" the rate.",
-        ),
-        key(
-            "at",
-            Duration,
-            Then("half the period, for daily"),
-            "When a ramp or spike starts, or the daily peak is reached.",
-        ),
-        key("over", Duration, Then("at once"), "How long a ramp or spike takes to rise, and a spike to fall."),
-        key("lasts", Duration, Then("none"), "How long a spike stays at its peak."),
-        key("period", Duration, Default("24h"), "The period of the daily curve, 1s to 31d."),
-        key(
-            "file",
-            Text,
-            Then("rate or users"),
-            "A CSV file, relative to this file, with the columns time_s and requests_per_s; straight lines join its rows.",
-        ),
-        key(
-            "clients",
-            Count(1, 1_000_000),
-            Then("as app_client.clients says"),
-            "Clients that share an open-loop rate.",
-        ),
-        key("users", Count(1, 1_000_000), Then("open loop"), "Closed loop: users who each wait for their answer."),
-        key("think_time", Text, Default("1s"), "A user's pause after each answer: a time or a law."),
-        key("timeout", Duration, Then("as app_client.timeout says"), "The time-out of each try, 1ms to 1h."),
-        RETRIES,
-        BACKOFF,
-        RETRY_BUDGET,
-        CONNECTIONS,
-    ],
+    keys: keys![TRAFFIC_KEYS, calls::TRAFFIC],
 };
+
+const TRAFFIC_KEYS: &[Key] = &[
+    key("name", Text, Refused, "Its name in measures and reports."),
+    key("to", Text, Then("its name"), "The load balancer, Service or Deployment that gets the requests."),
+    key(
+        "via",
+        OneOf(&["load-balancer", "cluster-ip"]),
+        Default("load-balancer"),
+        "From outside through the workload's load balancer (an ALB is assumed if it has none), or from within the cluster.",
+    ),
+    key(
+        "rate",
+        Text,
+        Then("file or users"),
+        "Requests in a second, minute or hour: \"200/s\", \"600/m\". With users, the most that they send together.",
+    ),
+    key("arrivals", OneOf(&["poisson", "even"]), Default("poisson"), "Random arrivals, or evenly spaced ones."),
+    key(
+        "shape",
+        OneOf(&["constant", "ramp", "spike", "daily"]),
+        Default("constant"),
+        "How the rate moves to its peak: not at all, for good, for a while, or in a sine wave.",
+    ),
+    key(
+        "peak",
+        Text,
+        Then("none"),
+        "The rate of a ramp's end, a spike, or the daily peak: \"600/s\", or \"3x\" the rate.",
+    ),
+    key(
+        "at",
+        Duration,
+        Then("half the period, for daily"),
+        "When a ramp or spike starts, or the daily peak is reached.",
+    ),
+    key("over", Duration, Then("at once"), "How long a ramp or spike takes to rise, and a spike to fall."),
+    key("lasts", Duration, Then("none"), "How long a spike stays at its peak."),
+    key("period", Duration, Default("24h"), "The period of the daily curve, 1s to 31d."),
+    key(
+        "file",
+        Text,
+        Then("rate or users"),
+        "A CSV file, relative to this file, with the columns time_s and requests_per_s; straight lines join its rows.",
+    ),
+    key("clients", Count(1, 1_000_000), Then("as app_client.clients says"), "Clients that share an open-loop rate."),
+    key("users", Count(1, 1_000_000), Then("open loop"), "Closed loop: users who each wait for their answer."),
+    key("think_time", Text, Default("1s"), "A user's pause after each answer: a time or a law."),
+    key("timeout", Duration, Then("as app_client.timeout says"), "The time-out of each try, 1ms to 1h."),
+    RETRIES,
+    BACKOFF,
+    RETRY_BUDGET,
+    CONNECTIONS,
+];
 
 pub(super) static SERVICE: Shape = Shape {
     about: "A Service. List one to put several workloads behind one name, or to give a workload another name or a traffic distribution.",
@@ -181,21 +178,23 @@ pub(super) static LOAD_BALANCER: Shape = Shape {
 };
 
 pub(super) static CALL: Shape = Shape {
-    about: "A call that a workload makes for each request, after its own work. Its calls run in the order of this list.",
-    keys: &[
-        key("name", Text, Then("FROM-TO"), "Its name in measures and reports."),
-        key("from", Text, Refused, "The Deployment that calls."),
-        key("to", Text, Refused, "The Service or Deployment that it calls."),
-        key("fan_out", Count(1, 1_000), Default("1"), "Parallel calls; the request waits for all."),
-        key("share", Text, Default("100%"), "The share of requests that make the call, where fan_out is 1."),
-        key("required", Flag, Default("true"), "Whether the request fails if the call does."),
-        key("timeout", Duration, Then("as app_client.call_timeout says"), "The time-out of each try, 1ms to 1h."),
-        RETRIES,
-        BACKOFF,
-        RETRY_BUDGET,
-        CONNECTIONS,
-    ],
+    about: "A call that a workload makes for each request, after its own work. Without stages, its calls run in the order of this list.",
+    keys: keys![CALL_KEYS, calls::CALL],
 };
+
+const CALL_KEYS: &[Key] = &[
+    key("name", Text, Then("FROM-TO"), "Its name in measures and reports."),
+    key("from", Text, Refused, "The Deployment that calls."),
+    key("to", Text, Refused, "The Service or Deployment that it calls."),
+    key("fan_out", Count(1, 1_000), Default("1"), "Parallel calls; the request waits for all."),
+    key("share", Text, Default("100%"), "The share of requests that make the call, where fan_out is 1."),
+    key("required", Flag, Default("true"), "Whether the request fails if the call does."),
+    key("timeout", Duration, Then("as app_client.call_timeout says"), "The time-out of each try, 1ms to 1h."),
+    RETRIES,
+    BACKOFF,
+    RETRY_BUDGET,
+    CONNECTIONS,
+];
 
 /// Source of the defaults: kubernetes/kubernetes, pkg/apis/core/v1/defaults.go, SetDefaults_Probe.
 pub(super) static PROBE: Shape = Shape {

@@ -4,7 +4,7 @@ use super::Absent::{Default, Refused, Then};
 use super::Kind::*;
 use super::selector::SELECTOR_EXPRESSIONS;
 use super::traffic::PROBE;
-use super::{Key, MANY, Shape, controllers, key, pod_autoscalers, pod_template, proxies};
+use super::{Key, MANY, Shape, calls, controllers, key, pod_autoscalers, pod_template, proxies};
 
 const PRIORITY: Key = key(
     "priority",
@@ -90,6 +90,7 @@ pub(super) static DEPLOYMENT: Shape = Shape {
     about: "A Deployment.",
     keys: keys![
         DEPLOYMENT_KEYS,
+        calls::DEPLOYMENT,
         controllers::DEPLOYMENT,
         pod_autoscalers::DEPLOYMENT,
         pod_template::DEPLOYMENT,

@@ -1,36 +1,54 @@
 //! Calls between workloads, and which workloads traffic reaches through them.
 
+pub(super) mod guesses;
+mod stages;
+
 use super::names::Directory;
-use super::tables;
-use super::values::{client, count, refuse, share};
+use super::values::{HOUR, ZERO, client, count, refuse, refuse_any, share, time, word};
+use super::{classes, tables};
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::tree::quoted;
-use sim_eks::plan::traffic::Call;
+use sim_eks::Model;
+use sim_eks::objects::{Alternative, CallSettings, ClientBalancing};
+use sim_eks::plan::traffic::{Algorithm, Call, Reuse};
 use std::collections::BTreeSet;
 
 /// The most workloads in one chain of calls.
 const DEPTH_MAX: usize = 64;
 
 /// A call as it is listed; `from` is the index of a Deployment, and `call.to` that of a target.
+#[derive(Clone)]
 pub(super) struct Listed<'f> {
     pub from: usize,
     pub call: Call,
-    fields: &'f Fields,
+    pub settings: CallSettings,
+    pub fields: &'f Fields,
 }
 
+/// The calls, those of each caller in the order in which it makes them. One that the user has listed replaces a guess of the
+/// same name.
 pub(super) fn read<'f>(file: &'f Fields, directory: &Directory, errors: &mut Errors) -> Vec<Listed<'f>> {
-    let all: Vec<Listed<'_>> =
-        tables(file, "calls").iter().filter_map(|fields| call(fields, directory, errors)).collect();
+    let mut all: Vec<Listed<'_>> =
+        tables(file, "calls").iter().filter_map(|fields| call(file, fields, directory, errors)).collect();
+    let known = all.iter().filter(|listed| !listed.settings.guessed);
+    let known: BTreeSet<String> = known.map(|listed| listed.call.name.clone()).collect();
+    all.retain(|listed| !listed.settings.guessed || !known.contains(&listed.call.name));
     let mut names = BTreeSet::new();
     for Listed { call, fields, .. } in all.iter().filter(|listed| !names.insert(&listed.call.name)) {
         refuse(fields, "name", format!("there is another call {}; give each a name", quoted(&call.name)), errors);
     }
-    all
+    stages::arrange(all, errors)
 }
 
-fn call<'f>(fields: &'f Fields, directory: &Directory, errors: &mut Errors) -> Option<Listed<'f>> {
+fn call<'f>(file: &Fields, fields: &'f Fields, directory: &Directory, errors: &mut Errors) -> Option<Listed<'f>> {
     let (from, to) = (directory.deployment(fields, "from", errors), directory.service(fields, "to", errors));
-    let client = client(fields, errors);
+    let (mut client, settings) = (client(fields, errors), settings(file, fields, errors));
+    if settings.balancing.is_some() {
+        if fields.has("connections") && client.connections != Reuse::Multiplexed {
+            refuse(fields, "balancing", "is that of a gRPC client, and needs connections = \"multiplexed\"", errors);
+        }
+        client.connections = Reuse::Multiplexed;
+    }
     let (share, fan_out) = (share(fields, "share", errors)?, count(fields, "fan_out")?);
     if fan_out > 1 && share < 1.0 {
         refuse(fields, "share", "cannot stand beside a fan_out above 1", errors);
@@ -39,7 +57,49 @@ fn call<'f>(fields: &'f Fields, directory: &Directory, errors: &mut Errors) -> O
     let name =
         fields.text("name").cloned().unwrap_or_else(|| format!("{}-{}", directory.name(from), directory.name(to)));
     let call = Call { name, to, fan_out: f64::from(fan_out) * share, required: *fields.flag("required")?, client };
-    Some(Listed { from, call, fields })
+    Some(Listed { from, call, settings, fields })
+}
+
+fn settings(file: &Fields, fields: &Fields, errors: &mut Errors) -> CallSettings {
+    let mut settings = CallSettings::default();
+    if let Some(wanted) = fields.texts("classes") {
+        if wanted.is_empty() {
+            refuse(fields, "classes", "is empty; leave it out for all classes", errors);
+        }
+        let sources = classes::of_sources(file).filter(|(_, class)| wanted.iter().any(|one| one.text == *class));
+        settings.sources = Some(sources.map(|(name, _)| name.to_owned()).collect());
+    }
+    let weight = f64::from(count(fields, "weight").unwrap_or(1));
+    settings.alternative = fields.text("one_of").map(|group| Alternative::new(group, weight));
+    if !fields.has("one_of") {
+        refuse_any(fields, &["weight"], "has no effect without one_of; for a single call, give share", errors);
+    }
+    settings.balancing = balancing(fields, errors);
+    settings.max_connection_age = classes::connection_age(fields, errors);
+    settings.guessed = fields.flag("guessed") == Some(&true);
+    settings
+}
+
+fn balancing(fields: &Fields, errors: &mut Errors) -> Option<ClientBalancing> {
+    let mut balancing = ClientBalancing::new(match word(fields, "balancing")? {
+        "round-robin" => Algorithm::RoundRobin,
+        "least-request" => Algorithm::LeastOutstanding,
+        "random" => Algorithm::Random,
+        _ => {
+            refuse_any(fields, &["resolve_interval", "dns_ttl"], "has no effect without client-side balancing", errors);
+            return None;
+        }
+    });
+    let [interval, ttl] = ["resolve_interval", "dns_ttl"].map(|key| time(fields, key, ZERO..=HOUR, errors));
+    balancing.resolve_interval = interval.unwrap_or(balancing.resolve_interval);
+    balancing.dns_ttl = ttl.unwrap_or(balancing.dns_ttl);
+    Some(balancing)
+}
+
+/// Puts the settings of these calls into the model, unless they are the defaults.
+pub(super) fn store_settings<'a, 'f: 'a>(calls: impl Iterator<Item = &'a Listed<'f>>, model: &mut Model) {
+    let special = calls.filter(|listed| listed.settings != CallSettings::default());
+    model.objects.traffic.calls.extend(special.map(|listed| (listed.call.name.clone(), listed.settings.clone())));
 }
 
 /// The targets that requests reach from these, each before those that it calls or selects; `None` after an error.

@@ -85,7 +85,7 @@ pub(super) fn complete_shared_services(plan: &mut Plan) {
     }
 }
 
-fn describes(fields: &Fields, deployment: &Deployment) -> bool {
+pub(super) fn describes(fields: &Fields, deployment: &Deployment) -> bool {
     fields.text("name") == Some(&deployment.name) && fields.text("namespace") == Some(&deployment.namespace)
 }
 

@@ -1,7 +1,8 @@
 //! The settings of traffic that [`crate::plan::Traffic`] cannot hold, by the names of its entries.
 
-use super::is_default;
+use super::{Alternative, ClassCost, ClientBalancing, TerminationStep, is_default};
 use serde::{Deserialize, Serialize};
+use sim_kernel::SimDuration;
 use std::collections::BTreeMap;
 
 /// Further settings of sources, servers, calls and load balancers. One without an entry has the defaults.
@@ -27,19 +28,66 @@ pub struct TrafficSettings {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
-pub struct SourceSettings {}
+pub struct SourceSettings {
+    /// The class of its requests; `None` for its name.
+    #[serde(skip_serializing_if = "is_default")]
+    pub class: Option<String>,
+    /// How long a client reuses a connection; `None` for `app_client.connection_age`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub max_connection_age: Option<SimDuration>,
+}
 
 /// Further settings of a workload that serves requests.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
-pub struct ServerSettings {}
+pub struct ServerSettings {
+    /// The request classes that have a cost of their own, by name.
+    #[serde(skip_serializing_if = "is_default")]
+    pub classes: BTreeMap<String, ClassCost>,
+    /// The age at which it asks a client to reconnect.
+    #[serde(skip_serializing_if = "is_default")]
+    pub max_connection_age: Option<SimDuration>,
+    /// Whether it skips a queued request whose client no longer waits.
+    #[serde(skip_serializing_if = "is_default")]
+    pub drops_abandoned: bool,
+    /// From when a terminating pod fails the HTTP health checks of load balancers.
+    #[serde(skip_serializing_if = "is_default")]
+    pub fails_health_check: Option<TerminationStep>,
+}
 
 /// Further settings of a call.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
-pub struct CallSettings {}
+pub struct CallSettings {
+    /// The sources whose requests make it, by name; `None` for all.
+    #[serde(skip_serializing_if = "is_default")]
+    pub sources: Option<Vec<String>>,
+    /// Makes it one of several adjacent calls, of which a request makes exactly one.
+    #[serde(skip_serializing_if = "is_default")]
+    pub alternative: Option<Alternative>,
+    /// Whether it is made at the same time as the call before it, instead of after it.
+    #[serde(skip_serializing_if = "is_default")]
+    pub with_previous: bool,
+    /// Client-side balancing by DNS; `None` if kube-proxy picks the pod.
+    #[serde(skip_serializing_if = "is_default")]
+    pub balancing: Option<ClientBalancing>,
+    /// How long the caller reuses a connection; `None` for no limit.
+    #[serde(skip_serializing_if = "is_default")]
+    pub max_connection_age: Option<SimDuration>,
+    /// Whether it is a guess from an address in the caller's configuration.
+    #[serde(skip_serializing_if = "is_default")]
+    pub guessed: bool,
+}
+
+impl CallSettings {
+    /// Its weight among its alternatives, or 1 without any; 0 if the requests of this source do not make it.
+    pub fn weight_for(&self, source: &str) -> f64 {
+        let applies = self.sources.as_ref().is_none_or(|names| names.iter().any(|name| name == source));
+        if applies { self.alternative.as_ref().map_or(1.0, |alternative| alternative.weight) } else { 0.0 }
+    }
+}
 
 /// Further settings of a load balancer and its target group.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -1,0 +1,200 @@
+//! Decides which guessed calls the requests of each source make.
+//!
+//! Requests are followed outwards from their entry, one guess at a time. A guess is made only if it leads to a workload
+//! that they do not reach by fewer guesses, and that the same request cannot reach in another way. So guesses reach each
+//! workload at most once per request and close no cycle. Ties go by name, never by the order of the files.
+
+use super::Listed;
+use crate::scenario::fields::Errors;
+use crate::scenario::traffic::assume;
+use crate::scenario::traffic::names::Directory;
+use sim_eks::Model;
+use sim_eks::plan::traffic::Source;
+use sim_eks::plan::{Note, NoteKind};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The most guesses in a row, which leaves room for listed calls in the longest chain allowed.
+const DEPTH_MAX: usize = 32;
+/// The most calls that a note names.
+const NAMED_MAX: usize = 3;
+
+/// Removes the guessed calls that no request makes, limits the others to their sources, and says what is guessed.
+pub(in crate::scenario::traffic) fn settle(
+    calls: &mut Vec<Listed<'_>>,
+    directory: &Directory,
+    model: &mut Model,
+    errors: &Errors,
+) {
+    if !calls.iter().any(|listed| listed.settings.guessed) {
+        return;
+    }
+    let mut sources: Vec<&Source> = model.traffic.sources.iter().collect();
+    sources.sort_by_key(|source| &source.name);
+    let mut search = Search::new(calls, directory);
+    sources.iter().for_each(|source| search.follow(source));
+    let Search { made_by, mut skipped, .. } = search;
+    skipped.retain(|call| !made_by.contains_key(call));
+    let source_count = sources.len();
+
+    if let Some(first) = made_by.keys().next() {
+        let text = format!(
+            "the result rests on calls that are guessed from addresses in the manifests: {}; write them out with `ekssim import`, correct them and remove `guessed`",
+            names(made_by.keys(), calls)
+        );
+        let place = errors.place(calls[*first].fields.line);
+        model.notes.push(Note { kind: NoteKind::Warning, place, field: "calls".to_owned(), text });
+    }
+    if !skipped.is_empty() {
+        let text = format!("no guessed call to what requests reach anyway: {}", names(skipped.iter(), calls));
+        assume(&mut model.notes, "calls", text);
+    }
+    keep(calls, made_by, source_count);
+}
+
+fn names<'i>(indices: impl Iterator<Item = &'i usize>, calls: &[Listed<'_>]) -> String {
+    let names: Vec<&str> = indices.map(|index| calls[*index].call.name.as_str()).collect();
+    let more = if names.len() > NAMED_MAX { format!(" and {} more", names.len() - NAMED_MAX) } else { String::new() };
+    names[..names.len().min(NAMED_MAX)].join(", ") + &more
+}
+
+fn keep(calls: &mut Vec<Listed<'_>>, mut made_by: BTreeMap<usize, Vec<String>>, source_count: usize) {
+    // The callers whose present stage has lost its first call.
+    let mut beheaded = BTreeSet::new();
+    for (index, mut listed) in std::mem::take(calls).into_iter().enumerate() {
+        if beheaded.remove(&listed.from) {
+            listed.settings.with_previous = false;
+        }
+        match made_by.remove(&index) {
+            Some(sources) => listed.settings.sources = (sources.len() < source_count).then_some(sources),
+            None if listed.settings.guessed => {
+                beheaded.extend((!listed.settings.with_previous).then_some(listed.from));
+                continue;
+            }
+            None => {}
+        }
+        calls.push(listed);
+    }
+}
+
+/// By workload: the calls that lead to it.
+type Callers = BTreeMap<usize, Vec<usize>>;
+
+struct Search<'a, 'f> {
+    calls: &'a [Listed<'f>],
+    directory: &'a Directory,
+    /// By workload: its calls.
+    calls_of: BTreeMap<usize, Vec<usize>>,
+    /// The listed calls, and the guesses that any source makes. The plan needs these to be free of cycles together.
+    all_callers: Callers,
+    /// By guessed call: the sources that make it.
+    made_by: BTreeMap<usize, Vec<String>>,
+    skipped: BTreeSet<usize>,
+}
+
+impl<'a, 'f> Search<'a, 'f> {
+    fn new(calls: &'a [Listed<'f>], directory: &'a Directory) -> Self {
+        let (calls_of, all_callers, made_by, skipped) = Default::default();
+        let mut search = Search { calls, directory, calls_of, all_callers, made_by, skipped };
+        for (index, listed) in calls.iter().enumerate() {
+            search.calls_of.entry(listed.from).or_default().push(index);
+            for workload in search.called_by(index).into_iter().filter(|_| !listed.settings.guessed) {
+                search.all_callers.entry(workload).or_default().push(index);
+            }
+        }
+        search
+    }
+
+    fn workloads_of(&self, target: usize) -> Vec<usize> {
+        match self.directory.members(target) {
+            [] => vec![target],
+            members => members.to_vec(),
+        }
+    }
+
+    fn called_by(&self, call: usize) -> Vec<usize> {
+        self.workloads_of(self.calls[call].call.to)
+    }
+
+    fn follow(&mut self, source: &Source) {
+        let (mut reached, mut callers) = (BTreeSet::new(), Callers::new());
+        let mut next = self.workloads_of(source.server);
+        for _ in 0..DEPTH_MAX {
+            let mut guesses = self.follow_listed(std::mem::take(&mut next), source, &mut reached, &mut callers);
+            guesses.sort_by_key(|call| &self.calls[*call].call.name);
+            for call in guesses {
+                let called = self.called_by(call);
+                if called.iter().any(|workload| reached.contains(workload)) || !self.may_add(call, &callers) {
+                    self.skipped.insert(call);
+                    continue;
+                }
+                for workload in &called {
+                    callers.entry(*workload).or_default().push(call);
+                    self.all_callers.entry(*workload).or_default().push(call);
+                }
+                self.made_by.entry(call).or_default().push(source.name.clone());
+                next.extend(called);
+            }
+        }
+    }
+
+    /// Follows the listed calls from these workloads, and returns the guesses of all that are newly reached.
+    fn follow_listed(
+        &self,
+        mut open: Vec<usize>,
+        source: &Source,
+        reached: &mut BTreeSet<usize>,
+        callers: &mut Callers,
+    ) -> Vec<usize> {
+        let mut guesses = Vec::new();
+        while let Some(workload) = open.pop() {
+            let Some(own) = self.calls_of.get(&workload).filter(|_| !reached.contains(&workload)) else {
+                reached.insert(workload);
+                continue;
+            };
+            reached.insert(workload);
+            for &call in own.iter().filter(|call| self.calls[**call].settings.weight_for(&source.name) > 0.0) {
+                if self.calls[call].settings.guessed {
+                    guesses.push(call);
+                    continue;
+                }
+                for called in self.called_by(call) {
+                    callers.entry(called).or_default().push(call);
+                    open.push(called);
+                }
+            }
+        }
+        guesses
+    }
+
+    /// Whether a guess repeats no listed call of its caller, closes no cycle, and gives no request a second way to its target.
+    fn may_add(&self, call: usize, callers: &Callers) -> bool {
+        let (from, called) = (self.calls[call].from, self.called_by(call));
+        let is_listed = |other: &usize| self.calls[*other].from == from && !self.calls[*other].settings.guessed;
+        let repeats = called.iter().filter_map(|workload| self.all_callers.get(workload)).flatten().any(is_listed);
+        let above = self.calls_above(vec![from], &self.all_callers);
+        if repeats || above.iter().any(|other| called.contains(&self.calls[*other].from)) {
+            return false;
+        }
+        let known_ways = self.calls_above(called, callers);
+        let mut new_way = self.calls_above(vec![from], callers).into_iter().chain([call]);
+        !new_way.any(|new| known_ways.iter().any(|known| self.are_both_made(new, *known)))
+    }
+
+    /// The calls on all ways to these workloads.
+    fn calls_above(&self, mut open: Vec<usize>, callers: &Callers) -> BTreeSet<usize> {
+        let mut above = BTreeSet::new();
+        while let Some(workload) = open.pop() {
+            let new = callers.get(&workload).into_iter().flatten().filter(|call| above.insert(**call));
+            open.extend(new.map(|call| self.calls[*call].from));
+        }
+        above
+    }
+
+    /// Whether two calls are different ones of one caller, and no alternatives of each other.
+    fn are_both_made(&self, one: usize, other: usize) -> bool {
+        let group = |call: usize| self.calls[call].settings.alternative.as_ref().map(|alternative| &alternative.group);
+        one != other
+            && self.calls[one].from == self.calls[other].from
+            && (group(one).is_none() || group(one) != group(other))
+    }
+}

@@ -1,0 +1,104 @@
+//! Request classes, and the further settings of sources and servers that call graphs need.
+
+use super::tables;
+use super::values::{HOUR, MILLISECOND, MONTH, ZERO, law, refuse, time, word};
+use crate::problem::did_you_mean;
+use crate::scenario::fields::{Errors, Fields};
+use crate::scenario::tree::{Line, quoted};
+use sim_eks::Model;
+use sim_eks::objects::{ClassCost, TerminationStep};
+use sim_eks::plan::traffic::{OnSigterm, Server};
+use sim_eks::plan::{Note, NoteKind};
+use sim_eks::quantity::show_duration;
+use sim_kernel::SimDuration;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The name and the class of each entry of traffic.
+pub(super) fn of_sources(file: &Fields) -> impl Iterator<Item = (&str, &str)> {
+    let named = tables(file, "traffic").iter().filter_map(|fields| Some((word(fields, "name")?, fields)));
+    named.map(|(name, fields)| (name, word(fields, "class").unwrap_or(name)))
+}
+
+/// Reads the settings of sources and servers, once these have their final names.
+pub(super) fn read(file: &Fields, model: &mut Model, errors: &mut Errors) {
+    for fields in tables(file, "traffic") {
+        let (class, age) = (fields.text("class").cloned(), connection_age(fields, errors));
+        if let Some(name) = fields.text("name").filter(|_| class.is_some() || age.is_some()) {
+            let settings = model.objects.traffic.sources.entry(name.clone()).or_default();
+            (settings.class, settings.max_connection_age) = (class, age);
+        }
+    }
+    for index in 0..model.traffic.servers.len() {
+        let workload = &model.deployments[model.traffic.servers[index].deployment];
+        let fields = tables(file, "deployments").iter().find(|fields| super::servers::describes(fields, workload));
+        if let Some(fields) = fields.filter(|_| !model.traffic.is_shared_service(index)) {
+            read_server(fields, index, model, errors);
+        }
+    }
+    warn_of_unknown_classes(file, model, errors);
+}
+
+pub(super) fn connection_age(fields: &Fields, errors: &mut Errors) -> Option<SimDuration> {
+    time(fields, "max_connection_age", MILLISECOND..=MONTH, errors)
+}
+
+fn read_server(fields: &Fields, index: usize, model: &mut Model, errors: &mut Errors) {
+    let server = &model.plan.traffic.servers[index];
+    let mut settings = model.objects.traffic.servers.get(&server.name).cloned().unwrap_or_default();
+    settings.classes = costs(fields, server, model, errors);
+    settings.max_connection_age = connection_age(fields, errors);
+    settings.drops_abandoned = fields.flag("drops_abandoned") == Some(&true);
+    settings.fails_health_check = match word(fields, "fails_health_check") {
+        Some("pre-stop") => Some(TerminationStep::PreStop),
+        Some("sigterm") => Some(TerminationStep::Sigterm),
+        _ => None,
+    };
+    if settings.fails_health_check == Some(TerminationStep::Sigterm) && server.on_sigterm != OnSigterm::Ignore {
+        let problem = "\"sigterm\" needs on_sigterm = \"ignore\": otherwise the server closes its port then";
+        refuse(fields, "fails_health_check", problem, errors);
+    }
+    if settings != Default::default() {
+        model.objects.traffic.servers.insert(server.name.clone(), settings);
+    }
+}
+
+fn costs(workload: &Fields, server: &Server, model: &Model, errors: &mut Errors) -> BTreeMap<String, ClassCost> {
+    let usual = server.service_time.as_ref().unwrap_or(&model.parameters.server.service_time);
+    let mut costs = BTreeMap::new();
+    for fields in tables(workload, "classes") {
+        let mut cost = ClassCost::default();
+        cost.service_time = law(fields, "service_time", errors);
+        cost.cpu_per_request = time(fields, "cpu_per_request", ZERO..=HOUR, errors);
+        let mean = cost.service_time.as_ref().unwrap_or(usual).mean();
+        if let Some(cpu) = cost.cpu_per_request.filter(|cpu| *cpu > SimDuration::from_secs_f64(mean)) {
+            let (cpu, mean_ms) = (show_duration(cpu), mean * 1e3);
+            let problem = format!("{cpu} is more than the mean service_time, {mean_ms:.1}ms, which includes it");
+            refuse(fields, "cpu_per_request", problem, errors);
+        }
+        if let Some(name) = fields.text("name")
+            && costs.insert(name.clone(), cost).is_some()
+        {
+            refuse(fields, "name", format!("there is another class {}", quoted(name)), errors);
+        }
+    }
+    costs
+}
+
+/// A misspelled class would silently remove calls and costs. It is no error, as a variant may leave traffic out.
+fn warn_of_unknown_classes(file: &Fields, model: &mut Model, errors: &Errors) {
+    let known: BTreeSet<&str> = of_sources(file).map(|(_, class)| class).collect();
+    let of_calls = tables(file, "calls").iter().flat_map(|call| call.texts("classes").into_iter().flatten());
+    let costs = tables(file, "deployments").iter().flat_map(|workload| tables(workload, "classes"));
+    let of_costs = costs.filter_map(|cost| Some((word(cost, "name")?, cost.line_of("name"))));
+    let mut unknown: BTreeMap<&str, Line> = BTreeMap::new();
+    for (class, line) in of_calls.map(|class| (class.text.as_str(), class.line)).chain(of_costs) {
+        if !known.contains(class) {
+            unknown.entry(class).or_insert(line);
+        }
+    }
+    let Some((first, line)) = unknown.first_key_value() else { return };
+    let more = if unknown.len() > 1 { format!(" or {} more", unknown.len() - 1) } else { String::new() };
+    let near = did_you_mean(first, known.iter().copied());
+    let text = format!("no traffic has the class {}{more}, so its calls and costs are unused{near}", quoted(first));
+    model.notes.push(Note { kind: NoteKind::Warning, place: errors.place(*line), field: "classes".to_owned(), text });
+}
