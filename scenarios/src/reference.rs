@@ -165,13 +165,14 @@ intervals over the replications of a run are in its report; `ekssim explain NAME
 "
     .to_owned();
     let mut last = None;
-    for (exists, row) in measures::all() {
-        if last != Some(exists) {
-            let title = if exists == Exists::Always { "In every run" } else { exists.words() };
+    let title_of = |exists: Exists| if exists == Exists::Always { "In every run" } else { exists.words() };
+    let of_dependencies = measures::dependency::rows().map(|row| ("where there are dependencies", row));
+    for (title, row) in measures::all().map(|(exists, row)| (title_of(exists), row)).chain(of_dependencies) {
+        if last != Some(title) {
             let (first, rest) = title.split_at(1);
             writeln!(page, "\n## {}{rest}\n\n| name | unit | what it is |\n| --- | --- | --- |", first.to_uppercase())
                 .expect("a String takes all");
-            last = Some(exists);
+            last = Some(title);
         }
         let unit = match row.unit {
             Unit::Share => "share",

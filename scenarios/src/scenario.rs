@@ -9,6 +9,7 @@ mod autoscaler;
 mod capacity_buffers;
 mod check;
 mod cluster;
+mod dependencies;
 mod fargate;
 mod fields;
 pub(crate) mod format;
@@ -492,6 +493,7 @@ fn resolve(
         model.objects.kubelet_versions = cluster::kubelet_versions(file, &model.cluster, errors);
     }
     objects::resolve(file, &mut model, errors);
+    dependencies::resolve(file, asked.still, &mut model, errors);
     traffic::resolve(file, &source.folder, &mut model, errors);
     Some(model)
 }

@@ -12,6 +12,7 @@ macro_rules! keys {
 
 mod calls;
 mod controllers;
+mod dependencies;
 mod network;
 mod node_autoscaling;
 mod pod_autoscalers;
@@ -129,7 +130,7 @@ pub(crate) const OBJECT_KEYS: &[Key] =
 /// A whole scenario file.
 pub(crate) static SCENARIO: Shape = Shape {
     about: "A scenario of ekssim: a question, a cluster, what runs on it, what happens to it, and what must hold.",
-    keys: keys![SCENARIO_KEYS, proxies::TOP_LEVEL, OBJECT_KEYS],
+    keys: keys![SCENARIO_KEYS, proxies::TOP_LEVEL, dependencies::TOP_LEVEL, OBJECT_KEYS],
 };
 
 const SCENARIO_KEYS: &[Key] = &[
@@ -242,8 +243,8 @@ const SCENARIO_KEYS: &[Key] = &[
 /// What a variant has of its own is laid over the scenario. Not among its keys is what must stay equal, or nothing could
 /// be compared: the length of the run and of its warm-up, and the number of replications.
 static VARIANT: Shape = Shape {
-    about: "The same scenario with something of its own: tables are laid over those of the scenario key by key, and so are the Deployments, Jobs, DaemonSets, traffic, Services, load balancers, proxies, routes and calls of the same name; other lists take the place of its lists.",
-    keys: keys![VARIANT_KEYS, proxies::TOP_LEVEL, OBJECT_KEYS],
+    about: "The same scenario with something of its own: tables are laid over those of the scenario key by key, and so are the Deployments, Jobs, DaemonSets, traffic, Services, load balancers, proxies, routes, dependencies and calls of the same name; other lists take the place of its lists.",
+    keys: keys![VARIANT_KEYS, proxies::TOP_LEVEL, dependencies::TOP_LEVEL, OBJECT_KEYS],
 };
 
 const VARIANT_KEYS: &[Key] = &[

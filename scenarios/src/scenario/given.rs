@@ -7,7 +7,7 @@ use super::tree::{Entry, Item, Line, Node};
 use std::path::{Path, PathBuf};
 
 /// The keys of a scenario that describe what people have, with [`OBJECT_KEYS`]. All others belong to the question.
-pub(crate) const OF_PEOPLE: [&str; 22] = [
+pub(crate) const OF_PEOPLE: [&str; 23] = [
     "cluster",
     "network",
     "workload",
@@ -23,6 +23,7 @@ pub(crate) const OF_PEOPLE: [&str; 22] = [
     "services",
     "load_balancers",
     "calls",
+    "dependencies",
     "objectives",
     "parameters",
     "notes",
@@ -37,8 +38,18 @@ fn is_of_people(key: &str) -> bool {
 }
 
 /// Lists in which those of the scenario stand beside what is given: its faults may be about them.
-const BESIDE: [&str; 9] =
-    ["clients", "webhooks", "capacity_buffers", "traffic", "services", "calls", "proxies", "routes", "mesh_policies"];
+const BESIDE: [&str; 10] = [
+    "clients",
+    "webhooks",
+    "capacity_buffers",
+    "traffic",
+    "services",
+    "calls",
+    "dependencies",
+    "proxies",
+    "routes",
+    "mesh_policies",
+];
 
 /// Tables in which the scenario's keys win: they are what it asks about.
 const BELOW: [&str; 2] = ["network", "parameters"];

@@ -6,7 +6,7 @@ use super::tree::{Entry, Item, Line, Node};
 use std::collections::BTreeMap;
 
 /// The lists whose tables are laid over those of the same name. All other lists take the place of the scenario's.
-const BY_NAME: [&str; 10] = [
+const BY_NAME: [&str; 11] = [
     "deployments",
     "jobs",
     "daemon_sets",
@@ -14,6 +14,7 @@ const BY_NAME: [&str; 10] = [
     "services",
     "load_balancers",
     "calls",
+    "dependencies",
     "proxies",
     "routes",
     "mesh_policies",

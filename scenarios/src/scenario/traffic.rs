@@ -80,8 +80,12 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     load_balancers::apply_zonal_shift(file, &listed, plan);
     calls::guesses::settle(&mut calls, &directory, plan, errors);
     let entries = plan.traffic.sources.iter().map(|source| source.server);
-    let Some(reached) = calls::reached(entries, &calls, &directory, errors) else { return };
-    let place = |deployment: usize| reached.iter().position(|own| *own == deployment).expect("it is reached");
+    let Some(mut reached) = calls::reached(entries, &calls, &directory, errors) else { return };
+    reached.retain(|target| directory.dependency(*target).is_none());
+    let place = |target: usize| match directory.dependency(target) {
+        Some(dependency) => reached.len() + dependency,
+        None => reached.iter().position(|own| *own == target).expect("it is reached"),
+    };
     plan.traffic.sources.iter_mut().for_each(|source| source.server = place(source.server));
     plan.traffic.load_balancers.iter_mut().for_each(|balancer| balancer.server = place(balancer.server));
     for &target in &reached {
@@ -93,6 +97,7 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
         server.calls.iter_mut().for_each(|call| call.to = place(call.to));
         plan.traffic.servers.push(server);
     }
+    plan.separate_dependency_calls();
     calls::store_settings(calls.iter().filter(|listed| reached.contains(&listed.from)), plan);
     let first_rates = rates(plan, |[first, _]| first);
     servers::complete(plan, &first_rates);
@@ -157,8 +162,8 @@ fn check_limits(file: &Fields, plan: &Model, errors: &mut Errors) {
     }
 }
 
-fn check_objectives(file: &Fields, plan: &Plan, errors: &mut Errors) {
-    let measures = traffic_measures(&plan.traffic);
+fn check_objectives(file: &Fields, plan: &Model, errors: &mut Errors) {
+    let measures = traffic_measures(&plan.full_traffic());
     for leaf in file.leaves("objectives").into_iter().flatten().filter(|leaf| is_about_requests(&leaf.path)) {
         let problem = match did_you_mean(&leaf.path, measures.iter().map(String::as_str)) {
             _ if !plan.has_traffic() => "needs traffic: list [[traffic]], or give --traffic NAME=200/s".to_owned(),

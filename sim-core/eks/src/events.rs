@@ -160,6 +160,8 @@ pub enum Event {
     Disk(NodeId, u32),
     /// The stop condition with this index in the plan gets a data point.
     StopCondition(u32),
+    /// A timer of the dependency with this index is due.
+    Dependency(u32),
 }
 
 const _: () = assert!(size_of::<Event>() <= 16, "events are stored inline in the calendar");

@@ -6,6 +6,7 @@ pub mod bill;
 pub mod control_plane;
 pub mod controllers;
 pub mod creation;
+mod dependencies;
 mod disturbances;
 pub mod etcd;
 pub mod network;

@@ -95,6 +95,7 @@ macro_rules! rows {
     };
 }
 
+pub mod dependency;
 pub(crate) mod traffic;
 
 /// The latency and the outages of a class of clients.
@@ -367,8 +368,8 @@ pub fn all() -> impl Iterator<Item = (Exists, &'static Declared)> {
 
 /// What is known of a measure by its name, such as `nodes.deleted` or `client.admin.outage`.
 pub fn find(name: &str) -> Option<&'static Declared> {
-    let mut rows = all().map(|(_, row)| row);
-    rows.find(|row| row.name == name).or_else(|| all().map(|(_, row)| row).find(|row| row.whose(name).is_some()))
+    let rows = || all().map(|(_, row)| row).chain(dependency::rows());
+    rows().find(|row| row.name == name).or_else(|| rows().find(|row| row.whose(name).is_some()))
 }
 
 /// The heading of a measure, with the client or the workload that it is about: `longest outage, admin`.

@@ -5,6 +5,7 @@
 
 mod calls;
 mod container;
+mod dependency;
 mod disruption_budget;
 mod fault;
 mod node;
@@ -21,6 +22,7 @@ mod webhook;
 
 pub use calls::*;
 pub use container::*;
+pub use dependency::*;
 pub use disruption_budget::*;
 pub use fault::*;
 pub use node::*;
@@ -57,6 +59,12 @@ pub struct Objects {
     /// Settings of traffic.
     #[serde(skip_serializing_if = "is_default")]
     pub traffic: TrafficSettings,
+    /// Databases and other services outside the cluster.
+    #[serde(skip_serializing_if = "is_default")]
+    pub dependencies: Vec<Dependency>,
+    /// The calls that the plan's servers make to them, in the order of the servers and their calls.
+    #[serde(skip_serializing_if = "is_default")]
+    pub dependency_calls: Vec<DependencyCall>,
     /// The pods that webhooks intercept, where that is not all.
     #[serde(skip_serializing_if = "is_default")]
     pub webhook_scopes: Vec<WebhookScope>,
@@ -99,6 +107,7 @@ impl Objects {
             .chain(objects.disruption_budgets.iter_mut().map(|each| &mut each.source))
             .chain(objects.pod_autoscalers.iter_mut().map(|each| &mut each.source))
             .chain(objects.services.iter_mut().map(|each| &mut each.source))
+            .chain(objects.dependencies.iter_mut().map(|each| &mut each.source))
             .chain(objects.resource_quotas.iter_mut().map(|each| &mut each.source))
             .chain(objects.volume_claims.iter_mut().map(|each| &mut each.source))
             .chain(objects.nodes.iter_mut().map(|each| &mut each.source));

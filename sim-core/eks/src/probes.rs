@@ -6,6 +6,7 @@ pub mod clients;
 pub mod coredns;
 pub mod costs;
 pub mod creation;
+pub(crate) mod dependencies;
 pub mod flow;
 pub mod gauge;
 pub mod images;

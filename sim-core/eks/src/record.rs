@@ -1,6 +1,7 @@
 //! The record: everything that one run measured, as plain data. Reports are made from it alone.
 
 mod creation;
+mod dependency;
 mod details;
 mod event_kind;
 mod last_pod;
@@ -12,6 +13,10 @@ pub use crate::balance::Balance;
 use crate::measures::{self, names, rows_of};
 use crate::plan::{Client, Deployment, Plan, WorkloadClient};
 pub use creation::{CreationRecord, DaemonSetLine, Listing, NodeLine, PhaseRecord, PodLine, ServiceLine, TaskRecord};
+pub use dependency::{
+    DEPENDENCY_DOWNTIME, DependencyOutage, DependencyRecord, OutageCause, dependency_failure_in_words,
+    dependency_measures, is_about_dependencies,
+};
 pub use details::{Baseline, DetailedRecord, Details, EventDetails, UnschedulablePods};
 pub use event_kind::EventKind;
 pub use last_pod::LastPod;

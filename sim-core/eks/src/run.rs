@@ -219,6 +219,8 @@ impl Run {
         let mut last_pods = world.last_pods(now);
         measures.extend(traffic.measures);
         series.extend(traffic.series);
+        let dependencies = world.dependency_results(now);
+        measures.extend(dependencies.measures);
         let clients = world.probes.requests.records();
         let (places, closed_ways) = (world.placed_clients(), world.closed_ways());
         let network = world.network_record(now);
@@ -237,6 +239,7 @@ impl Run {
             unreachable_tolerations: tolerations_of_last_pods(&world.plan, &last_pods),
             closed_by_nat_gateway: world.closed_by_nat_gateway(),
             private_clients: world.private_clients(),
+            dependencies: dependencies.records,
         };
         let record = Record {
             replication: self.replication,
@@ -252,7 +255,8 @@ impl Run {
             measures,
             last_pod: last_pods.remove("workload.recovery"),
             last_pods,
-            unfinished: [world.cluster.probe.unfinished(), &open_waits, &traffic.unfinished].concat(),
+            unfinished: [world.cluster.probe.unfinished(), &open_waits, &traffic.unfinished, &dependencies.unfinished]
+                .concat(),
             failed_requests: traffic.failed,
             series,
             balances,

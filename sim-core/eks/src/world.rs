@@ -3,6 +3,7 @@
 mod api;
 mod clients;
 mod controllers;
+mod dependencies;
 mod etcd;
 mod faults;
 mod network;
@@ -28,6 +29,7 @@ use crate::stations::services::serving::Serving;
 use api::Api;
 use clients::Clients;
 use controllers::Controllers;
+pub(crate) use dependencies::StandIn;
 use etcd::EtcdCluster;
 pub(crate) use faults::{Faults, Lasting};
 use network::Network;
@@ -65,6 +67,8 @@ pub struct World {
     pub(crate) controllers: Controllers,
     /// The requests of applications, where the plan has traffic.
     pub(crate) serving: Option<Box<Serving>>,
+    /// Databases and other services outside the cluster.
+    pub(crate) dependencies: Vec<dependencies::Tracked>,
     /// The tasks of its creation, where it is created in the run.
     pub(crate) creation: Option<Creation>,
     /// What the steps of the plan have struck.
@@ -98,6 +102,7 @@ impl World {
             cluster: ClusterState::of_model(&plan, key, |group, zone| vpc.lets_join(&plan, group, zone)),
             controllers: Controllers::new(&plan),
             serving: None,
+            dependencies: dependencies::of(&plan, key),
             creation: tasks(&plan),
             faults: Faults::new(&plan),
             bill: bill(&plan),
@@ -407,6 +412,7 @@ impl World {
             Event::Creation(task, step) => self.creation(now, task, step, future),
             Event::Fargate(generation, step) => self.fargate(now, generation, step, future),
             Event::Traffic(step) => self.traffic(now, step, future),
+            Event::Dependency(index) => self.advance_dependency(now, index as usize, future),
             Event::FargatePatch(step) => self.fargate_patch(now, step, future),
         }
     }

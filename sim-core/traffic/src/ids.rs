@@ -64,6 +64,23 @@ id! {
     FlowId(u16)
 }
 
+impl NodeId {
+    /// Above the numbers of the cluster's nodes, and below those that stand for the clients of sources.
+    const FIRST_OUTSIDE: u32 = 1 << 31;
+
+    /// The place of a zone's servers outside the cluster, such as databases. It needs no announcement, fails only with its
+    /// zone, and is never a target. Callers find a Service with such pods by DNS, without kube-proxy and its delay.
+    pub const fn outside(zone: ZoneId) -> NodeId {
+        NodeId(Self::FIRST_OUTSIDE + zone.0 as u32)
+    }
+
+    /// The zone of a place that [`NodeId::outside`] has made.
+    pub(crate) fn outside_zone(self) -> Option<ZoneId> {
+        let zone = self.0.checked_sub(Self::FIRST_OUTSIDE)?;
+        u8::try_from(zone).ok().map(ZoneId)
+    }
+}
+
 impl ZoneId {
     /// The world outside the VPC, as one end of a link.
     pub(crate) const OUTSIDE: Self = Self(15);

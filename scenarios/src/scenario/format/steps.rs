@@ -2,6 +2,7 @@
 
 mod changes;
 mod chaos;
+mod dependencies;
 mod faults;
 
 use super::Absent::{Default, Refused, Then};

@@ -41,7 +41,7 @@ pub(super) fn read<'f>(file: &'f Fields, directory: &Directory, errors: &mut Err
 }
 
 fn call<'f>(file: &Fields, fields: &'f Fields, directory: &Directory, errors: &mut Errors) -> Option<Listed<'f>> {
-    let (from, to) = (directory.deployment(fields, "from", errors), directory.service(fields, "to", errors));
+    let (from, to) = (directory.deployment(fields, "from", errors), directory.callee(fields, "to", errors));
     let (mut client, settings) = (client(fields, errors), settings(file, fields, errors));
     if settings.balancing.is_some() {
         if fields.has("connections") && client.connections != Reuse::Multiplexed {

@@ -1,6 +1,7 @@
 //! Finds Deployments, Services and load balancers by `name` or `namespace/name`.
 //!
-//! A *target* is what requests can be sent to. Targets are numbered: first the Deployments, then the shared Services.
+//! A *target* is what requests can be sent to. Targets are numbered: first the Deployments, then the shared Services,
+//! then the dependencies outside the cluster.
 
 use super::tables;
 use super::values::{refuse, word};
@@ -45,6 +46,9 @@ impl Names {
 pub(super) struct Directory {
     deployments: Names,
     services: Names,
+    dependencies: Names,
+    /// The target of the first dependency.
+    first_dependency: usize,
     /// By target: its namespace and name.
     names: Vec<(String, String)>,
     /// By target: the traffic distribution of its Service.
@@ -84,6 +88,11 @@ impl Directory {
                 let near = if word == "PreferSameNode" { Distribution::SameNode } else { Distribution::SameZone };
                 directory.distributions.insert(target, near);
             }
+        }
+        directory.first_dependency = directory.names.len();
+        for name in tables(file, "dependencies").iter().filter_map(|fields| fields.text("name")) {
+            directory.dependencies.0.entry(name.clone()).or_default().insert(String::new(), directory.names.len());
+            directory.names.push((String::new(), name.clone()));
         }
         directory
     }
@@ -132,6 +141,16 @@ impl Directory {
     /// The target that a key names: a Service, or else a Deployment.
     pub fn service(&self, fields: &Fields, key: &str, errors: &mut Errors) -> Option<usize> {
         self.look_up(&[&self.services, &self.deployments], fields, key, errors)
+    }
+
+    /// The target of a call: a Service, a Deployment, or else a dependency.
+    pub fn callee(&self, fields: &Fields, key: &str, errors: &mut Errors) -> Option<usize> {
+        self.look_up(&[&self.services, &self.deployments, &self.dependencies], fields, key, errors)
+    }
+
+    /// The index among the dependencies of a target that is one.
+    pub fn dependency(&self, target: usize) -> Option<usize> {
+        target.checked_sub(self.first_dependency)
     }
 
     /// A target's name, with its namespace where another of its kind has the same.

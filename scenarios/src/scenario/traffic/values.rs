@@ -83,7 +83,7 @@ pub(super) fn share(fields: &Fields, key: &str, errors: &mut Errors) -> Option<f
     parsed(fields, key, "a share from 0% to 100%", parse, errors)
 }
 
-pub(super) fn law(fields: &Fields, key: &str, errors: &mut Errors) -> Option<Law> {
+pub(crate) fn law(fields: &Fields, key: &str, errors: &mut Errors) -> Option<Law> {
     let text = fields.text(key)?;
     let problem = match Law::parse(text) {
         Ok(law) if (0.0..=HOUR.as_secs_f64()).contains(&law.mean()) => return Some(law),

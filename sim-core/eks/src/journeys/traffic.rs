@@ -7,6 +7,7 @@
 
 mod addresses;
 mod credentials;
+mod dependencies;
 mod disturbances;
 mod fail_open;
 mod faults;
@@ -47,6 +48,7 @@ impl World {
             self.traffic_follows_pod(now, pod);
             self.traffic_follows_endpoint(now, pod);
         }
+        self.add_dependencies_to_traffic(now);
         let stream = &mut self.serving().stream;
         stream.change(now, Change::Settled);
         stream.take_moments(now);

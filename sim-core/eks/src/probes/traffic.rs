@@ -5,6 +5,7 @@ use crate::balance::Balance;
 use crate::cause::FactId;
 use crate::measures::measure;
 use crate::measures::traffic::TOTAL;
+use crate::model::Model;
 use crate::plan::Plan;
 use crate::record::{FailedRequests, request_measures, senders};
 use sim_kernel::{SimDuration, SimTime};
@@ -23,13 +24,15 @@ pub(crate) struct TrafficResults {
 }
 
 impl TrafficResults {
-    /// The results of a run that ends at `end`. The flows are those of the plan's sources, then those of its calls.
+    /// The results of a run that ends at `end`. The flows are those of the plan's sources, then those of the calls of
+    /// [`Model::full_traffic`].
     /// No server or target has changed since `settled`.
-    pub fn of(plan: &Plan, flows: &[Flow], bursts: &[Bursts], settled: SimTime, end: SimTime) -> Self {
+    pub fn of(plan: &Model, flows: &[Flow], bursts: &[Bursts], settled: SimTime, end: SimTime) -> Self {
+        let traffic = plan.full_traffic();
         let all = Requests::of(plan, &flows[..plan.traffic.sources.len()], settled, end);
         let mut results = TrafficResults { series: all.series(), ..TrafficResults::default() };
         results.measure("traffic", &all);
-        for (index, (sender, flow)) in senders(&plan.traffic).zip(flows).enumerate() {
+        for (index, (sender, flow)) in senders(&traffic).zip(flows).enumerate() {
             let requests = Requests::of(plan, [flow], settled, end);
             results.measure(&sender, &requests);
             results.failed.extend(requests.total.losses.iter().map(|loss| {
@@ -49,7 +52,7 @@ impl TrafficResults {
                 }
             }));
         }
-        for (index, server) in plan.traffic.addressed_servers() {
+        for (index, server) in traffic.addressed_servers() {
             let own = flows.iter().filter(|flow| flow.service.index() == index);
             results.measure(&format!("service.{}", server.name), &Requests::of(plan, own, settled, end));
         }

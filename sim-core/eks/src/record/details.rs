@@ -41,6 +41,9 @@ pub struct Details {
     /// The indices of the [`Record::places`] that use the private API endpoint when the run ends.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub private_clients: Vec<usize>,
+    /// The dependencies outside the cluster, with their outages.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub dependencies: Vec<super::DependencyRecord>,
 }
 
 /// The pods of Deployments and StatefulSets just before the first fault or change, or after the warm-up if there is neither.

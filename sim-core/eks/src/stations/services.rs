@@ -8,6 +8,7 @@ pub mod coredns;
 pub mod creation;
 pub(crate) mod cron_job;
 pub mod daemon_set;
+pub(crate) mod dependency;
 pub mod deployment;
 pub mod disruption_budget;
 pub mod fargate_size;

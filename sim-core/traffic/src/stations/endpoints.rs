@@ -28,6 +28,8 @@ pub struct Endpoints {
     recent: VecDeque<(SimTime, Arc<View>)>,
     /// What the nodes that get no updates knew last.
     pub stale: BTreeMap<NodeId, Arc<View>>,
+    /// Whether its servers are outside the cluster, so that all callers know the latest version.
+    is_outside: bool,
 }
 
 impl Endpoints {
@@ -35,6 +37,11 @@ impl Endpoints {
     pub fn publish(&mut self, now: SimTime, delay_max: SimDuration) {
         let all = |wanted| self.written.iter().filter(|&(_, &state)| state == wanted).map(|(&one, _)| one).collect();
         let view = View { ready: all(Endpoint::Ready), terminating: all(Endpoint::Terminating) };
+        self.is_outside |= self.written.keys().next().is_some_and(|listed| listed.node.outside_zone().is_some());
+        if self.is_outside {
+            self.settled = Arc::new(view);
+            return;
+        }
         self.recent.push_back((now, Arc::new(view)));
         let old = self.recent.partition_point(|&(written, _)| now - written >= delay_max);
         if let Some((_, view)) = self.recent.drain(..old).next_back() {
@@ -45,7 +52,7 @@ impl Endpoints {
     /// What a node knows, given whether a write of a certain time has reached it.
     pub fn view(&self, node: NodeId, has_arrived: impl Fn(SimTime) -> bool) -> &Arc<View> {
         let newest = || self.recent.iter().rev().find(|(written, _)| has_arrived(*written)).map(|(_, view)| view);
-        self.stale.get(&node).or_else(newest).unwrap_or(&self.settled)
+        self.stale.get(&node).filter(|_| !self.is_outside).or_else(newest).unwrap_or(&self.settled)
     }
 }
 

@@ -88,7 +88,10 @@ impl Fabric {
 
     #[inline(always)]
     pub fn node(&self, id: NodeId) -> Option<Node> {
-        *self.nodes.get(id.index())?
+        match self.nodes.get(id.index()) {
+            Some(node) => *node,
+            None => id.outside_zone().map(|zone| Node { zone, reachable: true, watching: true, eligible: false }),
+        }
     }
 
     /// Stores a node's state, and returns the one before.

@@ -1,6 +1,6 @@
 //! The keys of each kind of fault.
 
-use super::{ANY_GROUP, ANY_ZONE, AT, BY, COUNT, LASTS, SHARE, WORKLOAD, ZONE, chaos};
+use super::{ANY_GROUP, ANY_ZONE, AT, BY, COUNT, LASTS, SHARE, WORKLOAD, ZONE, chaos, dependencies};
 use crate::scenario::format::Absent::{Default, Refused, Then};
 use crate::scenario::format::Kind::*;
 use crate::scenario::format::{Key, Shape, key};
@@ -465,4 +465,6 @@ pub(crate) static FAULTS: &[(&str, &Shape)] = &[
     ("volume.detach", &chaos::VOLUME_DETACH),
     ("cloud_api.error", &chaos::CLOUD_API_ERROR),
     ("quota.reached", &chaos::QUOTA_REACHED),
+    ("dependency.failover", &dependencies::FAILOVER),
+    ("dependency.down", &dependencies::DOWN),
 ];

@@ -3,7 +3,7 @@
 use crate::cause::Cause;
 use crate::ids::{NodeId, PodId};
 use crate::quantity::show_duration;
-use crate::record::{EventKind, Weight, failure_in_words};
+use crate::record::{EventKind, Weight, dependency_failure_in_words, failure_in_words};
 use crate::world::World;
 use sim_kernel::SimTime;
 use sim_traffic::{BalancerId, Cause as Failed, GroupHealth, GroupId, Moment, Target, TargetEvent, ZoneId};
@@ -88,8 +88,16 @@ impl World {
             for (failed, service) in burst.new_failures(now, &serving.stream.at(now).flows()[index]) {
                 let of_zone =
                     matches!(failed, Failed::ZoneDark | Failed::Network | Failed::BalancerUnreachable | Failed::Dns);
-                let cause = self.trouble_of_server(service.index(), None).filter(|_| !of_zone).or(disturbance);
-                let why = failure_in_words(failed, &plan.traffic.servers[service.index()].name);
+                let (cause, why) = match plan.dependency_of_server(service.index()) {
+                    Some(dependency) => {
+                        let cause = self.latest_of_dependency(service.index());
+                        (cause.or(disturbance), dependency_failure_in_words(failed, &dependency.name))
+                    }
+                    None => {
+                        let cause = self.trouble_of_server(service.index(), None).filter(|_| !of_zone);
+                        (cause.or(disturbance), failure_in_words(failed, &plan.traffic.servers[service.index()].name))
+                    }
+                };
                 let text = || format!("requests to {} fail: {why}", source.name);
                 let subject = (index as u64) << 32 | u64::from(service.0) << 8 | failed as u64;
                 let fact = self.probes.timeline.record(now, weight, cause, EventKind::TrafficFailing, subject, text);

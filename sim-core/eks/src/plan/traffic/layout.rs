@@ -14,7 +14,12 @@ impl Plan {
     /// Everything that requests meet, apart from pods and nodes. Services, target groups and sources have the indices of
     /// the plan's servers, load balancers and sources.
     pub fn traffic_layout(&self) -> Layout {
-        let (traffic, parameters) = (&self.traffic, &self.parameters);
+        self.layout_of(&self.traffic)
+    }
+
+    /// The same for traffic that has more servers and calls than the plan's.
+    pub(crate) fn layout_of(&self, traffic: &super::Traffic) -> Layout {
+        let parameters = &self.parameters;
         let zones = (0..).map(ZoneId).zip(&self.cluster.zones).filter(|(_, zone)| zone.in_cluster);
         let zones: Vec<ZoneId> = zones.map(|(id, _)| id).collect();
         let distinct: Vec<&LoadBalancer> = traffic.distinct_load_balancers().collect();

@@ -335,6 +335,12 @@ impl Zones {
         a == b || self.cuts[self.pair(a, b)] == 0
     }
 
+    /// Whether a zone is cut off from all others. Of two zones that are cut apart, both are.
+    pub(crate) fn is_isolated(&self, zone: ZoneId) -> bool {
+        let mut others = (0..self.dark.len() as u8).map(ZoneId).filter(|other| *other != zone).peekable();
+        others.peek().is_some() && others.all(|other| !self.reaches(zone, other))
+    }
+
     /// Whether messages pass over a leg.
     pub fn passes(&self, (place, zone): Leg) -> bool {
         match place {

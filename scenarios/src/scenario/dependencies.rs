@@ -1,0 +1,218 @@
+//! Dependencies outside the cluster, and the objectives about them.
+
+use super::fields::{Errors, Fields, not_one_of};
+use super::settings::zone_names;
+use super::traffic::values::{HOUR, MONTH, law, refuse, time};
+use super::tree::{quoted, shortened};
+use crate::problem::did_you_mean;
+use sim_eks::Model;
+use sim_eks::objects::{Dependency, DependencyKind, InstanceZone};
+use sim_eks::plan::{Cluster, Note, NoteKind};
+use sim_eks::quantity::show_duration;
+use sim_eks::record::{dependency_measures, is_about_dependencies};
+use sim_kernel::SimDuration;
+
+/// The most dependencies: each has its own metrics. ElastiCache allows 500 shards.
+const DEPENDENCIES_MAX: usize = 1000;
+/// The most standbys, as Aurora has it.
+const STANDBYS_MAX: usize = 15;
+/// The keys that a regional service cannot have.
+const ZONAL_KEYS: [&str; 4] = ["zone", "zones", "standby_zones", "standbys"];
+
+/// Adds the dependencies to a model that has its steps; what is wrong is noted. `still` replaces distributions by medians.
+pub(super) fn resolve(file: &Fields, still: bool, model: &mut Model, errors: &mut Errors) {
+    let tables = file.tables("dependencies").map_or(&[][..], Vec::as_slice);
+    if tables.len() > DEPENDENCIES_MAX {
+        let problem = format!("found {}; at most {DEPENDENCIES_MAX} are allowed", tables.len());
+        return refuse(file, "dependencies", problem, errors);
+    }
+    for fields in tables {
+        let Some(mut dependency) = read(fields, &model.cluster, errors) else { continue };
+        check_name(fields, file, model, errors);
+        if still {
+            for law in [&mut dependency.failover_time, &mut dependency.restart_time, &mut dependency.latency] {
+                *law = law.still();
+            }
+        }
+        model.objects.dependencies.push(dependency);
+    }
+    if model.objects.dependencies.len() == tables.len() && !file.is_spoilt("dependencies") {
+        check_objectives(file, model, errors);
+        note_assumptions(tables, model, errors);
+        check_faults(file, &model.objects.dependencies, errors);
+    }
+}
+
+fn read(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Dependency> {
+    let (name, word) = (fields.text("name")?, fields.text("type")?);
+    let kind = DependencyKind::ALL.iter().find(|kind| kind.name() == word)?;
+    let mut dependency = Dependency::new(name, *kind);
+    dependency.source = errors.place(fields.line);
+    if *kind == DependencyKind::Regional {
+        for key in ZONAL_KEYS.into_iter().filter(|key| fields.has(key)) {
+            refuse(fields, key, "a regional service has no zone and no standby; remove the key", errors);
+        }
+    } else {
+        read_zones(fields, cluster, &mut dependency, errors);
+    }
+    for (key, value) in [
+        ("failover_time", &mut dependency.failover_time),
+        ("restart_time", &mut dependency.restart_time),
+        ("latency", &mut dependency.latency),
+    ] {
+        *value = law(fields, key, errors).unwrap_or_else(|| value.clone());
+    }
+    if dependency.latency.mean() <= 0.0 {
+        refuse(fields, "latency", "must be greater than 0", errors);
+    }
+    for (key, most, value) in [
+        ("detection_time", HOUR, &mut dependency.detection_time),
+        ("dns_ttl", MONTH, &mut dependency.dns_ttl),
+        ("client_dns_cache", MONTH, &mut dependency.client_dns_cache),
+        ("client_dead_after", MONTH, &mut dependency.client_dead_after),
+    ] {
+        *value = time(fields, key, SimDuration::ZERO..=most, errors).unwrap_or(*value);
+    }
+    dependency.request_bytes = fields.count("request_bytes").map(|bytes| *bytes as u32);
+    Some(dependency)
+}
+
+fn read_zones(fields: &Fields, cluster: &Cluster, dependency: &mut Dependency, errors: &mut Errors) {
+    let mut zones_of = |key: &str| -> Vec<InstanceZone> {
+        let found = zone_texts(fields, key).into_iter().filter_map(|name| {
+            let zone = find_zone(name, cluster);
+            if zone.is_none() {
+                let problem = format!("found {}; the zones are {}", quoted(name), zone_names(&cluster.zones));
+                refuse(fields, key, problem, errors);
+            }
+            zone
+        });
+        found.collect()
+    };
+    dependency.primary = zones_of("zone").pop();
+    dependency.zones = zones_of("zones");
+    let known = zones_of("standby_zones");
+    let (kind, given) = (dependency.kind, fields.count("standbys").map(|count| *count as usize));
+    let count = kind.fixed_standbys().or(given).unwrap_or(known.len().min(STANDBYS_MAX));
+    if given.is_some_and(|given| given != count) {
+        refuse(fields, "standbys", format!("the type {} has {count}; remove the key", kind.name()), errors);
+    }
+    if known.len() > count {
+        let problem = format!("lists {}, but the number of standbys is {count}", known.len());
+        refuse(fields, "standby_zones", problem, errors);
+    }
+    let has_own_zones = matches!(kind, DependencyKind::RdsMultiAz | DependencyKind::RdsMultiAzCluster);
+    if has_own_zones && dependency.primary.as_ref().is_some_and(|primary| known.contains(primary)) {
+        refuse(fields, "standby_zones", "lists the zone of the primary; a Multi-AZ standby is in another one", errors);
+    }
+    dependency.standbys = known.into_iter().map(Some).chain(std::iter::repeat(None)).take(count).collect();
+}
+
+fn zone_texts<'f>(fields: &'f Fields, key: &str) -> Vec<&'f str> {
+    let listed = fields.texts(key).into_iter().flatten().map(|placed| &placed.text);
+    fields.text(key).into_iter().chain(listed).map(String::as_str).collect()
+}
+
+/// A zone of the plan, or another one of the region. One of another region counts as the zone with its letter: the files may
+/// describe a database, and leave the cluster to a built-in scenario.
+fn find_zone(name: &str, cluster: &Cluster) -> Option<InstanceZone> {
+    if let Some(zone) = cluster.zone(name) {
+        return Some(InstanceZone::Planned(zone));
+    }
+    let name = name.to_ascii_lowercase();
+    let (_, letter) = split_zone(&name)?;
+    Some(match cluster.zone(letter) {
+        Some(zone) => InstanceZone::Planned(zone),
+        None => InstanceZone::Other(format!("{}{letter}", cluster.region)),
+    })
+}
+
+/// The region and the letter of `eu-west-1a`. The region of a bare letter is empty.
+fn split_zone(name: &str) -> Option<(&str, &str)> {
+    let region = name.strip_suffix(|letter: char| letter.is_ascii_lowercase())?;
+    let is_region = region.contains('-') && region.ends_with(|digit: char| digit.is_ascii_digit());
+    (region.is_empty() || is_region).then(|| name.split_at(region.len()))
+}
+
+/// A name must be unique among everything that a call can go to.
+fn check_name(fields: &Fields, file: &Fields, model: &Model, errors: &mut Errors) {
+    let Some(name) = fields.text("name") else { return };
+    let services = file.tables("services").into_iter().flatten().filter_map(|service| service.text("name"));
+    let other = if model.objects.dependencies.iter().any(|other| other.name == *name) {
+        "another dependency"
+    } else if model.deployments.iter().map(|deployment| &deployment.name).chain(services).any(|other| other == name) {
+        "a workload or Service"
+    } else {
+        return;
+    };
+    refuse(fields, "name", format!("{other} is named {} too; choose another name", quoted(name)), errors);
+}
+
+fn check_faults(file: &Fields, all: &[Dependency], errors: &mut Errors) {
+    for fields in file.tables("faults").into_iter().flatten() {
+        let Some(name) = fields.text("dependency") else { continue };
+        let problem = match all.iter().find(|dependency| dependency.name == *name) {
+            Some(found) if found.kind == DependencyKind::Regional && fields.variant == "dependency.failover" => {
+                format!("{} is regional and has no primary; use dependency.down", quoted(name))
+            }
+            Some(_) => continue,
+            None if all.is_empty() => format!("found {}; the scenario lists no [[dependencies]]", quoted(name)),
+            None => not_one_of(name, all.iter().map(|dependency| dependency.name.as_str())),
+        };
+        refuse(fields, "dependency", problem, errors);
+    }
+}
+
+fn check_objectives(file: &Fields, model: &Model, errors: &mut Errors) {
+    let measures = dependency_measures(&model.objects.dependencies);
+    let leaves = file.leaves("objectives").into_iter().flatten();
+    for leaf in leaves.filter(|leaf| is_about_dependencies(&leaf.path) && !measures.contains(&leaf.path)) {
+        let problem = match did_you_mean(&leaf.path, measures.iter().map(String::as_str)) {
+            _ if measures.is_empty() => "needs a dependency: list [[dependencies]]".to_owned(),
+            near if !near.is_empty() => format!("is no measure of a run{near}"),
+            _ => format!("is no measure of a run; there are {}, ...", measures[..measures.len().min(5)].join(", ")),
+        };
+        errors.add(leaf.line, format!("objectives.{}", shortened(&leaf.path)), problem);
+    }
+}
+
+/// One note for each kind of assumption, with the dependencies that it concerns.
+fn note_assumptions(tables: &[Fields], model: &mut Model, errors: &Errors) {
+    let strikes_zone = model.steps.iter().any(|step| step.change.zone().is_some());
+    let (region, all) = (&model.plan.cluster.region, &model.objects.dependencies);
+    let mut notes = Vec::new();
+    let mut note = |kind, key: &str, applies: &dyn Fn(&Fields, &Dependency) -> bool, text: &str| {
+        let mut concerned = tables.iter().zip(all).filter(|(fields, dependency)| applies(fields, dependency));
+        let Some((fields, first)) = concerned.next() else { return };
+        let more = Some(concerned.count()).filter(|more| *more > 0).map(|more| format!(" and {more} more"));
+        let text = text.replace("NAME", &format!("{}{}", first.name, more.unwrap_or_default()));
+        notes.push(Note { kind, place: errors.place(fields.line), field: format!("dependencies.{key}"), text });
+    };
+    note(
+        if strikes_zone { NoteKind::Warning } else { NoteKind::Filled },
+        "zone",
+        &|_, dependency| dependency.kind != DependencyKind::Regional && dependency.primary.is_none(),
+        "the primary's zone of NAME is unknown, and is drawn for each replication; means include runs in which it is spared",
+    );
+    let is_foreign = |name: &str| {
+        split_zone(&name.to_ascii_lowercase()).is_some_and(|(own, _)| !own.is_empty() && own != region.as_str())
+    };
+    note(
+        NoteKind::Warning,
+        "zones",
+        &|fields, _| ZONAL_KEYS.iter().flat_map(|key| zone_texts(fields, key)).any(is_foreign),
+        &format!(
+            "the zones of NAME are not in the cluster's region {region}; the zones with the same letters are used"
+        ),
+    );
+    note(
+        NoteKind::Filled,
+        "client_dead_after",
+        &|fields, dependency| !dependency.standbys.is_empty() && !fields.has("client_dead_after"),
+        &format!(
+            "{} for the clients of NAME; a driver without a socket timeout keeps a dead connection for 15 minutes",
+            show_duration(Dependency::CLIENT_DEAD_AFTER)
+        ),
+    );
+    model.plan.notes.extend(notes);
+}

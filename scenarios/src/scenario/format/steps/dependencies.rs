@@ -1,0 +1,16 @@
+//! The keys of the faults of dependencies.
+
+use super::{AT, LASTS};
+use crate::scenario::format::Absent::Refused;
+use crate::scenario::format::Kind::Text;
+use crate::scenario::format::{Key, Shape, key};
+
+const DEPENDENCY: Key = key("dependency", Text, Refused, "The name of the dependency.");
+
+pub(super) static FAILOVER: Shape = Shape {
+    about: "The primary of a dependency closes its connections. A standby takes over; without one, the primary restarts.",
+    keys: &[DEPENDENCY, AT],
+};
+
+pub(super) static DOWN: Shape =
+    Shape { about: "No instance of a dependency answers, so that no failover helps.", keys: &[DEPENDENCY, AT, LASTS] };

@@ -1,0 +1,77 @@
+//! Dependencies as servers of the traffic.
+
+use super::Model;
+use crate::objects::{Dependency, DependencyCall};
+use crate::plan::traffic::{Distribution, Server, Traffic};
+use sim_kernel::SimDuration;
+use sim_traffic::{Connections, Topology};
+use std::borrow::Cow;
+
+impl Model {
+    /// The plan's traffic with one more server for each dependency, and the calls to those in their places.
+    ///
+    /// The services and flows of a run, and the indices of [`crate::record::FailedRequests`], follow this list. The
+    /// `deployment` of such a server is no index of the plan.
+    pub fn full_traffic(&self) -> Cow<'_, Traffic> {
+        if self.objects.dependencies.is_empty() || !self.has_traffic() {
+            return Cow::Borrowed(&self.traffic);
+        }
+        let mut traffic = self.traffic.clone();
+        let first = traffic.servers.len();
+        for DependencyCall { server, position, call } in &self.objects.dependency_calls {
+            let is_known = *server < first && call.to < self.objects.dependencies.len();
+            if let Some(caller) = traffic.servers.get_mut(*server).filter(|_| is_known) {
+                let call = crate::plan::traffic::Call { to: first + call.to, ..call.clone() };
+                caller.calls.insert((*position).min(caller.calls.len()), call);
+            }
+        }
+        let servers = (self.workload_count()..).zip(&self.objects.dependencies);
+        traffic.servers.extend(servers.map(|(index, dependency)| stand_in(index, dependency)));
+        Cow::Owned(traffic)
+    }
+
+    /// Moves the calls whose `to` lies beyond the plan's servers into the objects: the inverse of [`Model::full_traffic`].
+    pub fn separate_dependency_calls(&mut self) {
+        let first = self.plan.traffic.servers.len();
+        for (server, caller) in self.plan.traffic.servers.iter_mut().enumerate() {
+            for (position, mut call) in std::mem::take(&mut caller.calls).into_iter().enumerate() {
+                if call.to < first {
+                    caller.calls.push(call);
+                } else {
+                    call.to -= first;
+                    self.objects.dependency_calls.push(DependencyCall { server, position, call });
+                }
+            }
+        }
+    }
+
+    /// The dependency that a server of [`Model::full_traffic`] stands for.
+    pub fn dependency_of_server(&self, server: usize) -> Option<&Dependency> {
+        self.objects.dependencies.get(server.checked_sub(self.traffic.servers.len())?)
+    }
+
+    /// A database driver keeps its connections until the peer closes them or has been silent for long enough, which is how
+    /// `sim-traffic` treats a multiplexed connection.
+    pub(super) fn connect_to_dependencies(&self, topology: &mut Topology) {
+        for call in topology.layout.services.iter_mut().flat_map(|service| &mut service.calls) {
+            let Some(dependency) = self.dependency_of_server(call.to.index()) else { continue };
+            if call.client.connections != Connections::PerRequest {
+                call.client.connections = Connections::Multiplexed { dead_after: dependency.client_dead_after };
+            }
+        }
+    }
+}
+
+/// A dependency has no limit of capacity.
+fn stand_in(deployment: usize, dependency: &Dependency) -> Server {
+    Server {
+        name: dependency.name.clone(),
+        deployment,
+        workers: Some(u32::MAX),
+        service_time: Some(dependency.latency.clone()),
+        cpu_per_request: Some(SimDuration::ZERO),
+        bytes: dependency.request_bytes,
+        distribution: Some(Distribution::SameZone),
+        ..Server::default()
+    }
+}

@@ -1,0 +1,228 @@
+//! Databases, caches and other services outside the cluster, and the calls to them.
+
+use super::is_default;
+use crate::plan::ZoneId;
+use crate::plan::traffic::Call;
+use serde::{Deserialize, Serialize};
+use sim_kernel::{Law, SimDuration};
+
+/// A service outside the cluster: one primary instance, and standbys that can take its place.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Dependency {
+    /// Its name in metrics and reports.
+    pub name: String,
+    /// File and line, such as `rds.json:12`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub source: String,
+    /// What it is.
+    pub kind: DependencyKind,
+    /// The zone of the primary; `None` to draw it from [`Dependency::zones`] for each replication.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub primary: Option<InstanceZone>,
+    /// The zone of each standby, in the order of promotion; `None` to draw one that has no instance yet, if there is any.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub standbys: Vec<Option<InstanceZone>>,
+    /// The zones from which unknown ones are drawn; empty for those of the cluster.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub zones: Vec<InstanceZone>,
+    /// From the loss of the primary until a standby takes writes and the DNS record names it, in seconds.
+    pub failover_time: Law,
+    /// How long the primary may be cut off before a failover begins. It is part of the failover time.
+    pub detection_time: SimDuration,
+    /// From the return of power, or a reboot, until an instance takes writes, in seconds.
+    pub restart_time: Law,
+    /// The TTL of its DNS record.
+    pub dns_ttl: SimDuration,
+    /// Its own time for a call, without the network, in seconds.
+    pub latency: Law,
+    /// The bytes of a call and its response; `None` for the parameter `server.request_bytes`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub request_bytes: Option<u32>,
+    /// How long its clients keep an address beyond the TTL.
+    pub client_dns_cache: SimDuration,
+    /// How long its clients keep a connection to an instance that has fallen silent.
+    pub client_dead_after: SimDuration,
+}
+
+/// The kinds of dependency. They differ only in their defaults, except that a regional one has no zone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum DependencyKind {
+    /// An RDS instance in a single zone.
+    Rds,
+    /// An RDS Multi-AZ instance, which has one standby.
+    RdsMultiAz,
+    /// An RDS Multi-AZ cluster, which has two readable standbys.
+    RdsMultiAzCluster,
+    /// An Aurora cluster. Its replicas are its standbys.
+    Aurora,
+    /// One shard of ElastiCache. Its replicas are its standbys if automatic failover is on.
+    Elasticache,
+    /// Any other service with a primary in one zone.
+    Zonal,
+    /// A service that outlives any one zone, such as DynamoDB or S3.
+    Regional,
+}
+
+/// The zone of an instance.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(untagged)]
+#[non_exhaustive]
+pub enum InstanceZone {
+    /// One of the plan's zones.
+    Planned(ZoneId),
+    /// Another zone of the region, by its name. No fault of a zone can reach it.
+    Other(String),
+}
+
+/// A call that a workload makes to a dependency.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct DependencyCall {
+    /// The caller: an index in the plan's servers.
+    pub server: usize,
+    /// Its place among all calls of that server, to workloads and dependencies alike.
+    pub position: usize,
+    /// The call. Its `to` is an index in [`super::Objects::dependencies`].
+    pub call: Call,
+}
+
+impl Dependency {
+    /// Assumed: AWS documents failover times, but not how much of them is detection.
+    pub const DETECTION_TIME: SimDuration = SimDuration::from_secs(10);
+    /// Aurora's TTL (Aurora User Guide); assumed for the other kinds.
+    pub const DNS_TTL: SimDuration = SimDuration::from_secs(5);
+    /// Assumed: a client that closes a connection when a call times out, with the default of `app_client.call_timeout`.
+    pub const CLIENT_DEAD_AFTER: SimDuration = SimDuration::from_secs(10);
+
+    /// A dependency with the defaults of its kind, whose zones are drawn.
+    pub fn new(name: impl Into<String>, kind: DependencyKind) -> Dependency {
+        Dependency {
+            name: name.into(),
+            source: String::new(),
+            kind,
+            primary: None,
+            standbys: vec![None; kind.fixed_standbys().unwrap_or(0)],
+            zones: Vec::new(),
+            failover_time: kind.failover_time(),
+            detection_time: Self::DETECTION_TIME,
+            // Assumed: a boot and crash recovery. Aurora documents "less than 10 minutes" for a new primary.
+            restart_time: Law::uniform(120.0, 600.0),
+            dns_ttl: Self::DNS_TTL,
+            latency: kind.latency(),
+            request_bytes: None,
+            client_dns_cache: SimDuration::ZERO,
+            client_dead_after: Self::CLIENT_DEAD_AFTER,
+        }
+    }
+
+    /// Whether the loss of one zone can leave it without an instance to promote.
+    pub fn depends_on_one_zone(&self) -> bool {
+        let has_one_choice = self.zones.len() == 1 && self.primary.iter().all(|zone| *zone == self.zones[0]);
+        let is_beside_primary = |standby: &Option<InstanceZone>| match standby {
+            Some(_) => *standby == self.primary,
+            None => has_one_choice,
+        };
+        self.kind != DependencyKind::Regional && self.standbys.iter().all(is_beside_primary)
+    }
+}
+
+impl DependencyKind {
+    /// All kinds.
+    pub const ALL: &[DependencyKind] = &[
+        Self::Rds,
+        Self::RdsMultiAz,
+        Self::RdsMultiAzCluster,
+        Self::Aurora,
+        Self::Elasticache,
+        Self::Zonal,
+        Self::Regional,
+    ];
+
+    /// Its name in scenario files.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Rds => "rds",
+            Self::RdsMultiAz => "rds-multi-az",
+            Self::RdsMultiAzCluster => "rds-multi-az-cluster",
+            Self::Aurora => "aurora",
+            Self::Elasticache => "elasticache",
+            Self::Zonal => "zonal",
+            Self::Regional => "regional",
+        }
+    }
+
+    /// Its name in a sentence.
+    pub fn title(self) -> &'static str {
+        match self {
+            Self::Rds => "RDS in a single zone",
+            Self::RdsMultiAz => "RDS Multi-AZ",
+            Self::RdsMultiAzCluster => "RDS Multi-AZ cluster",
+            Self::Aurora => "Aurora",
+            Self::Elasticache => "ElastiCache",
+            Self::Zonal => "zonal service",
+            Self::Regional => "regional service",
+        }
+    }
+
+    /// The number of standbys, if the kind decides it.
+    pub fn fixed_standbys(self) -> Option<usize> {
+        match self {
+            Self::Rds | Self::Regional => Some(0),
+            Self::RdsMultiAz => Some(1),
+            Self::RdsMultiAzCluster => Some(2),
+            Self::Aurora | Self::Elasticache | Self::Zonal => None,
+        }
+    }
+
+    /// These are general failover times, not measurements of zone outages. Lower bounds without a source are assumed.
+    fn failover_time(self) -> Law {
+        match self {
+            // RDS User Guide, "Failing over a Multi-AZ DB instance": typically 60 to 120 seconds.
+            Self::Rds | Self::RdsMultiAz | Self::Zonal | Self::Regional => Law::uniform(60.0, 120.0),
+            // RDS User Guide, "Failing over a Multi-AZ DB cluster": typically under 35 seconds.
+            Self::RdsMultiAzCluster => Law::uniform(20.0, 35.0),
+            // Aurora User Guide, "High availability": typically under 60 seconds, and often under 30.
+            Self::Aurora => Law::triangular(15.0, 25.0, 60.0),
+            // ElastiCache User Guide, "Minimizing downtime": promotion takes a few seconds. Detection is not documented;
+            // redis/lettuce#1349 reports errors for about a minute.
+            Self::Elasticache => Law::uniform(10.0, 60.0),
+        }
+    }
+
+    /// Assumed: an indexed query, a cache lookup, and a call to an HTTP API.
+    fn latency(self) -> Law {
+        match self {
+            Self::Rds | Self::RdsMultiAz | Self::RdsMultiAzCluster | Self::Aurora => Law::lognormal(0.002, 0.006),
+            Self::Elasticache => Law::lognormal(0.0002, 0.0006),
+            Self::Zonal | Self::Regional => Law::lognormal(0.01, 0.03),
+        }
+    }
+}
+
+impl InstanceZone {
+    /// The plan's zone, if it is one.
+    pub fn planned(&self) -> Option<ZoneId> {
+        match self {
+            InstanceZone::Planned(zone) => Some(*zone),
+            InstanceZone::Other(_) => None,
+        }
+    }
+
+    /// The name of the zone, such as `eu-west-1a`.
+    pub fn name<'a>(&'a self, cluster: &'a crate::plan::Cluster) -> &'a str {
+        match self {
+            InstanceZone::Planned(zone) => cluster.zones.get(zone.index()).map_or("?", |zone| &zone.name),
+            InstanceZone::Other(name) => name,
+        }
+    }
+}
+
+impl DependencyCall {
+    /// The call at a place among the calls of a server.
+    pub fn new(server: usize, position: usize, call: Call) -> DependencyCall {
+        DependencyCall { server, position, call }
+    }
+}

@@ -1,0 +1,50 @@
+//! The metrics of dependencies, from their outages.
+
+use crate::measures::{count, measure, time};
+use crate::record::{DEPENDENCY_DOWNTIME, DependencyRecord};
+use sim_kernel::{SimDuration, SimTime};
+use sim_study::Measure;
+
+/// What a record tells of dependencies.
+#[derive(Default)]
+pub(crate) struct DependencyResults {
+    pub measures: Vec<Measure>,
+    /// The metrics of outages that were not over at the end.
+    pub unfinished: Vec<String>,
+    pub records: Vec<DependencyRecord>,
+}
+
+impl DependencyResults {
+    /// `records` come with their numbers of failovers. Time counts from `start`, the end of the warm-up.
+    pub fn of(records: Vec<(DependencyRecord, u64)>, start: SimTime, end: SimTime) -> Self {
+        let mut results = DependencyResults::default();
+        let mut longest = None;
+        for (record, failovers) in records {
+            let (mut downtime, mut reconnection) = (SimDuration::ZERO, SimDuration::ZERO);
+            for outage in &record.outages {
+                let until = outage.until.unwrap_or(end);
+                downtime += until.saturating_since(outage.from.max(start));
+                reconnection += until.saturating_since(outage.restored.unwrap_or(end).max(start));
+            }
+            let name = |what: &str| format!("dependency.{}.{what}", record.name);
+            let counted = end.saturating_since(start).as_secs_f64();
+            results.measures.extend([
+                time(name("downtime"), Some(downtime)),
+                measure(name("availability"), (counted > 0.0).then(|| 1.0 - downtime.as_secs_f64() / counted)),
+                time(name("reconnection"), Some(reconnection)),
+                count(name("failovers"), failovers),
+            ]);
+            if let Some(open) = record.outages.last().filter(|outage| outage.until.is_none()) {
+                results.unfinished.push(name("downtime"));
+                results.unfinished.extend(open.restored.map(|_| name("reconnection")));
+            }
+            longest = longest.max(Some(downtime));
+            results.records.push(record);
+        }
+        if !results.unfinished.is_empty() {
+            results.unfinished.push(DEPENDENCY_DOWNTIME.to_owned());
+        }
+        results.measures.splice(..0, longest.map(|longest| time(DEPENDENCY_DOWNTIME, Some(longest))));
+        results
+    }
+}

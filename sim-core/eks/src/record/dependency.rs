@@ -1,0 +1,100 @@
+//! What happened to the dependencies outside the cluster in one run.
+
+use super::FailureCause;
+use crate::measures::dependency::EACH;
+use crate::objects::Dependency;
+use serde::{Deserialize, Serialize};
+use sim_kernel::{SimDuration, SimTime};
+
+/// The metric of all dependencies together.
+pub const DEPENDENCY_DOWNTIME: &str = "dependency.downtime";
+
+/// One dependency in one run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct DependencyRecord {
+    /// Its name.
+    pub name: String,
+    /// The index by which [`super::FailedRequests`] refer to it. It lies beyond the plan's servers.
+    pub server: usize,
+    /// The zone of its primary when the run began; `None` for a regional service.
+    pub zone: Option<String>,
+    /// The times in which clients could not use it, in order.
+    pub outages: Vec<DependencyOutage>,
+}
+
+/// A time in which clients could not use a dependency.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct DependencyOutage {
+    /// Why it began.
+    pub cause: OutageCause,
+    /// The zone of the primary that was lost.
+    pub zone: Option<String>,
+    /// When it began.
+    pub from: SimTime,
+    /// When the service last began to take writes; `None` if it took none at the end of the run.
+    pub restored: Option<SimTime>,
+    /// When clients could use it again; `None` if they could not at the end of the run.
+    pub until: Option<SimTime>,
+    /// Whether a failover began.
+    pub fails_over: bool,
+    /// The zone of the standby that was promoted.
+    pub promoted: Option<String>,
+    /// Whether clients waited longest for their dead connections, rather than for DNS, after the service was back.
+    pub kept_dead_connections: bool,
+    /// The ids of its timeline events.
+    pub events: Vec<u32>,
+}
+
+/// Why a dependency stopped taking writes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum OutageCause {
+    /// The primary's zone lost power.
+    #[default]
+    ZoneDown,
+    /// The primary's zone was cut off from the others.
+    ZoneCutOff,
+    /// The fault `dependency.failover`.
+    PrimaryFailed,
+    /// The fault `dependency.down`.
+    HeldDown,
+}
+
+impl DependencyOutage {
+    /// Its length as clients saw it, in a run that ends at `end`.
+    pub fn length(&self, end: SimTime) -> SimDuration {
+        self.until.unwrap_or(end).saturating_since(self.from)
+    }
+
+    /// The part of it in which the service took writes again and clients had not reconnected.
+    pub fn reconnection(&self, end: SimTime) -> SimDuration {
+        self.until.unwrap_or(end).saturating_since(self.restored.unwrap_or(end))
+    }
+}
+
+/// Why calls to a dependency fail, as a clause.
+pub fn dependency_failure_in_words(cause: FailureCause, name: &str) -> String {
+    match cause {
+        FailureCause::ZoneDark | FailureCause::Network | FailureCause::NodeUnreachable => {
+            format!("calls do not reach dependency {name}")
+        }
+        FailureCause::PortClosed | FailureCause::PodKilled => format!("dependency {name} refuses connections"),
+        _ => super::failure_in_words(cause, name),
+    }
+}
+
+/// Whether a metric is about dependencies.
+pub fn is_about_dependencies(measure: &str) -> bool {
+    measure.starts_with("dependency.")
+}
+
+/// The names of the metrics that a run with these dependencies has.
+pub fn dependency_measures(dependencies: &[Dependency]) -> Vec<String> {
+    let each = dependencies.iter().flat_map(|of| EACH.iter().map(|row| row.name.replace('*', &of.name)));
+    dependencies.first().map(|_| DEPENDENCY_DOWNTIME.to_owned()).into_iter().chain(each).collect()
+}

@@ -1,0 +1,304 @@
+//! A dependency outside the cluster: its instances, its failover, and whether its clients can use it.
+//!
+//! ```text
+//! service:  primary lost -> failover, or wait for it and restart -> takes writes
+//! clients:  connections fall silent -> abandoned or reset        \
+//!           DNS record changes -> TTL and cache expire           -> usable again
+//! ```
+//!
+//! A failover begins when the primary's zone loses power, or has been cut off from the other zones for the detection time. A
+//! zone that is only slow or lossy causes none. The old primary becomes a standby: nothing fails back.
+
+use crate::objects::{Dependency, DependencyKind, InstanceZone};
+use crate::plan::ZoneId;
+use sim_kernel::{Draw, Law, Purpose, RunKey, SimDuration, SimTime};
+
+const ZONES: Purpose = Purpose::new("dependency/zones");
+const FAILOVER: Purpose = Purpose::new("dependency/failover");
+const RESTART: Purpose = Purpose::new("dependency/restart");
+
+/// The state of a zone, as far as an instance in it is concerned.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ZoneState {
+    Healthy,
+    /// It has power, and reaches no other zone.
+    CutOff,
+    Down,
+}
+
+/// What a client meets at an instance's address.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Response {
+    Serves,
+    Refuses,
+    Silent,
+}
+
+/// A change that the timeline reports. The numbers are indices of instances.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Transition {
+    /// The service has stopped taking writes.
+    Lost,
+    FailoverBegins,
+    Promoted(usize),
+    /// The same primary takes writes again.
+    Restored,
+    /// Clients can use it again. Says what they waited for last, if that was not the service.
+    Usable(Option<ClientWait>),
+}
+
+/// Why clients cannot use a service that takes writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ClientWait {
+    Dns,
+    DeadConnections,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Instance {
+    /// `None` for a regional service.
+    pub zone: Option<InstanceZone>,
+    state: ZoneState,
+    /// Since when its zone has been in that state.
+    since: SimTime,
+    /// When its restart is over.
+    ready_at: Option<SimTime>,
+}
+
+/// The connections of the clients.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Connections {
+    Open(usize),
+    /// To a silent instance, until the clients abandon them.
+    Dead(usize, SimTime),
+    Closed,
+}
+
+/// A dependency in one run.
+#[derive(Clone, Debug)]
+pub(crate) struct DependencyState {
+    pub instances: Vec<Instance>,
+    pub primary: usize,
+    /// The instance that clients resolve the name to.
+    pub resolved: usize,
+    /// Whether the primary has just failed in a healthy zone.
+    has_failed: bool,
+    /// When the failover in progress is over.
+    failover_ends: Option<SimTime>,
+    /// When clients resolve the name to the new primary.
+    dns_expires: Option<SimTime>,
+    connections: Connections,
+    /// Whether a fault keeps all instances from answering.
+    pub is_held_down: bool,
+    /// What was last reported: whether it took writes, and what clients waited for.
+    took_writes: bool,
+    wait: Option<ClientWait>,
+    was_usable: bool,
+    /// The entity of its draws, and the number of times drawn.
+    entity: u64,
+    draws: u64,
+}
+
+impl Instance {
+    fn is_healthy(&self) -> bool {
+        self.state == ZoneState::Healthy && self.ready_at.is_none()
+    }
+}
+
+impl DependencyState {
+    /// A healthy dependency. Its draws are keyed by its name, so that other dependencies do not move them.
+    pub fn new(spec: &Dependency, cluster_zones: &[ZoneId], key: RunKey) -> Self {
+        let entity = spec.name.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
+            (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3) // FNV-1a
+        });
+        let zones = match spec.kind {
+            DependencyKind::Regional => vec![None],
+            _ => place(spec, cluster_zones, &mut key.draw(ZONES, entity, 0)).into_iter().map(Some).collect(),
+        };
+        let instance = |zone| Instance { zone, state: ZoneState::Healthy, since: SimTime::ZERO, ready_at: None };
+        DependencyState {
+            instances: zones.into_iter().map(instance).collect(),
+            primary: 0,
+            resolved: 0,
+            has_failed: false,
+            failover_ends: None,
+            dns_expires: None,
+            connections: Connections::Open(0),
+            is_held_down: false,
+            took_writes: true,
+            wait: None,
+            was_usable: true,
+            entity,
+            draws: 0,
+        }
+    }
+
+    /// Takes the state of each instance's zone. [`DependencyState::advance`] must follow.
+    pub fn observe(&mut self, now: SimTime, spec: &Dependency, key: RunKey, state_of: impl Fn(ZoneId) -> ZoneState) {
+        for index in 0..self.instances.len() {
+            let zone = self.instances[index].zone.as_ref().and_then(InstanceZone::planned);
+            let (before, state) = (self.instances[index].state, zone.map_or(ZoneState::Healthy, &state_of));
+            if state == before {
+                continue;
+            }
+            let ready_at = match (before, state) {
+                (_, ZoneState::Down) => None,
+                (ZoneState::Down, _) => Some(now + self.draw(&spec.restart_time, RESTART, key)),
+                _ => self.instances[index].ready_at,
+            };
+            let instance = &mut self.instances[index];
+            (instance.state, instance.since, instance.ready_at) = (state, now, ready_at);
+        }
+    }
+
+    /// The primary closes its connections and restarts, as in a forced failover. [`DependencyState::advance`] must follow.
+    pub fn fail_primary(&mut self, now: SimTime, spec: &Dependency, key: RunKey) {
+        if self.failover_ends.is_none() && self.instances[self.primary].state != ZoneState::Down {
+            self.instances[self.primary].ready_at = Some(now + self.draw(&spec.restart_time, RESTART, key));
+            self.has_failed = true;
+        }
+    }
+
+    /// Carries out what is due, and returns what has changed.
+    pub fn advance(&mut self, now: SimTime, spec: &Dependency, key: RunKey) -> Vec<Transition> {
+        let mut transitions = Vec::new();
+        for instance in &mut self.instances {
+            instance.ready_at.take_if(|at| *at <= now);
+        }
+        let begins = self.begin_failover(now, spec, key);
+        // A failover of no duration still is an outage: connections break, and the DNS record changes.
+        if !self.takes_writes() && std::mem::take(&mut self.took_writes) {
+            self.was_usable = false;
+            transitions.push(Transition::Lost);
+        }
+        transitions.extend(begins.then_some(Transition::FailoverBegins));
+        self.follow_connections(now, spec);
+        let promoted = self.finish_failover(now, spec);
+        transitions.extend(promoted.map(Transition::Promoted));
+        if self.takes_writes() && !std::mem::replace(&mut self.took_writes, true) && promoted.is_none() {
+            transitions.push(Transition::Restored);
+        }
+        if self.dns_expires.take_if(|at| *at <= now).is_some() {
+            self.resolved = self.primary;
+        }
+        self.follow_connections(now, spec);
+        let waited_for = self.wait;
+        self.wait = self.client_wait();
+        if self.takes_writes() && self.wait.is_none() {
+            self.connections = Connections::Open(self.primary);
+            let is_new = !std::mem::replace(&mut self.was_usable, true);
+            transitions.extend(is_new.then_some(Transition::Usable(waited_for)));
+        }
+        transitions
+    }
+
+    /// When [`DependencyState::advance`] has something to do next.
+    pub fn next_timer(&self, now: SimTime, spec: &Dependency) -> Option<SimTime> {
+        let primary = &self.instances[self.primary];
+        let detected = (primary.state == ZoneState::CutOff).then(|| primary.since + spec.detection_time);
+        let abandoned = if let Connections::Dead(_, until) = self.connections { Some(until) } else { None };
+        let restarts = self.instances.iter().map(|instance| instance.ready_at);
+        let timers = [self.failover_ends, self.dns_expires, detected, abandoned].into_iter().chain(restarts);
+        timers.flatten().filter(|at| *at > now).min()
+    }
+
+    /// Whether clients in the other zones can write to the primary, once they have found it.
+    pub fn takes_writes(&self) -> bool {
+        self.instances[self.primary].is_healthy() && self.failover_ends.is_none() && !self.is_held_down
+    }
+
+    /// What clients wait for although the service takes writes.
+    pub fn client_wait(&self) -> Option<ClientWait> {
+        let abandoned = if let Connections::Dead(_, until) = self.connections { Some(until) } else { None };
+        let resolves = self.dns_expires.filter(|_| self.resolved != self.primary);
+        // The later of the two decides.
+        let wait = if abandoned > resolves { ClientWait::DeadConnections } else { ClientWait::Dns };
+        (self.takes_writes() && abandoned.or(resolves).is_some()).then_some(wait)
+    }
+
+    /// Whether the loss of the primary now would leave another instance to promote.
+    pub fn has_standby(&self) -> bool {
+        self.standby().is_some()
+    }
+
+    /// What a client in an instance's own zone meets there.
+    pub fn response(&self, index: usize) -> Response {
+        let instance = &self.instances[index];
+        let is_active = index == self.primary && self.failover_ends.is_none();
+        // A primary that is cut off serves its own zone until the failover fences it.
+        let is_fenced = instance.state == ZoneState::CutOff && !is_active;
+        if instance.state == ZoneState::Down || is_fenced || self.is_held_down {
+            Response::Silent
+        } else if is_active && instance.ready_at.is_none() {
+            Response::Serves
+        } else {
+            Response::Refuses
+        }
+    }
+
+    fn standby(&self) -> Option<usize> {
+        (0..self.instances.len()).find(|index| *index != self.primary && self.instances[*index].is_healthy())
+    }
+
+    fn begin_failover(&mut self, now: SimTime, spec: &Dependency, key: RunKey) -> bool {
+        let Instance { state, since, .. } = self.instances[self.primary];
+        let lost_at = match state {
+            _ if std::mem::take(&mut self.has_failed) => now,
+            ZoneState::Down => now,
+            ZoneState::CutOff if since + spec.detection_time <= now => since,
+            _ => return false,
+        };
+        if self.failover_ends.is_some() || self.standby().is_none() {
+            return false;
+        }
+        self.failover_ends = Some(now.max(lost_at + self.draw(&spec.failover_time, FAILOVER, key)));
+        true
+    }
+
+    /// Promotes a standby. If all have been lost meanwhile, the old primary stays.
+    fn finish_failover(&mut self, now: SimTime, spec: &Dependency) -> Option<usize> {
+        self.failover_ends.take_if(|at| *at <= now)?;
+        self.primary = self.standby()?;
+        self.dns_expires = Some(now + spec.dns_ttl + spec.client_dns_cache);
+        Some(self.primary)
+    }
+
+    fn follow_connections(&mut self, now: SimTime, spec: &Dependency) {
+        let is_silent =
+            |index: usize| self.response(index) == Response::Silent || self.instances[index].state == ZoneState::CutOff;
+        let connections = match self.connections {
+            Connections::Open(index) if is_silent(index) => Connections::Dead(index, now + spec.client_dead_after),
+            Connections::Open(index) if self.response(index) == Response::Refuses => Connections::Closed,
+            other => other,
+        };
+        self.connections = match connections {
+            // A host that answers again resumes a connection or resets it.
+            Connections::Dead(index, until) if until <= now || !is_silent(index) => Connections::Closed,
+            other => other,
+        };
+    }
+
+    fn draw(&mut self, law: &Law, purpose: Purpose, key: RunKey) -> SimDuration {
+        self.draws += 1;
+        law.duration(&mut key.draw(purpose, self.entity, self.draws))
+    }
+}
+
+/// The zones of the primary and the standbys. Each unknown one is drawn from those with the fewest instances.
+fn place(spec: &Dependency, cluster_zones: &[ZoneId], draw: &mut Draw) -> Vec<InstanceZone> {
+    let choices: Vec<InstanceZone> = match spec.zones.is_empty() {
+        true => cluster_zones.iter().copied().map(InstanceZone::Planned).collect(),
+        false => spec.zones.clone(),
+    };
+    let mut zones: Vec<Option<InstanceZone>> = std::iter::once(&spec.primary).chain(&spec.standbys).cloned().collect();
+    for index in 0..zones.len() {
+        if zones[index].is_some() {
+            continue;
+        }
+        let instances_in = |zone: &InstanceZone| zones.iter().flatten().filter(|own| *own == zone).count();
+        let fewest = choices.iter().map(instances_in).min();
+        let emptiest: Vec<&InstanceZone> = choices.iter().filter(|zone| Some(instances_in(zone)) == fewest).collect();
+        zones[index] = Some(emptiest[draw.below(emptiest.len() as u64) as usize].clone());
+    }
+    zones.into_iter().flatten().collect()
+}
