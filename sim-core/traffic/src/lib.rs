@@ -23,7 +23,7 @@
 //! - A pause does not lengthen work in flight, which ends at its own time or when the process resumes. A pod on a node
 //!   that is cut off makes no calls, not even to pods on the same node.
 //! - Load balancers have no passive health checks, anomaly mitigation, sticky sessions or surge queue.
-//! - Pods on one node do not compete for its CPUs.
+//! - A request's end is fixed when it gets a worker: a later change of its pod's CPU share or limit does not move it.
 
 mod balancing;
 mod call_options;
@@ -35,6 +35,7 @@ mod ids;
 mod journeys;
 mod latencies;
 mod layout;
+mod node_cpu;
 mod reader;
 mod stations;
 mod tcp;
@@ -54,6 +55,7 @@ pub use layout::{
     Algorithm, Balancer, BalancerKind, Call, Capacity, Client, Connections, Controller, Distribution, Entry,
     HealthCheck, Layout, LayoutError, Load, Network, RetryBudget, Service, Source, TargetGroup, TargetType,
 };
+pub use node_cpu::PodCpu;
 pub use reader::Reader;
 pub use tcp::Tcp;
 pub use topology::*;

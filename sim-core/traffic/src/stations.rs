@@ -2,6 +2,7 @@
 
 pub mod arrivals;
 pub mod balancer;
+pub mod cores;
 pub mod endpoints;
 pub mod fabric;
 pub mod pool;

@@ -18,6 +18,7 @@ use crate::layout::{Layout, LayoutError};
 use crate::reader::Reader;
 use crate::stations::arrivals::Arrivals;
 use crate::stations::balancer::BalancerState;
+use crate::stations::cores::Cores;
 use crate::stations::endpoints::Endpoints;
 use crate::stations::fabric::Fabric;
 use crate::stations::pool::Pool;
@@ -78,6 +79,8 @@ pub struct Traffic {
     /// The Services whose endpoints have changed at this instant; all those changes make one version.
     pub(crate) unpublished: BTreeSet<ServiceId>,
     pub(crate) servers: Vec<Server>,
+    /// By node, where its pods compete for CPU.
+    pub(crate) cores: Vec<Option<Cores>>,
     /// Whether a change of a node or a Service may have outdated [`Server::is_sound`].
     pub(crate) needs_review: bool,
     pub(crate) pods: BTreeMap<PodId, ServerId>,
@@ -138,6 +141,7 @@ impl Traffic {
             scripts: Vec::new(),
             unpublished: BTreeSet::new(),
             servers: Vec::new(),
+            cores: Vec::new(),
             needs_review: false,
             pods: BTreeMap::new(),
             balancers: layout.balancers.iter().map(BalancerState::new).collect(),

@@ -51,7 +51,8 @@ impl Traffic {
             self.look_ups += u64::from(sender.front.is_none());
         }
 
-        let Some(job) = server.book(now, &sender.handler, work, self.notable_delay, self.horizon) else {
+        let Some(job) = server.book(now, &sender.handler, work, &mut self.cores, self.notable_delay, self.horizon)
+        else {
             let id = self.enter(now, key, request, way);
             return self.go_on_at_pod(now, id);
         };

@@ -126,6 +126,9 @@ impl Traffic {
             accepted: 0,
             in_flight: 0,
             cpu_reserved_ns: 0,
+            share: None,
+            limit_wait_ns: 0,
+            node_wait_ns: 0,
         });
         self.pools.resize_with(self.pools.len() + settings.calls.len(), Pool::default);
     }

@@ -1,7 +1,7 @@
 //! A request in its pod.
 //!
 //! ```text
-//! (503 | queue) -> worker -> own work, within the CPU limit -> calls, stage by stage -> reply
+//! (503 | queue) -> worker -> own work, when it gets CPU -> calls, stage by stage -> reply
 //! ```
 
 use sim_kernel::{Purpose, SimDuration, SimTime};
@@ -81,8 +81,7 @@ impl Traffic {
         if errors > 0.0 && draw.chance(errors) {
             this.error = Some(Failure { symptom: Symptom::Http500, cause: Cause::Application, at: server.service });
         }
-        server.cpu_reserved_ns = server.cpu_reserved_ns.saturating_add(cpu.as_nanos());
-        let pause = server.quota.as_mut().map_or(SimDuration::ZERO, |quota| quota.reserve(now, cpu));
+        let pause = server.reserve_cpu(&mut self.cores, now, cpu);
         this.travel += server.delay;
         let own_time = time + server.delay;
         if own_time >= self.notable_delay {

@@ -1,9 +1,10 @@
-//! A pod as a server: workers, one queue in order of arrival, and a CPU limit.
+//! A pod as a server: workers, one queue in order of arrival, a CPU limit and a share of its node's cores.
 
 use std::collections::VecDeque;
 
 use sim_kernel::{SimDuration, SimTime};
 
+use super::cores::{Cores, Share};
 use super::fabric::Path;
 use super::quota::Quota;
 use super::service::{Handler, Work};
@@ -31,6 +32,8 @@ pub struct Server {
     pub cpu_reserved_ns: u64,
     pub workers: Workers,
     pub quota: Option<Quota>,
+    /// Only on a node that has [`Cores`].
+    pub share: Option<Share>,
     /// Tries that wait for a worker, and since when.
     pub queue: VecDeque<(SimTime, TryId)>,
     /// Tries ahead of those, whose workers are booked: since and until when they wait. Some no longer do.
@@ -44,6 +47,9 @@ pub struct Server {
     pub link: Path,
     /// Added to each of its answers.
     pub delay: SimDuration,
+    /// The sums of the delays by its CPU limit, and of the waits for its node's cores.
+    pub limit_wait_ns: u64,
+    pub node_wait_ns: u64,
 }
 
 /// A try's booked time with a worker.
@@ -57,13 +63,14 @@ pub struct Job {
 
 impl Server {
     /// Accepts a try and books its worker, if its start is known and lies before `until`, neither its wait nor its work
-    /// reaches `delay_max`, and the CPU limit does not delay it.
+    /// reaches `delay_max`, and it need not wait for CPU time.
     #[inline(always)]
     pub fn book(
         &mut self,
         now: SimTime,
         handler: &Handler,
         work: Work,
+        nodes: &mut [Option<Cores>],
         delay_max: SimDuration,
         until: SimTime,
     ) -> Option<Job> {
@@ -78,7 +85,7 @@ impl Server {
                 return None;
             }
         }
-        if !self.quota.as_mut().is_none_or(|quota| quota.reserve_without_pause(start, work.cpu)) {
+        if !self.reserve_cpu_without_wait(nodes, now, start, work.cpu) {
             return None;
         }
         if start > now {
@@ -92,6 +99,55 @@ impl Server {
             self.workers.release_at(end);
         }
         Some(Job { start, end, expected_wait })
+    }
+
+    #[inline(always)]
+    fn reserve_cpu_without_wait(
+        &mut self,
+        nodes: &mut [Option<Cores>],
+        now: SimTime,
+        start: SimTime,
+        cpu: SimDuration,
+    ) -> bool {
+        let mut is_within_limit = || self.quota.as_mut().is_none_or(|quota| quota.reserve_without_pause(start, cpu));
+        let Some(share) = &mut self.share else { return is_within_limit() };
+        let Some(cores) = &mut nodes[self.node.index()] else { return is_within_limit() };
+        // Other pods may take the cores before a later start.
+        if start > now {
+            return false;
+        }
+        let slot = share.find_slot(cores, now, cpu);
+        let fits = slot.wait == SimDuration::ZERO && is_within_limit();
+        if fits {
+            share.reserve(cores, now, cpu, slot);
+        }
+        fits
+    }
+
+    /// Reserves CPU time from `now` on, and returns how much later the work ends than on an idle node without a limit.
+    #[inline(always)]
+    pub fn reserve_cpu(&mut self, nodes: &mut [Option<Cores>], now: SimTime, cpu: SimDuration) -> SimDuration {
+        self.cpu_reserved_ns = self.cpu_reserved_ns.saturating_add(cpu.as_nanos());
+        let pause = self.quota.as_mut().map_or(SimDuration::ZERO, |quota| quota.reserve(now, cpu));
+        let mut wait = SimDuration::ZERO;
+        if let Some(share) = &mut self.share
+            && let Some(cores) = &mut nodes[self.node.index()]
+        {
+            let slot = share.find_slot(cores, now, cpu);
+            share.reserve(cores, now, cpu, slot);
+            wait = slot.wait;
+        }
+        let longer = if pause >= wait { &mut self.limit_wait_ns } else { &mut self.node_wait_ns };
+        *longer = longer.saturating_add(pause.max(wait).as_nanos());
+        pause.max(wait)
+    }
+
+    pub fn limit_backlog(&self, now: SimTime) -> SimDuration {
+        self.quota.map_or(SimDuration::ZERO, |quota| quota.backlog(now))
+    }
+
+    pub fn node_backlog(&self, now: SimTime) -> SimDuration {
+        self.share.as_ref().map_or(SimDuration::ZERO, |share| share.backlog(now))
     }
 
     /// How many tries wait for a worker, and what wait one more can expect: just above that of the first so far.
@@ -108,12 +164,13 @@ impl Server {
     pub fn probe(&self, now: SimTime) -> Option<SimDuration> {
         let booked = self.booked.iter().find(|&&(_, start)| start >= now).map(|booked| booked.0);
         let queued = now - booked.or(self.queue.front().map(|queued| queued.0)).unwrap_or(now);
-        let throttled = self.quota.map_or(SimDuration::ZERO, |quota| quota.backlog(now));
+        let throttled = self.limit_backlog(now).max(self.node_backlog(now));
         (self.process == Process::Serving).then_some(queued + throttled)
     }
 
     pub fn cpu_used(&self, now: SimTime) -> SimDuration {
         let unspent = self.quota.map_or(0, |quota| quota.unspent(now).as_nanos());
+        let unspent = unspent.max(self.share.as_ref().map_or(0, |share| share.unspent(now).as_nanos()));
         SimDuration::from_nanos(self.cpu_reserved_ns.saturating_sub(unspent))
     }
 
@@ -128,6 +185,7 @@ impl Server {
         self.life = self.life.wrapping_add(1);
         self.cpu_reserved_ns = self.cpu_used(now).as_nanos();
         self.quota.iter_mut().for_each(Quota::clear);
+        self.share.iter_mut().for_each(Share::clear);
         self.workers = Workers::new(self.workers.count);
         (self.wake, self.in_flight) = (SimTime::MAX, 0);
         std::mem::take(&mut self.queue)

@@ -149,7 +149,7 @@ fn facts(traffic: &mut Traffic, now: SimTime) -> impl PartialEq + std::fmt::Debu
     let reader = traffic.at(now);
     let totals = reader.flows().iter().map(Flow::total);
     assert_eq!(totals.map(|all| all.sent - all.answered() - all.failed()).sum::<u64>(), reader.in_flight());
-    let pods: Vec<_> = (0..PODS * SERVICES).map(|pod| reader.pod(PodId(pod))).collect();
+    let pods: Vec<_> = (0..PODS * SERVICES).map(|pod| (reader.pod(PodId(pod)), reader.pod_cpu(PodId(pod)))).collect();
     (moments, pods, reader.look_ups(), reader.open_connections(BalancerId(0)), reader.flows().to_vec())
 }
 
@@ -173,6 +173,18 @@ proptest! {
             now = next;
             for change in dice.changes() {
                 [&mut bulk, &mut plain, &mut watched].into_iter().for_each(|one| one.change(now, change.clone()));
+            }
+            if seed.is_multiple_of(2) {
+                let (number, borrows) = (dice.0.below((PODS * SERVICES).into()) as u32, dice.flip());
+                let (cores, share) = (dice.pick(&[300, 1000, 2500]), dice.pick(&[100, 2000]));
+                for one in [&mut bulk, &mut plain, &mut watched] {
+                    one.set_node_cpu(now, NodeId(0), cores);
+                    let service = ServiceId((number / PODS) as u16);
+                    let added = Change::PodAdded { pod: PodId(number), service, node: NodeId(0), cpu_limit_milli: None };
+                    let [_, _, serves, is_ready] = new_pod(number, service.0, None);
+                    [added, serves, is_ready].into_iter().for_each(|change| one.change(now, change));
+                    one.set_cpu_share(now, PodId(number), share, borrows);
+                }
             }
             let expected = facts(&mut plain, now);
             prop_assert!(facts(&mut bulk, now) == expected, "bulk differs at {now}");

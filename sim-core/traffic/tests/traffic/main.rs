@@ -7,5 +7,6 @@ mod exactness;
 mod in_cluster;
 mod interruptions;
 mod limits;
+mod node_cpu;
 mod rig;
 mod servers;

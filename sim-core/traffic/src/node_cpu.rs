@@ -1,0 +1,66 @@
+//! Pods that compete for the CPU of their node. The owner decides the shares, from what the pods have used.
+
+use sim_kernel::{SimDuration, SimTime};
+
+use crate::ids::{NodeId, PodId};
+use crate::reader::Reader;
+use crate::stations::cores::{Cores, Share};
+use crate::traffic::Traffic;
+
+/// What a pod's requests have had of the CPU since the pod was added.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PodCpu {
+    /// The requests that the pod has accepted.
+    pub requests: u64,
+    /// The CPU time that they have used.
+    pub used: SimDuration,
+    /// The sum of the delays by the pod's CPU limit.
+    pub limit_wait: SimDuration,
+    /// The sum of the waits for the node's cores.
+    pub node_wait: SimDuration,
+    /// How long a request that begins now would wait for the pod's CPU limit.
+    pub limit_backlog: SimDuration,
+    /// How long it would wait for a core.
+    pub node_backlog: SimDuration,
+}
+
+impl Traffic {
+    /// Sets the millicores that the requests on a node share. Reservations that have been made stay as they are.
+    ///
+    /// # Panics
+    /// If the node is unknown.
+    pub fn set_node_cpu(&mut self, now: SimTime, node: NodeId, milli: u64) {
+        self.at(now);
+        assert!(self.fabric.node(node).is_some(), "a node is announced before its CPU");
+        if self.cores.len() <= node.index() {
+            self.cores.resize_with(node.index() + 1, || None);
+        }
+        self.cores[node.index()].get_or_insert_with(Cores::default).resize(milli);
+    }
+
+    /// Sets the millicores that a pod's requests get whatever others do, and whether they may also use free cores.
+    /// A pod without a share, or on a node without [`Traffic::set_node_cpu`], has as many cores as workers.
+    pub fn set_cpu_share(&mut self, now: SimTime, pod: PodId, milli: u64, borrows: bool) {
+        self.at(now);
+        let Some(server) = self.pods.get(&pod).map(|server| &mut self.servers[server.index()]) else { return };
+        if self.cores.get(server.node.index()).is_some_and(Option::is_some) {
+            server.share.get_or_insert_with(Share::default).resize(milli, borrows);
+        }
+    }
+}
+
+impl Reader<'_> {
+    /// A pod's use of the CPU; `None` if it was never added.
+    pub fn pod_cpu(self, pod: PodId) -> Option<PodCpu> {
+        let (server, now) = (&self.0.servers[self.0.pods.get(&pod)?.index()], self.0.now);
+        Some(PodCpu {
+            requests: server.accepted,
+            used: server.cpu_used(now),
+            limit_wait: SimDuration::from_nanos(server.limit_wait_ns),
+            node_wait: SimDuration::from_nanos(server.node_wait_ns),
+            limit_backlog: server.limit_backlog(now),
+            node_backlog: server.node_backlog(now),
+        })
+    }
+}

@@ -1,0 +1,69 @@
+//! Pods on one node, which share its cores.
+
+use sim_kernel::{Law, Purpose, RunKey, SimDuration};
+use sim_traffic::{Change, Layout, NodeId, PodId, ServiceId, Traffic};
+
+use crate::rig::*;
+
+/// A Service with one pod for each of the rates and shares, all on node 0. A request is 10 ms of CPU time.
+fn on_one_node(milli: u64, service_time: Law, pods: &[(f64, u64)]) -> Traffic {
+    let mut layout: Layout = cluster_ip();
+    let (mut service, source) = (layout.services.remove(0), layout.sources.remove(0));
+    (service.service_time, service.workers, service.cpu_share) = (service_time, 16, 1.0);
+    for (number, (rate, _)) in (0..).zip(pods) {
+        let mut source = source.clone();
+        (source.load, source.entry) = (steady(*rate, true), sim_traffic::Entry::ClusterIp(ServiceId(number)));
+        layout.services.push(service.clone());
+        layout.sources.push(source);
+    }
+    let mut traffic = Traffic::new(layout, RunKey::new(1, 0)).unwrap();
+    tell(&mut traffic, 0, [Change::Node(NodeId(0), node(0))]);
+    traffic.set_node_cpu(at(0), NodeId(0), milli);
+    for (number, (_, share)) in (0..).zip(pods) {
+        let (pod, service) = (PodId(number), ServiceId(number as u16));
+        let [_, _, serves, is_ready] = new_pod(number, service.0, None);
+        let added = Change::PodAdded { pod, service, node: NodeId(0), cpu_limit_milli: None };
+        tell(&mut traffic, 0, [added, serves, is_ready]);
+        traffic.set_cpu_share(at(0), pod, *share, true);
+    }
+    tell(&mut traffic, 0, [Change::Settled]);
+    traffic
+}
+
+#[test]
+fn cores_are_a_queue_with_as_many_servers() {
+    // M/M/2 at 70 %: the mean response time is 10 ms / (1 - 0.7²), and the network adds about 1 ms.
+    let mut traffic = on_one_node(2000, Law::exponential(0.01), &[(140.0, 1)]);
+    assert_within(total(&mut traffic, 600).latencies.mean().unwrap(), ms(19)..=ms(23));
+}
+
+#[test]
+fn idle_cores_add_no_latency_however_small_the_share() {
+    let mut traffic = on_one_node(8000, Law::constant(0.01), &[(20.0, 10), (20.0, 10)]);
+    assert_eq!(total(&mut traffic, 60).throttled, 0);
+}
+
+#[test]
+fn pod_within_its_share_does_not_wait_behind_an_overloaded_one() {
+    let mut traffic = on_one_node(2000, Law::constant(0.01), &[(10.0, 1000), (1000.0, 1000)]);
+    assert_within(total(&mut traffic, 60).latencies.mean().unwrap(), ms(10)..=ms(13));
+    // The other pod gets its own share and what the first leaves.
+    assert_within(traffic.at(at(60)).pod_cpu(PodId(1)).unwrap().used, secs(112)..=secs(115));
+}
+
+#[test]
+fn cpu_used_exceeds_the_cores_by_no_more_than_the_work_in_flight() {
+    for seed in 0..40 {
+        let mut draw = RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0);
+        let (milli, count) = (500 + draw.below(4000), 1 + draw.below(5));
+        let pods: Vec<_> = (0..count).map(|_| (draw.uniform() * 300.0 + 1.0, 1 + draw.below(milli / count))).collect();
+        let mut traffic = on_one_node(milli, Law::constant(0.01), &pods);
+        let in_flight = ms(10) * 16 * count;
+        for tenth in 1..100 {
+            let (passed, pods) = (ms(100) * tenth, (0..count as u32).map(PodId));
+            let reader = traffic.at(at(0) + passed);
+            let used = pods.fold(SimDuration::ZERO, |sum, pod| sum + reader.pod_cpu(pod).unwrap().used);
+            assert!(used <= passed.scaled(milli as f64 / 1000.0) + in_flight, "seed {seed}: {used:?} in {passed:?}");
+        }
+    }
+}
