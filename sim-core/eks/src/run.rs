@@ -1,6 +1,7 @@
 //! One run of a plan: a value that can be run on, forked, and asked for its record.
 
 mod baseline;
+mod hung_requests;
 
 use crate::aim::Level;
 use crate::cause::Cause;
@@ -183,6 +184,7 @@ impl Run {
             etcd_leader: zone_name(self.placement.etcd_leader),
             controllers: zone_name(self.placement.controllers),
         };
+        world.count_hung_api_requests(now);
         world.close_outages(now);
         let mut measures = world.probes.requests.measures();
         measures.extend(world.probes.slo.measures());
@@ -393,7 +395,7 @@ impl World {
         digest.handled(end, &stream.flows());
         cost.add_traffic(&self.plan, stream.flows(), self.standing.as_ref().map(|standing| standing.end), end);
         balances.push(traffic::balance(stream.flows(), stream.in_flight()));
-        TrafficResults::of(&self.plan, stream.flows(), &self.probes.bursts, serving.last_change, end)
+        TrafficResults::of(&self.plan, &mut serving.stream, &self.probes.bursts, serving.last_change, end)
     }
 
     fn control_plane_measures(&self, end: SimTime) -> Vec<Measure> {

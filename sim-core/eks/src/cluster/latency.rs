@@ -90,6 +90,11 @@ impl PodLatency {
         self.finished += u64::from(!self.off && now >= self.counted_from);
     }
 
+    /// The bindings and the starts whose latencies count.
+    pub(crate) fn samples(&self) -> (u64, u64) {
+        (self.scheduling.count(), self.start.count())
+    }
+
     fn close_window(&mut self) {
         let closed = std::mem::take(&mut self.in_window);
         self.worst = self.worst.max(closed.quantile(0.99));

@@ -20,7 +20,7 @@ macro_rules! requests {
     ($of:literal $whose:literal $told:ident) => {
         &[
             rows! {
-                concat!($of, "availability") => Share, Up, $told, "requests answered", concat!("Share of the requests ", $whose, " that were answered, if need be after retries; those in flight at the end do not count.");
+                concat!($of, "availability") => Share, Up, $told, "requests answered", concat!("Share of the requests ", $whose, " that were answered, if need be after retries. Those that are open at the end finish or fail in the cluster's final state.");
                 concat!($of, "answered") => Count, Up, List, "number of answered requests", concat!("Requests ", $whose, " that were answered.");
                 concat!($of, "failed") => Count, Down, $told, "failed requests", concat!("Requests ", $whose, " whose last try failed.");
                 concat!($of, "worst_minute") => Share, Up, List, "requests answered, worst minute", concat!("Lowest share of answered requests ", $whose, " in any minute, or in any window where windows are longer.");
@@ -33,6 +33,7 @@ macro_rules! requests {
             rows! {
                 concat!($of, "error_burst") => Seconds, Down, $told, "longest burst of failed requests", concat!("Longest time from the sending of one failed request ", $whose, " to that of another, with no pause of app_client.quiet_time between failures.");
                 concat!($of, "retries") => Count, Down, List, "retries of requests", concat!("Tries ", $whose, " after the first of each request.");
+                concat!($of, "open_at_end") => Count, Neither, List, "requests open at the end", concat!("Requests ", $whose, " that were open when the run ended. They count with the outcome that they have if the cluster stays as it is then.");
                 concat!($of, "failed.http_500") => Count, Down, List, "requests failed with 500", concat!("Requests ", $whose, " that ended in a 500: the application failed, or a call of its did.");
                 concat!($of, "failed.http_502") => Count, Down, List, "requests failed with 502", concat!("Requests ", $whose, " that ended in a 502: the target refused or reset the connection.");
                 concat!($of, "failed.http_503") => Count, Down, List, "requests failed with 503", concat!("Requests ", $whose, " that ended in a 503: no target, no capacity, or a full queue.");

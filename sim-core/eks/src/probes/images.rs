@@ -42,6 +42,11 @@ impl ImageProbe {
         }
     }
 
+    /// The waits that have ended and count.
+    pub(crate) fn waits_ended(&self) -> u64 {
+        self.waits.count()
+    }
+
     /// A pod's pull has failed for the first time.
     pub fn pod_backs_off(&mut self) {
         self.backed_off += 1;

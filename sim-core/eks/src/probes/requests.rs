@@ -116,6 +116,11 @@ impl RequestProbe {
         *longest = outage.max(*longest);
     }
 
+    /// The longest latency of a successful request of a class; zero if there was none.
+    pub(crate) fn slowest_success(&self, class: ClientClass) -> SimDuration {
+        self.classes[class as usize].latency.max().unwrap_or(SimDuration::ZERO)
+    }
+
     /// Requests of a verb that ended so, after the warm-up.
     pub fn count(&self, verb: usize, outcome: Outcome) -> u64 {
         self.verbs[verb].ended[outcome as usize]

@@ -10,7 +10,7 @@ use crate::plan::Plan;
 use crate::record::{FailedRequests, request_measures, senders};
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::{Measure, Series, Unit};
-use sim_traffic::{Counts, Flow, Symptom};
+use sim_traffic::{Counts, Flow, Symptom, Traffic};
 use std::ops::Range;
 
 /// What a record tells of traffic.
@@ -27,13 +27,16 @@ impl TrafficResults {
     /// The results of a run that ends at `end`. The flows are those of the plan's sources, then those of the calls of
     /// [`Model::full_traffic`].
     /// No server or target has changed since `settled`.
-    pub fn of(plan: &Model, flows: &[Flow], bursts: &[Bursts], settled: SimTime, end: SimTime) -> Self {
+    pub fn of(plan: &Model, stream: &mut Traffic, bursts: &[Bursts], settled: SimTime, end: SimTime) -> Self {
+        let drained = stream.drained_flows(end);
+        let open = |flow: &Flow| flow.windows.iter().map(|all| all.sent - all.answered() - all.failed()).sum();
+        let flows: Vec<(&Flow, u64)> = drained.iter().zip(stream.at(end).flows().iter().map(open)).collect();
         let traffic = plan.full_traffic();
-        let all = Requests::of(plan, &flows[..plan.traffic.sources.len()], settled, end);
+        let all = Requests::of(plan, flows[..plan.traffic.sources.len()].iter().copied(), settled, end);
         let mut results = TrafficResults { series: all.series(), ..TrafficResults::default() };
         results.measure("traffic", &all);
-        for (index, (sender, flow)) in senders(&traffic).zip(flows).enumerate() {
-            let requests = Requests::of(plan, [flow], settled, end);
+        for (index, (sender, &(flow, open))) in senders(&traffic).zip(&flows).enumerate() {
+            let requests = Requests::of(plan, [(flow, open)], settled, end);
             results.measure(&sender, &requests);
             results.failed.extend(requests.total.losses.iter().map(|loss| {
                 FailedRequests {
@@ -53,7 +56,7 @@ impl TrafficResults {
             }));
         }
         for (index, server) in traffic.addressed_servers() {
-            let own = flows.iter().filter(|flow| flow.service.index() == index);
+            let own = flows.iter().copied().filter(|(flow, _)| flow.service.index() == index);
             results.measure(&format!("service.{}", server.name), &Requests::of(plan, own, settled, end));
         }
         results
@@ -94,21 +97,32 @@ struct Requests<'p> {
     /// The windows after the warm-up, and their sum.
     counted: Range<usize>,
     total: Counts,
+    /// How many were open at the end. They are in the windows with the outcome that they had later.
+    open: u64,
 }
 
 impl<'p> Requests<'p> {
-    fn of<'f>(plan: &'p Plan, flows: impl IntoIterator<Item = &'f Flow>, settled: SimTime, end: SimTime) -> Self {
+    /// Each flow comes with the number of its requests that were open at the end.
+    fn of<'f>(
+        plan: &'p Plan,
+        flows: impl IntoIterator<Item = (&'f Flow, u64)>,
+        settled: SimTime,
+        end: SimTime,
+    ) -> Self {
         let counted = windows_of(plan, SimTime::ZERO + plan.warm_up, end);
         let mut windows = vec![Counts::default(); counted.end];
-        for flow in flows {
+        let mut open = 0;
+        for (flow, open_at_end) in flows {
+            open += open_at_end;
             windows.iter_mut().zip(&flow.windows).for_each(|(sum, part)| sum.merge(part));
         }
-        Requests { plan, settled, end, total: windows[counted.clone()].iter().sum(), windows, counted }
+        Requests { plan, settled, end, total: windows[counted.clone()].iter().sum(), windows, counted, open }
     }
 
     /// The value of a measure, by the end of its name.
     fn value(&self, what: &str) -> Option<f64> {
         match (what, what.rsplit_once('.')) {
+            ("open_at_end", _) => Some(self.open as f64),
             ("worst_minute", _) => self.worst_minute(),
             ("error_burst", _) => Some(self.longest_burst().map_or(0.0, |(from, to)| (to - from).as_secs_f64())),
             (_, Some((what, phase @ ("before" | "during" | "after")))) => {
@@ -157,11 +171,9 @@ impl<'p> Requests<'p> {
         bursts.into_iter().max_by_key(|(from, to)| *to - *from)
     }
 
-    /// Whether that burst reaches the end of the run, or requests whose fate is still open.
+    /// Whether that burst reaches the end of the run.
     fn longest_burst_lasts(&self) -> bool {
-        let open = self.windows.iter().position(|window| window.sent > window.answered() + window.failed());
-        let known = open.map_or(self.end, |window| SimTime::ZERO + self.plan.window() * window as u64);
-        self.longest_burst().is_some_and(|(_, to)| to + self.plan.parameters.app_client.quiet_time >= known)
+        self.longest_burst().is_some_and(|(_, to)| to + self.plan.parameters.app_client.quiet_time >= self.end)
     }
 
     fn series(&self) -> Vec<Series> {

@@ -1,4 +1,4 @@
-//! Waits for a leader or a node that are not over when the run ends: their measures are "never", not the time of those that ended.
+//! Waits for a leader, a node, an image or a start that are not over when the run ends: their measures are "never", not the time of those that ended.
 
 use crate::ids::{Component, PodId};
 use crate::stations::services::pod::Object;
@@ -12,8 +12,7 @@ impl World {
         let leaderless = self.etcd.raft.vacant_since().filter(|_| !self.has_journal());
         let vacant = self.api.leases[Component::ControllerManager.index()].vacant_since();
         let (for_fargate, for_room) = (self.unbound_since(true), self.unbound_since(false));
-        // A hundredth of the pods may take longer than the 99th percentile.
-        let beyond_p99 = |waiting: &[SimTime], ended: u64| waiting.get((waiting.len() + ended as usize) / 100).copied();
+        let beyond_p99 = |waiting: &[SimTime], ended: u64| beyond_percentile(99, waiting, ended);
         let waits = [
             ("etcd.election", leaderless.map(|(since, _)| since)),
             ("controllers.failover", vacant.map(|(since, _)| since)),
@@ -26,7 +25,38 @@ impl World {
             measures.iter_mut().find(|measure| measure.name == name && measure.value <= lasted)?.value = lasted;
             Some(name.to_owned())
         };
-        waits.into_iter().filter_map(count).collect()
+        waits.into_iter().chain(self.open_pod_waits()).filter_map(count).collect()
+    }
+
+    /// For each percentile of scheduling, image and startup latency: the start of the open wait that decides it, if any.
+    fn open_pod_waits(&self) -> Vec<(&'static str, Option<SimTime>)> {
+        let (mut unbound, mut without_image, mut unstarted) = (Vec::new(), Vec::new(), Vec::new());
+        for (id, pod) in (0..).map(PodId).zip(self.cluster.pods.iter()) {
+            if !pod.is_pending() || !matches!(pod.object(), Object::Pending | Object::Bound) {
+                continue;
+            }
+            let image_wait = self.cluster.image_stores.progress_of(id).waits_since;
+            without_image.extend(image_wait);
+            if !pod.is_unschedulable && !pod.is_daemon() {
+                unbound.extend((pod.object() == Object::Pending).then_some(pod.created));
+                // Startup latency leaves out image pulls.
+                unstarted.extend(image_wait.is_none().then_some(pod.created + pod.pulled));
+            }
+        }
+        let ((bound, started), pulled) = (self.cluster.latency.samples(), self.probes.images.waits_ended());
+        let metrics = [
+            (["scheduler.latency.p50", "scheduler.latency.p90", "scheduler.latency.p99"], unbound, bound),
+            (["pods.image.p50", "pods.image.p90", "pods.image.p99"], without_image, pulled),
+            (["pods.start.p50", "pods.start.p90", "pods.start.p99"], unstarted, started),
+        ];
+        let mut waits = Vec::new();
+        for (names, mut waiting, ended) in metrics {
+            waiting.sort_unstable();
+            waits.extend(names.into_iter().zip([50, 90, 99].map(|rank| beyond_percentile(rank, &waiting, ended))));
+        }
+        // The worst window is at least as bad as the whole run.
+        waits.extend(waits.last().map(|&(_, since)| ("pods.start.p99.worst", since)));
+        waits
     }
 
     /// When the pods were created that wait for Fargate, or for a node of the autoscaler; the oldest first.
@@ -41,4 +71,9 @@ impl World {
         since.sort_unstable();
         since
     }
+}
+
+/// When the open wait began that a percentile reaches, if so many are open. `waiting` has the oldest first.
+fn beyond_percentile(percentile: usize, waiting: &[SimTime], ended: u64) -> Option<SimTime> {
+    waiting.get((waiting.len() + ended as usize) * (100 - percentile) / 100).copied()
 }

@@ -246,6 +246,11 @@ impl Requests {
         self.at(request.slot).generation == request.generation
     }
 
+    /// The requests whose clients still wait.
+    pub(crate) fn awaited(&self) -> impl Iterator<Item = &Request> {
+        self.table.iter().filter(|request| request.is_awaited())
+    }
+
     /// Most requests that were in flight at a time.
     pub fn peak(&self) -> usize {
         self.table.len()

@@ -1,0 +1,32 @@
+//! API requests that hang when the run ends. Leaving them out would report an API that answers nothing as available.
+
+use crate::aim::{Outcome, Verb, Work};
+use crate::world::World;
+use sim_kernel::{SimDuration, SimTime};
+
+/// The Kubernetes service levels for a list, and for any other call (sig-scalability/slos/api_call_latency.md).
+const LIST_LATENCY_MAX: SimDuration = SimDuration::from_secs(30);
+const CALL_LATENCY_MAX: SimDuration = SimDuration::from_secs(1);
+
+impl World {
+    /// Counts a request as timed out if it has waited for longer than its service level, and longer than any request of
+    /// its class that succeeded. Younger ones are ordinary requests in flight, and do not count.
+    pub(super) fn count_hung_api_requests(&mut self, end: SimTime) {
+        let hung = self.requests.awaited().filter(|request| {
+            let limit = match (request.aim.verb_kind(), request.aim.work()) {
+                (Verb::Watch, _) | (_, Work::Stream) => return false,
+                (Verb::List, _) => LIST_LATENCY_MAX,
+                _ => CALL_LATENCY_MAX,
+            };
+            let slowest = self.probes.requests.slowest_success(request.aim.class());
+            end.saturating_since(request.begun) > limit.max(slowest) && !self.runs_away(request.caller)
+        });
+        let mut hung: Vec<_> = hung.cloned().collect();
+        // An outage begins with the first request that fails.
+        hung.sort_by_key(|request| request.begun);
+        for request in hung {
+            self.probes.requests.ends(end, request.begun, request.aim, Outcome::TimedOut);
+            self.note_outage(end, request.begun, request.caller, request.aim, Outcome::TimedOut);
+        }
+    }
+}
