@@ -30,7 +30,7 @@ pub use reference::{Page, reference};
 pub use scenario::{
     Extras, Request, TraceRequest, check_at_rest, check_scenario, load, load_at_rest, load_creation,
     load_creation_model, load_creation_of, load_creation_with, load_model, load_model_at_rest, load_with,
-    load_with_pods, load_with_trace, support_warning,
+    load_with_pods, load_with_trace, share_default_warm_up, support_warning,
 };
 pub use schema::schema;
 pub use show::{show, show_model};

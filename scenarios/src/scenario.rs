@@ -34,6 +34,7 @@ pub(crate) mod told;
 mod traffic;
 pub(crate) mod tree;
 mod variants;
+mod warm_up;
 mod webhooks;
 mod workload;
 
@@ -59,6 +60,7 @@ use sim_kernel::{SimDuration, SimTime};
 use std::path::{Path, PathBuf};
 use tree::{Item, Line, quoted, shortened};
 use variants::Column;
+pub use warm_up::share_default_warm_up;
 
 /// What a user asks for on the command line.
 #[derive(Clone, Copy, Debug)]
@@ -292,6 +294,7 @@ fn load_source(source: &Source, request: &Request<'_>, extras: Extras<'_>, depth
     let mut plan = plan.expect("what cannot be resolved is an error");
     plan.notes.extend(notes);
     plan.variant_objects = variant_objects;
+    share_default_warm_up(variants.iter_mut().map(|variant| &mut variant.plan).chain([&mut plan.plan]));
     variants::join(&mut plan, file.text("base").map_or("", String::as_str), variants);
     Ok(plan)
 }
@@ -495,6 +498,7 @@ fn resolve(
     objects::resolve(file, &mut model, errors);
     dependencies::resolve(file, asked.still, &mut model, errors);
     traffic::resolve(file, &source.folder, &mut model, errors);
+    warm_up::fit(file, &mut model, errors);
     Some(model)
 }
 
@@ -614,11 +618,8 @@ fn times(file: &Fields, notes: &mut Vec<Note>, errors: &mut Errors) -> (SimDurat
         errors.add(file.line_of("duration"), "duration", problem);
     }
     let Some(&warm_up) = file.duration("warm_up") else {
-        let tenth = SimDuration::from_nanos(duration.as_nanos() / 10).min(SimDuration::from_secs(300));
-        if !file.is_spoilt("warm_up") {
-            let text = format!("{}, a tenth of the duration and at most 5m", show_duration(tenth));
-            notes.push(Note { kind: NoteKind::Filled, place: String::new(), field: "warm_up".to_owned(), text });
-        }
+        let (tenth, note) = warm_up::default_of(duration);
+        notes.extend((!file.is_spoilt("warm_up")).then_some(note));
         return (duration, tenth);
     };
     if warm_up >= duration {

@@ -63,7 +63,8 @@ pub(super) fn plans(model: &Model) -> Vec<Arc<Model>> {
 }
 
 /// Makes other plans the variants of one.
-pub(super) fn put_beside(plan: &mut Model, others: Vec<(String, Model)>) -> Result<(), Failure> {
+pub(super) fn put_beside(plan: &mut Model, mut others: Vec<(String, Model)>) -> Result<(), Failure> {
+    scenarios::share_default_warm_up(others.iter_mut().map(|(_, other)| &mut other.plan).chain([&mut plan.plan]));
     plan.base = "as it is".to_owned();
     plan.variants.clear();
     plan.variant_objects.clear();

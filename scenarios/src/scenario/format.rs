@@ -140,7 +140,9 @@ const SCENARIO_KEYS: &[Key] = &[
     key(
         "warm_up",
         Duration,
-        Then("a tenth of the duration, at most 5m"),
+        Then(
+            "a tenth of the duration, at most 5m; half the time to the first fault, change, Job, spike or ramp if that comes sooner; none with recorded rates",
+        ),
         "Time at the start that no measure counts; less than the duration.",
     ),
     key(

@@ -100,7 +100,8 @@ fn time(
         let place = errors.place(fields.line_of(key));
         notes.push(Note { kind: NoteKind::Warning, place, field: fields.field(key), text });
     };
-    if at < stage.warm_up {
+    // A default warm-up is shortened instead.
+    if at < stage.warm_up && stage.file.has("warm_up") {
         warn(
             key,
             format!("lies in the warm-up of {}: no measure counts what happens then", show_duration(stage.warm_up)),

@@ -1,0 +1,76 @@
+//! The warm-up must not hide what a run is about: a fault, a change, a spike, a ramp or recorded rates.
+
+use super::fields::{Errors, Fields};
+use super::tree::quoted;
+use sim_eks::Plan;
+use sim_eks::plan::{Note, NoteKind};
+use sim_eks::quantity::show_duration;
+use sim_kernel::{SimDuration, SimTime};
+
+const KEY: &str = "warm_up";
+const DEFAULT_MAX: SimDuration = SimDuration::from_secs(300);
+
+/// The warm-up of a scenario that gives none, before [`fit`] has seen its steps and traffic.
+pub(super) fn default_of(duration: SimDuration) -> (SimDuration, Note) {
+    let tenth = (duration / 10).min(DEFAULT_MAX);
+    let text = format!("{}, a tenth of the duration and at most 5m", show_duration(tenth));
+    (tenth, Note { kind: NoteKind::Filled, place: String::new(), field: KEY.to_owned(), text })
+}
+
+/// Shortens a default warm-up so that it hides nothing, or warns of the traffic that an explicit one hides. Steps have a
+/// warning of their own.
+pub(super) fn fit(file: &Fields, plan: &mut Plan, errors: &Errors) {
+    let traffic = traffic_changes(file, plan);
+    let end = SimTime::ZERO + plan.warm_up;
+    if !file.has(KEY) {
+        let jobs = plan.deployments.iter().filter_map(|workload| Some(workload.control.job.as_ref()?.created));
+        let steps = plan.steps.iter().map(|step| step.at).chain(jobs.filter(|created| *created > SimTime::ZERO));
+        let first = steps.chain(traffic.iter().map(|(at, _)| *at)).min();
+        // Half, so that requests in flight at that moment count, and there is a phase before it to compare with.
+        if let Some(first) = first.filter(|first| *first <= end) {
+            shorten(plan, (first - SimTime::ZERO) / 2);
+        }
+        return;
+    }
+    let hidden: Vec<String> = traffic.into_iter().filter(|(at, _)| *at < end).map(|(_, what)| what).collect();
+    if !hidden.is_empty() {
+        let text =
+            format!("no metric counts the first {}, which hides {}", show_duration(plan.warm_up), hidden.join(" and "));
+        let place = errors.place(file.line_of(KEY));
+        plan.notes.push(Note { kind: NoteKind::Warning, place, field: KEY.to_owned(), text });
+    }
+}
+
+/// When each spike, ramp and file of rates begins, and what to call that.
+fn traffic_changes(file: &Fields, plan: &Plan) -> Vec<(SimTime, String)> {
+    let change = |fields: &Fields| {
+        let name = fields.text("name")?;
+        if fields.has("file") {
+            return Some((SimTime::ZERO, format!("the start of the recorded rates of {}", quoted(name))));
+        }
+        let (at, _) = plan.traffic.sources.iter().find(|source| source.name == *name)?.surge?;
+        Some((at, format!("the start of the {} of {}", fields.text("shape")?, quoted(name))))
+    };
+    file.tables("traffic").into_iter().flatten().filter_map(change).collect()
+}
+
+fn is_default(note: &Note) -> bool {
+    note.kind == NoteKind::Filled && note.field == KEY
+}
+
+fn shorten(plan: &mut Plan, warm_up: SimDuration) {
+    plan.warm_up = warm_up;
+    for note in plan.notes.iter_mut().filter(|note| is_default(note)) {
+        note.text =
+            format!("{}, so that it hides no fault, change, spike, ramp or recorded rate", show_duration(warm_up));
+    }
+}
+
+/// Gives plans that will be compared the shortest of their warm-ups, if none of them has an explicit one.
+pub fn share_default_warm_up<'p>(plans: impl IntoIterator<Item = &'p mut Plan>) {
+    let plans: Vec<&mut Plan> = plans.into_iter().collect();
+    let are_defaults = plans.iter().all(|plan| plan.notes.iter().any(is_default));
+    if let Some(shortest) = plans.iter().map(|plan| plan.warm_up).min().filter(|_| are_defaults) {
+        plans.into_iter().filter(|plan| plan.warm_up > shortest).for_each(|plan| shorten(plan, shortest));
+    }
+}

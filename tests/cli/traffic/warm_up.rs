@@ -1,0 +1,61 @@
+//! The default warm-up hides no fault, change, spike, ramp or recorded rate, and an explicit one that does is warned of.
+
+use super::{run, written};
+use crate::support::Place;
+use sim_eks::Plan;
+use sim_eks::plan::NoteKind;
+
+const WEB: &str = r#"deployments = [{ name = "web", replicas = 2, workers = 1, queue = 10, service_time = "50ms" }]
+"#;
+const SPIKE: &str =
+    "traffic = [{ name = 'web', rate = '10/s', shape = 'spike', peak = '20x', at = '20s', lasts = '5s' }]";
+const RAMP: &str = "traffic = [{ name = 'web', rate = '10/s', shape = 'ramp', peak = '2x', at = '20s' }]";
+const FAULT: &str = "faults = [{ kind = 'pod.kill', deployment = 'web', at = '20s' }]";
+const CHANGE: &str = "changes = [{ kind = 'deployment.update', deployment = 'web', at = '20s' }]";
+
+fn plan(tables: &str, sets: &str) -> Plan {
+    written(&format!("{WEB}{tables}"), sets).unwrap_or_else(|errors| panic!("{errors}"))
+}
+
+fn warns_of_warm_up(plan: &Plan) -> bool {
+    let mut warnings = plan.notes.iter().filter(|note| note.kind == NoteKind::Warning);
+    warnings.any(|note| note.field == "warm_up" || note.text.contains("warm-up"))
+}
+
+#[test]
+fn the_default_ends_before_the_first_step_and_an_explicit_one_is_warned_of() {
+    for tables in [SPIKE, RAMP, FAULT, CHANGE] {
+        let seen = |sets| {
+            let plan = plan(tables, sets);
+            (plan.warm_up.as_secs_f64(), warns_of_warm_up(&plan))
+        };
+        assert_eq!(seen("duration=1h"), (10.0, false), "{tables}");
+        assert_eq!(seen("duration=1m"), (6.0, false), "{tables}");
+        assert_eq!(seen("warm_up=21s"), (21.0, true), "{tables}");
+        assert_eq!(seen("warm_up=20s"), (20.0, false), "{tables}");
+    }
+}
+
+#[test]
+fn a_longer_run_has_the_same_failed_requests() {
+    let [short, long] = ["duration=1m", "duration=10m"].map(|sets| run(&plan(SPIKE, sets)).value("traffic.failed"));
+    assert!(short > 500.0 && long == short, "{short} and {long}");
+}
+
+#[test]
+fn recorded_rates_count_whole() {
+    let place = Place::new();
+    place.write("rates.csv", "time_s,requests_per_s\n0,100\n10,1\n300,1\n");
+    let tables = format!("traffic = [{{ name = 'web', file = '{}' }}]", place.path().join("rates.csv").display());
+    assert_eq!(plan(&tables, "").warm_up.as_secs_f64(), 0.0);
+    assert!(warns_of_warm_up(&plan(&tables, "warm_up=10s")));
+}
+
+#[test]
+fn variants_share_the_shortest_default_also_after_set() {
+    for (sets, expected) in [("", 10.0), ("traffic.web.at=8s", 4.0)] {
+        let plan = plan(&format!("{}\n[[variants]]\nname = 'early'\n{FAULT}", SPIKE.replace("20s", "2m")), sets);
+        assert_eq!([plan.warm_up, plan.variants[0].plan.warm_up].map(|time| time.as_secs_f64()), [expected; 2]);
+        assert_eq!(plan.notes.iter().filter(|note| note.field == "warm_up").count(), 1);
+    }
+}
