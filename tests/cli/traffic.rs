@@ -2,10 +2,13 @@
 
 mod faults;
 mod inputs;
+mod interruptions;
 mod library;
 mod manifests;
 mod pods;
 mod serving;
+mod warm_up;
+mod zone_metrics;
 mod zones;
 
 use crate::support::{Place, data};

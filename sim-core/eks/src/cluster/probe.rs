@@ -3,7 +3,7 @@
 use super::reach::Reach;
 use super::recovery::{Faults, OwnProbes, Recovery, Wait};
 use crate::balance::Balance;
-use crate::ids::{DeploymentId, NodeId};
+use crate::ids::{DeploymentId, NodeId, PodId};
 use crate::measures::{count, measure, time};
 use crate::plan::{Plan, ZoneId};
 use crate::probes::Gauge;
@@ -225,6 +225,13 @@ impl ClusterProbe {
     /// What a pod in a zone counts for changes: who lists it, and whether it answers.
     pub fn endpoint_changes(&mut self, zone: ZoneId, before: Standing, after: Standing) {
         self.reach.endpoint_changes(zone, before, after);
+    }
+
+    /// Packet loss fails this share of the new connections to a pod.
+    pub(crate) fn link_changes(&mut self, now: SimTime, pod: PodId, endpoint: (ZoneId, Standing), failing: f64) {
+        if self.reach.link_changes(pod, endpoint, failing) {
+            self.set_levels(now);
+        }
     }
 
     /// The share of the wanted pods that serve now, if any are wanted.

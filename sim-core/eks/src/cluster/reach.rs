@@ -1,16 +1,24 @@
 //! The connections that pods open to Services: who lists which endpoints, and who reaches them.
 //!
-//! Every pod that answers is a client too, so clients are spread over the zones like the pods. A client takes any endpoint
-//! that the kube-proxies of its zone list; what lies beyond a cut, or is dead, fails it.
+//! Every pod that answers is a client too, so clients are spread over the zones like the pods. Those in a zone that is cut off
+//! serve no user, and do not count. A client takes any endpoint that the kube-proxies of its zone list; one that is dead, lies
+//! beyond a cut or loses every SYN fails it.
 
+use crate::ids::PodId;
 use crate::plan::ZoneId;
 use crate::stations::services::pod::Standing;
+use std::collections::BTreeMap;
+
+/// Shares are summed as whole parts of this many, so that taking one back leaves no rounding error.
+const PARTS: f64 = 1e9;
 
 /// The endpoints that one zone's kube-proxies list in another zone.
 #[derive(Clone, Copy, Debug, Default)]
 struct Listed {
     all: u64,
     answering: u64,
+    /// The sum over the answering ones of the share of connections that packet loss fails, in [`PARTS`].
+    lossy: u64,
     is_out_of_reach: bool,
 }
 
@@ -21,12 +29,14 @@ pub(super) struct Reach {
     listed: Vec<Vec<Listed>>,
     /// Pods that answer, by zone.
     clients: Vec<u64>,
+    /// The pods that count in [`Listed::lossy`], as they were counted.
+    lossy: BTreeMap<PodId, (ZoneId, Standing, u64)>,
 }
 
 impl Reach {
     /// No pods in so many zones, which all reach each other.
     pub fn new(zones: usize) -> Self {
-        Reach { listed: vec![vec![Listed::default(); zones]; zones], clients: vec![0; zones] }
+        Reach { listed: vec![vec![Listed::default(); zones]; zones], clients: vec![0; zones], lossy: BTreeMap::new() }
     }
 
     /// What a pod in a zone counts for changes.
@@ -41,6 +51,27 @@ impl Reach {
             change(&mut listed.all, was, is);
             change(&mut listed.answering, was && before.answers, is && after.answers);
         }
+    }
+
+    /// Packet loss fails this share of the new connections to a pod. Returns whether that is news.
+    pub fn link_changes(&mut self, pod: PodId, (zone, standing): (ZoneId, Standing), failing: f64) -> bool {
+        let after = (failing > 0.0 && standing.answers).then_some((zone, standing, (failing * PARTS) as u64));
+        let before = match after {
+            Some(after) => self.lossy.insert(pod, after),
+            None => self.lossy.remove(&pod),
+        };
+        if before == after {
+            return false;
+        }
+        for (client, listed) in (0..).map(ZoneId).zip(&mut self.listed) {
+            if let Some((zone, _, parts)) = before.filter(|(_, standing, _)| standing.is_listed_in(client)) {
+                listed[zone.index()].lossy -= parts;
+            }
+            if let Some((zone, _, parts)) = after.filter(|(_, standing, _)| standing.is_listed_in(client)) {
+                listed[zone.index()].lossy += parts;
+            }
+        }
+        true
     }
 
     /// Zones reach each other as this says.
@@ -64,8 +95,9 @@ impl Reach {
 /// The chance that a connection of a client fails which has these endpoints; it does if there are none.
 fn failing_of(listed: &[Listed]) -> f64 {
     let all: u64 = listed.iter().map(|listed| listed.all).sum();
-    let answering: u64 = listed.iter().filter(|listed| !listed.is_out_of_reach).map(|listed| listed.answering).sum();
-    if all == 0 { 1.0 } else { (all - answering) as f64 / all as f64 }
+    let reached = listed.iter().filter(|listed| !listed.is_out_of_reach);
+    let connecting: f64 = reached.map(|listed| listed.answering as f64 - listed.lossy as f64 / PARTS).sum();
+    if all == 0 { 1.0 } else { (all as f64 - connecting) / all as f64 }
 }
 
 #[cfg(test)]
@@ -101,17 +133,25 @@ mod tests {
     }
 
     #[test]
-    fn a_zone_that_is_cut_off_reaches_its_own_pods_and_keeps_its_rules() {
+    fn endpoints_beyond_a_cut_fail_connections_until_they_are_removed() {
         let mut reach = two_pods_in_each_of_three_zones();
         let is_a = |zone: ZoneId| zone == ZoneId(0);
         reach.ways_change(|from, to| is_a(from) == is_a(to));
-        // Clients of zone a lose two thirds, those of the others a third.
-        assert!((reach.failing().expect("clients") - 4.0 / 9.0).abs() < 1e-12);
-        // The API delists the pods of zone a: its own kube-proxies do not hear of it.
-        let delisted = Standing { listed: false, serving: false, outdated: ZoneSet::NONE.with(ZoneId(0)), ..SERVES };
-        for _ in 0..2 {
-            reach.endpoint_changes(ZoneId(0), SERVES, delisted);
-        }
-        assert!((reach.failing().expect("clients") - 2.0 / 9.0).abs() < 1e-12);
+        let cut_off = Standing { serving: false, is_client: false, ..SERVES };
+        (0..2).for_each(|_| reach.endpoint_changes(ZoneId(0), SERVES, cut_off));
+        assert!((reach.failing().expect("clients") - 1.0 / 3.0).abs() < 1e-12);
+        // The kube-proxies of zone a do not hear of the removal, but have no clients that count.
+        let removed = Standing { listed: false, outdated: ZoneSet::NONE.with(ZoneId(0)), ..cut_off };
+        (0..2).for_each(|_| reach.endpoint_changes(ZoneId(0), cut_off, removed));
+        assert_eq!(reach.failing(), Some(0.0));
+    }
+
+    #[test]
+    fn a_lossy_endpoint_fails_its_share_of_connections() {
+        let mut reach = two_pods_in_each_of_three_zones();
+        reach.link_changes(PodId(0), (ZoneId(0), SERVES), 0.75);
+        assert_eq!(reach.failing(), Some(0.125));
+        reach.link_changes(PodId(0), (ZoneId(0), SERVES), 0.0);
+        assert_eq!(reach.failing(), Some(0.0));
     }
 }

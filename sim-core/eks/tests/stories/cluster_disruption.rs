@@ -180,8 +180,8 @@ fn level(record: &sim_eks::Record, name: &str, seconds: usize) -> f64 {
     series.values[seconds / series.window_s as usize].expect("a window")
 }
 
-/// Clients are spread like the pods. At first those behind the cut lose two connections of three, the others one; then the
-/// API takes the pods that it does not hear of out of the services, and only the kube-proxies behind the cut keep their rules.
+/// Clients behind the cut serve no user, and do not count. The others lose one connection of three, until the API takes the
+/// pods that it does not hear of out of the services.
 /// Where the API servers sit changes nothing of that.
 #[test]
 fn a_zone_that_is_cut_off_fails_connections_over_its_border_and_no_others() {
@@ -191,9 +191,9 @@ fn a_zone_that_is_cut_off_fails_connections_over_its_border_and_no_others() {
         let record = story(30).placed(api_servers, "b", "b").minutes(40).at(10, cut).record();
         let failing = |seconds| level(&record, "workload.connections.failed", seconds);
         assert_eq!(failing(590), 0.0);
-        assert!((failing(620) - 4.0 / 9.0).abs() < 0.01, "{} with API servers in {api_servers}", failing(620));
-        assert!((failing(720) - 2.0 / 9.0).abs() < 0.01, "{} with API servers in {api_servers}", failing(720));
-        assert!(failing(1_780) > 0.1, "its kube-proxies have heard nothing");
+        assert!((failing(620) - 1.0 / 3.0).abs() < 0.01, "{} with API servers in {api_servers}", failing(620));
+        assert!(failing(720) < 0.01, "{} with API servers in {api_servers}", failing(720));
+        assert_eq!(failing(1_780), 0.0);
         assert!(failing(2_100) < 0.01, "{}", failing(2_100));
         let recovery = measure(&record, "workload.recovery");
         assert!((350.0..600.0).contains(&recovery), "other nodes take the pods over: {recovery}");

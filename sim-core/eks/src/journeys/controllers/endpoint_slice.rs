@@ -8,8 +8,9 @@
 use crate::aim::Aim;
 use crate::event::PodStep;
 use crate::events::{Event, Future};
-use crate::ids::{Controller, DeploymentId, NodeId, PodId};
+use crate::ids::{ApiServerId, Controller, DeploymentId, NodeId, PodId};
 use crate::plan::ZoneId;
+use crate::stations::network::Place;
 use crate::stations::services::pod::ZoneSet;
 use crate::world::World;
 use sim_kernel::{Purpose, SimTime};
@@ -115,32 +116,48 @@ impl World {
         }
     }
 
+    /// Whether a node's kube-proxy gets updates. It shares the fate of the kubelet's watch, but outlives the kubelet itself.
+    pub(crate) fn kube_proxy_hears(&self, node: NodeId) -> bool {
+        if self.kubelet_runs(node) {
+            return self.kubelet_hears(node);
+        }
+        let zone = self.cluster.zone_of(node);
+        let informs = |id: ApiServerId| {
+            let server = &self.api.servers[id.index()];
+            server.is_up() && !self.api.deaf_servers.contains(&id) && self.zones.reaches(zone, server.zone)
+        };
+        self.cluster.nodes[node.index()].has_network() && !self.is_isolated(node) && self.server_ids().any(informs)
+    }
+
     /// The zones whose kube-proxies do not hear from the API. Where no zone is cut off, they hear or not as one.
     fn deaf_zones(&self) -> ZoneSet {
         let mut nodes = (0..self.cluster.node_count()).map(NodeId);
         if self.cluster.cut_off.is_empty() {
-            return if nodes.any(|node| self.kubelet_hears(node)) { ZoneSet::default() } else { ZoneSet::ALL };
+            return if nodes.any(|node| self.kube_proxy_hears(node)) { ZoneSet::default() } else { ZoneSet::ALL };
         }
         let (mut deaf, mut heard) = (ZoneSet::default(), ZoneSet::default());
         let mut asked = vec![0; self.plan.cluster.zones.len()];
         for node in nodes {
             let zone = self.cluster.zone_of(node);
-            if heard.contains(zone) || asked[zone.index()] == ASKED || !self.kubelet_runs(node) {
+            let runs = self.kubelet_runs(node) || self.cluster.nodes[node.index()].has_network();
+            if heard.contains(zone) || asked[zone.index()] == ASKED || !runs {
                 continue;
             }
             asked[zone.index()] += 1;
-            let set = if self.kubelet_hears(node) { &mut heard } else { &mut deaf };
+            let set = if self.kube_proxy_hears(node) { &mut heard } else { &mut deaf };
             *set = set.with(zone);
         }
         if heard.is_empty() { ZoneSet::ALL } else { deaf.without(heard) }
     }
 
-    /// Other zones reach each other than before, and so do clients and the pods of services. A pod that most zones do not
-    /// reach serves nobody but its neighbours.
+    /// Other zones reach each other than before, and so do clients and the pods of services. A zone is cut off if users cannot
+    /// reach it, or if it reaches fewer than half of the zones that they can.
     pub(crate) fn zones_part_or_meet(&mut self, now: SimTime) {
         let zones: Vec<ZoneId> = (0..self.plan.cluster.zones.len() as u8).map(ZoneId).collect();
-        let reached = |zone: &ZoneId| zones.iter().filter(|other| self.zones.reaches(*zone, **other)).count();
-        let is_cut_off = |zone: &&ZoneId| 2 * reached(zone) < zones.len();
+        let is_open = |zone: &ZoneId| self.zones.passes((Place::Internet(0), *zone));
+        let open: Vec<ZoneId> = zones.iter().copied().filter(is_open).collect();
+        let reached = |zone: &ZoneId| open.iter().filter(|other| self.zones.reaches(*zone, **other)).count();
+        let is_cut_off = |zone: &&ZoneId| !is_open(zone) || 2 * reached(zone) < open.len();
         self.cluster.cut_off = zones.iter().filter(is_cut_off).fold(ZoneSet::default(), |set, zone| set.with(*zone));
         self.cluster.probe.ways_change(now, |from, to| self.zones.reaches(from, to));
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {

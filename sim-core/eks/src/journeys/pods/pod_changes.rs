@@ -13,6 +13,7 @@ use crate::ids::{NodeId, PodId};
 use crate::plan::ZoneId;
 use crate::record::{EventKind, LastPod, Weight};
 use crate::stations::control_plane::placement::PodKey;
+use crate::stations::network::pod_link::PodLink;
 use crate::stations::services::pod::{Object, Owner, Pod, PodChange};
 use crate::world::World;
 use sim_kernel::SimTime;
@@ -63,12 +64,17 @@ impl World {
         let before = state.standing();
         change(state);
         self.traffic_follows_pod(now, pod);
-        let is_unresponsive = !self.faults.disturbances.is_empty() && (self.hangs(pod) || self.link_of(pod).is_cut());
+        let is_disturbed = !self.faults.disturbances.is_empty();
+        let link = if is_disturbed { self.link_of(pod) } else { PodLink::default() };
+        let is_unresponsive = is_disturbed && (self.hangs(pod) || link.is_cut());
         let state = &mut self.cluster.pods[pod.index()];
         let zone = state.node.map_or(ZoneId(0), |node| self.cluster.nodes[node.index()].zone);
         state.is_cut_off = self.cluster.cut_off.contains(zone);
         state.is_unresponsive = is_unresponsive;
         let after = state.standing();
+        let timeouts = (self.plan.parameters.connection.syn_retry, self.plan.parameters.app_client.connect_timeout);
+        let unconnected = if state.is_daemon() { 0.0 } else { link.failing_connections(timeouts) };
+        self.cluster.probe.link_changes(now, pod, (zone, after), unconnected);
         if before == after {
             return;
         }

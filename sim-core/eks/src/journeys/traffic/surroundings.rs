@@ -27,7 +27,7 @@ impl World {
         let state = sim_traffic::Node {
             zone: sim_traffic::ZoneId(host.zone.0),
             reachable: host.has_network() && !self.is_isolated(node),
-            watching: host.lives() && self.kubelet_hears(node),
+            watching: host.lives() && self.kube_proxy_hears(node),
             eligible: is_well && !host.is_being_removed() && !self.is_micro_vm(node) && !self.has_exclusion_label(node),
         };
         let before = self.serving().set_node(now, node, state);

@@ -4,6 +4,8 @@ use sim_kernel::{Draw, SimDuration};
 
 /// Linux's `tcp_retries2` (Documentation/networking/ip-sysctl.rst): after so many retransmissions TCP gives up.
 const RETRANSMISSIONS_MAX: usize = 15;
+/// Linux's `tcp_syn_retries`.
+const SYN_RETRIES: u32 = 6;
 
 /// The state of a pod's link; the default is a healthy one.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -28,6 +30,15 @@ impl PodLink {
     /// Whether no packet passes.
     pub fn is_cut(self) -> bool {
         self.loss >= 1.0
+    }
+
+    /// The share of new connections that lose every SYN, given the delay before the second one and the connect timeout.
+    pub fn failing_connections(self, (first_retry, timeout): (SimDuration, SimDuration)) -> f64 {
+        if self.loss <= 0.0 {
+            return 0.0;
+        }
+        let syns = (0..=SYN_RETRIES).filter(|retry| first_retry * ((1 << retry) - 1) < timeout);
+        syns.map(|_| self.loss).product()
     }
 
     /// What it adds to a round trip whose retransmission time-out begins at `timeout` and doubles; `None` if TCP gives up.

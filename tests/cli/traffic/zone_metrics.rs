@@ -1,0 +1,97 @@
+//! The metrics that stand in for traffic rank one zone against three as simulated requests do.
+
+use super::{run, written};
+
+/// Requests through an ALB, and from the pods of the cluster on new connections.
+const WEB: &str = r#"warm_up = "10s"
+deployments = [{ name = "web", replicas = 12, spread_zones = true }]
+traffic = [
+    { name = "users", to = "web", rate = "5/s" },
+    { name = "pods", to = "web", rate = "5/s", via = "cluster-ip", connections = "per-request" },
+]
+"#;
+
+/// What fails, as shares, during and after a fault of four minutes.
+#[derive(Debug)]
+struct Failing {
+    users: f64,
+    pods: f64,
+    connections: f64,
+    replicas: f64,
+}
+
+/// Steps are separated by semicolons, and given as their kind and their other keys. The control plane avoids zone a.
+fn failing(steps: &str, zones: &str) -> Failing {
+    let table = |step: &str| {
+        let (kind, keys) = step.split_once(' ').expect("a kind and a zone");
+        let list = if kind == "cluster.zonal_shift" { "changes" } else { "faults" };
+        format!("[[{list}]]\nkind = '{kind}'\nat = '20s'\nlasts = '4m'\n{}\n", keys.replace(", ", "\n"))
+    };
+    let tables = WEB.to_owned() + &steps.split("; ").map(table).collect::<String>();
+    let sets = format!(
+        "cluster.node_groups.general.zones={zones}; placement.api_server_zones=b,c; placement.etcd_leader_zone=b;
+        placement.controllers_zone=b; node_group.replace_instances=false"
+    );
+    let seen = run(&written(&tables, &sets).unwrap_or_else(|errors| panic!("{errors}")));
+    Failing {
+        users: 1.0 - seen.value("traffic.users.availability"),
+        pods: 1.0 - seen.value("traffic.pods.availability"),
+        connections: seen.value("workload.connections.failed"),
+        replicas: 1.0 - seen.value("workload.availability"),
+    }
+}
+
+fn one_and_three_zones(steps: &str) -> [Failing; 2] {
+    [r#"["a"]"#, r#"["a", "b", "c"]"#].map(|zones| failing(steps, zones))
+}
+
+#[test]
+fn a_zone_fault_that_fails_requests_is_worse_in_one_zone_by_every_metric() {
+    for steps in [
+        "zone.power_loss zone = 'a'",
+        "zone.power_loss zone = 'a'; cluster.zonal_shift zone = 'a'",
+        "zone.cut_off zone = 'a'",
+        "zone.cut_off zone = 'a'; cluster.zonal_shift zone = 'a'",
+        "zone.cut_off zone = 'a'; zone.cut_off zone = 'b'",
+        "network.partition zone = 'a'",
+        "network.partition zone = 'a', deployment = 'web'",
+        "network.port_blackhole zone = 'a', deployment = 'web'",
+        "network.loss zone = 'a', loss = '100%'",
+        "node.stop zone = 'a'",
+        "kubelet.stop zone = 'a'",
+    ] {
+        let [one, three] = one_and_three_zones(steps);
+        let both = format!("{steps}: {one:?} in one zone, {three:?} in three");
+        assert!(one.users >= three.users && one.pods > three.pods, "{both}");
+        assert!(one.connections > three.connections && one.replicas > three.replicas, "{both}");
+        // Connections stand for requests from outside where a zone is cut off, and for those of pods otherwise.
+        for all in [one, three] {
+            let (least, most) = (all.users.min(all.pods), all.users.max(all.pods));
+            assert!((least - 0.15..most + 0.15).contains(&all.connections), "{both}");
+        }
+    }
+}
+
+#[test]
+fn heavy_packet_loss_fails_connections_as_it_fails_requests() {
+    let [one, three] = one_and_three_zones("network.loss zone = 'a', loss = '90%'");
+    // Five SYNs fit into the connect timeout, and the fault takes 240 of 290 s.
+    assert!((one.connections - 0.9_f64.powi(5) * 240.0 / 290.0).abs() < 0.01, "{one:?}");
+    assert!(one.users > three.users && one.connections > 2.0 * three.connections, "{one:?} {three:?}");
+}
+
+#[test]
+fn a_zone_fault_that_fails_no_requests_fails_no_connections() {
+    for steps in [
+        "zone.impair zone = 'a', loss = '5%', latency = '100ms'",
+        "zone.slowdown zone = 'a', latency = '1s'",
+        "network.latency zone = 'a', latency = '200ms'",
+        "cluster.zonal_shift zone = 'a'",
+        "nat.loss zone = 'a'",
+        "eni.loss zone = 'a'",
+    ] {
+        for all in one_and_three_zones(steps) {
+            assert!(all.users.max(all.pods).max(all.connections) < 0.005, "{steps}: {all:?}");
+        }
+    }
+}
