@@ -1,4 +1,5 @@
 //! An hour of 10,000 requests a second through an ALB and two tiers of 99 pods: `cargo bench -p sim-traffic`.
+//! The same again with an NLB and six proxy pods in place of the ALB.
 //!
 //! `-- SECONDS` simulates less than the hour, and scales the times up.
 
@@ -10,29 +11,35 @@ use std::ops::Range;
 use std::time::Instant;
 
 use rig::*;
-use sim_kernel::Law;
+use sim_kernel::{Law, RunKey};
 use sim_traffic::*;
 
 const PODS: u32 = 99;
+const PROXY_PODS: u32 = 6;
 /// Simulated seconds of one turn.
 const TURN: u64 = 20;
 
 fn main() {
     let seconds = std::env::args().find_map(|word| word.parse().ok()).unwrap_or(3600);
-    let mut runs =
-        [Run::of(cluster(), None), Run::of(cluster(), Some(seconds / 6)), Run::of(cluster().one_by_one(), None)];
+    let mut runs = [
+        Run::of(cluster(), None),
+        Run::of(cluster(), Some(seconds / 6)),
+        Run::of(cluster().one_by_one(), None),
+        Run::of(behind_proxy(), None),
+    ];
     // They take turns, so that the machine's other work slows all of them alike.
     for start in (0..seconds).step_by(TURN as usize) {
         runs.iter_mut().for_each(|run| run.advance(start..seconds.min(start + TURN)));
     }
     let memory = number_in("/proc/self/status", "VmHWM:").map(|kib| kib * 1024.0 / 1e6);
-    let [(calm, facts), (zone_lost, _), (plain, plain_facts)] = runs.map(|run| run.finish(seconds));
+    let [(calm, facts), (zone_lost, _), (plain, plain_facts), (proxied, _)] = runs.map(|run| run.finish(seconds));
     assert_eq!(facts, plain_facts, "both ways give the same facts");
     let figures = [
         ("calm, CPU s an hour", Some(calm), 15.0),
         ("a zone lost, CPU s an hour", Some(zone_lost), 25.0),
+        ("with a proxy hop, CPU s an hour", Some(proxied), 25.0),
         ("calm, as a share of one by one", Some(calm / plain), 0.6),
-        ("peak memory of all three, MB", memory, 10.0),
+        ("peak memory of all four, MB", memory, 13.0),
     ];
     for (name, found, target) in figures {
         let Some(found) = found else { continue };
@@ -40,16 +47,36 @@ fn main() {
     }
 }
 
-/// Pooled connections on all three legs, and four workers a pod at a load of 0.6.
 fn cluster() -> Traffic {
+    start(two_tiers(alb()), PODS)
+}
+
+/// Pooled connections on all legs, and four workers a pod at a load of 0.6.
+fn two_tiers(mut layout: Layout) -> Layout {
     let client = Client { timeout: secs(1), retries: 2, connections: POOLED, ..CLIENT };
-    let mut layout = alb();
     layout.window = secs(60);
     (layout.services[0].workers, layout.services[0].service_time) =
         (4, Law::exponential(0.6 * 4.0 * f64::from(PODS) / 1e4));
     layout.sources[0] = Source { load: steady(1e4, true), clients: 200, client, ..layout.sources[0] };
     add_tier(&mut layout, client);
-    start(layout, PODS)
+    layout
+}
+
+/// The proxy has ingress-nginx's settings, and takes 0.2 ms for a request.
+fn behind_proxy() -> Traffic {
+    let mut layout = two_tiers(behind(BalancerKind::Network, TargetType::Ip));
+    let route = Call { to: ServiceId(0), fan_out: 1.0, required: true, client: NGINX_CLIENT };
+    let service_time = Law::exponential(0.0002);
+    layout.services.push(Service { service_time, calls: vec![route], ..layout.services[0].clone() });
+    layout.groups[0].service = ServiceId(2);
+    let mut topology = Topology::from(layout);
+    let route = &mut topology.services[2].calls[0];
+    route.balancing = Some(Balancing::new(Discovery::Watch, Law::uniform(0.0, 4.3)));
+    route.proxy = Some(nginx_proxy());
+    let mut traffic = Traffic::of_topology(topology, RunKey::new(1, 0)).unwrap();
+    let pods = (0..2 * PODS + PROXY_PODS).flat_map(|pod| new_pod(pod, (pod / PODS) as u16, None));
+    tell(&mut traffic, 0, pods.chain([Change::Settled]));
+    traffic
 }
 
 struct Run {

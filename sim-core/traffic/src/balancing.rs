@@ -7,6 +7,8 @@
 //! | a call through a sidecar | [`Discovery::Watch`] | [`ProxyRole::Sidecar`] |
 //! | gRPC's `round_robin` on a headless Service | [`Discovery::Dns`] | none |
 
+mod check;
+
 use serde::{Deserialize, Serialize};
 use sim_kernel::{Law, SimDuration};
 
@@ -128,7 +130,8 @@ pub enum ProxyRole {
     /// The calling pod is the proxy and the call is a route, so its status is passed on. Its fan-out is at most 1.
     Gateway,
     /// The application calls through a sidecar, with this client. Its time-out covers all of the sidecar's tries, and each
-    /// of its retries starts them afresh. If the call fails, the application answers 500.
+    /// of its retries starts them afresh. Its retry budget stands in for the sidecar's. If the call fails,
+    /// the application answers 500.
     Sidecar(Client),
 }
 

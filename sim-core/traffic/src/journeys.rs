@@ -4,18 +4,23 @@ mod bulk;
 mod calls;
 mod changes;
 mod connections;
+mod discovery;
 mod health_checks;
+mod picking;
+mod proxying;
 mod registration;
 mod request;
 mod retransmission;
 mod routing;
 mod serving;
+mod sidecars;
 mod sources;
 mod suspension;
 mod zonal_dns;
 
 pub use registration::Reconciler;
 pub use retransmission::Timers;
+pub use sidecars::Sidecar;
 pub use suspension::Suspended;
 
 use sim_kernel::{SimDuration, SimTime};
@@ -35,7 +40,7 @@ pub const CUT_NOTICE: SimDuration = SimDuration::from_secs(1);
 pub enum Step {
     /// A back-off or a user's pause is over.
     Send(TryId),
-    /// Timers of tries with a lost packet may be due.
+    /// Timers of tries with a lost packet or a deadline of their own may be due.
     Timers,
     /// A worker of a pod with a queue may be free.
     Wake(ServerId),
@@ -58,9 +63,10 @@ impl Step {
             Step::Answer(id) => (0, tries[id].key),
             Step::Wake(server) | Step::WorkerFree(server, _) => (1, server.0.into()),
             Step::Fail(id) => (2, tries[id].key),
-            Step::Deadline(flow) => (3, flow.0.into()),
-            Step::Send(id) | Step::Call(id) => (4, tries[id].key),
-            Step::Timers => (5, 0),
+            // Before `Deadline`, which would otherwise fire a shortened deadline only if that try is the first in line.
+            Step::Timers => (3, 0),
+            Step::Deadline(flow) => (4, flow.0.into()),
+            Step::Send(id) | Step::Call(id) => (5, tries[id].key),
         }
     }
 }

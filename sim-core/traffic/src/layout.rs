@@ -1,6 +1,6 @@
 //! What is fixed for a run: services, load balancers and clients. Nothing here has a default.
 
-mod check;
+pub(crate) mod check;
 
 pub use check::LayoutError;
 
@@ -135,6 +135,14 @@ pub struct Client {
     pub jitter: f64,
     /// A limit on retries, shared by all clients of the source or call.
     pub budget: Option<RetryBudget>,
+}
+
+impl Client {
+    /// The pause after try number `attempt` (from 0), for a uniform random value.
+    pub(crate) fn pause(&self, attempt: u8, uniform: f64) -> SimDuration {
+        let doubled = SimDuration::from_nanos(self.backoff.as_nanos().saturating_mul(1 << attempt.min(63)));
+        doubled.min(self.backoff_max).scaled(1.0 - self.jitter * uniform)
+    }
 }
 
 /// How a client reuses connections. A connection stays with its pod, or with its zone of a layer 7 balancer.

@@ -24,6 +24,8 @@
 //!   that is cut off makes no calls, not even to pods on the same node.
 //! - Load balancers have no passive health checks, anomaly mitigation, sticky sessions or surge queue.
 //! - A request's end is fixed when it gets a worker: a later change of its pod's CPU share or limit does not move it.
+//! - Proxies have no circuit breakers, slow start, consistent hashing, or ejection by success rate. The workers of one
+//!   proxy pod share their turn in round robin. gRPC reconnects to a pod without a back-off.
 
 mod balancing;
 mod call_options;

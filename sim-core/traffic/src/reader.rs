@@ -24,6 +24,11 @@ impl<'a> Reader<'a> {
         self.0.look_ups
     }
 
+    /// How often the callers of a flow have ejected a pod as an outlier. `flow` is an index into [`Reader::flows`].
+    pub fn ejections(self, flow: usize) -> u64 {
+        self.0.senders.get(flow).and_then(|sender| sender.upstream.as_ref()).map_or(0, |upstream| upstream.ejections)
+    }
+
     /// A pod's load; `None` if it was never added.
     pub fn pod(self, pod: PodId) -> Option<PodLoad> {
         let (server, now) = (&self.0.servers[self.0.pods.get(&pod)?.index()], self.0.now);

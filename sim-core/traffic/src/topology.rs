@@ -95,6 +95,7 @@ impl Topology {
         self.check_lengths()?;
         let members: Vec<_> = self.services.iter().map(|service| service.members.clone()).collect();
         self.layout.check_with_members(&members)?;
+        self.check_balancing()?;
         self.check_call_options()
     }
 

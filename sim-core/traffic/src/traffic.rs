@@ -12,8 +12,8 @@ use sim_kernel::{Calendar, RunKey, SimDuration, SimTime};
 
 use crate::change::{Change, Impairment};
 use crate::facts::{Caller, Flow, Moment};
-use crate::ids::{FlowId, PodId, ServerId, ServiceId, SourceId, ZoneId};
-use crate::journeys::{CUT_NOTICE, Control, Reconciler, Step, Suspended, TICK, Timers};
+use crate::ids::{FlowId, PodId, ServerId, ServiceId, SourceId, TryId, ZoneId};
+use crate::journeys::{CUT_NOTICE, Control, Reconciler, Sidecar, Step, Suspended, TICK, Timers};
 use crate::layout::{Layout, LayoutError};
 use crate::reader::Reader;
 use crate::stations::arrivals::Arrivals;
@@ -21,6 +21,7 @@ use crate::stations::balancer::BalancerState;
 use crate::stations::cores::Cores;
 use crate::stations::endpoints::Endpoints;
 use crate::stations::fabric::Fabric;
+use crate::stations::peer::Peers;
 use crate::stations::pool::Pool;
 use crate::stations::script::Script;
 use crate::stations::sender::Sender;
@@ -54,7 +55,10 @@ pub struct Traffic {
     pub(crate) senders: Vec<Sender>,
     /// The idle connections of each client of a source, and of each pod for each of its calls.
     pub(crate) pools: Vec<Pool>,
+    pub(crate) peers: Peers,
     pub(crate) tries: Tries,
+    /// By the slot of a try that a proxy pod holds: the try that forwards it. Many are out of date.
+    pub(crate) forwarded: Vec<TryId>,
     /// An eighth of the shortest time-out. Shorter work does not explain a time-out, and is not noted as a cause.
     pub(crate) notable_delay: SimDuration,
     pub(crate) tcp: Tcp,
@@ -84,6 +88,7 @@ pub struct Traffic {
     /// Whether a change of a node or a Service may have outdated [`Server::is_sound`].
     pub(crate) needs_review: bool,
     pub(crate) pods: BTreeMap<PodId, ServerId>,
+    pub(crate) sidecars: BTreeMap<ServerId, Sidecar>,
 
     pub(crate) balancers: Vec<BalancerState>,
     pub(crate) groups: Vec<GroupState>,
@@ -123,7 +128,9 @@ impl Traffic {
             arrivals: Vec::new(),
             senders: Vec::new(),
             pools: Vec::new(),
+            peers: Peers::default(),
             tries: Tries::default(),
+            forwarded: Vec::new(),
             notable_delay: SimDuration::MAX,
             tcp: topology.tcp,
             timers: Timers::default(),
@@ -144,6 +151,7 @@ impl Traffic {
             cores: Vec::new(),
             needs_review: false,
             pods: BTreeMap::new(),
+            sidecars: BTreeMap::new(),
             balancers: layout.balancers.iter().map(BalancerState::new).collect(),
             groups: vec![GroupState::new(layout.zones); layout.groups.len()],
             targets: Vec::new(),
@@ -217,8 +225,9 @@ impl Traffic {
         for (id, service) in (0..).map(ServiceId).zip(&self.layout.services) {
             let (endpoints, impairment) = (Endpoints::default(), Impairment::NONE);
             self.services.push(ServiceState { endpoints, impairment, listed_in: vec![id] });
-            let calls = service.calls.iter();
-            senders.extend(calls.map(|call| (Caller::Service(id), Sender::of_call(call, &handlers))));
+            let calls = service.calls.iter().zip(&topology.services[id.index()].calls);
+            senders
+                .extend(calls.map(|(call, options)| (Caller::Service(id), Sender::of_call(call, options, &handlers))));
         }
         for (caller, sender) in senders {
             let balancer = sender.front.map(|front| front.balancer);
@@ -245,13 +254,14 @@ impl Traffic {
     }
 
     /// At one instant, controls come first, then steps, then arrivals.
-    fn catch_up(&mut self, now: SimTime) {
+    pub(crate) fn catch_up(&mut self, now: SimTime) {
         assert!(now >= self.now, "time never runs backwards: {now} is before {}", self.now);
         if now == self.now {
             return;
         }
         while let Some(service) = self.unpublished.pop_first() {
             self.services[service.index()].endpoints.publish(self.now, self.proxy_delay_max);
+            self.announce_endpoints(self.now, service, false);
         }
         if std::mem::take(&mut self.needs_review) {
             (0..self.servers.len()).for_each(|server| self.review(server));

@@ -10,6 +10,7 @@
 //! it says no. `tests/traffic/exactness.rs` compares all counts with it switched off.
 
 mod clear_way;
+mod upstream_way;
 
 use sim_kernel::SimTime;
 
@@ -30,6 +31,24 @@ impl Traffic {
         &mut self,
         now: SimTime,
         key: u64,
+        request: Request,
+    ) -> Option<SimTime> {
+        if IS_CALL && self.senders[request.flow.index()].upstream.is_some() {
+            return self.send_first_upstream(now, key, request);
+        }
+        self.send_in_bulk::<IS_CALL, false>(now, key, request)
+    }
+
+    #[inline(never)]
+    fn send_first_upstream(&mut self, now: SimTime, key: u64, request: Request) -> Option<SimTime> {
+        self.send_in_bulk::<true, true>(now, key, request)
+    }
+
+    #[inline(always)]
+    fn send_in_bulk<const IS_CALL: bool, const IS_UPSTREAM: bool>(
+        &mut self,
+        now: SimTime,
+        key: u64,
         mut request: Request,
     ) -> Option<SimTime> {
         let flow = request.flow.index();
@@ -39,7 +58,14 @@ impl Traffic {
         }
         // Drawn first, so that the processor works on it while it waits for the connections.
         let work = sender.handler.draw_work(request.source, [Impairment::NONE; 2], &mut self.run.draw(WORK, key, 0));
-        let Some(way) = self.take_clear_way::<IS_CALL>(now, key, request) else {
+        let way = match IS_UPSTREAM {
+            true => self.take_upstream_way(now, key, &mut request),
+            false => {
+                let deadline = now + sender.timeout.0;
+                self.take_clear_way::<IS_CALL>(now, key, request).map(|way| (way, deadline))
+            }
+        };
+        let Some((way, deadline)) = way else {
             return self.go_on_at_client(now, key, request);
         };
         let (sender, server) = (&mut self.senders[flow], &mut self.servers[way.route.server.index()]);
@@ -48,12 +74,12 @@ impl Traffic {
         sender.earn();
         if way.is_new {
             counts.connections += 1;
-            self.look_ups += u64::from(sender.front.is_none());
+            self.look_ups += u64::from(!IS_UPSTREAM && sender.front.is_none());
         }
 
         let Some(job) = server.book(now, &sender.handler, work, &mut self.cores, self.notable_delay, self.horizon)
         else {
-            let id = self.enter(now, key, request, way);
+            let id = self.enter::<IS_UPSTREAM>(key, request, way, deadline);
             return self.go_on_at_pod(now, id);
         };
         counts.carry(sender.handler.bytes, [way.route.from, way.via, server.zone]);
@@ -62,10 +88,10 @@ impl Traffic {
         }
 
         let (due, makes_calls) = (job.end + way.travel, sender.handler.calls > 0);
-        if makes_calls || due >= self.horizon || due - now >= sender.timeout.0 {
+        if makes_calls || due >= self.horizon || due >= deadline {
             server.in_flight += 1;
             let held = (true, server.life, server.first_pool);
-            let id = self.enter(now, key, request, way);
+            let id = self.enter::<IS_UPSTREAM>(key, request, way, deadline);
             let this = &mut self.tries[id];
             (this.is_held, this.life, this.first_pool) = held;
             if job.start > now {
@@ -73,7 +99,9 @@ impl Traffic {
             }
             let (at, step) = if makes_calls { (job.end, Step::Call(id)) } else { (due, Step::Answer(id)) };
             self.steps.schedule(at, step);
-            self.watch_deadline(request.flow, id);
+            if !IS_UPSTREAM || self.has_own_deadline(now, id) {
+                self.watch_deadline(request.flow, id);
+            }
             return None;
         }
         counts.latencies.record(due - now);
@@ -83,6 +111,9 @@ impl Traffic {
         }
         if sender.is_pooled() {
             sender.books_ahead &= self.pools[request.pool as usize].put(kept(way.opened));
+        }
+        if IS_UPSTREAM && sender.upstream.as_ref().is_some_and(|upstream| upstream.tracks_peers) {
+            self.peers[request.pool].succeed(due);
         }
         if IS_CALL && job.start > now {
             let service = sender.service;
@@ -141,14 +172,29 @@ impl Traffic {
 
     /// Puts a try that has reached its pod into the table.
     #[inline(always)]
-    fn enter(&mut self, now: SimTime, key: u64, request: Request, way: ClearWay) -> TryId {
+    fn enter<const IS_UPSTREAM: bool>(
+        &mut self,
+        key: u64,
+        request: Request,
+        way: ClearWay,
+        deadline: SimTime,
+    ) -> TryId {
         let sender = &self.senders[request.flow.index()];
         let id = self.tries.add(key, request);
         let this = &mut self.tries[id];
-        (this.phase, this.deadline, this.failure.at) = (Phase::Waiting, now + sender.timeout.0, sender.service);
+        (this.phase, this.deadline, this.failure.at) = (Phase::Waiting, deadline, sender.service);
         (this.route, this.travel) = (way.route, way.travel);
         (this.opened, this.opened_behind) = (way.opened, way.opened_behind);
+        if IS_UPSTREAM && self.upstream(request.flow).is_route {
+            self.note_route(request.parent, id);
+        }
         id
+    }
+
+    /// Whether a try that is sent now ends by its own time-out, rather than when the proxy's client leaves.
+    #[inline(always)]
+    fn has_own_deadline(&self, now: SimTime, id: TryId) -> bool {
+        self.tries[id].deadline == now + self.senders[self.tries[id].request.flow.index()].timeout.0
     }
 
     #[inline(always)]
@@ -163,7 +209,7 @@ impl Traffic {
     fn go_on_at_pod(&mut self, now: SimTime, id: TryId) -> Option<SimTime> {
         let (key, flow) = (self.tries[id].key, self.tries[id].request.flow);
         self.reach_pod(now, id);
-        if self.tries.is_waiting(id, key) {
+        if self.tries.is_waiting(id, key) && self.has_own_deadline(now, id) {
             self.watch_deadline(flow, id);
         }
         None

@@ -31,7 +31,10 @@ impl Traffic {
                 self.set_endpoint(pod, Endpoint::Absent);
                 self.add_pod(pod, service, node, cpu_limit_milli);
             }
-            Change::Process(pod, process) => self.set_process(now, pod, process),
+            Change::Process(pod, process) => {
+                let process = self.behind_sidecar(pod, process);
+                self.set_process(now, pod, process);
+            }
             Change::Endpoint(pod, endpoint) => self.set_endpoint(pod, endpoint),
             Change::PodImpaired(pod, impairment) => {
                 self.change_server(pod, |server| server.impairment = impairment);
@@ -131,6 +134,7 @@ impl Traffic {
             node_wait_ns: 0,
         });
         self.pools.resize_with(self.pools.len() + settings.calls.len(), Pool::default);
+        self.add_lists(ServerId(self.servers.len() as u32 - 1));
     }
 
     fn set_process(&mut self, now: SimTime, pod: PodId, process: Process) {
@@ -156,6 +160,9 @@ impl Traffic {
                 self.stall(now, queued, Segment::Response, silence.unwrap_or(Cause::PodKilled));
                 self.tries.let_go(queued);
             }
+        }
+        if matches!(process, Process::Down | Process::Gone) {
+            self.restart_lists(id, process == Process::Gone);
         }
         self.servers[id.index()].process = process;
         if before == Process::Frozen || process == Process::Frozen {
@@ -184,6 +191,7 @@ impl Traffic {
         let noted = self.moments.len();
         self.unpublished.clear();
         self.services.iter_mut().for_each(|service| service.endpoints.publish(now, SimDuration::ZERO));
+        (0..self.services.len() as u16).for_each(|service| self.announce_endpoints(now, ServiceId(service), true));
         (0..self.groups.len() as u16).for_each(|group| self.settle_group(now, GroupId(group)));
         self.balancers.iter_mut().for_each(BalancerState::settle);
         self.moments.truncate(noted);

@@ -16,7 +16,7 @@ use crate::stations::pool::Route;
 use crate::stations::tries::{Phase, Request, Try, derived};
 use crate::traffic::Traffic;
 
-const BACKOFF: Purpose = Purpose::new("traffic/backoff");
+pub const BACKOFF: Purpose = Purpose::new("traffic/backoff");
 
 impl Traffic {
     pub(super) fn send(&mut self, now: SimTime, id: TryId) {
@@ -33,7 +33,7 @@ impl Traffic {
         }
         let outcome = self.route(now, id);
         self.routed(now, id, outcome);
-        // A try whose deadline has moved has a timer of its own.
+        // A try whose deadline has moved has a timer of its own, or gets one when the proxy's client leaves.
         if self.tries.is_waiting(id, key) && self.tries[id].deadline == deadline {
             self.watch_deadline(flow, id);
         }
@@ -100,6 +100,7 @@ impl Traffic {
         self.keep_client_connection(at, id);
         let latency = at - self.tries[id].request.sent;
         self.counts(id).latencies.record(latency);
+        self.upstream_answered(at, id);
         self.conclude(at, id, None);
     }
 
@@ -109,6 +110,7 @@ impl Traffic {
         if at < this.deadline {
             (this.phase, this.failure) = (Phase::Failing, failure);
             self.steps.schedule(at, Step::Fail(id));
+            self.abandon_route(at, id);
         }
     }
 
@@ -182,9 +184,15 @@ impl Traffic {
         if matches!(failure.symptom, Symptom::Http500 | Symptom::Http502 | Symptom::Http503 | Symptom::Http504) {
             self.keep_client_connection(now, id);
         }
+        self.abandon_route(now, id);
+        self.answer_for_application(id);
+        if self.senders[request.flow.index()].upstream.is_some() {
+            return self.upstream_failed(now, id);
+        }
+        let failure = self.tries[id].failure;
         if self.may_retry(id) {
             let uniform = self.run.draw(BACKOFF, key, 0).uniform();
-            let pause = self.senders[request.flow.index()].backoff(request.attempt, uniform);
+            let pause = self.senders[request.flow.index()].client.pause(request.attempt, uniform);
             self.end_try(id);
             let retry = self.tries.add(derived(key, 1), Request { attempt: request.attempt + 1, ..request });
             return self.steps.schedule(now + pause.max(TICK), Step::Send(retry));
@@ -197,17 +205,19 @@ impl Traffic {
         let request = self.tries[id].request;
         let sender = &self.senders[request.flow.index()];
         let caller_is_dead = sender.is_call && self.halted(&self.tries[request.parent]).is_some();
-        if u32::from(request.attempt) >= sender.client.retries || caller_is_dead {
-            return false;
-        }
-        let is_paid = self.senders[request.flow.index()].spend();
+        u32::from(request.attempt) < sender.client.retries && !caller_is_dead && self.pay_for_retry(id)
+    }
+
+    /// Whether the retry budget allows another try.
+    pub(super) fn pay_for_retry(&mut self, id: TryId) -> bool {
+        let is_paid = self.senders[self.tries[id].request.flow.index()].spend();
         self.counts(id).retries_denied += u64::from(!is_paid);
         is_paid
     }
 
     /// A request has ended with this try; the user or the calling pod goes on.
     #[inline(always)]
-    fn conclude(&mut self, at: SimTime, id: TryId, failure: Option<Failure>) {
+    pub(super) fn conclude(&mut self, at: SimTime, id: TryId, failure: Option<Failure>) {
         let Try { key, request, .. } = self.tries[id];
         self.end_try(id);
         let sender = &self.senders[request.flow.index()];

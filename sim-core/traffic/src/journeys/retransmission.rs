@@ -115,7 +115,7 @@ impl Traffic {
         self.steps.schedule(at, Step::Timers);
     }
 
-    fn set_deadline(&mut self, id: TryId, at: SimTime, symptom: Symptom) {
+    pub(super) fn set_deadline(&mut self, id: TryId, at: SimTime, symptom: Symptom) {
         self.tries[id].deadline = at;
         self.set_timer(at, id, Timer::Deadline(symptom));
     }
@@ -207,7 +207,7 @@ impl Traffic {
         match stall.segment {
             Segment::Query => {
                 self.query(id, stall.losses)?;
-                self.connect_to_cluster_ip(now, id)
+                self.connect_in_cluster(now, id)
             }
             Segment::SynToBalancer => {
                 self.connect_to_balancer(now, id)?;

@@ -50,6 +50,9 @@ impl Traffic {
     /// Sets a try's route, and its time on the network.
     #[inline(always)]
     pub(super) fn route(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
+        if self.senders[self.tries[id].request.flow.index()].upstream.is_some() {
+            return self.route_upstream(now, id);
+        }
         let kept = self.take_client_connection(now, id);
         match (self.senders[self.tries[id].request.flow.index()].front, kept) {
             (Some(front), _) => self.through_balancer(now, id, front, kept),
@@ -62,7 +65,7 @@ impl Traffic {
     }
 
     #[inline(never)]
-    fn look_up(&mut self, id: TryId) -> Result<(), Miss> {
+    pub(super) fn look_up(&mut self, id: TryId) -> Result<(), Miss> {
         self.look_ups += 1;
         self.tries[id].travel += self.dns_time;
         self.query(id, 0)
@@ -241,7 +244,12 @@ impl Traffic {
     ) -> Result<(), Miss> {
         let server = server.map_err(|why| self.unconnected(id, Segment::SynToNode, why))?;
         let (route, syn) = (Route { server, ..self.tries[id].route }, Segment::SynToPod(server));
-        let path = self.handshake(route).map_err(|why| self.unconnected(id, syn, why))?;
+        let handshake = self.handshake(route);
+        if let Err(Unconnected::Refused(_)) = handshake {
+            // The pod's sidecar may answer in its place.
+            self.tries[id].route = route;
+        }
+        let path = handshake.map_err(|why| self.unconnected(id, syn, why))?;
         self.round_trip(now, id, path).map_err(|cause| Miss::Lost(syn, cause))?;
         let this = &mut self.tries[id];
         (this.route, this.opened_behind) = (route, now);

@@ -9,8 +9,8 @@ use super::{Balancer, Client, Entry, Layout, Load, Service, Source, TargetGroup}
 use crate::ids::ServiceId;
 
 const YEAR: SimDuration = SimDuration::from_secs(365 * 86_400);
-const ANY_TIME: RangeInclusive<SimDuration> = SimDuration::ZERO..=YEAR;
-const SOME_TIME: RangeInclusive<SimDuration> = SimDuration::from_micros(1)..=YEAR;
+pub(crate) const ANY_TIME: RangeInclusive<SimDuration> = SimDuration::ZERO..=YEAR;
+pub(crate) const SOME_TIME: RangeInclusive<SimDuration> = SimDuration::from_micros(1)..=YEAR;
 const PERIOD: RangeInclusive<SimDuration> = SimDuration::from_millis(100)..=YEAR;
 const ITEMS_MAX: usize = 30_000;
 const DEPTH_MAX: usize = 64;
@@ -33,7 +33,7 @@ impl Display for LayoutError {
 
 impl std::error::Error for LayoutError {}
 
-type Checked = Result<(), LayoutError>;
+pub(crate) type Checked = Result<(), LayoutError>;
 
 impl Layout {
     /// Checks the ranges that the fields state, and that every id refers to something.
@@ -154,7 +154,7 @@ impl Layout {
     }
 }
 
-fn check_client(client: &Client) -> Checked {
+pub(crate) fn check_client(client: &Client) -> Checked {
     within("client.timeout", client.timeout, SOME_TIME)?;
     within("client.connect_timeout", client.connect_timeout, ANY_TIME)?;
     within("client.retries", client.retries, 0..=100)?;
@@ -172,7 +172,7 @@ fn each<T>(field: &str, items: &[T], check: impl Fn(&T) -> Checked) -> Checked {
     })
 }
 
-fn within<T: PartialOrd + Display>(field: &str, found: T, allowed: RangeInclusive<T>) -> Checked {
+pub(crate) fn within<T: PartialOrd + Display>(field: &str, found: T, allowed: RangeInclusive<T>) -> Checked {
     if allowed.contains(&found) {
         return Ok(());
     }
@@ -183,6 +183,6 @@ fn exists(field: &str, index: usize, count: usize) -> Checked {
     if index < count { Ok(()) } else { wrong(field, format!("found index {index}; allowed: below {count}")) }
 }
 
-fn wrong(field: &str, problem: String) -> Checked {
+pub(crate) fn wrong(field: &str, problem: String) -> Checked {
     Err(LayoutError { field: field.to_owned(), problem })
 }

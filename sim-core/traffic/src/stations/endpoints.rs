@@ -49,6 +49,11 @@ impl Endpoints {
         }
     }
 
+    /// The version that was published last.
+    pub fn newest(&self) -> &Arc<View> {
+        self.recent.back().map_or(&self.settled, |(_, view)| view)
+    }
+
     /// What a node knows, given whether a write of a certain time has reached it.
     pub fn view(&self, node: NodeId, has_arrived: impl Fn(SimTime) -> bool) -> &Arc<View> {
         let newest = || self.recent.iter().rev().find(|(written, _)| has_arrived(*written)).map(|(_, view)| view);
@@ -78,6 +83,10 @@ impl View {
     /// The candidates under traffic policy Local.
     pub fn local(&self, zone: ZoneId, node: NodeId) -> &[Listed] {
         or(self.ready_on(zone, node), range(&self.terminating, (zone, node), |listed| (listed.zone, listed.node)))
+    }
+
+    pub fn ready(&self) -> &[Listed] {
+        &self.ready
     }
 
     pub fn ready_on(&self, zone: ZoneId, node: NodeId) -> &[Listed] {

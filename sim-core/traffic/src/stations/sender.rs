@@ -2,12 +2,15 @@
 
 use std::collections::VecDeque;
 
-use sim_kernel::SimDuration;
+use sim_kernel::{SimDuration, SimTime};
 
+use super::pool::Connection;
 use super::service::Handler;
+use super::upstream::Upstream;
 use crate::facts::Symptom;
 use crate::ids::{BalancerId, GroupId, ServiceId, TryId};
 use crate::layout::{Algorithm, BalancerKind, Call, Client, Connections, Entry, Layout, Load, Source};
+use crate::topology::CallOptions;
 
 #[derive(Clone, Debug)]
 pub struct Sender {
@@ -15,6 +18,8 @@ pub struct Sender {
     pub service: ServiceId,
     pub handler: Handler,
     pub front: Option<Front>,
+    /// For a call that its pods balance themselves, or that a proxy makes.
+    pub upstream: Option<Box<Upstream>>,
     /// Whether its clients are the pods of a Service, rather than those of a source.
     pub is_call: bool,
     /// Whether its failure fails the request that made the call.
@@ -51,8 +56,13 @@ pub struct Front {
 }
 
 impl Sender {
-    pub fn of_call(call: &Call, handlers: &[Handler]) -> Self {
-        Self { is_call: true, required: call.required, ..Self::new(call.client, call.to, None, handlers) }
+    pub fn of_call(call: &Call, options: &CallOptions, handlers: &[Handler]) -> Self {
+        let (upstream, mut client) = (Upstream::new(options), call.client);
+        if let Some(upstream) = &upstream {
+            client.timeout = client.timeout.min(upstream.round_timeout().unwrap_or(SimDuration::MAX));
+            client.budget = upstream.application().map_or(client.budget, |application| application.budget);
+        }
+        Self { is_call: true, required: call.required, upstream, ..Self::new(client, call.to, None, handlers) }
     }
 
     pub fn of_source(layout: &Layout, source: &Source, handlers: &[Handler], first_pool: u32) -> Self {
@@ -93,6 +103,7 @@ impl Sender {
             service,
             handler: handlers[service.index()].clone(),
             front,
+            upstream: None,
             is_call: false,
             required: true,
             is_open_loop: false,
@@ -123,6 +134,12 @@ impl Sender {
         self.front.is_some_and(|front| front.counts_outstanding)
     }
 
+    /// Whether a connection has been idle for too long, or is too old, for the client to use it.
+    #[inline(always)]
+    pub fn has_expired(&self, now: SimTime, kept: &Connection) -> bool {
+        now - kept.idle_since >= self.idle_limit || now - kept.opened >= self.age_limit
+    }
+
     /// What the client sees when the connection to the pod is refused or reset.
     pub fn sees(&self, symptom: Symptom) -> Symptom {
         if self.is_proxied() { Symptom::Http502 } else { symptom }
@@ -141,11 +158,5 @@ impl Sender {
         let can_pay = self.tokens >= 1.0;
         self.tokens -= f64::from(can_pay);
         can_pay || self.client.budget.is_none()
-    }
-
-    /// The pause after try number `attempt` (from 0), for a uniform random value.
-    pub fn backoff(&self, attempt: u8, uniform: f64) -> SimDuration {
-        let doubled = SimDuration::from_nanos(self.client.backoff.as_nanos().saturating_mul(1 << attempt.min(63)));
-        doubled.min(self.client.backoff_max).scaled(1.0 - self.client.jitter * uniform)
     }
 }

@@ -1,5 +1,7 @@
 //! For any layout and any changes: the shortcuts and extra readings change no fact, and no request goes missing.
 
+mod upstreams;
+
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use sim_kernel::{Draw, Law, Purpose, RunKey, SimTime};

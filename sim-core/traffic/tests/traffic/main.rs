@@ -2,11 +2,13 @@
 //! defaults.
 
 mod balancers;
+mod client_side;
 mod clients;
 mod exactness;
 mod in_cluster;
 mod interruptions;
 mod limits;
 mod node_cpu;
+mod proxies;
 mod rig;
 mod servers;

@@ -29,6 +29,17 @@ pub const CLIENT: Client = Client {
     budget: None,
 };
 
+/// ingress-nginx's time-outs and tries.
+pub const NGINX_CLIENT: Client =
+    Client { timeout: secs(60), connections: POOLED, retries: 2, backoff: ms(0), ..CLIENT };
+
+/// `proxy_next_upstream error timeout`.
+pub fn nginx_proxy() -> Proxy {
+    let mut proxy = Proxy::new(ProxyRole::Gateway, StatusCodes::NGINX);
+    proxy.retry_on = vec![RetryOn::Refused, RetryOn::Reset, RetryOn::ConnectTimeout, RetryOn::Timeout];
+    proxy
+}
+
 pub fn steady(rate: f64, poisson: bool) -> Load {
     Load::Open { rates: vec![(secs(0), rate)], period: None, poisson }
 }
@@ -138,8 +149,12 @@ pub fn tell(traffic: &mut Traffic, second: u64, changes: impl IntoIterator<Item 
 
 /// A settled cluster with so many pods of each service.
 pub fn start(layout: Layout, pods: u32) -> Traffic {
-    let all = layout.services.len() as u32 * pods;
-    let mut traffic = Traffic::new(layout, RunKey::new(1, 0)).unwrap();
+    start_topology(layout.into(), pods)
+}
+
+pub fn start_topology(topology: Topology, pods: u32) -> Traffic {
+    let all = topology.layout.services.len() as u32 * pods;
+    let mut traffic = Traffic::of_topology(topology, RunKey::new(1, 0)).unwrap();
     tell(&mut traffic, 0, (0..all).flat_map(|pod| new_pod(pod, (pod / pods) as u16, None)).chain([Change::Settled]));
     traffic
 }

@@ -55,8 +55,7 @@ impl Traffic {
     ) -> Option<ClearWay> {
         let (sender, pool) = (&self.senders[request.flow.index()], &self.pools[request.pool as usize]);
         let (index, kept) = pool.newest_idle(now).unzip();
-        if kept.is_some_and(|kept| now - kept.idle_since >= sender.idle_limit || now - kept.opened >= sender.age_limit)
-        {
+        if kept.is_some_and(|kept| sender.has_expired(now, kept)) {
             return None;
         }
         let way = match &sender.front {
@@ -169,7 +168,7 @@ impl Traffic {
 
     /// The last leg, on a kept connection or on a new one, which takes one more round trip.
     #[inline(always)]
-    fn to_pod(
+    pub(super) fn to_pod(
         &self,
         now: SimTime,
         sender: &Sender,

@@ -1,0 +1,84 @@
+//! Routing in bulk for a caller that balances its own calls, or is a proxy.
+
+use sim_kernel::{SimDuration, SimTime};
+
+use super::clear_way::ClearWay;
+use crate::journeys::TICK;
+use crate::journeys::picking::PICK;
+use crate::layout::Connections;
+use crate::stations::pool::{Connection, Route};
+use crate::stations::tries::{Phase, Request};
+use crate::traffic::Traffic;
+
+impl Traffic {
+    /// Picks a pod and takes a connection to it, or else changes nothing that the step-by-step way would not. Sets the
+    /// request's pool, and returns the way with the try's deadline.
+    #[inline(always)]
+    pub(super) fn take_upstream_way(
+        &mut self,
+        now: SimTime,
+        key: u64,
+        request: &mut Request,
+    ) -> Option<(ClearWay, SimTime)> {
+        let deadline = self.upstream_deadline(now, request)?;
+        let from = self.servers.get(request.client as usize).filter(|caller| caller.is_sound)?.zone;
+        if self.upstream_mut(request.flow).list(request.client).is_some_and(|list| now >= list.valid_until) {
+            self.refresh_list(now, request.flow, request.client);
+        }
+        let sender = &self.senders[request.flow.index()];
+        let upstream = sender.upstream.as_deref()?;
+        let choice = match &upstream.balancing {
+            Some(balancing) => {
+                let rotation = &upstream.lists.get(request.client as usize)?.as_ref()?.rotation;
+                Some(rotation.choose(now, balancing.algorithm, &self.peers, || self.run.draw(PICK, key, 0))?)
+            }
+            None => None,
+        };
+        let pool = choice.map_or(request.pool, |choice| choice.host.pool);
+        let (index, kept) = self.pools[pool as usize].newest_idle(now).unzip();
+        let server = match (kept, choice) {
+            (Some(kept), _) if sender.has_expired(now, kept) => return None,
+            (_, Some(choice)) => choice.host.server,
+            (Some(kept), None) => kept.route().server,
+            (None, None) => self.endpoint_for(now, key, request.flow, request.client)?,
+        };
+        let looks_up = upstream.look_ups.is_made(kept.is_none());
+        if looks_up && (self.dns_loss > 0.0 || self.dns_errors > 0.0) {
+            return None;
+        }
+        let round_trip = self.fabric.healthy(from, self.servers[server.index()].zone)?;
+        let mut way = self.to_pod(now, sender, Route { server, ..Route::entering(from) }, round_trip, kept)?;
+
+        self.look_ups += u64::from(looks_up);
+        way.travel += if looks_up { self.dns_time } else { SimDuration::ZERO };
+        match (sender.client.connections, index) {
+            (Connections::Pooled { idle_max, .. }, Some(index)) => self.pools[pool as usize].remove(index, idle_max),
+            (Connections::Multiplexed { .. }, _) => {
+                self.pools[pool as usize].share(Connection::new(now, way.opened, way.route));
+            }
+            _ => {}
+        }
+        if upstream.tracks_peers {
+            self.peers[pool].send(now);
+        }
+        if let Some(choice) = choice
+            && let Some(list) = self.upstream_mut(request.flow).list(request.client)
+        {
+            list.rotation.take_turn(choice);
+        }
+        request.pool = pool;
+        Some((way, deadline))
+    }
+
+    /// `None` if the proxy's client has left, or may do so during a wait for a worker that is booked.
+    #[inline(always)]
+    fn upstream_deadline(&self, now: SimTime, request: &Request) -> Option<SimTime> {
+        let own = now + self.senders[request.flow.index()].timeout.0;
+        if !self.upstream(request.flow).is_route {
+            return Some(own);
+        }
+        let parent = &self.tries[request.parent];
+        let stays = parent.phase == Phase::Waiting && parent.deadline > now + self.notable_delay;
+        stays.then(|| own.min(parent.deadline + TICK))
+    }
+}

@@ -1,0 +1,171 @@
+//! How a try finds its pod if the caller balances its own calls, or is a proxy.
+//!
+//! ```text
+//! time left? -> the caller's list -> a pod -> a connection of that pair of pods
+//!           \-> a connection to the ClusterIP (`service-upstream`)
+//! ```
+
+use sim_kernel::{Purpose, SimDuration, SimTime};
+
+use super::TICK;
+use super::routing::{Miss, Unconnected};
+use crate::facts::{Cause, Symptom};
+use crate::ids::{FlowId, ServerId, TryId};
+use crate::stations::host_list::HostList;
+use crate::stations::pool::{Connection, Route};
+use crate::stations::rotation::Host;
+use crate::stations::tries::{Phase, Try};
+use crate::stations::upstream::{LookUps, Upstream};
+use crate::traffic::Traffic;
+
+pub const PICK: Purpose = Purpose::new("traffic/pick");
+
+impl Traffic {
+    #[inline(always)]
+    pub(super) fn upstream(&self, flow: FlowId) -> &Upstream {
+        self.senders[flow.index()].upstream.as_deref().expect("only calls with balancing or a proxy come here")
+    }
+
+    #[inline(always)]
+    pub(super) fn upstream_mut(&mut self, flow: FlowId) -> &mut Upstream {
+        self.senders[flow.index()].upstream.as_deref_mut().expect("only calls with balancing or a proxy come here")
+    }
+
+    #[inline(never)]
+    pub(super) fn route_upstream(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
+        let Try { key, request, .. } = self.tries[id];
+        self.limit_deadline(now, id)?;
+        let upstream = self.upstream(request.flow);
+        let begins_round = upstream.histories.get(&key).is_none_or(|history| history.earlier_tries == 0);
+        let look_ups = if begins_round { upstream.look_ups } else { LookUps::Never };
+        let kept = match upstream.balancing {
+            Some(_) => self.pick_pod(now, id)?,
+            None => self.take_client_connection(now, id),
+        };
+        if look_ups.is_made(kept.is_none()) {
+            self.look_up(id)?;
+        }
+        match kept {
+            Some(kept) => self.reuse(now, id, kept),
+            None => self.connect_in_cluster(now, id),
+        }
+    }
+
+    /// Opens a connection to the pod that the caller has picked, or else to the ClusterIP.
+    pub(super) fn connect_in_cluster(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
+        match self.picked_pod(id) {
+            Some(server) => self.connect(now, id, Ok(server)),
+            None => self.connect_to_cluster_ip(now, id),
+        }
+    }
+
+    pub(super) fn picked_pod(&mut self, id: TryId) -> Option<ServerId> {
+        self.peers.of_pool(self.tries[id].request.pool).map(|peer| peer.server)
+    }
+
+    /// A try ends with its round, and a route's try when the proxy's own client leaves.
+    fn limit_deadline(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
+        let Try { key, request, deadline, .. } = self.tries[id];
+        let (upstream, parent) = (self.upstream(request.flow), &self.tries[request.parent]);
+        let round_began = upstream.histories.get(&key).map_or(now, |history| history.round_began);
+        let round_ends = upstream.round_timeout().map_or(SimTime::MAX, |timeout| round_began + timeout);
+        let is_route = upstream.is_route;
+        if round_ends <= now || is_route && parent.phase != Phase::Waiting {
+            let cause = parent.failure.cause;
+            // It is not sent after all.
+            self.counts(id).retries -= u64::from(request.attempt > 0);
+            return Err(Miss::Fails(SimDuration::ZERO, Symptom::Timeout, cause));
+        }
+        if round_ends < deadline {
+            self.set_deadline(id, round_ends, Symptom::Timeout);
+        }
+        if is_route {
+            self.tries[id].deadline = self.tries[id].deadline.min(self.tries[request.parent].deadline + TICK);
+            self.note_route(request.parent, id);
+        }
+        Ok(())
+    }
+
+    /// Picks a pod from the caller's list, and takes an open connection to it if there is one.
+    fn pick_pod(&mut self, now: SimTime, id: TryId) -> Result<Option<Connection>, Miss> {
+        let request = self.tries[id].request;
+        self.refresh_list(now, request.flow, request.client);
+        self.tries[id].route.from = self.servers[request.client as usize].zone;
+        let (host, kept) = match self.upstream(request.flow).resolves_by_dns() {
+            true => self.pick_connected(now, id)?,
+            false => {
+                let host = self.pick_untried(now, id, &mut 0).ok_or(no_pod(Cause::NoEndpoint))?;
+                self.tries[id].request.pool = host.pool;
+                (host, self.take_client_connection(now, id))
+            }
+        };
+        if self.upstream(request.flow).tracks_peers {
+            self.peers[host.pool].send(now);
+        }
+        Ok(kept)
+    }
+
+    /// Envoy's `previous_hosts` predicate: after its last reselection it takes what it gets. `picks` numbers the draws.
+    fn pick_untried(&mut self, now: SimTime, id: TryId, picks: &mut u64) -> Option<Host> {
+        let Try { key, request, .. } = self.tries[id];
+        let Upstream { balancing, lists, histories, .. } =
+            self.senders[request.flow.index()].upstream.as_deref_mut()?;
+        let (balancing, list) = (balancing.as_ref()?, lists.get_mut(request.client as usize)?.as_mut()?);
+        let tried = histories.get(&key).map_or(&[][..], |history| &history.tried);
+        let mut reselections = balancing.reselections;
+        loop {
+            let choice =
+                list.rotation.choose(now, balancing.algorithm, &self.peers, || self.run.draw(PICK, key, *picks))?;
+            list.rotation.take_turn(choice);
+            *picks += 1;
+            if reselections == 0 || !tried.contains(&choice.host.server) {
+                return Some(choice.host);
+            }
+            reselections -= 1;
+        }
+    }
+
+    /// gRPC connects to each pod in advance and picks among the connections that are ready, so a pod that it cannot
+    /// connect to costs no request. Each closed or failed connection asks for a new resolution (`addrConn.resetTransport`).
+    fn pick_connected(&mut self, now: SimTime, id: TryId) -> Result<(Host, Option<Connection>), Miss> {
+        let Try { request, route, .. } = self.tries[id];
+        let (count, is_unresolved) =
+            self.list_of(id).map_or((0, false), |list| (list.hosts.len(), list.resolution_failed));
+        if count == 0 && is_unresolved {
+            return Err(Miss::Fails(SimDuration::ZERO, Symptom::NameNotResolved, Cause::Dns));
+        }
+        let (mut cause, mut picks) = (Cause::NoEndpoint, 0);
+        // Random picks may miss the last pod that works, so all are tried in order after them.
+        for number in 0..2 * count {
+            let host = match number.checked_sub(count) {
+                None => self.pick_untried(now, id, &mut picks),
+                Some(index) => self.list_of(id).map(|list| list.hosts[index]),
+            };
+            let Some(host) = host else { continue };
+            self.tries[id].request.pool = host.pool;
+            let was_open = self.pools[host.pool as usize].iter().next().is_some();
+            if let Some(kept) = self.take_client_connection(now, id) {
+                return Ok((host, Some(kept)));
+            }
+            let handshake = self.handshake(Route { server: host.server, ..route });
+            if was_open || handshake.is_err() {
+                self.list_of(id).into_iter().for_each(HostList::request_resolution);
+            }
+            match handshake {
+                Ok(_) => return Ok((host, None)),
+                Err(Unconnected::Refused(why) | Unconnected::Dropped(why)) => cause = why,
+            }
+        }
+        self.tries[id].request.pool = request.pool;
+        Err(no_pod(cause))
+    }
+
+    pub(super) fn list_of(&mut self, id: TryId) -> Option<&mut HostList> {
+        let request = self.tries[id].request;
+        self.upstream_mut(request.flow).list(request.client)
+    }
+}
+
+fn no_pod(cause: Cause) -> Miss {
+    Miss::Fails(SimDuration::ZERO, Symptom::Refused, cause)
+}

@@ -1,0 +1,208 @@
+//! How a try ends if the caller balances its own calls, or is a proxy.
+//!
+//! ```text
+//! failure -> counted against the pod -> the proxy retries? -> the application retries? -> the proxy's status code
+//! ```
+
+use sim_kernel::{Purpose, SimDuration, SimTime};
+
+use super::request::BACKOFF;
+use super::{Step, TICK};
+use crate::balancing::{Proxy, RetryOn};
+use crate::facts::{Cause, Failure, Loss, Symptom};
+use crate::ids::TryId;
+use crate::stations::host_list::HostList;
+use crate::stations::tries::{Phase, Request, Try, derived};
+use crate::stations::upstream::{History, Upstream};
+use crate::traffic::Traffic;
+
+const IDEMPOTENT: Purpose = Purpose::new("traffic/idempotent");
+
+impl Traffic {
+    /// A proxy pod forwards the request of `parent` with this try.
+    #[inline(always)]
+    pub(super) fn note_route(&mut self, parent: TryId, id: TryId) {
+        if self.forwarded.len() <= parent.index() {
+            self.forwarded.resize(parent.index() + 1, TryId::default());
+        }
+        self.forwarded[parent.index()] = id;
+    }
+
+    /// The client of a try closes its connection at `at`. If it was talking to a proxy, that one closes its own.
+    pub(super) fn abandon_route(&mut self, at: SimTime, parent: TryId) {
+        let Some(&id) = self.forwarded.get(parent.index()) else { return };
+        let Try { request, phase, deadline, .. } = self.tries[id];
+        let is_route = self.senders[request.flow.index()].upstream.as_ref().is_some_and(|upstream| upstream.is_route);
+        if is_route && request.parent == parent && phase == Phase::Waiting && at < deadline {
+            self.set_deadline(id, at + TICK, Symptom::Timeout);
+            self.abandon_route(at + TICK, id);
+        }
+    }
+
+    /// The answer to a try arrives at `at`, which may lie ahead.
+    #[inline(always)]
+    pub(super) fn upstream_answered(&mut self, at: SimTime, id: TryId) {
+        let Try { key, request, .. } = &self.tries[id];
+        let Some(upstream) = self.senders[request.flow.index()].upstream.as_deref_mut() else { return };
+        if upstream.tracks_peers {
+            self.peers[request.pool].succeed(at);
+        }
+        if request.attempt > 0 {
+            upstream.histories.remove(key);
+        }
+    }
+
+    pub(super) fn upstream_failed(&mut self, now: SimTime, id: TryId) {
+        let Try { key, request, .. } = self.tries[id];
+        let history = self.upstream_mut(request.flow).histories.remove(&key);
+        let mut history = history.unwrap_or_else(|| History::of_round(request.sent, 0));
+        let failure = self.root_failure(id, &history);
+        let upstream = self.upstream(request.flow);
+        let has_left = match upstream.application() {
+            Some(application) => now >= history.round_began + application.timeout,
+            None => upstream.is_route && self.tries[request.parent].phase != Phase::Waiting,
+        };
+        self.judge_pod(now, id, has_left);
+
+        let caller_works = self.halted(&self.tries[request.parent]).is_none();
+        if caller_works && !has_left && self.proxy_retries(now, id, &history) {
+            let client = self.senders[request.flow.index()].client;
+            let pause = client.pause(history.earlier_tries, self.run.draw(BACKOFF, key, 0).uniform());
+            let timeout = self.upstream(request.flow).round_timeout();
+            let round_ends = timeout.map_or(SimTime::MAX, |timeout| history.round_began + timeout);
+            history.tried.extend(self.picked_pod(id));
+            (history.earlier_tries, history.failure) = (history.earlier_tries + 1, Some((failure, now)));
+            return self.retry((now + pause.max(TICK)).min(round_ends), id, history);
+        }
+        if caller_works
+            && let Some(application) = self.upstream(request.flow).application()
+            && u32::from(history.earlier_rounds) < application.retries
+            && self.pay_for_retry(id)
+        {
+            let pause = application.pause(history.earlier_rounds, self.run.draw(BACKOFF, key, 0).uniform());
+            let at = now + pause.max(TICK);
+            return self.retry(at, id, History::of_round(at, history.earlier_rounds + 1));
+        }
+        let symptom = if has_left { Symptom::Timeout } else { self.status(id) };
+        self.give_up(now, id, Failure { symptom, ..failure });
+    }
+
+    /// A round that runs out of time is attributed to its earlier tries if those took longer than the last one's delay.
+    fn root_failure(&self, id: TryId, history: &History) -> Failure {
+        let Try { failure, blamed_us, .. } = self.tries[id];
+        match history.failure {
+            Some((earlier, ended))
+                if failure.symptom == Symptom::Timeout
+                    && ended - history.round_began >= SimDuration::from_micros(blamed_us.into()) =>
+            {
+                earlier
+            }
+            _ => failure,
+        }
+    }
+
+    /// Counts a failure against the pod that was picked. As in Envoy, a client that has left is no fault of the pod.
+    fn judge_pod(&mut self, now: SimTime, id: TryId, has_left: bool) {
+        let Try { request, failure, opened, .. } = self.tries[id];
+        if self.picked_pod(id).is_none() {
+            return;
+        }
+        if self.upstream(request.flow).resolves_by_dns() && failure.symptom == Symptom::Reset {
+            self.list_of(id).into_iter().for_each(HostList::request_resolution);
+        }
+        if !self.upstream(request.flow).tracks_peers {
+            return;
+        }
+        self.peers[request.pool].close();
+        let is_unresolved = failure.cause == Cause::Dns && opened == SimTime::ZERO;
+        let balancing = self.upstream(request.flow).balancing.as_ref();
+        let Some(detection) = balancing.and_then(|balancing| balancing.outlier_detection) else { return };
+        if has_left || is_unresolved || failure.symptom == Symptom::NameNotResolved {
+            return;
+        }
+        self.refresh_list(now, request.flow, request.client);
+        if self.peers[request.pool].count_error(now, failure.symptom != Symptom::Http500, &detection)
+            && let Some(upstream) = self.senders[request.flow.index()].upstream.as_deref_mut()
+            && let Some(list) = upstream.list(request.client)
+            && list.eject(now, request.pool, &detection, &mut self.peers)
+        {
+            upstream.ejections += 1;
+        }
+    }
+
+    /// Follows `ngx_http_upstream_next`, and Envoy's `RetryStateImpl`. A client without a proxy retries every failure.
+    fn proxy_retries(&mut self, now: SimTime, id: TryId, history: &History) -> bool {
+        let flow = self.tries[id].request.flow;
+        let (upstream, spent) = (self.upstream(flow), now - history.round_began);
+        let is_allowed = u32::from(history.earlier_tries) < self.senders[flow.index()].client.retries
+            && upstream.round_timeout().is_none_or(|timeout| spent < timeout)
+            && upstream.proxy.as_ref().is_none_or(|proxy| {
+                proxy.retry_within.is_none_or(|limit| spent < limit) && self.is_retriable(id, upstream, proxy)
+            });
+        is_allowed && (upstream.application().is_some() || self.pay_for_retry(id))
+    }
+
+    fn is_retriable(&self, id: TryId, upstream: &Upstream, proxy: &Proxy) -> bool {
+        let Try { request, failure, opened, .. } = self.tries[id];
+        let retries = |condition| proxy.retry_on.contains(&condition);
+        let is_listed = match failure.symptom {
+            Symptom::Refused => retries(RetryOn::Refused) && !has_no_pod(upstream, failure),
+            Symptom::ConnectTimeout => retries(RetryOn::ConnectTimeout),
+            Symptom::Reset => {
+                let is_unread = matches!(failure.cause, Cause::IdleClosed | Cause::PortClosed);
+                retries(RetryOn::Reset) || is_unread && retries(RetryOn::ResetBeforeRequest)
+            }
+            Symptom::Timeout => retries(RetryOn::Timeout),
+            Symptom::Http500 => retries(RetryOn::Http500),
+            Symptom::Http502 => retries(RetryOn::Http502),
+            Symptom::Http503 => retries(RetryOn::Http503),
+            Symptom::Http504 => retries(RetryOn::Http504),
+            Symptom::NameNotResolved => false,
+        };
+        // No call is made at time zero, so this says whether the try had a connection.
+        let was_sent = opened > SimTime::ZERO;
+        let mut method = self.run.draw(IDEMPOTENT, self.tries[request.parent].key, request.flow.0.into());
+        is_listed && !(was_sent && method.chance(proxy.non_idempotent))
+    }
+
+    fn retry(&mut self, at: SimTime, id: TryId, history: History) {
+        let Try { key, request, .. } = self.tries[id];
+        // It starts from the caller's own pool again, which belongs to no peer.
+        let caller = &self.servers[request.client as usize];
+        let pool = caller.first_pool + u32::from(request.flow.0 - self.handlers[caller.service.index()].first_flow.0);
+        let key = derived(key, 1);
+        self.tries.end(id);
+        let retry = self.tries.add(key, Request { attempt: request.attempt.saturating_add(1), pool, ..request });
+        self.upstream_mut(request.flow).histories.insert(key, history);
+        self.steps.schedule(at, Step::Send(retry));
+    }
+
+    /// What the caller, or the client of the proxy, sees of a try's failure.
+    fn status(&self, id: TryId) -> Symptom {
+        let Try { request, failure, .. } = self.tries[id];
+        let upstream = self.upstream(request.flow);
+        let Some(Proxy { codes, .. }) = &upstream.proxy else { return failure.symptom };
+        match failure.symptom {
+            Symptom::Refused if has_no_pod(upstream, failure) => codes.no_endpoint,
+            Symptom::Refused | Symptom::Reset => codes.reset,
+            Symptom::ConnectTimeout => codes.connect_timeout,
+            Symptom::Timeout => codes.timeout,
+            passed_on => passed_on,
+        }
+    }
+
+    fn give_up(&mut self, now: SimTime, id: TryId, failure: Failure) {
+        let request = self.tries[id].request;
+        self.counts(id).lose(Loss { failure, count: 1, first: request.sent, last: request.sent });
+        if self.upstream(request.flow).is_route && self.senders[request.flow.index()].required {
+            // The first error stands, so the proxy answers with this status instead of an application's 500.
+            self.tries[request.parent].error.get_or_insert(failure);
+        }
+        self.conclude(now, id, Some(failure));
+    }
+}
+
+/// Through a ClusterIP, a Service without endpoints looks like any other refusal.
+fn has_no_pod(upstream: &Upstream, failure: Failure) -> bool {
+    upstream.balancing.is_some() && failure.cause == Cause::NoEndpoint
+}

@@ -1,0 +1,59 @@
+//! The inbound side of a sidecar proxy, which lives and exits independently of its application.
+//!
+//! | sidecar | application | a request meets |
+//! | --- | --- | --- |
+//! | running | down or closing | status 503 |
+//! | exited | any | a refused or reset connection |
+
+use sim_kernel::SimTime;
+
+use crate::change::{Change, Process};
+use crate::facts::{Cause, Symptom};
+use crate::ids::{PodId, TryId};
+use crate::traffic::Traffic;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Sidecar {
+    is_running: bool,
+    /// The state of the application, as last reported.
+    application: Process,
+}
+
+impl Traffic {
+    /// Says that a pod has a sidecar proxy, and whether that is running. Unknown pods are ignored.
+    ///
+    /// While it runs, it answers 503 for an application that is [`Process::Down`] or [`Process::Closing`]. Once it has
+    /// exited the pod counts as down, whatever [`Change::Process`] reports: connections are refused, requests in flight
+    /// are reset, and these make no further calls.
+    pub fn set_sidecar(&mut self, now: SimTime, pod: PodId, running: bool) {
+        self.catch_up(now);
+        let Some(&server) = self.pods.get(&pod) else { return };
+        let process = self.servers[server.index()].process;
+        let sidecar = self.sidecars.entry(server).or_insert(Sidecar { is_running: true, application: process });
+        if std::mem::replace(&mut sidecar.is_running, running) != running {
+            let application = sidecar.application;
+            self.change(now, Change::Process(pod, application));
+        }
+    }
+
+    /// Notes the state of a pod's application, and returns the state that requests meet.
+    pub(super) fn behind_sidecar(&mut self, pod: PodId, application: Process) -> Process {
+        let Some(sidecar) = self.pods.get(&pod).and_then(|server| self.sidecars.get_mut(server)) else {
+            return application;
+        };
+        sidecar.application = application;
+        if sidecar.is_running || application == Process::Gone { application } else { Process::Down }
+    }
+
+    /// Turns a connection that the application has refused or reset into its sidecar's 503.
+    pub(super) fn answer_for_application(&mut self, id: TryId) {
+        let this = &mut self.tries[id];
+        let is_connection_error = matches!(this.failure.symptom, Symptom::Refused | Symptom::Reset | Symptom::Http502)
+            && matches!(this.failure.cause, Cause::PortClosed | Cause::PodKilled)
+            && this.error != Some(this.failure);
+        let has_sidecar = |sidecar: &Sidecar| sidecar.is_running && sidecar.application != Process::Gone;
+        if is_connection_error && self.sidecars.get(&this.route.server).is_some_and(has_sidecar) {
+            this.failure.symptom = Symptom::Http503;
+        }
+    }
+}

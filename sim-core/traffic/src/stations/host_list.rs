@@ -1,0 +1,158 @@
+//! One calling pod's list of endpoints for one call.
+//!
+//! Updates wait in the list until their lag is over, and are applied by the next try that needs the list.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use sim_kernel::{SimDuration, SimTime};
+
+use super::endpoints::View;
+use super::peer::Peers;
+use super::pool::Pool;
+use super::rotation::{Host, Rotation};
+use super::tries::derived;
+use crate::balancing::{Balancing, Discovery, OutlierDetection};
+use crate::ids::ZoneId;
+
+/// gRPC's first pause after a resolution that failed or found nothing.
+const RESOLVE_BACKOFF: SimDuration = SimDuration::from_secs(1);
+
+#[derive(Clone, Debug)]
+pub struct HostList {
+    /// The rotation is up to date before this time.
+    pub valid_until: SimTime,
+    pub rotation: Rotation,
+    pub hosts: Vec<Host>,
+    /// The caller's zone.
+    zone: ZoneId,
+    /// A random number that sets the order of its hosts and the times of its sweeps.
+    pub salt: u64,
+    /// The newest endpoints that have reached the caller, or DNS; and whether `hosts` has yet to follow them.
+    known: Arc<View>,
+    is_behind: bool,
+    /// Later versions, in the order of the times at which they arrive.
+    updates: VecDeque<(SimTime, Arc<View>)>,
+    /// Whether it gets no updates.
+    pub is_frozen: bool,
+    /// For a list from DNS: whether it is to be resolved again, the earliest time for that, and how it went last.
+    wants_resolution: bool,
+    next_resolution: SimTime,
+    pub resolution_failed: bool,
+}
+
+impl HostList {
+    pub fn new(zone: ZoneId, salt: u64, known: Arc<View>) -> Self {
+        Self {
+            valid_until: SimTime::ZERO,
+            rotation: Rotation::default(),
+            hosts: Vec::new(),
+            zone,
+            salt,
+            known,
+            is_behind: true,
+            updates: VecDeque::new(),
+            is_frozen: false,
+            wants_resolution: true,
+            next_resolution: SimTime::ZERO,
+            resolution_failed: false,
+        }
+    }
+
+    /// A version will arrive at `due`. It overtakes those that would arrive later.
+    pub fn expect(&mut self, now: SimTime, due: SimTime, view: Arc<View>) {
+        self.receive(now);
+        self.updates.truncate(self.updates.partition_point(|&(other, _)| other < due));
+        self.updates.push_back((due, view));
+        self.valid_until = self.valid_until.min(due);
+    }
+
+    /// The versions that are on their way never arrive.
+    pub fn freeze(&mut self, now: SimTime) {
+        self.receive(now);
+        self.updates.clear();
+        self.is_frozen = true;
+    }
+
+    fn receive(&mut self, now: SimTime) {
+        let arrived = self.updates.partition_point(|&(due, _)| due <= now);
+        if let Some((_, view)) = self.updates.drain(..arrived).next_back() {
+            (self.known, self.is_behind) = (view, true);
+        }
+    }
+
+    /// A list from DNS is resolved again as soon as its minimum interval allows.
+    pub fn request_resolution(&mut self) {
+        self.wants_resolution = true;
+        self.valid_until = self.valid_until.min(self.next_resolution);
+    }
+
+    /// The caller's process has ended, and with it its connections and what it had learnt about its hosts.
+    pub fn restart(&mut self, peers: &mut Peers, pools: &mut [Pool]) {
+        self.hosts.drain(..).for_each(|host| drop_host(host, peers, pools));
+        (self.is_behind, self.next_resolution) = (true, SimTime::ZERO);
+        self.request_resolution();
+    }
+
+    /// Applies all that is due. `resolve` makes a query to DNS, and says whether it was answered.
+    pub fn refresh(
+        &mut self,
+        now: SimTime,
+        balancing: &Balancing,
+        (peers, pools): (&mut Peers, &mut Vec<Pool>),
+        resolve: impl FnOnce() -> bool,
+    ) {
+        self.receive(now);
+        let mut next_change = self.updates.front().map_or(SimTime::MAX, |&(due, _)| due);
+        match balancing.discovery {
+            Discovery::Watch => self.follow_known(peers, pools),
+            Discovery::Dns { min_interval } => {
+                if self.wants_resolution && now >= self.next_resolution {
+                    self.resolution_failed = !resolve();
+                    if !self.resolution_failed {
+                        self.follow_known(peers, pools);
+                    }
+                    self.wants_resolution = self.resolution_failed || self.hosts.is_empty();
+                    self.next_resolution = now + if self.wants_resolution { RESOLVE_BACKOFF } else { min_interval };
+                }
+                if self.wants_resolution {
+                    next_change = next_change.min(self.next_resolution);
+                }
+            }
+        }
+        self.rotation.rebuild(&self.hosts, self.zone, balancing, |host| now < peers[host.pool].ejected_until);
+        let returns = self.hosts.iter().map(|host| peers[host.pool].ejected_until).filter(|&until| until > now);
+        self.valid_until = returns.fold(next_change, SimTime::min);
+    }
+
+    fn follow_known(&mut self, peers: &mut Peers, pools: &mut Vec<Pool>) {
+        if !std::mem::take(&mut self.is_behind) {
+            return;
+        }
+        let mut before: BTreeMap<_, _> = self.hosts.drain(..).map(|host| (host.server, host)).collect();
+        for listed in self.known.ready() {
+            let (server, zone) = (listed.server, listed.zone);
+            let host = before.remove(&server).unwrap_or_else(|| Host { server, zone, pool: peers.add(server, pools) });
+            self.hosts.push(host);
+        }
+        before.into_values().for_each(|host| drop_host(host, peers, pools));
+        // Real lists are in no order of zones, so the pod after a failed one is as good as any.
+        self.hosts.sort_by_key(|host| derived(self.salt, host.server.0.into()));
+    }
+
+    /// Ejects a host, unless too many would then be ejected (Envoy's `DetectorImpl::ejectHost`).
+    pub fn eject(&mut self, now: SimTime, pool: u32, detection: &OutlierDetection, peers: &mut Peers) -> bool {
+        let ejected = self.hosts.iter().filter(|host| now < peers[host.pool].ejected_until).count();
+        let is_allowed = 100.0 * (ejected + 1) as f64 <= detection.max_ejection_percent * self.hosts.len() as f64;
+        if is_allowed {
+            peers[pool].eject(now, detection, self.salt);
+            self.valid_until = now;
+        }
+        is_allowed
+    }
+}
+
+fn drop_host(host: Host, peers: &mut Peers, pools: &mut [Pool]) {
+    peers[host.pool].is_listed = false;
+    pools[host.pool as usize] = Pool::default();
+}

@@ -1,0 +1,158 @@
+//! What a calling pod knows about one pod that it calls: requests in flight, errors in a row, and ejections.
+
+use std::ops::{Index, IndexMut};
+
+use sim_kernel::{SimDuration, SimTime};
+
+use super::pool::{Pool, Route};
+use crate::balancing::OutlierDetection;
+use crate::ids::ServerId;
+
+#[derive(Clone, Debug)]
+pub struct Peer {
+    /// [`Route::NO_SERVER`] for a pool that belongs to no pair of pods.
+    pub server: ServerId,
+    /// Whether it is still in the caller's list.
+    pub is_listed: bool,
+    /// The tries whose end is not known yet.
+    open: u32,
+    /// When the answers that are booked ahead arrive.
+    answers: Vec<SimTime>,
+    consecutive_5xx: u32,
+    consecutive_gateway_errors: u32,
+    /// The factor on the base ejection time, as of `ejected_until`.
+    ejections: u32,
+    pub ejected_until: SimTime,
+}
+
+impl Peer {
+    fn new(server: ServerId) -> Self {
+        Self {
+            server,
+            is_listed: server != Route::NO_SERVER,
+            open: 0,
+            answers: Vec::new(),
+            consecutive_5xx: 0,
+            consecutive_gateway_errors: 0,
+            ejections: 0,
+            ejected_until: SimTime::ZERO,
+        }
+    }
+
+    #[inline(always)]
+    pub fn in_flight(&self, now: SimTime) -> usize {
+        self.open as usize + self.answers.iter().filter(|&&at| at > now).count()
+    }
+
+    #[inline(always)]
+    pub fn send(&mut self, now: SimTime) {
+        self.take_answers(now);
+        self.open += 1;
+    }
+
+    /// A try succeeds at `at`, which may lie ahead.
+    #[inline(always)]
+    pub fn succeed(&mut self, at: SimTime) {
+        self.open -= 1;
+        self.answers.push(at);
+    }
+
+    /// A try has failed, or its client has left.
+    pub fn close(&mut self) {
+        self.open -= 1;
+    }
+
+    /// Errors are counted only after this, so each answer that it finds is later than the last error.
+    #[inline(always)]
+    fn take_answers(&mut self, now: SimTime) {
+        let booked = self.answers.len();
+        self.answers.retain(|&at| at > now);
+        if self.answers.len() < booked {
+            (self.consecutive_5xx, self.consecutive_gateway_errors) = (0, 0);
+        }
+    }
+
+    /// Counts an error, and says whether the pod is now an outlier. Follows Envoy's
+    /// `DetectorHostMonitorImpl::putHttpResponseCode`; the count starts again whether or not the pod is then ejected.
+    pub fn count_error(&mut self, now: SimTime, is_gateway_error: bool, detection: &OutlierDetection) -> bool {
+        self.take_answers(now);
+        if now < self.ejected_until || !self.is_listed {
+            return false;
+        }
+        if !is_gateway_error {
+            self.consecutive_gateway_errors = 0;
+        }
+        let by_gateway_errors =
+            is_gateway_error && count_up(&mut self.consecutive_gateway_errors, detection.consecutive_gateway_errors);
+        count_up(&mut self.consecutive_5xx, detection.consecutive_5xx) || by_gateway_errors
+    }
+
+    /// Follows Envoy's `DetectorImpl::ejectHost`, `checkHostForUneject` and `onIntervalTimer`. The caller sweeps at
+    /// `phase` modulo the interval.
+    pub fn eject(&mut self, now: SimTime, detection: &OutlierDetection, phase: u64) {
+        let (base, interval) = (detection.base_ejection_time.as_nanos(), detection.interval.as_nanos());
+        let longest = detection.max_ejection_time.as_nanos().max(base);
+        let healthy_sweeps = (now - self.ejected_until).as_nanos() / interval;
+        self.ejections = u64::from(self.ejections).saturating_sub(healthy_sweeps) as u32;
+        if base.saturating_mul(self.ejections.into()) < longest + base {
+            self.ejections = self.ejections.saturating_add(1);
+        }
+        let over = now + SimDuration::from_nanos(base.saturating_mul(self.ejections.into()).clamp(1, longest.max(1)));
+        let to_sweep = (phase % interval + interval - over.as_nanos() % interval) % interval;
+        self.ejected_until = over + SimDuration::from_nanos(to_sweep);
+        (self.consecutive_5xx, self.consecutive_gateway_errors) = (0, 0);
+    }
+}
+
+/// Adds one to a count, and starts it again if it has reached its limit. A limit of 0 is never reached.
+fn count_up(count: &mut u32, limit: u32) -> bool {
+    *count = count.saturating_add(1);
+    let is_reached = *count == limit;
+    if is_reached {
+        *count = 0;
+    }
+    is_reached
+}
+
+/// The peers, by the index of the pair's pool of connections. An index is never reused, as tries may still hold it.
+#[derive(Clone, Debug, Default)]
+pub struct Peers {
+    /// The index of the first. The many pools of the sources come before it.
+    first: u32,
+    peers: Vec<Peer>,
+}
+
+impl Peers {
+    /// Adds a peer and its pool, and returns their index.
+    pub fn add(&mut self, server: ServerId, pools: &mut Vec<Pool>) -> u32 {
+        let pool = pools.len() as u32;
+        pools.push(Pool::default());
+        if self.peers.is_empty() {
+            self.first = pool;
+        }
+        self.peers.resize_with((pool - self.first) as usize, || Peer::new(Route::NO_SERVER));
+        self.peers.push(Peer::new(server));
+        pool
+    }
+
+    /// The peer of a pool, if it has one.
+    pub fn of_pool(&mut self, pool: u32) -> Option<&mut Peer> {
+        self.peers.get_mut(pool.checked_sub(self.first)? as usize).filter(|peer| peer.server != Route::NO_SERVER)
+    }
+}
+
+impl Index<u32> for Peers {
+    type Output = Peer;
+
+    #[inline(always)]
+    fn index(&self, pool: u32) -> &Peer {
+        &self.peers[(pool - self.first) as usize]
+    }
+}
+
+impl IndexMut<u32> for Peers {
+    #[inline(always)]
+    fn index_mut(&mut self, pool: u32) -> &mut Peer {
+        &mut self.peers[(pool - self.first) as usize]
+    }
+}

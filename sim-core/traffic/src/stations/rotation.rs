@@ -1,0 +1,104 @@
+//! The choice among the pods of one caller's list: locality, the panic threshold, and the algorithm.
+
+use sim_kernel::{Draw, SimTime};
+
+use super::peer::Peers;
+use crate::balancing::Balancing;
+use crate::ids::{ServerId, ZoneId};
+use crate::layout::Algorithm;
+
+/// A pod in a caller's list.
+#[derive(Clone, Copy, Debug)]
+pub struct Host {
+    pub server: ServerId,
+    /// The index of the caller's connections to it, and of its [`Peer`](super::peer::Peer).
+    pub pool: u32,
+    pub zone: ZoneId,
+}
+
+/// The hosts that get requests, in Envoy's priority levels: the caller's zone, then the rest. Without locality all are
+/// in the first.
+#[derive(Clone, Debug, Default)]
+pub struct Rotation {
+    levels: [Level; 2],
+    /// The share of the first level.
+    first_share: f64,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Level {
+    hosts: Vec<Host>,
+    /// Whose turn it is in round robin.
+    turn: usize,
+}
+
+#[derive(Clone, Copy)]
+pub struct Choice {
+    pub host: Host,
+    level: usize,
+    index: usize,
+}
+
+impl Rotation {
+    /// Follows Envoy's `LoadBalancerBase::recalculatePerPriorityState` and `recalculatePerPriorityPanic`.
+    pub fn rebuild(&mut self, hosts: &[Host], home: ZoneId, balancing: &Balancing, is_ejected: impl Fn(&Host) -> bool) {
+        let level_of = |host: &Host| usize::from(balancing.locality.is_some() && host.zone != home);
+        let (mut all, mut healthy) = ([0.0_f64; 2], [0.0_f64; 2]);
+        for host in hosts {
+            all[level_of(host)] += 1.0;
+            healthy[level_of(host)] += f64::from(!is_ejected(host));
+        }
+        let fraction = [0, 1].map(|level| healthy[level] / all[level].max(1.0));
+        let health = fraction.map(|fraction| (balancing.locality.unwrap_or(1.0) * fraction).min(1.0));
+        let total = (health[0] + health[1]).min(1.0);
+        let threshold = balancing.outlier_detection.map_or(0.0, |detection| detection.panic_threshold_percent);
+        let panics = fraction.map(|fraction| total < 1.0 && 100.0 * fraction < threshold);
+        self.first_share = match panics {
+            [true, true] => all[0] / (all[0] + all[1]).max(1.0),
+            _ if total > 0.0 => health[0] / total,
+            _ => 1.0,
+        };
+        for (number, level) in self.levels.iter_mut().enumerate() {
+            level.hosts.clear();
+            let members = hosts.iter().filter(|host| level_of(host) == number);
+            level.hosts.extend(members.filter(|host| panics[number] || !is_ejected(host)));
+            level.turn %= level.hosts.len().max(1);
+        }
+    }
+
+    /// Picks a host, and changes nothing.
+    #[inline(always)]
+    pub fn choose(&self, now: SimTime, algorithm: Algorithm, peers: &Peers, draw: impl Fn() -> Draw) -> Option<Choice> {
+        if algorithm == Algorithm::RoundRobin && self.first_share >= 1.0 {
+            return self.choice(0, self.levels[0].turn);
+        }
+        let mut draw = draw();
+        let level = usize::from(self.first_share < 1.0 && !draw.chance(self.first_share));
+        let Level { hosts, turn } = &self.levels[level];
+        // Two picks from the halves of one word; their bias is below the number of hosts in 2^32.
+        let word = draw.next_u64();
+        let [first, second] = [word >> 32, word & 0xffff_ffff].map(|half| ((half * hosts.len() as u64) >> 32) as usize);
+        let index = match algorithm {
+            Algorithm::RoundRobin => *turn,
+            Algorithm::Random => first,
+            // Envoy's `LeastRequestLoadBalancer::unweightedHostPickNChoices`: both picks may be the same host.
+            Algorithm::LeastOutstanding => {
+                let in_flight = |index: usize| hosts.get(index).map(|host| peers[host.pool].in_flight(now));
+                if in_flight(second) < in_flight(first) { second } else { first }
+            }
+        };
+        self.choice(level, index)
+    }
+
+    #[inline(always)]
+    fn choice(&self, level: usize, index: usize) -> Option<Choice> {
+        Some(Choice { host: *self.levels[level].hosts.get(index)?, level, index })
+    }
+
+    /// Passes the turn to the host after the chosen one.
+    #[inline(always)]
+    pub fn take_turn(&mut self, choice: Choice) {
+        let level = &mut self.levels[choice.level];
+        level.turn = if choice.index + 1 < level.hosts.len() { choice.index + 1 } else { 0 };
+    }
+}

@@ -1,0 +1,114 @@
+//! The state of a call that its pods balance themselves, or that a proxy makes.
+
+use std::collections::BTreeMap;
+
+use sim_kernel::{SimDuration, SimTime};
+
+use super::host_list::HostList;
+use crate::balancing::{Balancing, Discovery, Proxy, ProxyRole};
+use crate::facts::Failure;
+use crate::ids::ServerId;
+use crate::layout::{Algorithm, Client, Connections};
+use crate::topology::CallOptions;
+
+#[derive(Clone, Debug)]
+pub struct Upstream {
+    pub balancing: Option<Balancing>,
+    pub proxy: Option<Proxy>,
+    /// Whether the call is a route of a proxy pod.
+    pub is_route: bool,
+    /// Whether the choice of a pod depends on how earlier tries have ended.
+    pub tracks_peers: bool,
+    pub look_ups: LookUps,
+    /// By [`ServerId`]: the lists of the calling pods that exist.
+    pub lists: Vec<Option<Box<HostList>>>,
+    /// By the key of a retry: what went before it.
+    pub histories: BTreeMap<u64, History>,
+    pub ejections: u64,
+}
+
+/// When the caller looks up the Service's name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LookUps {
+    /// It connects to addresses that it knows.
+    Never,
+    /// An application behind a sidecar opens a connection about as often as its sidecar does.
+    ForEachConnection,
+    ForEachRequest,
+}
+
+impl LookUps {
+    /// Whether a first try makes one.
+    #[inline(always)]
+    pub fn is_made(self, opens_connection: bool) -> bool {
+        self == Self::ForEachRequest || self == Self::ForEachConnection && opens_connection
+    }
+}
+
+/// The earlier tries of a request. A *round* is the proxy's tries for one try of the application.
+#[derive(Clone, Debug)]
+pub struct History {
+    pub round_began: SimTime,
+    pub earlier_rounds: u8,
+    /// The earlier tries of this round, the pods that they picked, and how and when the last one failed.
+    pub earlier_tries: u8,
+    pub tried: Vec<ServerId>,
+    pub failure: Option<(Failure, SimTime)>,
+}
+
+impl History {
+    pub fn of_round(round_began: SimTime, earlier_rounds: u8) -> Self {
+        Self { round_began, earlier_rounds, earlier_tries: 0, tried: Vec::new(), failure: None }
+    }
+}
+
+impl Upstream {
+    /// `None` for an ordinary call to a ClusterIP.
+    pub fn new(options: &CallOptions) -> Option<Box<Self>> {
+        let (balancing, proxy) = (options.balancing.clone(), options.proxy.clone());
+        let role = proxy.as_ref().map(|proxy| proxy.role);
+        let look_ups = match role {
+            Some(ProxyRole::Sidecar(Client { connections: Connections::PerRequest, .. })) => LookUps::ForEachRequest,
+            Some(ProxyRole::Sidecar(_)) => LookUps::ForEachConnection,
+            Some(ProxyRole::Gateway) | None => LookUps::Never,
+        };
+        let tracks_peers = balancing.as_ref().is_some_and(|balancing| {
+            balancing.algorithm == Algorithm::LeastOutstanding || balancing.outlier_detection.is_some()
+        });
+        (balancing.is_some() || proxy.is_some()).then(|| {
+            Box::new(Self {
+                balancing,
+                proxy,
+                is_route: role == Some(ProxyRole::Gateway),
+                tracks_peers,
+                look_ups,
+                lists: Vec::new(),
+                histories: BTreeMap::new(),
+                ejections: 0,
+            })
+        })
+    }
+
+    /// The client of the application behind a sidecar.
+    pub fn application(&self) -> Option<Client> {
+        match self.proxy.as_ref()?.role {
+            ProxyRole::Sidecar(application) => Some(application),
+            ProxyRole::Gateway => None,
+        }
+    }
+
+    /// The longest time that a round can take.
+    pub fn round_timeout(&self) -> Option<SimDuration> {
+        let of_application = self.application().map(|application| application.timeout);
+        self.proxy.as_ref()?.timeout.into_iter().chain(of_application).min()
+    }
+
+    pub fn resolves_by_dns(&self) -> bool {
+        self.balancing.as_ref().is_some_and(|balancing| matches!(balancing.discovery, Discovery::Dns { .. }))
+    }
+
+    #[inline(always)]
+    pub fn list(&mut self, caller: u32) -> Option<&mut HostList> {
+        self.lists.get_mut(caller as usize)?.as_deref_mut()
+    }
+}

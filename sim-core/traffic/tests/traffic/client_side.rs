@@ -1,0 +1,164 @@
+//! Client-side balancing: least request, outlier detection, locality, and gRPC's list from DNS. Pod 0 is the caller.
+
+use sim_kernel::{Law, SimDuration};
+use sim_traffic::*;
+
+use crate::proxies::*;
+use crate::rig::*;
+
+const FAULTY: Impairment = Impairment { slowdown: 1.0, errors: 1.0 };
+
+fn break_pods(traffic: &mut Traffic, second: u64, pods: impl IntoIterator<Item = u32>) {
+    tell(traffic, second, pods.into_iter().map(|pod| Change::PodImpaired(PodId(pod), FAULTY)));
+}
+
+/// Five errors in a row eject a pod for 30 s times its ejections. Sweeps are so frequent that they add no time.
+fn detecting(rate: f64, change: impl FnOnce(&mut OutlierDetection)) -> Topology {
+    let mut topology = nginx();
+    topology.layout.sources[0].load = steady(rate, false);
+    let mut detection = OutlierDetection::new(5, ms(1), secs(30));
+    change(&mut detection);
+    balancing(&mut topology).outlier_detection = Some(detection);
+    topology
+}
+
+#[test]
+fn least_request_picks_a_stuck_pod_only_if_both_choices_are_that_pod() {
+    for (algorithm, share) in [(Algorithm::Random, 1.0 / 3.0), (Algorithm::LeastOutstanding, 1.0 / 9.0)] {
+        let mut topology = nginx();
+        topology.layout.sources[0].load = steady(100.0, false);
+        balancing(&mut topology).algorithm = algorithm;
+        let mut traffic = start_hop(topology, 3);
+        set_all(&mut traffic, 0, [1], Process::Frozen);
+        assert_within(accepted(&mut traffic, 50, 1) as f64 / 5000.0, share - 0.02..=share + 0.02);
+    }
+}
+
+#[test]
+fn each_ejection_lasts_longer_up_to_the_maximum() {
+    let detection = |one: &mut OutlierDetection| (one.interval, one.max_ejection_time) = (secs(10), secs(90));
+    let mut traffic = start_hop(detecting(100.0, detection), 2);
+    break_pods(&mut traffic, 0, [1]);
+    let mut seconds = Vec::new();
+    for second in 1..400 {
+        if traffic.at(at(second)).ejections(ROUTE) > seconds.len() as u64 {
+            seconds.push(second);
+        }
+    }
+    // Each ejection starts just after a sweep, so it lasts until the one after its time is over.
+    assert_within(seconds[1], 31..=41);
+    assert_eq!(seconds.windows(2).skip(1).map(|pair| pair[1] - pair[0]).collect::<Vec<_>>(), [70, 100, 100]);
+    assert_eq!(total(&mut traffic, 400).failed(), 5 * 5);
+}
+
+#[test]
+fn a_success_between_errors_prevents_an_ejection() {
+    let mut traffic = start_hop(detecting(10.0, |one| one.consecutive_5xx = 11), 1);
+    for second in 0..20 {
+        let impairment = if second % 2 == 0 { FAULTY } else { Impairment::NONE };
+        traffic.change(at(second), Change::PodImpaired(PodId(1), impairment));
+    }
+    assert_eq!(traffic.at(at(20)).ejections(ROUTE), 0);
+}
+
+#[test]
+fn a_limit_of_ten_percent_ejects_none_of_nine_pods_and_one_of_ten() {
+    for (pods, ejections) in [(9, 0), (10, 1)] {
+        let mut traffic = start_hop(detecting(100.0, |one| one.max_ejection_percent = 10.0), pods);
+        break_pods(&mut traffic, 0, [1, 2]);
+        assert_eq!(traffic.at(at(20)).ejections(ROUTE), ejections);
+    }
+}
+
+#[test]
+fn status_500_is_no_gateway_error() {
+    let gateway_only = |one: &mut OutlierDetection| (one.consecutive_5xx, one.consecutive_gateway_errors) = (0, 5);
+    let mut traffic = start_hop(detecting(100.0, gateway_only), 3);
+    break_pods(&mut traffic, 0, [1]);
+    assert_eq!(traffic.at(at(10)).ejections(ROUTE), 0);
+    set_all(&mut traffic, 10, [2], Process::Down);
+    assert_eq!(traffic.at(at(20)).ejections(ROUTE), 1);
+}
+
+#[test]
+fn a_frozen_pod_is_ejected_only_if_the_proxy_times_out_before_its_client() {
+    for (timeout, ejections) in [(1, 1), (3, 0)] {
+        let mut topology = detecting(10.0, |_| ());
+        (client(&mut topology).timeout, topology.layout.sources[0].client.timeout) = (secs(timeout), secs(2));
+        let mut traffic = start_hop(topology, 2);
+        set_all(&mut traffic, 0, [1], Process::Frozen);
+        assert_eq!(traffic.at(at(20)).ejections(ROUTE), ejections);
+    }
+}
+
+#[test]
+fn with_all_pods_ejected_there_is_no_endpoint_unless_the_proxy_panics() {
+    for (threshold, reached) in [(0.0, 5), (50.0, 100)] {
+        let mut traffic = start_hop(detecting(10.0, |one| one.panic_threshold_percent = threshold), 1);
+        break_pods(&mut traffic, 0, [1]);
+        let source = finish(&mut traffic, 10).0;
+        assert_eq!(accepted(&mut traffic, 3000, 1), reached);
+        assert_eq!(failures(&source).contains(&(Symptom::Http503, Cause::NoEndpoint)), reached < 100);
+    }
+}
+
+#[test]
+fn the_callers_zone_keeps_its_healthy_fraction_times_the_overprovisioning_factor() {
+    const LOCAL: [u32; 4] = [3, 6, 9, 12];
+    for (broken, share) in [(0, 1.0), (1, 1.0), (2, 0.7), (3, 0.35), (4, 0.0)] {
+        let mut topology = detecting(1000.0, |_| ());
+        balancing(&mut topology).locality = Some(1.4);
+        let mut traffic = start_hop(topology, 12);
+        set_all(&mut traffic, 0, LOCAL.into_iter().take(broken), Process::Down);
+        let mut local = |second| LOCAL.map(|pod| accepted(&mut traffic, second, pod)).iter().sum::<u64>() as f64;
+        let before = local(1);
+        assert_within((local(11) - before) / 1e4, share - 0.015..=share + 0.015);
+    }
+}
+
+fn grpc(connection_age_max: Option<SimDuration>) -> Topology {
+    let mut topology = hop(Client { connections: Connections::Multiplexed { dead_after: secs(20) }, ..CLIENT }, None);
+    balancing(&mut topology).discovery = Discovery::Dns { min_interval: secs(30) };
+    balancing(&mut topology).lag = Law::constant(5.0);
+    topology.services[1].connection_age_max = connection_age_max;
+    topology
+}
+
+#[test]
+fn grpc_finds_a_new_pod_only_when_a_connection_ages_out() {
+    let mut traffic = start_hop(grpc(None), 1);
+    tell(&mut traffic, 10, new_pod(2, 1, None));
+    assert_eq!(accepted(&mut traffic, 300, 2), 0);
+
+    let mut traffic = start_hop(grpc(Some(secs(60))), 1);
+    tell(&mut traffic, 10, new_pod(2, 1, None));
+    assert_eq!(accepted(&mut traffic, 60, 2), 0);
+    assert_within(accepted(&mut traffic, 70, 2), 49..=50);
+}
+
+#[test]
+fn grpc_passes_over_a_closed_pod_and_resolves_again_after_its_minimum_interval() {
+    let mut traffic = start_hop(grpc(None), 2);
+    tell(&mut traffic, 40, [Change::Process(PodId(1), Process::Closing), Change::Endpoint(PodId(1), Endpoint::Absent)]);
+    tell(&mut traffic, 40, new_pod(3, 1, None));
+    // The resolution at 40 s still gets the old answer.
+    assert_eq!(accepted(&mut traffic, 70, 3), 0);
+    assert_within(accepted(&mut traffic, 80, 3), 48..=50);
+    assert_eq!(finish(&mut traffic, 80).0.failed(), 0);
+}
+
+#[test]
+fn grpc_loses_requests_to_a_silent_pod_until_it_declares_the_connection_dead() {
+    let mut traffic = start_hop(grpc(None), 2);
+    silence(&mut traffic, 10, 1);
+    let route = finish(&mut traffic, 60).1;
+    assert_within(route.failed(), 99..=100);
+    assert_eq!(failures(&route), [(Symptom::Timeout, Cause::NodeUnreachable)]);
+}
+
+#[test]
+fn grpc_fails_at_once_if_it_can_connect_to_no_pod() {
+    let mut traffic = start_hop(grpc(None), 2);
+    set_all(&mut traffic, 0, [1, 2], Process::Down);
+    assert_eq!(total(&mut traffic, 10).failed(), 100);
+}

@@ -1,0 +1,89 @@
+//! The same with client-side balancing, proxies and sidecars.
+
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+use sim_kernel::{Law, Purpose, RunKey, SimTime};
+use sim_traffic::*;
+
+use super::{Dice, PODS, SERVICES, facts};
+use crate::rig::*;
+
+impl Dice {
+    fn topology_with_upstreams(&mut self) -> Topology {
+        let mut topology = Topology::from(self.layout());
+        for (service, options) in topology.layout.services.iter_mut().zip(&mut topology.services) {
+            (options.connection_age_max, options.drops_abandoned) = (self.pick(&[None, Some(ms(700))]), self.flip());
+            for (call, options) in service.calls.iter_mut().zip(&mut options.calls) {
+                options.balancing = self.0.chance(0.8).then(|| self.balancing(call));
+                options.proxy = self.0.chance(0.8).then(|| self.proxy(call));
+            }
+        }
+        topology
+    }
+
+    fn balancing(&mut self, call: &Call) -> Balancing {
+        let by_dns = matches!(call.client.connections, Connections::Multiplexed { .. }) && self.flip();
+        let discovery =
+            if by_dns { Discovery::Dns { min_interval: ms(self.pick(&[0, 500])) } } else { Discovery::Watch };
+        let mut balancing = Balancing::new(discovery, self.pick(&[Law::constant(0.0), Law::uniform(0.0, 1.0)]));
+        balancing.algorithm = self.pick(&[Algorithm::RoundRobin, Algorithm::Random, Algorithm::LeastOutstanding]);
+        (balancing.reselections, balancing.locality) = (self.pick(&[0, 5]), self.pick(&[None, Some(1.4)]));
+        let mut detection = OutlierDetection::new(self.pick(&[0, 1, 3]), ms(100), ms(self.pick(&[0, 300])));
+        (detection.consecutive_gateway_errors, detection.max_ejection_time) = (self.pick(&[0, 2]), secs(1));
+        detection.max_ejection_percent = self.pick(&[50.0, 100.0]);
+        detection.panic_threshold_percent = self.pick(&[0.0, 60.0]);
+        balancing.outlier_detection = self.pick(&[None, Some(detection)]);
+        balancing
+    }
+
+    fn proxy(&mut self, call: &Call) -> Proxy {
+        use RetryOn::*;
+        let is_route = call.fan_out <= 1.0 && self.0.chance(0.7);
+        let role = if is_route { ProxyRole::Gateway } else { ProxyRole::Sidecar(self.client()) };
+        let mut proxy = Proxy::new(role, self.pick(&[StatusCodes::NGINX, StatusCodes::ENVOY]));
+        proxy.retry_on = vec![Refused, ConnectTimeout, ResetBeforeRequest, Reset, Timeout, Http500, Http502, Http503];
+        proxy.retry_on.retain(|_| self.0.chance(0.7));
+        proxy.non_idempotent = self.pick(&[0.0, 0.5]);
+        proxy.timeout = self.pick(&[None, None, Some(ms(150)), Some(ms(500))]);
+        proxy.retry_within = self.pick(&[None, Some(ms(300))]);
+        proxy
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, max_shrink_iters: 0, ..ProptestConfig::default() })]
+
+    #[test]
+    fn bulk_equals_one_by_one_behind_proxies(seed: u64) {
+        let mut dice = Dice(RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0));
+        let topology = dice.topology_with_upstreams();
+        let is_open_loop = topology.layout.sources.iter().all(|source| matches!(source.load, Load::Open { .. }));
+        let mut bulk = start_topology(topology, PODS);
+        let (mut plain, mut watched) = (bulk.clone().one_by_one(), bulk.clone());
+        let mut now = SimTime::ZERO;
+        while now < at(12) {
+            let next = now + ms(dice.pick(&[0, 10, 100, 100, 300, 2500]));
+            for _ in 0..5 {
+                now += dice.0.part_of(next - now);
+                watched.at(now);
+            }
+            now = next;
+            let (kind, changes, state) = (dice.0.below(8), dice.changes(), dice.flip());
+            let pod = PodId(dice.0.below((PODS * SERVICES).into()) as u32);
+            for one in [&mut bulk, &mut plain, &mut watched] {
+                match kind {
+                    0 => one.freeze_endpoints(now, pod, state),
+                    1 => one.set_sidecar(now, pod, state),
+                    _ => changes.iter().for_each(|change| one.change(now, change.clone())),
+                }
+            }
+            let expected = facts(&mut plain, now);
+            prop_assert!(facts(&mut bulk, now) == expected, "bulk differs at {now}");
+            prop_assert!(facts(&mut watched, now) == expected, "reading changed something by {now}");
+        }
+        if is_open_loop {
+            (0..2).for_each(|source| bulk.change(now, Change::Rate(SourceId(source), 0.0)));
+            prop_assert_eq!(bulk.at(at(100)).in_flight(), 0, "a request never ended");
+        }
+    }
+}

@@ -1,0 +1,331 @@
+//! A proxy hop: pod 0 is the proxy, and pods 1 and up are its backends. It gets ten evenly spaced requests a second.
+
+use sim_kernel::{Law, RunKey, SimDuration};
+use sim_traffic::*;
+
+use crate::rig::*;
+
+pub const ROUTE: usize = 1;
+
+/// The caller hears of endpoints after 4 s, and each request takes 10 ms in its backend.
+pub fn hop(client: Client, proxy: Option<Proxy>) -> Topology {
+    let mut layout = cluster_ip();
+    (layout.sources[0].load, layout.sources[0].client.timeout) = (steady(10.0, false), secs(1000));
+    layout.services[0].queue = 100_000;
+    add_tier(&mut layout, client);
+    layout.services[0].service_time = Law::constant(0.0);
+    let mut topology = Topology::from(layout);
+    let call = &mut topology.services[0].calls[0];
+    (call.balancing, call.proxy) = (Some(Balancing::new(Discovery::Watch, Law::constant(4.0))), proxy);
+    topology
+}
+
+/// ingress-nginx's defaults, except that a retry skips the pods that it has tried.
+pub fn nginx() -> Topology {
+    let mut topology = hop(NGINX_CLIENT, Some(nginx_proxy()));
+    balancing(&mut topology).reselections = 5;
+    topology
+}
+
+pub fn balancing(topology: &mut Topology) -> &mut Balancing {
+    topology.services[0].calls[0].balancing.as_mut().unwrap()
+}
+
+pub fn proxy(topology: &mut Topology) -> &mut Proxy {
+    topology.services[0].calls[0].proxy.as_mut().unwrap()
+}
+
+pub fn client(topology: &mut Topology) -> &mut Client {
+    &mut topology.layout.services[0].calls[0].client
+}
+
+pub fn start_hop(topology: Topology, backends: u32) -> Traffic {
+    let mut traffic = Traffic::of_topology(topology, RunKey::new(1, 0)).unwrap();
+    tell(&mut traffic, 0, (0..=backends).flat_map(|pod| new_pod(pod, u16::from(pod > 0), None)));
+    traffic.change(at(0), Change::Settled);
+    traffic
+}
+
+pub fn set_all(traffic: &mut Traffic, second: u64, pods: impl IntoIterator<Item = u32>, process: Process) {
+    tell(traffic, second, pods.into_iter().map(|pod| Change::Process(PodId(pod), process)));
+}
+
+pub fn silence(traffic: &mut Traffic, second: u64, pod: u32) {
+    traffic.change(at(second), Change::Node(NodeId(pod), Node { reachable: false, ..node(pod) }));
+}
+
+/// Stops the source at a second, and returns the counts of the source and the route once every request has ended.
+pub fn finish(traffic: &mut Traffic, second: u64) -> (Counts, Counts) {
+    traffic.change(at(second), Change::Rate(SourceId(0), 0.0));
+    let reader = traffic.at(at(second + 2000));
+    assert_eq!(reader.in_flight(), 0);
+    (reader.flows()[0].total(), reader.flows()[ROUTE].total())
+}
+
+/// The requests that are open at the source.
+fn open(traffic: &mut Traffic, second: u64) -> u64 {
+    let counts = total(traffic, second);
+    counts.sent - counts.answered() - counts.failed()
+}
+
+#[test]
+fn round_robin_gives_each_pod_its_turn_on_one_connection_without_dns() {
+    let mut traffic = start_hop(nginx(), 4);
+    let (source, route) = finish(&mut traffic, 10);
+    assert_eq!([1, 2, 3, 4].map(|pod| accepted(&mut traffic, 3000, pod)), [25; 4]);
+    assert_eq!((source.answered(), route.connections), (100, 4));
+    assert_eq!(traffic.at(at(3000)).look_ups(), source.connections);
+}
+
+#[test]
+fn a_retry_on_another_pod_hides_a_killed_backend_until_the_list_follows() {
+    let mut traffic = start_hop(nginx(), 2);
+    tell(&mut traffic, 10, [Change::Process(PodId(1), Process::Down), Change::Endpoint(PodId(1), Endpoint::Absent)]);
+    let (source, route) = finish(&mut traffic, 20);
+    // Each retry takes the good pod's turn, so every request of those 4 s starts at the bad one.
+    assert_eq!(source.failed(), 0);
+    assert_within(route.retries, 39..=40);
+}
+
+#[test]
+fn without_reselection_a_retry_can_meet_the_same_pod_again() {
+    let failed = |reselections| {
+        let mut topology = nginx();
+        topology.layout.sources[0].load = steady(5000.0, true);
+        balancing(&mut topology).reselections = reselections;
+        let mut traffic = start_hop(topology, 2);
+        set_all(&mut traffic, 0, [1], Process::Down);
+        finish(&mut traffic, 1).0.failed()
+    };
+    assert!(failed(0) > 100);
+    assert_eq!(failed(5), 0);
+}
+
+#[test]
+fn each_proxy_has_its_own_status_codes_and_keeps_the_root_cause() {
+    use Symptom::*;
+    let down = Change::Process(PodId(1), Process::Down);
+    let gone = Change::Process(PodId(1), Process::Gone);
+    let frozen = Change::Process(PodId(1), Process::Frozen);
+    let absent = Change::Endpoint(PodId(1), Endpoint::Absent);
+    let faulty = Change::PodImpaired(PodId(1), Impairment { slowdown: 1.0, errors: 1.0 });
+    for (change, cause, symptoms, retries) in [
+        (down, Cause::PortClosed, [Http502, Http503], 2),
+        (gone, Cause::PodGone, [Http504, Http503], 2),
+        (frozen, Cause::PodFrozen, [Http504, Http504], 2),
+        (absent, Cause::NoEndpoint, [Http503, Http503], 0),
+        (faulty, Cause::Application, [Http500, Http500], 0),
+    ] {
+        for (codes, symptom) in [StatusCodes::NGINX, StatusCodes::ENVOY].into_iter().zip(symptoms) {
+            let mut topology = nginx();
+            proxy(&mut topology).codes = codes;
+            let mut traffic = start_hop(topology, 1);
+            tell(&mut traffic, 0, [change.clone(), Change::Settled]);
+            let (source, route) = finish(&mut traffic, 1);
+            let losses: Vec<_> = source.losses.iter().map(|loss| (loss.failure, loss.count)).collect();
+            assert_eq!(losses, [(Failure { symptom, cause, at: ServiceId(1) }, 10)]);
+            assert_eq!(route.retries, 10 * retries, "{cause:?}");
+        }
+    }
+}
+
+#[test]
+fn a_status_is_retried_only_if_it_is_listed() {
+    let mut topology = nginx();
+    proxy(&mut topology).retry_on = vec![RetryOn::Http500];
+    let mut traffic = start_hop(topology, 2);
+    traffic.change(at(0), Change::PodImpaired(PodId(1), Impairment { slowdown: 1.0, errors: 1.0 }));
+    assert_eq!(finish(&mut traffic, 10).0.failed(), 0);
+}
+
+#[test]
+fn a_silent_node_costs_the_read_timeout_on_a_pooled_connection_and_the_connect_timeout_on_a_new_one() {
+    let mut topology = nginx();
+    client(&mut topology).retries = 0;
+    let mut traffic = start_hop(topology, 1);
+    silence(&mut traffic, 10, 1);
+    traffic.change(at(11), Change::Rate(SourceId(0), 0.0));
+    // The first of those ten requests takes the one idle connection.
+    assert_eq!([15, 17, 70, 71].map(|second| open(&mut traffic, second)), [10, 1, 1, 0]);
+    assert_eq!(failures(&total(&mut traffic, 71)), [(Symptom::Http504, Cause::NodeUnreachable)]);
+}
+
+#[test]
+fn a_post_is_retried_only_if_it_was_never_sent() {
+    let failed = |non_idempotent, process| {
+        let mut topology = nginx();
+        proxy(&mut topology).non_idempotent = non_idempotent;
+        let mut traffic = start_hop(topology, 2);
+        set_all(&mut traffic, 0, [1], process);
+        finish(&mut traffic, 10).0.failed()
+    };
+    assert_eq!([failed(0.0, Process::Frozen), failed(1.0, Process::Frozen), failed(1.0, Process::Down)], [0, 50, 0]);
+}
+
+#[test]
+fn a_request_in_a_killed_pod_is_no_reset_before_the_request() {
+    for (condition, failed) in [(RetryOn::Reset, 0), (RetryOn::ResetBeforeRequest, 5)] {
+        let mut topology = nginx();
+        topology.layout.services[1].service_time = Law::constant(1.0);
+        proxy(&mut topology).retry_on = vec![RetryOn::Refused, condition];
+        let mut traffic = start_hop(topology, 2);
+        set_all(&mut traffic, 10, [1], Process::Down);
+        assert_eq!(finish(&mut traffic, 10).0.failed(), failed);
+    }
+}
+
+#[test]
+fn the_overall_timeout_cuts_a_try_short_and_the_retry_limit_does_not() {
+    let run = |timeout, retry_within, seconds: [u64; 2]| {
+        let mut topology = nginx();
+        client(&mut topology).timeout = secs(10);
+        (proxy(&mut topology).timeout, proxy(&mut topology).retry_within) = (timeout, retry_within);
+        let mut traffic = start_hop(topology, 1);
+        set_all(&mut traffic, 0, [1], Process::Frozen);
+        traffic.change(at(1), Change::Rate(SourceId(0), 0.0));
+        assert_eq!(seconds.map(|second| open(&mut traffic, second)), [10, 0]);
+        assert_eq!(failures(&total(&mut traffic, 100)), [(Symptom::Http504, Cause::PodFrozen)]);
+    };
+    run(None, None, [30, 32]);
+    run(Some(secs(15)), None, [15, 17]);
+    run(None, Some(secs(15)), [20, 22]);
+}
+
+#[test]
+fn a_backoff_ends_with_the_overall_timeout() {
+    let mut topology = nginx();
+    *client(&mut topology) = Client { backoff: secs(9), backoff_max: secs(9), jitter: 0.0, ..NGINX_CLIENT };
+    proxy(&mut topology).timeout = Some(secs(3));
+    let mut traffic = start_hop(topology, 1);
+    set_all(&mut traffic, 0, [1], Process::Down);
+    traffic.change(at(1), Change::Rate(SourceId(0), 0.0));
+    assert_eq!([3, 5].map(|second| open(&mut traffic, second)), [10, 0]);
+    let (source, route) = finish(&mut traffic, 5);
+    assert_eq!((failures(&source), route.retries), (vec![(Symptom::Http504, Cause::PortClosed)], 0));
+}
+
+#[test]
+fn a_proxy_gives_up_when_its_client_leaves_and_the_backend_still_does_the_work() {
+    let mut topology = nginx();
+    topology.layout.sources[0].client.timeout = secs(2);
+    topology.layout.services[1].service_time = Law::constant(100.0);
+    let mut traffic = start_hop(topology, 1);
+    traffic.change(at(1), Change::Rate(SourceId(0), 0.0));
+    let reader = traffic.at(at(4));
+    assert_eq!((reader.in_flight(), reader.pod(PodId(0)).unwrap().in_flight), (0, 0));
+    assert_eq!(reader.pod(PodId(1)).unwrap().in_flight, 10);
+    let (source, route) = finish(&mut traffic, 4);
+    assert_eq!((failures(&source), route.retries), (vec![(Symptom::Timeout, Cause::Slow)], 0));
+    assert_eq!(source.losses[0].failure.at, ServiceId(1));
+}
+
+#[test]
+fn a_replaced_backend_gets_requests_after_the_lag_unless_the_list_is_frozen() {
+    let mut traffic = start_hop(nginx(), 1);
+    let replace = |traffic: &mut Traffic, second, old| {
+        tell(traffic, second, new_pod(old + 1, 1, None));
+        tell(traffic, second, [Change::Endpoint(PodId(old), Endpoint::Terminating)]);
+    };
+    replace(&mut traffic, 10, 1);
+    assert_eq!([accepted(&mut traffic, 20, 1), accepted(&mut traffic, 20, 2)], [140, 60]);
+    traffic.freeze_endpoints(at(20), PodId(0), true);
+    replace(&mut traffic, 21, 2);
+    traffic.freeze_endpoints(at(40), PodId(0), false);
+    assert_eq!([accepted(&mut traffic, 50, 2), accepted(&mut traffic, 50, 3)], [300, 60]);
+}
+
+#[test]
+fn through_the_cluster_ip_a_proxy_keeps_its_connection_and_sees_no_endpoints_as_a_refusal() {
+    let mut topology = nginx();
+    topology.services[0].calls[0].balancing = None;
+    let mut traffic = start_hop(topology, 2);
+    let mut shares = [1, 2].map(|pod| accepted(&mut traffic, 10, pod));
+    shares.sort_unstable();
+    assert_eq!(shares, [0, 100]);
+    tell(&mut traffic, 10, [1, 2].map(|pod| Change::Endpoint(PodId(pod), Endpoint::Absent)));
+    set_all(&mut traffic, 15, [1, 2], Process::Down);
+    assert_eq!(failures(&finish(&mut traffic, 20).0), [(Symptom::Http502, Cause::NoEndpoint)]);
+}
+
+fn sidecar(application: Client) -> Topology {
+    let mut proxy = Proxy::new(ProxyRole::Sidecar(application), StatusCodes::ENVOY);
+    proxy.retry_on = vec![RetryOn::Refused, RetryOn::ConnectTimeout];
+    let mut topology = hop(Client { timeout: secs(900), ..NGINX_CLIENT }, Some(proxy));
+    balancing(&mut topology).reselections = 5;
+    topology
+}
+
+#[test]
+fn the_retries_of_an_application_multiply_those_of_its_sidecar() {
+    let mut traffic = start_hop(sidecar(Client { retries: 1, ..CLIENT }), 1);
+    set_all(&mut traffic, 0, [1], Process::Down);
+    let (source, route) = finish(&mut traffic, 1);
+    assert_eq!((route.retries, failures(&route)), (50, vec![(Symptom::Http503, Cause::PortClosed)]));
+    assert_eq!(failures(&source), [(Symptom::Http500, Cause::PortClosed)]);
+}
+
+#[test]
+fn the_timeout_of_an_application_covers_all_tries_of_its_sidecar() {
+    let mut traffic = start_hop(sidecar(Client { timeout: secs(7), ..CLIENT }), 1);
+    set_all(&mut traffic, 0, [1], Process::Gone);
+    traffic.change(at(1), Change::Rate(SourceId(0), 0.0));
+    assert_eq!([7, 9].map(|second| open(&mut traffic, second)), [10, 0]);
+    let route = finish(&mut traffic, 9).1;
+    assert_eq!((route.retries, failures(&route)), (10, vec![(Symptom::Timeout, Cause::PodGone)]));
+}
+
+#[test]
+fn an_application_behind_a_sidecar_still_needs_dns() {
+    let mut topology = sidecar(CLIENT);
+    (topology.layout.sources[0].clients, topology.layout.sources[0].client.connections) = (1, POOLED);
+    let mut traffic = start_hop(topology, 1);
+    traffic.change(at(5), Change::Dns { loss: 1.0, time: SimDuration::ZERO });
+    traffic.change(at(5), Change::Rate(SourceId(0), 0.01));
+    let route = finish(&mut traffic, 15).1;
+    assert_eq!((route.failed(), failures(&route)), (1, vec![(Symptom::NameNotResolved, Cause::Dns)]));
+}
+
+#[test]
+fn an_inbound_sidecar_answers_503_for_its_application_and_refuses_once_it_has_exited() {
+    let mut traffic = start_hop(sidecar(CLIENT), 2);
+    traffic.set_sidecar(at(0), PodId(1), true);
+    set_all(&mut traffic, 0, [1], Process::Down);
+    // Istio does not retry a 503, but it does retry a refused connection.
+    traffic.set_sidecar(at(10), PodId(1), false);
+    set_all(&mut traffic, 12, [1], Process::Serving);
+    assert_eq!(accepted(&mut traffic, 20, 1), 0);
+    traffic.set_sidecar(at(20), PodId(1), true);
+    assert_eq!(accepted(&mut traffic, 30, 1), 50);
+    let route = finish(&mut traffic, 30).1;
+    assert_eq!((route.failed(), failures(&route)), (50, vec![(Symptom::Http503, Cause::PortClosed)]));
+}
+
+#[test]
+fn a_sidecar_that_exits_resets_the_requests_of_its_application() {
+    let mut topology = sidecar(CLIENT);
+    topology.layout.services[0].service_time = Law::constant(1.0);
+    let mut traffic = start_hop(topology, 1);
+    traffic.set_sidecar(at(0), PodId(0), true);
+    traffic.set_sidecar(at(10), PodId(0), false);
+    let (source, route) = finish(&mut traffic, 10);
+    assert_eq!(failures(&source), [(Symptom::Reset, Cause::PodKilled)]);
+    assert_eq!(route.sent, 90);
+}
+
+#[test]
+fn options_outside_their_limits_are_errors() {
+    let field = |change: fn(&mut Topology)| {
+        let mut topology = nginx();
+        change(&mut topology);
+        topology.check().unwrap_err().field.replace("services[0].calls[0].", "")
+    };
+    assert_eq!(field(|one| proxy(one).non_idempotent = f64::NAN), "proxy.non_idempotent");
+    assert_eq!(field(|one| proxy(one).timeout = Some(secs(0))), "proxy.timeout");
+    assert_eq!(field(|one| one.layout.services[0].calls[0].fan_out = 2.0), "fan_out");
+    assert_eq!(field(|one| balancing(one).locality = Some(0.0)), "balancing.locality");
+    assert_eq!(field(|one| balancing(one).discovery = Discovery::Dns { min_interval: secs(30) }), "client.connections");
+    assert_eq!(
+        field(|one| balancing(one).outlier_detection = Some(OutlierDetection::new(5, secs(0), secs(30)))),
+        "outlier_detection.interval"
+    );
+}
