@@ -186,6 +186,7 @@ impl Reading {
         let object = match piece {
             Piece::Eksctl(text) => {
                 self.nodes.take_eksctl(&text);
+                self.workloads.take_eksctl(&text);
                 return self.eksctl.push(Written { file, text });
             }
             Piece::Scenario(text) => return self.scenarios.push(Written { file, text }),

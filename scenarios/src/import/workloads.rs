@@ -90,16 +90,6 @@ const GROUPS: [(&str, &[&str]); 16] = [
     ("CapacityBuffer", &["autoscaling.x-k8s.io"]),
 ];
 
-/// Kinds that tell of the traffic of services.
-const TRAFFIC: [(&str, &[&str]); 6] = [
-    ("Namespace", &[""]),
-    ("ServiceAccount", &[""]),
-    ("Service", &[""]),
-    ("Ingress", &["networking.k8s.io", "extensions"]),
-    ("MutatingWebhookConfiguration", &["admissionregistration.k8s.io"]),
-    ("ValidatingWebhookConfiguration", &["admissionregistration.k8s.io"]),
-];
-
 /// DaemonSets that every cluster of a scenario has.
 const BUILT_IN: [&str; 2] = ["aws-node", "kube-proxy"];
 
@@ -111,7 +101,7 @@ impl Workloads {
         if self.templates.take(kind, object, told) {
             return true;
         }
-        if is_of(&TRAFFIC, kind, object) && self.traffic.take(kind, object, told) {
+        if self.traffic.take(kind, object, told) {
             return true;
         }
         if !is_of(&GROUPS, kind, object) {
@@ -143,6 +133,11 @@ impl Workloads {
             },
         }
         true
+    }
+
+    /// Looks at an eksctl file, which another reader takes as a whole.
+    pub fn take_eksctl(&mut self, text: &str) {
+        self.traffic.entries.take_eksctl(text);
     }
 
     /// Takes a Deployment, or what keeps a number of pods as well.
@@ -191,6 +186,10 @@ impl Workloads {
     pub fn finish(mut self, scenario: &mut Table, told: &mut Told) {
         self.referring_rollouts.finish(&mut self.owners, told);
         self.templates.add_workloads(&mut self.owners);
+        self.traffic.entries.take_cluster(scenario);
+        for (file, object) in self.traffic.entries.generated_objects(&self.owners, told) {
+            self.take(file, &object, told);
+        }
         self.bare.finish(&mut self.owners);
         self.runs.finish(&mut self.owners);
         self.owners.assign_names();

@@ -15,6 +15,7 @@ use super::selectors::Labels;
 use super::serving::{Links, serving};
 use super::start::end;
 use super::storage::Volumes;
+use super::traffic::EntryProgram;
 use crate::scenario::tree::Line;
 use std::collections::BTreeMap;
 
@@ -42,6 +43,7 @@ pub(super) struct Pod {
     /// Whether a later document has changed the workload, so that observed pods are those of the old template.
     pub is_redefined: bool,
     pub program: Program,
+    pub entry: EntryProgram,
     pub links: Links,
     pub remarks: Remarks,
 }
@@ -105,6 +107,7 @@ impl Pod {
             is_admitted: is_pod && (owner.is_some() || pod.at("status.phase").or(spec.get("nodeName")).is_some()),
             is_redefined: false,
             program: Program::read(spec, containers.main_name(), &remarks.about),
+            entry: EntryProgram::read(pod, spec),
             links: serving(spec, &mut table),
             requests: containers.requests(),
             containers,

@@ -137,7 +137,8 @@ fn sleeps(hook: Part<'_>) -> Option<u64> {
     let words: Vec<&str> = command.split(|c: char| c.is_whitespace() || ";&|".contains(c)).collect();
     let pairs = words.windows(2).filter(|pair| pair[0].rsplit('/').next() == Some("sleep"));
     let slept: Vec<u64> = pairs.filter_map(|pair| pair[1].trim_end_matches('s').parse().ok()).collect();
-    (!slept.is_empty()).then(|| slept.into_iter().fold(0, u64::saturating_add))
+    // The hook of ingress-nginx only sends SIGTERM and waits for the program to end.
+    (!slept.is_empty() || words.contains(&"/wait-shutdown")).then(|| slept.into_iter().fold(0, u64::saturating_add))
 }
 
 /// Seconds as a scenario has them; what is longer than a month is a slip, and as good as a month.

@@ -1,7 +1,8 @@
-//! Services, Ingresses and webhooks, the workloads behind them, and the calls that the environments of pods suggest.
+//! Services and webhooks, the workloads behind them, the entries in front of them, and the calls that the environments of pods suggest.
 
-mod annotations;
 mod calls;
+mod config_maps;
+mod entry;
 mod webhooks;
 
 use super::super::Told;
@@ -13,7 +14,8 @@ use super::selectors::Labels;
 use super::writing::{Home, Neighbourhood};
 use crate::import::fields::Class;
 use crate::scenario::tree::Line;
-use annotations::Balancer;
+use config_maps::ConfigMaps;
+pub(super) use entry::EntryProgram;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A namespace and a name.
@@ -25,11 +27,12 @@ type Served<'a> = BTreeMap<&'a Name, Vec<&'a Home>>;
 /// The most tables that a scenario takes in a list.
 const TABLES_MAX: usize = 10_000;
 
-/// What is known of Services and Ingresses so far.
+/// What is known of Services and their entries so far.
 #[derive(Debug, Default)]
 pub(super) struct Traffic {
     services: BTreeMap<Name, Service>,
-    ingresses: BTreeMap<Name, Ingress>,
+    pub entries: entry::Entries,
+    config_maps: ConfigMaps,
     /// The labels of the Namespace objects.
     namespaces: BTreeMap<String, Labels>,
     /// The webhooks that intercept something, by the kind and name of their configuration: mutating ones come first.
@@ -45,24 +48,36 @@ struct Service {
     /// The `targetPort` of each port: a number, or the name of a container's port.
     target_ports: BTreeMap<u64, String>,
     distribution: Option<String>,
-    is_local: bool,
     is_grpc: bool,
-    balancer: Option<Balancer>,
-    /// Its annotations for an ALB, which win over those of the Ingress.
-    for_alb: annotations::Annotations,
 }
 
-#[derive(Debug)]
-struct Ingress {
-    line: Line,
-    annotations: annotations::Annotations,
-    backends: BTreeSet<String>,
+/// The kinds that only matter here, with their API groups.
+const KINDS: [(&str, &[&str]); 6] = [
+    ("Namespace", &[""]),
+    ("ServiceAccount", &[""]),
+    ("Service", &[""]),
+    ("ConfigMap", &[""]),
+    ("MutatingWebhookConfiguration", &["admissionregistration.k8s.io"]),
+    ("ValidatingWebhookConfiguration", &["admissionregistration.k8s.io"]),
+];
+
+/// What traffic adds to a scenario.
+pub(super) struct Tables {
+    pub lists: Vec<(&'static str, Vec<Table>)>,
+    /// The key `sidecar` of each workload that has one, by the workload's index.
+    pub sidecars: BTreeMap<usize, String>,
+    /// The indices of the workloads that are proxies.
+    pub proxies: BTreeSet<usize>,
 }
 
 impl Traffic {
     /// Takes an object if it tells of traffic alone.
     pub fn take(&mut self, kind: &str, object: Part<'_>, told: &mut Told) -> bool {
-        if kind.ends_with("WebhookConfiguration") {
+        let is_known = super::is_of(&KINDS, kind, object);
+        if is_known && kind.ends_with("WebhookConfiguration") {
+            if kind.starts_with("Mutating") {
+                self.entries.take_webhooks(object);
+            }
             let name = object.text("metadata.name").unwrap_or_default();
             self.webhooks.insert((kind.to_owned(), name.to_owned()), webhooks::read(kind, name, object));
             return true;
@@ -74,8 +89,12 @@ impl Traffic {
         let name = (namespace.to_owned(), name.to_owned());
         let entry = |path: &str, key: &str| object.at(path)?.get(key);
         match kind {
-            "Service" => _ = self.services.insert(name.clone(), Service::read(object, &name, told)),
-            "Ingress" => self.ingresses.extend(Ingress::read(object, told).map(|ingress| (name, ingress))),
+            _ if !is_known => return self.entries.take(kind, &name, object),
+            "Service" => {
+                self.entries.take_service(&name, object, told);
+                self.services.insert(name.clone(), Service::read(object, &name, told));
+            }
+            "ConfigMap" => self.config_maps.take(name, object),
             "ServiceAccount" => match entry("metadata.annotations", "eks.amazonaws.com/role-arn") {
                 Some(role) => _ = self.roles.insert(name, role.line()),
                 None => return false,
@@ -83,12 +102,6 @@ impl Traffic {
             _ => self.namespaces.entry(name.1).or_default().extend(object.texts("metadata.labels")),
         }
         true
-    }
-
-    /// Whether the AWS Load Balancer Controller gives readiness gates to the pods of a namespace.
-    fn is_gated(&self, namespace: &str) -> bool {
-        let label = self.namespaces.get(namespace).and_then(|all| all.get("elbv2.k8s.aws/pod-readiness-gate-inject"));
-        label.is_some_and(|value| value == "enabled")
     }
 
     /// Gives the pods of ServiceAccounts with an IAM role their credentials.
@@ -99,28 +112,23 @@ impl Traffic {
         }
     }
 
-    /// The lists `services`, `load_balancers` and `calls` of a scenario.
-    pub fn tables(
-        &self,
-        workloads: &[(Key, Workload)],
-        all: &Neighbourhood,
-        told: &mut Told,
-    ) -> [(&'static str, Vec<Table>); 3] {
+    /// The lists of a scenario from `services` to `calls`.
+    pub fn tables(&self, workloads: &[(Key, Workload)], all: &Neighbourhood, told: &mut Told) -> Tables {
         let served =
             self.services.iter().filter_map(|(name, service)| Some((name, service.workloads(name, all, told)?)));
         let served: Served<'_> = served.collect();
         self.note_daemon_endpoints(&served, workloads, told);
         let services = served.iter().filter_map(|(name, homes)| self.services[*name].table(name, homes)).collect();
-        let balancers = self.load_balancers(&served, workloads, told);
-        let calls = calls::tables(self, &served, workloads, told);
-        [("services", services), ("load_balancers", balancers), ("calls", calls)].map(
-            |(list, mut tables): (_, Vec<Table>)| {
-                for table in tables.drain(tables.len().min(TABLES_MAX)..) {
-                    told.leave_out_as(Class::Traffic, format!("{list} beyond the first {TABLES_MAX}"), table.line());
-                }
-                (list, tables.into_iter().map(|table| table.shaped(list).0).collect())
-            },
-        )
+        let cluster = entry::Cluster { traffic: self, served: &served, workloads, homes: all };
+        let mut tables = self.entries.tables(&cluster, told);
+        tables.lists.extend([("services", services), ("calls", calls::tables(self, &served, workloads, told))]);
+        for (list, tables) in &mut tables.lists {
+            for table in tables.drain(tables.len().min(TABLES_MAX)..) {
+                told.leave_out_as(Class::Traffic, format!("{list} beyond the first {TABLES_MAX}"), table.line());
+            }
+            *tables = tables.drain(..).map(|table| table.shaped(list).0).collect();
+        }
+        tables
     }
 
     /// Reports the Services whose endpoints include the pods of a DaemonSet, which get no requests in a run.
@@ -133,46 +141,6 @@ impl Traffic {
                 }
             }
         }
-    }
-
-    fn load_balancers(&self, served: &Served<'_>, workloads: &[(Key, Workload)], told: &mut Told) -> Vec<Table> {
-        let own =
-            served.keys().filter_map(|name| Some((name.1.clone(), *name, self.services[*name].balancer.clone()?)));
-        let mut all: Vec<(String, &Name, Balancer)> = own.collect();
-        for ((namespace, name), ingress) in &self.ingresses {
-            let mut remarks = Remarks::new(about("Ingress", namespace, name));
-            let is_shared = ingress.backends.len() > 1;
-            for backend in &ingress.backends {
-                let Some((service, _)) = served.get_key_value(&(namespace.clone(), backend.clone())) else {
-                    remarks.leave_out_as(
-                        Class::Traffic,
-                        "Ingress backend without a workload in the files",
-                        ingress.line,
-                    );
-                    continue;
-                };
-                let mut annotations = ingress.annotations.clone();
-                annotations.extend(self.services[*service].for_alb.clone());
-                let group = is_shared.then(|| format!("{namespace}/{name}"));
-                let balancer = annotations::of_ingress(annotations, group, ingress.line, &mut remarks);
-                all.push((if is_shared { format!("{name}-{backend}") } else { name.clone() }, service, balancer));
-            }
-            remarks.tell(told);
-        }
-        let mut taken = BTreeSet::new();
-        let table = |(name, service, Balancer { mut table, has_ip_targets }): (String, &Name, Balancer)| {
-            let (line, namespace) = (table.line(), service.0.as_str());
-            table.text("name", line, unique(&name, namespace, &mut taken)).text("namespace", line, namespace);
-            table.text("service", line, reference(service));
-            if has_ip_targets {
-                let has_gate = served[service].iter().any(|home| workloads[home.index].1.pod.links.has_gate);
-                table.flag("readiness_gate", line, has_gate || self.is_gated(namespace));
-            } else if self.services[service].is_local {
-                table.text("external_traffic_policy", line, "Local");
-            }
-            table
-        };
-        all.into_iter().map(table).collect()
     }
 }
 
@@ -207,8 +175,9 @@ impl Service {
                 remarks.leave_out_as(Class::Traffic, format!("Service.{path}: {value}"), part.line());
             }
         }
-        if let Some((_, line)) = annotations::read(object, "service.kubernetes.io/topology-").into_values().next() {
-            remarks.leave_out_as(Class::Traffic, "Service: topology-aware hints", line);
+        let mut annotations = object.at("metadata.annotations").into_iter().flat_map(Part::entries);
+        if let Some((_, hint)) = annotations.find(|(key, _)| key.starts_with("service.kubernetes.io/topology-")) {
+            remarks.leave_out_as(Class::Traffic, "Service: topology-aware hints", hint.line());
         }
         let is_known = |word: &&str| ["PreferClose", "PreferSameZone", "PreferSameNode"].contains(word);
         let protocol =
@@ -218,10 +187,7 @@ impl Service {
             selector: object.texts("spec.selector"),
             target_ports: object.items("spec.ports").filter_map(target_port).collect(),
             distribution: object.text("spec.trafficDistribution").filter(is_known).map(str::to_owned),
-            is_local: object.text("spec.externalTrafficPolicy") == Some("Local"),
             is_grpc: protocol.is_some_and(|protocol| protocol.starts_with("grpc") || protocol.ends_with("h2c")),
-            balancer: annotations::of_service(object, &mut remarks),
-            for_alb: annotations::read(object, annotations::ALB),
         };
         remarks.tell(told);
         service
@@ -250,25 +216,5 @@ impl Service {
             table.text("traffic_distribution", line, distribution);
         }
         Some(table)
-    }
-}
-
-impl Ingress {
-    /// Reads one that an ALB serves.
-    fn read(object: Part<'_>, told: &mut Told) -> Option<Ingress> {
-        let annotations = annotations::read(object, annotations::ALB);
-        let annotated = || object.at("metadata.annotations")?.get("kubernetes.io/ingress.class")?.node.text();
-        let class = object.text("spec.ingressClassName").or_else(annotated);
-        if annotations.is_empty() && !class.is_some_and(|class| class.contains("alb")) {
-            told.leave_out_as(Class::Traffic, "Ingress of another class than alb", object.line());
-            return None;
-        }
-        let paths = object.items("spec.rules").flat_map(|rule| rule.items("http.paths"));
-        let backends = paths
-            .filter_map(|path| path.get("backend"))
-            .chain(object.at("spec.defaultBackend"))
-            .chain(object.at("spec.backend"));
-        let backends = backends.filter_map(|backend| backend.text("service.name").or(backend.text("serviceName")));
-        Some(Ingress { line: object.line(), annotations, backends: backends.map(str::to_owned).collect() })
     }
 }

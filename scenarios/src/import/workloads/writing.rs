@@ -4,7 +4,7 @@ use super::super::Told;
 use super::super::table::Table;
 use super::owners::{Key, Kind, Owners, Source, Workload};
 use super::selectors::Labels;
-use super::traffic::Traffic;
+use super::traffic::{Tables, Traffic};
 use crate::scenario::tree::Entry;
 use std::collections::BTreeMap;
 
@@ -17,7 +17,18 @@ const PLACING: [(&str, &str); 4] = [
 ];
 
 /// Lists of a scenario, in its order.
-const LISTS: [&str; 6] = ["deployments", "jobs", "daemon_sets", "services", "load_balancers", "calls"];
+const LISTS: [&str; 10] = [
+    "deployments",
+    "jobs",
+    "daemon_sets",
+    "services",
+    "load_balancers",
+    "proxies",
+    "routes",
+    "mesh_policies",
+    "unknown_entries",
+    "calls",
+];
 
 /// Writes all workloads, in the order of the files.
 pub(super) fn write(mut owners: Owners, traffic: &Traffic, scenario: &mut Table, told: &mut Told) {
@@ -25,7 +36,14 @@ pub(super) fn write(mut owners: Owners, traffic: &Traffic, scenario: &mut Table,
     workloads.sort_by_key(|(_, workload)| workload.pod.table.line());
     let names: Vec<String> = workloads.iter().map(|(key, _)| owners.name(key).to_owned()).collect();
     let neighbourhood = Neighbourhood::of(&workloads, &names);
-    let mut lists = BTreeMap::from(traffic.tables(&workloads, &neighbourhood, told));
+    let Tables { lists, sidecars, proxies } = traffic.tables(&workloads, &neighbourhood, told);
+    let mut lists = BTreeMap::from_iter(lists);
+    // A proxy ends when it has drained, not at the end of its grace period.
+    proxies.into_iter().for_each(|index| workloads[index].1.pod.table.remove("ends_after"));
+    for (index, sidecar) in sidecars {
+        let table = &mut workloads[index].1.pod.table;
+        table.text("sidecar", table.line(), sidecar);
+    }
     for ((key, mut workload), name) in workloads.into_iter().zip(names) {
         let table = table(&key, name, &mut workload);
         lists.entry(key.kind.list()).or_default().push(table);
@@ -102,6 +120,11 @@ impl Neighbourhood {
             }
         }
         Neighbourhood { homes, by_label }
+    }
+
+    /// The workload with this index, if a Service can select it.
+    pub fn home(&self, index: usize) -> Option<&Home> {
+        self.homes.binary_search_by_key(&index, |home| home.index).ok().map(|place| &self.homes[place])
     }
 
     /// The workloads whose pods a Service selects; none without a selector.

@@ -1,0 +1,29 @@
+//! The settings of ingress-nginx and Istio in ConfigMaps. Which ConfigMaps those are is known only once all objects are.
+
+use super::{Line, Name, Part};
+use std::collections::BTreeMap;
+
+/// The longest setting that is kept, apart from Istio's `mesh`. Longer values are dashboards, scripts and certificates.
+const VALUE_BYTES_MAX: usize = 256;
+
+/// The values of one ConfigMap by their keys.
+pub(super) type Data = BTreeMap<String, (String, Line)>;
+
+/// The ConfigMaps of the files.
+#[derive(Debug, Default)]
+pub(super) struct ConfigMaps(BTreeMap<Name, Data>);
+
+impl ConfigMaps {
+    pub fn take(&mut self, name: Name, object: Part<'_>) {
+        let entries = object.get("data").into_iter().flat_map(Part::entries);
+        let values = entries.filter_map(|(key, part)| {
+            let value = part.node.text().filter(|value| key == "mesh" || value.len() <= VALUE_BYTES_MAX)?;
+            Some((key.to_owned(), (value.to_owned(), part.line())))
+        });
+        self.0.insert(name, values.collect());
+    }
+
+    pub fn get(&self, name: &Name) -> Option<&Data> {
+        self.0.get(name)
+    }
+}

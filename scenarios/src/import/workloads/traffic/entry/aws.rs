@@ -1,0 +1,183 @@
+//! The load balancers of the AWS Load Balancer Controller, of EKS Auto Mode and of the cloud controller manager.
+//!
+//! Sources: kubernetes-sigs/aws-load-balancer-controller; the EKS user guide, "Use Service Annotations to configure Network
+//! Load Balancers" and "Learn about VPC Networking and Load Balancing in EKS Auto Mode".
+
+mod annotations;
+mod bindings;
+mod gateways;
+mod ingresses;
+mod services;
+
+use super::super::Name;
+use super::notes::Notes;
+use super::paths::{Balancer, Origin, Paths};
+use super::program::Software;
+use super::settings::{Keys, Reader, Settings};
+use super::{Cluster, Host, ingress};
+use crate::import::Told;
+use crate::import::workloads::part::Part;
+use crate::import::workloads::remarks::about;
+use crate::import::workloads::selectors::Selector;
+use crate::scenario::tree::Line;
+pub(super) use annotations::ALB;
+use std::collections::BTreeMap;
+
+/// Who manages a load balancer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Owner {
+    /// The AWS Load Balancer Controller.
+    Controller,
+    AutoMode,
+    /// The cloud controller manager.
+    InTree,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Objects {
+    pub is_auto_mode: bool,
+    services: BTreeMap<Name, services::Service>,
+    /// By name; the two API groups have a kind each.
+    class_parameters: BTreeMap<String, Settings>,
+    bindings: BTreeMap<Name, bindings::Binding>,
+    gateway_configurations: gateways::Configurations,
+    /// Whether the controller's MutatingWebhookConfiguration is in the files.
+    has_webhooks: bool,
+    /// The namespace selector and the object selector of its webhook for Services.
+    service_webhook: Option<(Selector, Selector)>,
+}
+
+impl Objects {
+    pub fn take(&mut self, kind: &str, name: Name, object: Part<'_>) {
+        match kind {
+            "IngressClassParams" => _ = self.class_parameters.insert(name.1, ingresses::class_parameters(object)),
+            "TargetGroupBinding" => self.bindings.extend(bindings::Binding::read(&name, object).map(|it| (name, it))),
+            _ => self.gateway_configurations.take(kind, name, object),
+        }
+    }
+
+    pub fn take_service(&mut self, name: &Name, object: Part<'_>, told: &mut Told) {
+        self.services.insert(name.clone(), services::Service::read(name, object, told));
+    }
+
+    /// Looks for the controller's webhooks in a MutatingWebhookConfiguration.
+    pub fn take_webhooks(&mut self, object: Part<'_>) {
+        for webhook in object.items("webhooks") {
+            let name = webhook.text("name").unwrap_or_default();
+            self.has_webhooks |= name.ends_with(".elbv2.k8s.aws");
+            if name == "mservice.elbv2.k8s.aws" {
+                let selector = |field: &str| webhook.get(field).map(Selector::of).unwrap_or_default();
+                self.service_webhook = Some((selector("namespaceSelector"), selector("objectSelector")));
+            }
+        }
+    }
+}
+
+/// The finalizers of an object. A controller adds its own to each object that it serves.
+pub(super) fn finalizers(object: Part<'_>) -> Vec<String> {
+    object.items("metadata.finalizers").filter_map(|item| item.text("")).map(str::to_owned).collect()
+}
+
+/// The controllers of load balancers that the cluster has.
+pub(super) struct Controllers<'a> {
+    objects: &'a Objects,
+    cluster: &'a Cluster<'a>,
+    /// The workload of the AWS Load Balancer Controller.
+    host: Option<Host<'a>>,
+    is_auto_mode: bool,
+    /// Its `--default-target-type`.
+    defaults_to_ip: bool,
+}
+
+/// A target group that a controller creates or fills.
+struct TargetGroup<'t> {
+    owner: Owner,
+    origin: Origin,
+    /// The object that asks for it.
+    about: &'t str,
+    line: Line,
+    name: String,
+    service: &'t Name,
+    /// The scenario's `type`.
+    kind: &'t str,
+    has_ip_targets: bool,
+    keys: Keys,
+}
+
+impl<'a> Controllers<'a> {
+    pub fn find(
+        objects: &'a Objects,
+        ingresses: &ingress::Objects,
+        cluster: &'a Cluster<'a>,
+        notes: &mut Notes,
+    ) -> Controllers<'a> {
+        let host = Host::largest(cluster.running(Software::LoadBalancerController));
+        let target_type = host.and_then(|host| {
+            let mut flags = Reader { settings: &host.program().settings, about: &host.key.about(), notes };
+            flags.word("default-target-type", &["ip", "instance"])
+        });
+        let has_auto_mode_class = ingresses.classes.values().any(|class| class.controller == ingresses::AUTO_MODE);
+        Controllers {
+            objects,
+            cluster,
+            host,
+            is_auto_mode: objects.is_auto_mode || has_auto_mode_class,
+            defaults_to_ip: matches!(target_type, Some(("ip", _))),
+        }
+    }
+
+    /// A flag of the AWS Load Balancer Controller.
+    fn flag(&self, name: &str) -> Option<&'a str> {
+        self.host?.program().settings.get(name).map(|(value, _)| value.as_str())
+    }
+
+    /// The controller that serves an object which does not say which.
+    pub fn likely_owner(&self) -> Owner {
+        if self.is_auto_mode && self.host.is_none() { Owner::AutoMode } else { Owner::Controller }
+    }
+
+    /// Whether a target group has ip targets. `declared` is what its settings say.
+    fn has_ip_targets(&self, owner: Owner, origin: Origin, service: &Name, declared: Option<&str>) -> bool {
+        let default = owner == Owner::AutoMode || self.defaults_to_ip;
+        let declared = declared.map_or(default, |word| word == "ip");
+        owner != Owner::InTree && self.observed_ip_targets(origin, service).unwrap_or(declared)
+    }
+
+    /// Adds a target group, with the keys that follow from its Service and its pods.
+    fn add(&self, group: TargetGroup<'_>, paths: &mut Paths) {
+        let TargetGroup { owner, origin, line, name, service, kind, has_ip_targets, mut keys, .. } = group;
+        let Some(object) = self.objects.services.get(service) else { return };
+        keys.text("type", line, kind);
+        keys.text("target_type", line, if has_ip_targets { "ip" } else { "instance" });
+        if has_ip_targets {
+            keys.flag("readiness_gate", line, self.is_gated(owner, service));
+        } else if object.is_local {
+            keys.text("external_traffic_policy", line, "Local");
+        }
+        // `ResolveNodePortEndpoints` in pkg/backend/endpoint_resolver.go refuses such a Service.
+        if !has_ip_targets && !object.has_node_ports {
+            let text = "instance targets need a Service with node ports, not one of type ClusterIP, so the load balancer \
+                would have no targets. It is simulated as if the Service were of type NodePort; set the target type to ip";
+            paths.notes.warn(group.about, line, text);
+        }
+        paths.balancers.push(Balancer { origin, name, service: service.clone(), line, keys });
+    }
+
+    /// Whether the pods of a Service get a readiness gate. Each controller has a namespace label of its own.
+    fn is_gated(&self, owner: Owner, service: &Name) -> bool {
+        let group = if owner == Owner::AutoMode { "eks.amazonaws.com" } else { "elbv2.k8s.aws" };
+        let label = self.cluster.namespace_label(&service.0, &format!("{group}/pod-readiness-gate-inject"));
+        let has_gate = |index: usize| self.cluster.workloads[index].1.pod.links.has_gate;
+        label == Some("enabled") || self.cluster.behind(service).iter().any(|home| has_gate(home.index))
+    }
+}
+
+/// Reports weights between the target groups of one rule.
+fn note_weights(line: Line, notes: &mut Notes) {
+    let text = "weights between target groups are not modelled: traffic to a Service goes to its target group alone";
+    notes.caveat("load balancer rule with several Services", line, text);
+}
+
+fn about_service((namespace, name): &Name) -> String {
+    about("Service", namespace, name)
+}

@@ -1,0 +1,125 @@
+//! The annotations and attributes that set up a load balancer, as keys of a scenario.
+//!
+//! Sources: kubernetes-sigs/aws-load-balancer-controller, docs/guide/{ingress,service}/annotations.md;
+//! kubernetes/cloud-provider-aws, pkg/providers/v1/aws.go.
+
+use super::super::settings::{Keys, Reader, Settings};
+use crate::import::workloads::part::Part;
+use crate::scenario::tree::Line;
+use sim_kernel::SimDuration;
+use std::ops::RangeInclusive;
+
+pub(in super::super) const ALB: &str = "alb.ingress.kubernetes.io/";
+pub(super) const SERVICE: &str = "service.beta.kubernetes.io/aws-load-balancer-";
+
+/// The names of a health check's interval, timeout and thresholds, on an Ingress and on a Service.
+pub(super) const INGRESS_CHECKS: [&str; 4] = [
+    "healthcheck-interval-seconds",
+    "healthcheck-timeout-seconds",
+    "healthy-threshold-count",
+    "unhealthy-threshold-count",
+];
+pub(super) const SERVICE_CHECKS: [&str; 4] =
+    ["healthcheck-interval", "healthcheck-timeout", "healthcheck-healthy-threshold", "healthcheck-unhealthy-threshold"];
+
+/// The default of a deregistration delay and of connection draining, where these cut connections.
+const DRAINING: SimDuration = SimDuration::from_secs(300);
+
+/// How the names of settings begin that change what clients see, and that the model lacks.
+const NOT_MODELLED: [&str; 8] = [
+    "stickiness.enabled",
+    "load_balancing.algorithm.anomaly_mitigation",
+    "target_group_health.",
+    "target_health_state.",
+    "dns_record.client_routing_policy",
+    "client_keep_alive.",
+    "target-node-labels",
+    "subnets",
+];
+
+/// Adds each pair of the annotations that are lists of attributes as a setting of its own.
+pub(super) fn with_attributes(mut settings: Settings) -> Settings {
+    let lists = settings.iter().filter(|(name, _)| name.contains("attributes"));
+    let pairs = lists.flat_map(|(_, (list, line))| {
+        let pairs = list.split(',').filter_map(|pair| pair.split_once('='));
+        pairs.map(|(key, value)| (key.trim().to_owned(), (value.trim().to_owned(), *line)))
+    });
+    let pairs: Vec<_> = pairs.collect();
+    settings.extend(pairs);
+    settings
+}
+
+/// The attributes in a custom resource's list of `key` and `value`. Those for logs name buckets, and stay unread.
+pub(super) fn listed_attributes(part: Part<'_>, path: &str) -> Settings {
+    let attribute = |item: Part<'_>| {
+        let key = item.text("key").filter(|key| !key.contains("logs."))?;
+        Some((key.to_owned(), (item.text("value")?.to_owned(), item.line())))
+    };
+    part.items(path).filter_map(attribute).collect()
+}
+
+/// The keys of a load balancer of the scenario's type `kind`, but for its targets. `checks` names the health check's settings.
+pub(super) fn keys(kind: &str, checks: [&str; 4], line: Line, reader: &mut Reader<'_>) -> Keys {
+    let mut keys = Keys::default();
+    time(reader, checks[0], "check_interval", 1..=300, &mut keys);
+    time(reader, checks[1], "check_timeout", 1..=120, &mut keys);
+    for (name, key) in [(checks[2], "healthy_threshold"), (checks[3], "unhealthy_threshold")] {
+        if let Some((count, line)) = reader.number(name, 2..=10) {
+            keys.count(key, line, count);
+        }
+    }
+    if kind == "alb" {
+        application_keys(reader, &mut keys);
+    } else {
+        connection_keys(kind, reader, &mut keys);
+    }
+    let names = ["cross-zone-load-balancing-enabled", "load_balancing.cross_zone.enabled"];
+    let cross_zone =
+        names.iter().find_map(|name| reader.word(name, &["true", "false", "use_load_balancer_configuration"]));
+    if let Some((word @ ("true" | "false"), line)) = cross_zone {
+        keys.flag("cross_zone", line, word == "true");
+    }
+    // Zonal shift is off unless it is enabled. Source: the API reference of ELB, LoadBalancerAttribute.
+    if matches!(kind, "alb" | "nlb") {
+        let (is_enabled, line) = reader.flag("zonal_shift.config.enabled").unwrap_or((false, line));
+        keys.flag("zonal_shift", line, is_enabled);
+    }
+    reader.leave_out("load balancer", &NOT_MODELLED);
+    keys
+}
+
+fn application_keys(reader: &mut Reader<'_>, keys: &mut Keys) {
+    let algorithms = ["round_robin", "least_outstanding_requests", "weighted_random"];
+    if let Some((word, line)) = reader.word("load_balancing.algorithm.type", &algorithms) {
+        keys.text("algorithm", line, word);
+    }
+    time(reader, "deregistration_delay.timeout_seconds", "deregistration_delay", 0..=3_600, keys);
+    time(reader, "slow_start.duration_seconds", "slow_start", 0..=900, keys);
+    time(reader, "idle_timeout.timeout_seconds", "idle_timeout", 1..=4_000, keys);
+}
+
+/// The keys of an NLB or a Classic Load Balancer.
+fn connection_keys(kind: &str, reader: &mut Reader<'_>, keys: &mut Keys) {
+    if let Some((word, line)) = reader.word("healthcheck-protocol", &["TCP", "SSL", "HTTP", "HTTPS"]) {
+        keys.text("check_protocol", line, if word.starts_with("HTTP") { "HTTP" } else { "TCP" });
+    }
+    let [cuts, delay, idle] = match kind {
+        "nlb" | "nlb-in-tree" => [
+            "deregistration_delay.connection_termination.enabled",
+            "deregistration_delay.timeout_seconds",
+            "tcp.idle_timeout.seconds",
+        ],
+        _ => ["connection-draining-enabled", "connection-draining-timeout", "connection-idle-timeout"],
+    };
+    if let Some((true, line)) = reader.flag(cuts) {
+        let (delay, line) = reader.seconds(delay, 0..=3_600).unwrap_or((DRAINING, line));
+        keys.time("deregistration_delay", line, delay);
+    }
+    time(reader, idle, "idle_timeout", 1..=6_000, keys);
+}
+
+fn time(reader: &mut Reader<'_>, name: &str, key: &'static str, seconds: RangeInclusive<u64>, keys: &mut Keys) {
+    if let Some((time, line)) = reader.seconds(name, seconds) {
+        keys.time(key, line, time);
+    }
+}

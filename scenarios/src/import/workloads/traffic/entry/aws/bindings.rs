@@ -1,0 +1,86 @@
+//! TargetGroupBindings: those of users, whose load balancer is managed elsewhere, and those that a controller has created.
+
+use super::super::paths::{Origin, Paths};
+use super::super::settings::Keys;
+use super::{Controllers, Name, Owner, TargetGroup};
+use crate::import::workloads::part::Part;
+use crate::import::workloads::remarks::about;
+use crate::scenario::tree::Line;
+
+#[derive(Debug)]
+pub(super) struct Binding {
+    line: Line,
+    owner: Owner,
+    service: Name,
+    has_ip_targets: Option<bool>,
+    /// The scenario's `type`, if the object shows it.
+    kind: Option<&'static str>,
+    /// The kind of object for which a controller has created it, or else [`Origin::Binding`].
+    origin: Origin,
+}
+
+impl Binding {
+    pub fn read(name: &Name, object: Part<'_>) -> Option<Binding> {
+        let Some(service) = object.text("spec.serviceRef.name") else {
+            object.get("spec").unwrap_or(object).refuse("a serviceRef with a name");
+            return None;
+        };
+        // The controllers label what they create, as in `StackLabels` of pkg/deploy/tracking/provider.go.
+        let labels = object.texts("metadata.labels");
+        let stack = labels.keys().find(|key| key.contains("aws") && key.contains("/stack")).map_or("", String::as_str);
+        let (origin, of_origin) = match stack.split('.').next() {
+            Some("service") => (Origin::Service, Some("nlb")),
+            Some("ingress") => (Origin::Ingress, Some("alb")),
+            Some("gateway") => (Origin::Gateway, Some(if stack.contains("nlb") { "nlb" } else { "alb" })),
+            _ => (Origin::Binding, None),
+        };
+        let protocol = object.text("spec.targetGroupProtocol").filter(|protocol| !protocol.is_empty());
+        let is_of_auto_mode =
+            object.text("apiVersion").is_some_and(|version| version.starts_with("eks.amazonaws.com/"));
+        Some(Binding {
+            line: object.line(),
+            owner: if is_of_auto_mode { Owner::AutoMode } else { Owner::Controller },
+            service: (name.0.clone(), service.to_owned()),
+            has_ip_targets: object.one_of("spec.targetType", &["ip", "instance"]).map(|word| word == "ip"),
+            kind: protocol.map(|protocol| if protocol.starts_with("HTTP") { "alb" } else { "nlb" }).or(of_origin),
+            origin,
+        })
+    }
+}
+
+impl Controllers<'_> {
+    /// The target type of the bindings that a controller has created for a Service, if they agree.
+    pub(super) fn observed_ip_targets(&self, origin: Origin, service: &Name) -> Option<bool> {
+        let in_namespace = self.objects.bindings.range((service.0.clone(), String::new())..);
+        let bindings = in_namespace.take_while(|(name, _)| name.0 == service.0).map(|(_, binding)| binding);
+        let mut types = bindings.filter(|it| it.origin == origin && it.service == *service).map(|it| it.has_ip_targets);
+        let first = types.next()?;
+        types.all(|other| other == first).then_some(first)?
+    }
+
+    /// Adds the target groups that no Service, Ingress or Gateway of the files accounts for.
+    pub fn add_bindings(&self, paths: &mut Paths) {
+        let origin_of = |origin| if origin == Origin::InternalService { Origin::Service } else { origin };
+        let mut known: std::collections::BTreeSet<(Origin, Name)> =
+            paths.balancers.iter().map(|balancer| (origin_of(balancer.origin), balancer.service.clone())).collect();
+        for ((namespace, name), binding) in &self.objects.bindings {
+            let Binding { line, owner, ref service, origin, .. } = *binding;
+            let is_new = known.insert((origin, service.clone())) || origin == Origin::Binding;
+            if !is_new || !paths.is_served(self.cluster, service, line) {
+                continue;
+            }
+            let is_plain_tcp = self.objects.services.get(service).is_some_and(|it| it.is_plain_tcp);
+            let kind = binding.kind.unwrap_or(if is_plain_tcp { "nlb" } else { "alb" });
+            let has_ip_targets = binding.has_ip_targets.unwrap_or(true);
+            let text = format!(
+                "no file describes its load balancer: assumed to be an {}{}, with the controller's health checks and \
+                deregistration delay. Correct that with --set load_balancers.{name}.KEY=VALUE",
+                kind.to_uppercase(),
+                if binding.has_ip_targets.is_none() { " with ip targets" } else { "" },
+            );
+            paths.notes.caveat("TargetGroupBinding", line, &text);
+            let (about, name, keys) = (&about("TargetGroupBinding", namespace, name), name.clone(), Keys::default());
+            self.add(TargetGroup { owner, origin, about, line, name, service, kind, has_ip_targets, keys }, paths);
+        }
+    }
+}

@@ -1,0 +1,237 @@
+//! The Gateway API: classes, Gateways and routes, and which controller serves each.
+
+use super::super::{Name, reference};
+use super::paths::{Backend, Paths, Proxy, Rule};
+use super::settings::{HOUR, Keys, RETRIES_MAX, Settings, annotations};
+use super::{Cluster, Controllers, Host, other_proxies};
+use crate::import::workloads::part::Part;
+use crate::import::workloads::remarks::about;
+use crate::import::workloads::selectors::Labels;
+use crate::scenario::tree::Line;
+use sim_kernel::SimDuration;
+use std::collections::BTreeMap;
+
+/// The label by which implementations mark the pods that they create for a Gateway.
+pub(super) const GATEWAY_LABEL: &str = "gateway.networking.k8s.io/gateway-name";
+const ISTIO: &str = "istio.io/gateway-controller";
+
+#[derive(Debug, Default)]
+pub(super) struct Objects {
+    classes: BTreeMap<String, GatewayClass>,
+    pub gateways: BTreeMap<Name, Gateway>,
+    routes: BTreeMap<(Name, String), Route>,
+}
+
+#[derive(Debug)]
+struct GatewayClass {
+    controller: String,
+    parameters: Option<(Name, Line)>,
+}
+
+#[derive(Debug)]
+pub(super) struct Gateway {
+    pub name: Name,
+    pub line: Line,
+    pub class: String,
+    pub parameters: Option<(Name, Line)>,
+    /// The annotations for the objects that are created for it.
+    pub annotations: Settings,
+    /// The host name in `addresses`, by which Istio finds a Service that was deployed by hand.
+    pub address: Option<String>,
+    admits_other_namespaces: bool,
+}
+
+#[derive(Debug)]
+pub(super) struct Route {
+    pub kind: String,
+    pub name: Name,
+    pub line: Line,
+    gateways: Vec<Name>,
+    /// The first parent of another kind, such as a Service in a mesh.
+    other_parent: Option<String>,
+    /// The backends of each rule, and its timeouts and retries.
+    pub rules: Vec<(Vec<Backend>, Keys)>,
+}
+
+impl Objects {
+    pub fn take(&mut self, kind: &str, name: Name, object: Part<'_>) {
+        match kind {
+            "GatewayClass" => {
+                let controller = object.text("spec.controllerName").unwrap_or_default().to_owned();
+                let parameters = object.at("spec.parametersRef").and_then(|it| referred(it, &name.0));
+                self.classes.insert(name.1, GatewayClass { controller, parameters });
+            }
+            "Gateway" => _ = self.gateways.insert(name.clone(), Gateway::read(name, object)),
+            _ => _ = self.routes.insert((name.clone(), kind.to_owned()), Route::read(kind, name, object)),
+        }
+    }
+
+    /// The name of a Gateway's controller. istiod creates its own class, so manifests rarely have that one.
+    fn controller<'a>(&'a self, gateway: &'a Gateway) -> &'a str {
+        match self.classes.get(&gateway.class) {
+            Some(class) => &class.controller,
+            None if gateway.class == "istio" => ISTIO,
+            None => &gateway.class,
+        }
+    }
+
+    pub fn is_of_istio(&self, gateway: &Gateway) -> bool {
+        self.controller(gateway) == ISTIO
+    }
+
+    pub fn add_paths(&self, controllers: &Controllers<'_>, cluster: &Cluster<'_>, paths: &mut Paths) {
+        for route in self.routes.values() {
+            if let Some(kind) = &route.other_parent {
+                paths.notes.leave_out(&format!("{} with a {kind} as its parent", route.kind), route.line);
+            }
+            for name in &route.gateways {
+                match self.gateways.get(name) {
+                    Some(gateway) => self.add_route(gateway, route, controllers, cluster, paths),
+                    None => {
+                        route.add_unknown(&format!("Gateway {}, which is in no file", reference(name)), cluster, paths)
+                    }
+                }
+            }
+        }
+    }
+
+    fn add_route(
+        &self,
+        gateway: &Gateway,
+        route: &Route,
+        controllers: &Controllers<'_>,
+        cluster: &Cluster<'_>,
+        paths: &mut Paths,
+    ) {
+        if route.name.0 != gateway.name.0 && !gateway.admits_other_namespaces {
+            let text = format!(
+                "the Gateway {} admits routes of its own namespace only (allowedRoutes); it is simulated all the same",
+                reference(&gateway.name)
+            );
+            paths.notes.warn(&route.about(), route.line, &text);
+        }
+        let controller = self.controller(gateway);
+        if let Some(kind) = ["alb", "nlb"].into_iter().find(|kind| controller == format!("gateway.k8s.aws/{kind}")) {
+            let of_class = self.classes.get(&gateway.class).and_then(|class| class.parameters.as_ref());
+            return controllers.aws.add_gateway_route(kind, of_class, gateway, route, paths);
+        }
+        let host = Host::largest(cluster.hosts().filter(|host| gateway.runs_in(*host, cluster)));
+        let proxy: Option<Proxy<'_>> = match host {
+            Some(host) if controller == ISTIO => Some(controllers.istio.gateway(host, &mut paths.notes)),
+            Some(host) => Some(other_proxies::generic(host, controller, &mut paths.notes)),
+            None => other_proxies::find(controller, cluster, &mut paths.notes),
+        };
+        let Some(proxy) = proxy else {
+            return route.add_unknown(&format!("Gateway class {}", gateway.class), cluster, paths);
+        };
+        for (backends, policy) in &route.rules {
+            let (backends, policy) = (backends.clone(), policy.clone());
+            paths.add_rule(cluster, &proxy, Rule { name: route.name.clone(), line: route.line, backends, policy });
+        }
+    }
+}
+
+/// The object that a reference names.
+fn referred(reference: Part<'_>, namespace: &str) -> Option<(Name, Line)> {
+    let namespace = reference.text("namespace").unwrap_or(namespace);
+    Some(((namespace.to_owned(), reference.text("name")?.to_owned()), reference.line()))
+}
+
+impl Gateway {
+    fn read(name: Name, object: Part<'_>) -> Gateway {
+        let from = |listener: Part<'_>| listener.one_of("allowedRoutes.namespaces.from", &["All", "Selector", "Same"]);
+        let admitted: Vec<&str> = object.items("spec.listeners").filter_map(from).collect();
+        let is_host = |address: &Part<'_>| address.text("type") == Some("Hostname");
+        let address = object.items("spec.addresses").find(is_host).and_then(|address| address.text("value"));
+        // Istio copies the Gateway's own annotations only if `infrastructure` has none.
+        let annotations = match object.at("spec.infrastructure.annotations") {
+            Some(given) => given.texts("").into_iter().map(|(key, value)| (key, (value, given.line()))).collect(),
+            None => annotations(object, ""),
+        };
+        Gateway {
+            line: object.line(),
+            class: object.text("spec.gatewayClassName").unwrap_or_default().to_owned(),
+            parameters: object.at("spec.infrastructure.parametersRef").and_then(|it| referred(it, &name.0)),
+            annotations,
+            address: address.map(str::to_owned),
+            admits_other_namespaces: admitted.iter().any(|from| *from != "Same"),
+            name,
+        }
+    }
+
+    pub fn about(&self) -> String {
+        about("Gateway", &self.name.0, &self.name.1)
+    }
+
+    /// Whether pods with these labels were created for it.
+    pub fn owns(&self, namespace: &str, labels: &Labels) -> bool {
+        let has = |label: &str, value: &String| labels.get(label) == Some(value);
+        let (own_namespace, name) = &self.name;
+        namespace == own_namespace && (has(GATEWAY_LABEL, name) || has("istio.io/gateway-name", name))
+            || has("gateway.envoyproxy.io/owning-gateway-name", name)
+                && has("gateway.envoyproxy.io/owning-gateway-namespace", own_namespace)
+    }
+
+    fn runs_in(&self, host: Host<'_>, cluster: &Cluster<'_>) -> bool {
+        let service = self.address.as_ref().map(|address| super::istio::service_of(address, &self.name.0));
+        self.owns(&host.key.namespace, &host.workload.pod.labels)
+            || service.flatten().is_some_and(|it| cluster.behind(&it).iter().any(|home| home.index == host.index))
+    }
+}
+
+impl Route {
+    fn read(kind: &str, name: Name, object: Part<'_>) -> Route {
+        let (mut gateways, mut other_parent) = (Vec::new(), None);
+        for parent in object.items("spec.parentRefs") {
+            match parent.text("kind").unwrap_or("Gateway") {
+                "Gateway" => gateways.extend(referred(parent, &name.0).map(|(name, _)| name)),
+                other => other_parent = other_parent.or(Some(crate::yaml::shortened(other))),
+            }
+        }
+        // A route may name one Gateway once for each listener.
+        gateways.sort();
+        gateways.dedup();
+        let backend = |reference: Part<'_>| {
+            let (service, _) = referred(reference, &name.0)?;
+            let backend = Backend::new(service, reference.count("weight").unwrap_or(1));
+            (reference.text("kind").unwrap_or("Service") == "Service" && backend.weight > 0).then_some(backend)
+        };
+        let mut rules: Vec<Part<'_>> = object.items("spec.rules").collect();
+        // Most requests have no special header.
+        rules.sort_by_key(|rule| rule.items("matches").any(|each| each.get("headers").is_some()));
+        let rule = |rule: Part<'_>| (rule.items("backendRefs").filter_map(backend).collect(), policy(rule));
+        let rules = rules.into_iter().map(rule).collect();
+        Route { kind: kind.to_owned(), line: object.line(), gateways, other_parent, rules, name }
+    }
+
+    pub fn about(&self) -> String {
+        about(&self.kind, &self.name.0, &self.name.1)
+    }
+
+    fn add_unknown(&self, entry: &str, cluster: &Cluster<'_>, paths: &mut Paths) {
+        for backend in self.rules.iter().flat_map(|(backends, _)| backends) {
+            paths.add_unknown(cluster, &backend.service, entry, self.line);
+        }
+    }
+}
+
+/// The `timeouts` and `retry` of a rule.
+fn policy(rule: Part<'_>) -> Keys {
+    let mut keys = Keys::default();
+    keys.copy_time("timeout", rule, "timeouts.request", SimDuration::ZERO..=HOUR);
+    keys.copy_time("try_timeout", rule, "timeouts.backendRequest", SimDuration::ZERO..=HOUR);
+    let Some(retry) = rule.get("retry") else { return keys };
+    keys.copy_time("backoff", retry, "backoff", SimDuration::ZERO..=HOUR);
+    let codes = retry.items("codes").filter_map(|code| match code.count("")? {
+        500 => Some("500"),
+        502 => Some("502"),
+        504 => Some("504"),
+        503 => Some("503"),
+        _ => None,
+    });
+    keys.retry_on(retry.line(), codes.chain(["connect-failure"]));
+    if let Some(attempts) = retry.count("attempts") {
+        keys.count("retries", retry.line(), attempts.min(RETRIES_MAX));
+    }
+    keys
+}

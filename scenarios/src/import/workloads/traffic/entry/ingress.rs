@@ -1,0 +1,200 @@
+//! Ingresses and their classes: which controller serves each.
+
+use super::super::Name;
+use super::paths::{Backend, Paths, Proxy, Rule};
+use super::settings::{Keys, Settings, annotations, embedded_document, with_prefix};
+use super::{Cluster, Controllers, aws, other_proxies};
+use crate::import::workloads::part::Part;
+use crate::import::workloads::remarks::about;
+use crate::scenario::tree::Line;
+use std::collections::BTreeMap;
+
+const CLASS_ANNOTATION: &str = "kubernetes.io/ingress.class";
+
+#[derive(Debug, Default)]
+pub(super) struct Objects {
+    ingresses: BTreeMap<Name, Ingress>,
+    pub classes: BTreeMap<String, IngressClass>,
+}
+
+#[derive(Debug)]
+pub(super) struct IngressClass {
+    pub controller: String,
+    /// The name of its IngressClassParams.
+    pub parameters: Option<(String, Line)>,
+    is_default: bool,
+}
+
+#[derive(Debug)]
+pub(super) struct Ingress {
+    pub name: Name,
+    pub line: Line,
+    /// All of them, by their whole names.
+    pub annotations: Settings,
+    class_name: Option<String>,
+    /// Finalizers show which controller has reconciled it.
+    pub finalizers: Vec<String>,
+    pub paths: Vec<IngressPath>,
+}
+
+/// A path of a host, or the default backend.
+#[derive(Debug)]
+pub(super) struct IngressPath {
+    pub host: String,
+    pub path: String,
+    pub service: Name,
+}
+
+/// The class of an Ingress.
+#[derive(Clone, Copy)]
+pub(super) struct ClassOf<'a> {
+    /// The value of the older annotation.
+    pub annotated: Option<&'a str>,
+    /// `ingressClassName`, or else the default class.
+    pub name: Option<&'a str>,
+    pub object: Option<&'a IngressClass>,
+}
+
+impl Objects {
+    pub fn take(&mut self, kind: &str, name: Name, object: Part<'_>) {
+        if kind == "Ingress" {
+            self.ingresses.insert(name.clone(), Ingress::read(name, object));
+            return;
+        }
+        let parameters = object.at("spec.parameters").filter(|it| it.text("kind") == Some("IngressClassParams"));
+        let default = annotations(object, "ingressclass.kubernetes.io/").remove("is-default-class");
+        let class = IngressClass {
+            controller: object.text("spec.controller").unwrap_or_default().to_owned(),
+            parameters: parameters.and_then(|it| Some((it.text("name")?.to_owned(), it.line()))),
+            is_default: default.is_some_and(|(value, _)| value == "true"),
+        };
+        self.classes.insert(name.1, class);
+    }
+
+    /// Follows the API server's `DefaultIngressClass` admission plugin.
+    fn class_of<'a>(&'a self, ingress: &'a Ingress) -> ClassOf<'a> {
+        let annotated = ingress.annotations.get(CLASS_ANNOTATION).map(|(value, _)| value.as_str());
+        let default = || self.classes.iter().find(|(_, class)| class.is_default && annotated.is_none());
+        let name = ingress.class_name.as_deref().or_else(|| default().map(|(name, _)| name.as_str()));
+        ClassOf { annotated, name, object: name.and_then(|name| self.classes.get(name)) }
+    }
+
+    pub fn add_paths(&self, controllers: &Controllers<'_>, cluster: &Cluster<'_>, paths: &mut Paths) {
+        let mut of_nginx: Vec<Vec<&Ingress>> = vec![Vec::new(); controllers.nginx.len()];
+        for ingress in self.ingresses.values() {
+            let class = self.class_of(ingress);
+            let mut nginx = controllers.nginx.iter().zip(&mut of_nginx).filter(|(it, _)| it.serves(ingress, class));
+            let owner = controllers.aws.owner_of_ingress(ingress, class);
+            if let Some((_, served)) = nginx.next() {
+                served.push(ingress);
+                nginx.for_each(|(_, served)| served.push(ingress));
+                if let Some(owner) = owner {
+                    controllers.aws.add_ingress(owner, ingress, class, paths);
+                }
+            } else if let Some(owner) = owner.or_else(|| self.guess_alb(controllers, ingress, class, paths)) {
+                controllers.aws.add_ingress(owner, ingress, class, paths);
+            } else {
+                self.add_other(controllers, cluster, ingress, class, paths);
+            }
+        }
+        for (controller, ingresses) in controllers.nginx.iter().zip(of_nginx) {
+            controller.add_ingresses(&ingresses, cluster, paths);
+        }
+    }
+
+    /// Without its IngressClass in the files, the name of a class and the annotations still point to an ALB.
+    fn guess_alb(
+        &self,
+        controllers: &Controllers<'_>,
+        ingress: &Ingress,
+        class: ClassOf<'_>,
+        paths: &mut Paths,
+    ) -> Option<aws::Owner> {
+        let name = class.annotated.or(class.name);
+        let is_annotated = ingress.annotations.keys().any(|key| key.starts_with(aws::ALB));
+        let names_another = name.is_some_and(other_proxies::names_a_proxy);
+        let is_likely = name.is_some_and(|name| name.contains("alb")) || is_annotated;
+        if !is_likely || names_another || class.object.is_some() {
+            return None;
+        }
+        let text = "no file has its IngressClass: assumed to be that of an ALB";
+        paths.notes.assume(&ingress.about(), ingress.line, text);
+        Some(controllers.aws.likely_owner())
+    }
+
+    fn add_other(
+        &self,
+        controllers: &Controllers<'_>,
+        cluster: &Cluster<'_>,
+        ingress: &Ingress,
+        class: ClassOf<'_>,
+        paths: &mut Paths,
+    ) {
+        let name = class.name.or(class.annotated);
+        let object = class.object.or_else(|| self.classes.get(name?));
+        let clue = object.map(|class| class.controller.as_str()).or(name).unwrap_or_default();
+        let proxy: Option<Proxy<'_>> = if clue.starts_with("istio") {
+            controllers.istio.ingress_gateway(&mut paths.notes)
+        } else {
+            other_proxies::find(clue, cluster, &mut paths.notes)
+        };
+        let entry = name.map_or("an Ingress without a class".to_owned(), |name| format!("Ingress class {name}"));
+        for path in &ingress.paths {
+            match &proxy {
+                Some(proxy) => paths.add_rule(cluster, proxy, ingress.rule(path, Keys::default())),
+                None => paths.add_unknown(cluster, &path.service, &entry, ingress.line),
+            }
+        }
+    }
+}
+
+impl Ingress {
+    fn read(name: Name, object: Part<'_>) -> Ingress {
+        let mut paths = Vec::new();
+        let mut add = |host: Option<&str>, path: Option<&str>, backend: Option<Part<'_>>| {
+            let service = backend.and_then(|backend| backend.text("service.name").or(backend.text("serviceName")));
+            paths.extend(service.map(|service| IngressPath {
+                host: host.unwrap_or_default().to_owned(),
+                path: path.unwrap_or("/").to_owned(),
+                service: (name.0.clone(), service.to_owned()),
+            }));
+        };
+        for rule in object.items("spec.rules") {
+            rule.items("http.paths").for_each(|path| add(rule.text("host"), path.text("path"), path.get("backend")));
+        }
+        add(None, None, object.at("spec.defaultBackend").or(object.at("spec.backend")));
+        Ingress {
+            line: object.line(),
+            annotations: annotations(object, ""),
+            class_name: object.text("spec.ingressClassName").filter(|name| !name.is_empty()).map(str::to_owned),
+            finalizers: aws::finalizers(object),
+            paths,
+            name,
+        }
+    }
+
+    pub fn about(&self) -> String {
+        about("Ingress", &self.name.0, &self.name.1)
+    }
+
+    /// The rule that sends all requests of a path to its Service.
+    pub fn rule(&self, path: &IngressPath, policy: Keys) -> Rule {
+        let backends = vec![Backend::new(path.service.clone(), 1)];
+        Rule { name: path.service.clone(), line: self.line, backends, policy }
+    }
+
+    /// The Services to which an ALB forwards a path, if its backend names an `actions.` annotation. A redirect has none.
+    pub fn action_targets(&self, path: &IngressPath) -> Option<Vec<Name>> {
+        let (text, line) = with_prefix(&self.annotations, aws::ALB).remove(&format!("actions.{}", path.service.1))?;
+        let Some(document) = embedded_document(&text, line) else { return Some(Vec::new()) };
+        // Go decodes the keys of JSON in any case, and the first version of the controller capitalised them.
+        fn field<'a>(part: Part<'a>, name: &str) -> Option<Part<'a>> {
+            part.entries().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
+        }
+        let forward = field(Part::new(line.file, &document), "forwardConfig");
+        let groups = forward.and_then(|it| field(it, "targetGroups")).into_iter().flat_map(|list| list.items(""));
+        let in_use = groups.filter(|group| field(*group, "weight").and_then(|weight| weight.count("")) != Some(0));
+        let names = in_use.filter_map(|group| field(group, "serviceName")?.text(""));
+        Some(names.map(|name| (self.name.0.clone(), name.to_owned())).collect())
+    }
+}

@@ -1,0 +1,212 @@
+//! Istio: its gateways and their routes, its sidecars, and the policies of Services in the mesh.
+//!
+//! Source: istio/istio, pilot/pkg/networking/core; istio/api.
+
+mod config;
+mod deployment;
+mod objects;
+mod policy;
+
+use super::super::{Name, reference, unique};
+use super::notes::Notes;
+use super::paths::{Backend, Paths, Proxy, Rule, backend_tables, named};
+use super::settings::Keys;
+use super::{Cluster, Host};
+use crate::import::table::Table;
+use crate::import::workloads::containers::Role;
+use crate::import::workloads::selectors::{Labels, Selector};
+use crate::scenario::tree::Item;
+use config::ControlPlanes;
+pub(super) use deployment::generated_objects;
+use objects::{Destination, DestinationRule, HttpRule, VirtualService};
+pub(super) use objects::{Objects, service_of};
+use std::collections::BTreeSet;
+
+const SIDECAR: &str = "istio-proxy";
+
+pub(super) struct Mesh<'a> {
+    objects: &'a Objects,
+    cluster: &'a Cluster<'a>,
+    control_planes: ControlPlanes<'a>,
+}
+
+impl<'a> Mesh<'a> {
+    pub fn find(objects: &'a Objects, cluster: &'a Cluster<'a>, notes: &mut Notes) -> Mesh<'a> {
+        Mesh { objects, cluster, control_planes: ControlPlanes::find(cluster, notes) }
+    }
+
+    /// A workload as a gateway.
+    pub fn gateway<'h>(&self, host: Host<'h>, notes: &mut Notes) -> Proxy<'h> {
+        let mut keys = self.control_planes.proxy_keys(host, notes);
+        keys.text("preset", host.line(), "istio-gateway");
+        Proxy { host, title: "an Istio gateway", keys }
+    }
+
+    /// The gateway that serves Ingresses of Istio's class.
+    pub fn ingress_gateway(&self, notes: &mut Notes) -> Option<Proxy<'a>> {
+        let selector = Labels::from([("istio".to_owned(), "ingressgateway".to_owned())]);
+        Some(self.gateway(Host::largest(self.selected(&selector))?, notes))
+    }
+
+    /// The workloads that a Gateway selects, in any namespace.
+    fn selected(&self, selector: &Labels) -> impl Iterator<Item = Host<'a>> + use<'a> {
+        let (is_empty, selector) = (selector.is_empty(), Selector::of_labels(selector.clone()));
+        self.cluster.hosts().filter(move |host| !is_empty && selector.selects(&host.workload.pod.labels))
+    }
+
+    pub fn add_paths(&self, paths: &mut Paths) {
+        for service in self.objects.virtual_services.values() {
+            for gateway in &service.gateways {
+                self.add_gateway_routes(gateway, service, paths);
+            }
+        }
+        self.add_sidecars(paths);
+        let is_gateway = |table: &Table| Item::from(table.clone()).text("preset") == Some("istio-gateway");
+        if !paths.sidecars.is_empty() || paths.proxies.values().any(is_gateway) {
+            self.cluster.served.keys().for_each(|service| self.add_mesh_policy(service, paths));
+        }
+    }
+
+    fn add_gateway_routes(&self, name: &Name, service: &VirtualService, paths: &mut Paths) {
+        let selector = self.objects.gateways.get(name);
+        let hosts: Vec<Host<'_>> = selector.into_iter().flat_map(|selector| self.selected(selector)).collect();
+        for rule in &service.rules {
+            let backends = self.backends(rule, &mut paths.notes);
+            if hosts.is_empty() {
+                let missing = if selector.is_some() { "whose pods are" } else { "which is" };
+                let entry = format!("the Istio Gateway {}, {missing} in no file", reference(name));
+                backends.iter().for_each(|it| paths.add_unknown(self.cluster, &it.service, &entry, rule.line));
+            }
+            for host in &hosts {
+                let proxy = self.gateway(*host, &mut paths.notes);
+                let (backends, policy) = (backends.clone(), rule.policy.clone());
+                paths.add_rule(
+                    self.cluster,
+                    &proxy,
+                    Rule { name: service.name.clone(), line: rule.line, backends, policy },
+                );
+            }
+        }
+    }
+
+    fn backends(&self, rule: &HttpRule, notes: &mut Notes) -> Vec<Backend> {
+        let mut backends = Vec::new();
+        for destination in rule.destinations.iter().filter(|destination| destination.weight > 0) {
+            let whole = Backend::new(destination.service.clone(), destination.weight);
+            let Some(members) = self.subset(destination, rule, notes) else {
+                backends.push(whole);
+                continue;
+            };
+            // A subset over several workloads spreads its requests over their pods.
+            let replicas = |host: &Host<'_>| host.workload.replicas.unwrap_or(1).max(1);
+            let total = members.iter().map(replicas).fold(0, u64::saturating_add);
+            backends.extend(members.iter().map(|host| Backend {
+                workload: Some(host.name()),
+                weight: (whole.weight.saturating_mul(replicas(host)) / total).max(1),
+                ..whole.clone()
+            }));
+        }
+        backends
+    }
+
+    /// The workloads of a destination's subset; `None` if it means the whole Service.
+    fn subset(&self, destination: &Destination, rule: &HttpRule, notes: &mut Notes) -> Option<Vec<Host<'a>>> {
+        let (name, behind) = (destination.subset.as_ref()?, self.cluster.behind(&destination.service));
+        let labels = self.destination_rule(&destination.service).and_then(|rule| rule.subsets.get(name));
+        let selector = labels.map(|labels| Selector::of_labels(labels.clone()));
+        let is_member = |host: &Host<'_>| selector.as_ref().is_some_and(|it| it.selects(&host.workload.pod.labels));
+        let members: Vec<Host<'a>> =
+            behind.iter().map(|home| self.cluster.host(home.index)).filter(is_member).collect();
+        if members.is_empty() && !behind.is_empty() {
+            let text = format!(
+                "no DestinationRule gives the subset {name} of {} any pod, so Istio would answer 503; the whole Service is simulated",
+                reference(&destination.service)
+            );
+            notes.warn("VirtualService", rule.line, &text);
+        }
+        (!members.is_empty() && members.len() < behind.len()).then_some(members)
+    }
+
+    /// Follows `PushContext.destinationRule`: the Service's namespace, then the root namespace; in each, the most specific host.
+    /// A rule elsewhere holds for the callers in its namespace, and is taken for all.
+    fn destination_rule(&self, service: &Name) -> Option<&'a DestinationRule> {
+        let matching = self.objects.destination_rules.iter().filter(|(_, rule)| rule.host.matches(service));
+        let best = matching.max_by_key(|((namespace, _), rule)| {
+            (*namespace == service.0, self.control_planes.is_root(namespace), rule.host.specificity())
+        });
+        best.map(|(_, rule)| rule)
+    }
+
+    /// Sets `sidecar` of the workloads that have or get Istio's proxy. Those with the same settings share an entry of `proxies`.
+    fn add_sidecars(&self, paths: &mut Paths) {
+        let mut taken: BTreeSet<Name> = paths.proxies.keys().cloned().collect();
+        let mut shared: Vec<(Name, Table)> = Vec::new();
+        for host in self.cluster.hosts().filter(|host| host.home.is_some()) {
+            let containers = &host.workload.pod.containers;
+            self.note_other_meshes(host, &mut paths.notes);
+            let Some(sidecar) = containers.running().find(|container| container.name == SIDECAR) else { continue };
+            // A gateway runs the same container, often as its only one.
+            if containers.running().count() == 1 || paths.proxies.contains_key(&host.name()) {
+                continue;
+            }
+            let is_observed =
+                sidecar.role == Role::NativeSidecar || !sidecar.image.is_empty() && sidecar.image != "auto";
+            let is_native = match is_observed {
+                true => sidecar.role == Role::NativeSidecar,
+                false => self.control_planes.injects_native(host, &mut paths.notes),
+            };
+            let mut keys = self.control_planes.proxy_keys(host, &mut paths.notes);
+            keys.text("preset", host.line(), "istio-sidecar");
+            keys.flag("native", host.line(), is_native);
+            let table = keys.to_table(host.line());
+            let known = shared.iter().find(|(_, known)| known.says_the_same(&table)).map(|(name, _)| name.clone());
+            let name = known.unwrap_or_else(|| {
+                let name = (host.key.namespace.clone(), unique(SIDECAR, &host.key.namespace, &mut taken));
+                shared.push((name.clone(), table));
+                name
+            });
+            paths.sidecars.insert(host.index, reference(&name));
+        }
+        paths.proxies.extend(shared.into_iter().map(|(name, table)| (name.clone(), named(&name, table))));
+    }
+
+    fn note_other_meshes(&self, host: Host<'_>, notes: &mut Notes) {
+        const MODE: &str = "istio.io/dataplane-mode";
+        let containers = &host.workload.pod.containers;
+        let mode = host.label(MODE).or(self.cluster.namespace_label(&host.key.namespace, MODE));
+        if mode == Some("ambient") && !containers.has(SIDECAR) {
+            notes.leave_out("Istio's ambient mode", host.line());
+        }
+        if containers.has("linkerd-proxy") {
+            notes.leave_out("Linkerd's proxy", host.line());
+        }
+    }
+
+    fn add_mesh_policy(&self, service: &Name, paths: &mut Paths) {
+        let object = &self.cluster.traffic.services[service];
+        let rule = self.destination_rule(service);
+        let mut keys: Keys = self.control_planes.destination_keys(rule.map(|rule| &rule.policy));
+        let mut line = rule.map_or(object.line, |rule| rule.line);
+        let mut backends = Vec::new();
+        let of_mesh =
+            self.objects.virtual_services.values().find(|it| it.mesh_hosts.iter().any(|host| host.matches(service)));
+        if let Some((virtual_service, first)) = of_mesh.and_then(|it| Some((it, it.rules.first()?))) {
+            line = first.line;
+            keys.extend(&first.policy);
+            backends = self.backends(first, &mut paths.notes);
+            backends.retain(|backend| paths.is_served(self.cluster, &backend.service, line));
+            if virtual_service.rules.len() > 1 {
+                let text = "has several rules; all calls in the mesh are assumed to follow its least specific one";
+                paths.notes.assume(&virtual_service.about(), line, text);
+            }
+        }
+        if matches!(&backends[..], [only] if only.service == *service && only.workload.is_none()) {
+            backends.clear();
+        }
+        if !keys.is_empty() || !backends.is_empty() {
+            let mut table = named(service, keys.to_table(line));
+            table.tables("backends", line, backend_tables(&backends, line));
+            paths.mesh_policies.push(table);
+        }
+    }
+}

@@ -1,0 +1,54 @@
+//! The Deployment and the Service that istiod creates for a Gateway of the Gateway API.
+//!
+//! Source: istio/istio, manifests/charts/istio-control/istio-discovery/files/kube-gateway.yaml.
+
+use super::super::gateway_api::{GATEWAY_LABEL, Gateway, Objects};
+use super::super::notes::Notes;
+use super::super::settings::embedded_document;
+use crate::import::Told;
+use crate::import::workloads::owners::Owners;
+use crate::yaml::Node;
+use serde_json::{Map, Value, json};
+
+/// The objects for the Gateways whose pods are in no file, each with the file of its Gateway.
+pub(in super::super) fn generated_objects(objects: &Objects, owners: &Owners, told: &mut Told) -> Vec<(u32, Node)> {
+    let (mut generated, mut notes) = (Vec::new(), Notes::default());
+    // With an address, a Gateway refers to a Service that was deployed by hand.
+    for gateway in objects.gateways.values().filter(|it| objects.is_of_istio(it) && it.address.is_none()) {
+        if owners.workloads.iter().any(|(key, workload)| gateway.owns(&key.namespace, &workload.pod.labels)) {
+            continue;
+        }
+        let text = "istiod creates its Deployment and Service, which are in no file: assumed to have 1 replica with 100m and 128Mi";
+        notes.assume(&gateway.about(), gateway.line, text);
+        if let Some((_, line)) = gateway.parameters {
+            notes.leave_out("Gateway.spec.infrastructure.parametersRef", line);
+        }
+        let nodes = manifests(gateway).map(|object| embedded_document(&object.to_string(), gateway.line));
+        generated.extend(nodes.into_iter().flatten().map(|node| (gateway.line.file, node)));
+    }
+    notes.report(told);
+    generated
+}
+
+fn manifests(gateway: &Gateway) -> [Value; 2] {
+    let (namespace, name) = &gateway.name;
+    let setting = |key: &str| gateway.annotations.get(key).map(|(value, _)| value.clone());
+    let annotations: Map<String, Value> =
+        gateway.annotations.iter().map(|(key, (value, _))| (key.clone(), value.as_str().into())).collect();
+    let own_name = setting("gateway.istio.io/name-override").unwrap_or_else(|| format!("{name}-{}", gateway.class));
+    let metadata = json!({"name": own_name, "namespace": namespace, "annotations": annotations});
+    let container = json!({
+        "name": "istio-proxy",
+        "image": "auto",
+        "resources": {"requests": {"cpu": "100m", "memory": "128Mi"}, "limits": {"cpu": "2", "memory": "1Gi"}},
+    });
+    let template = json!({
+        "metadata": {"labels": {GATEWAY_LABEL: name}, "annotations": annotations},
+        "spec": {"containers": [container]},
+    });
+    let kind = setting("networking.istio.io/service-type").unwrap_or_else(|| "LoadBalancer".to_owned());
+    [
+        json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata, "spec": {"template": template}}),
+        json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": {"type": kind, "selector": {GATEWAY_LABEL: name}}}),
+    ]
+}

@@ -1,0 +1,167 @@
+//! Reads Istio's Gateways, VirtualServices and DestinationRules.
+
+use super::super::settings::Keys;
+use super::Name;
+use super::policy::{TrafficPolicy, request_policy};
+use crate::import::workloads::part::Part;
+use crate::import::workloads::remarks::about;
+use crate::import::workloads::selectors::Labels;
+use crate::scenario::tree::Line;
+use std::collections::BTreeMap;
+
+#[derive(Debug, Default)]
+pub(in super::super) struct Objects {
+    /// The selector of each Gateway.
+    pub(super) gateways: BTreeMap<Name, Labels>,
+    pub(super) virtual_services: BTreeMap<Name, VirtualService>,
+    pub(super) destination_rules: BTreeMap<Name, DestinationRule>,
+}
+
+#[derive(Debug)]
+pub(super) struct VirtualService {
+    pub name: Name,
+    pub gateways: Vec<Name>,
+    /// Its hosts, if it applies to sidecars.
+    pub mesh_hosts: Vec<HostPattern>,
+    /// The least specific first, since most requests are assumed to follow that one.
+    pub rules: Vec<HttpRule>,
+}
+
+/// A rule of `http`, `tcp` or `tls`.
+#[derive(Debug)]
+pub(super) struct HttpRule {
+    pub line: Line,
+    pub destinations: Vec<Destination>,
+    pub policy: Keys,
+}
+
+#[derive(Debug)]
+pub(super) struct Destination {
+    pub service: Name,
+    pub subset: Option<String>,
+    pub weight: u64,
+}
+
+#[derive(Debug)]
+pub(super) struct DestinationRule {
+    pub line: Line,
+    pub host: HostPattern,
+    pub policy: TrafficPolicy,
+    pub subsets: BTreeMap<String, Labels>,
+}
+
+/// A fully qualified host name, or the suffix after a `*`.
+#[derive(Debug)]
+pub(super) enum HostPattern {
+    Exact(Option<Name>),
+    Suffix(String),
+}
+
+impl HostPattern {
+    fn new(host: &str, namespace: &str) -> HostPattern {
+        match host.strip_prefix('*') {
+            Some(suffix) => HostPattern::Suffix(suffix.to_owned()),
+            None => HostPattern::Exact(service_of(host, namespace)),
+        }
+    }
+
+    pub fn matches(&self, service: &Name) -> bool {
+        match self {
+            HostPattern::Exact(name) => name.as_ref() == Some(service),
+            HostPattern::Suffix(suffix) => format!("{}.{}.svc.cluster.local", service.1, service.0).ends_with(suffix),
+        }
+    }
+
+    pub fn specificity(&self) -> usize {
+        match self {
+            HostPattern::Exact(_) => usize::MAX,
+            HostPattern::Suffix(suffix) => suffix.len(),
+        }
+    }
+}
+
+/// The Service of `cart` or `cart.shop.svc.cluster.local`. As in `ResolveShortnameToFQDN`, only a name without a dot is short.
+pub(in super::super) fn service_of(host: &str, namespace: &str) -> Option<Name> {
+    match host.split('.').collect::<Vec<_>>()[..] {
+        [name] => Some((namespace.to_owned(), name.to_owned())),
+        [name, namespace, "svc", _, ..] => Some((namespace.to_owned(), name.to_owned())),
+        _ => None,
+    }
+}
+
+impl Objects {
+    pub fn take(&mut self, kind: &str, name: Name, object: Part<'_>) {
+        match kind {
+            "Gateway" => _ = self.gateways.insert(name, object.texts("spec.selector")),
+            "VirtualService" => _ = self.virtual_services.insert(name.clone(), VirtualService::read(name, object)),
+            _ => {
+                let subset = |subset: Part<'_>| Some((subset.text("name")?.to_owned(), subset.texts("labels")));
+                let rule = DestinationRule {
+                    line: object.line(),
+                    host: HostPattern::new(object.text("spec.host").unwrap_or_default(), &name.0),
+                    policy: object.at("spec.trafficPolicy").map(TrafficPolicy::read).unwrap_or_default(),
+                    subsets: object.items("spec.subsets").filter_map(subset).collect(),
+                };
+                self.destination_rules.insert(name, rule);
+            }
+        }
+    }
+}
+
+impl VirtualService {
+    fn read(name: Name, object: Part<'_>) -> VirtualService {
+        let texts = |path: &str| -> Vec<&str> { object.items(path).filter_map(|item| item.text("")).collect() };
+        let (namespace, gateways) = (name.0.as_str(), texts("spec.gateways"));
+        let is_for_mesh = gateways.is_empty() || gateways.contains(&"mesh");
+        let hosts = if is_for_mesh { texts("spec.hosts") } else { Vec::new() };
+        let mut rules: Vec<Part<'_>> = object.items("spec.http").collect();
+        // The first rule without conditions takes all remaining requests.
+        let catch_all = rules.iter().position(|rule| rule.items("match").next().is_none());
+        rules.iter().skip(catch_all.map_or(usize::MAX, |index| index + 1)).for_each(|unreached| unreached.skip());
+        rules.truncate(catch_all.map_or(usize::MAX, |index| index + 1));
+        rules.reverse();
+        rules.sort_by_key(|rule| rule.items("match").any(|each| each.get("headers").is_some()));
+        rules.extend(object.items("spec.tcp").chain(object.items("spec.tls")));
+        let rules = rules.into_iter().map(|rule| HttpRule::read(rule, namespace));
+        VirtualService {
+            gateways: gateways.iter().filter(|it| **it != "mesh").map(|it| gateway_name(it, namespace)).collect(),
+            mesh_hosts: hosts.into_iter().map(|host| HostPattern::new(host, namespace)).collect(),
+            rules: rules.filter(|rule| !rule.destinations.is_empty()).collect(),
+            name,
+        }
+    }
+
+    pub fn about(&self) -> String {
+        about("VirtualService", &self.name.0, &self.name.1)
+    }
+}
+
+/// Follows `resolveGatewayName`: `name`, `namespace/name`, or the older `name.namespace.svc.cluster.local`.
+fn gateway_name(reference: &str, own_namespace: &str) -> Name {
+    let mut labels = reference.split('.');
+    let (namespace, name) = match reference.split_once('/') {
+        Some((".", name)) => (own_namespace, name),
+        Some(both) => both,
+        None => {
+            let name = labels.next().unwrap_or(reference);
+            (labels.next().unwrap_or(own_namespace), name)
+        }
+    };
+    (namespace.to_owned(), name.to_owned())
+}
+
+impl HttpRule {
+    fn read(rule: Part<'_>, namespace: &str) -> HttpRule {
+        let is_alone = rule.items("route").count() == 1;
+        let destination = |route: Part<'_>| {
+            let (host, weight) = (route.text("destination.host")?, route.count("weight"));
+            let subset = route.text("destination.subset").filter(|name| !name.is_empty()).map(str::to_owned);
+            // A host outside the cluster is kept, to be reported as a backend without a workload.
+            let service = service_of(host, namespace).unwrap_or_else(|| (namespace.to_owned(), host.to_owned()));
+            // The only destination gets everything, whatever its weight.
+            Some(Destination { service, subset, weight: if is_alone { 100 } else { weight.unwrap_or(0) } })
+        };
+        let destinations = rule.items("route").filter_map(destination).collect();
+        HttpRule { line: rule.line(), destinations, policy: request_policy(rule) }
+    }
+}

@@ -1,0 +1,251 @@
+//! ingress-nginx: its flags, its ConfigMap and the annotations of its Ingresses.
+//!
+//! Source: kubernetes/ingress-nginx, pkg/flags/flags.go and internal/ingress.
+
+use super::ingress::{ClassOf, Ingress, IngressPath};
+use super::notes::Notes;
+use super::paths::{Backend, Paths, Proxy};
+use super::program::Software;
+use super::settings::{HOUR, Keys, RETRIES_MAX, Reader, Settings, with_prefix};
+use super::{Cluster, Host};
+use crate::import::workloads::remarks::about;
+use sim_eks::quantity::parse_duration;
+use sim_kernel::SimDuration;
+use std::collections::BTreeMap;
+
+/// The default of `--controller-class`.
+pub(super) const CONTROLLER: &str = "k8s.io/ingress-nginx";
+
+/// The controller takes any 32-bit integer.
+const NUMBER_MAX: u64 = i32::MAX as u64;
+
+/// How the names of settings begin that change what clients see, and that the model lacks.
+const NOT_MODELLED: [&str; 11] = [
+    "affinity",
+    "auth-url",
+    "enable-topology-aware-routing",
+    "global-auth-url",
+    "global-rate-limit",
+    "limit-connections",
+    "limit-rpm",
+    "limit-rps",
+    "mirror-target",
+    "upstream-hash-by",
+    "watch-namespace-selector",
+];
+
+/// One installation.
+pub(super) struct Controller<'a> {
+    proxy: Proxy<'a>,
+    flags: &'a Settings,
+    watches_classless: bool,
+    matches_class_name: bool,
+    /// The values of its ConfigMap that an annotation may replace.
+    defaults: Settings,
+}
+
+impl<'a> Controller<'a> {
+    pub fn find_all(cluster: &Cluster<'a>, notes: &mut Notes) -> Vec<Controller<'a>> {
+        cluster.running(Software::IngressNginx).map(|host| Controller::read(host, cluster, notes)).collect()
+    }
+
+    fn read(host: Host<'a>, cluster: &Cluster<'a>, notes: &mut Notes) -> Controller<'a> {
+        let (flags, title) = (&host.program().settings, host.key.about());
+        let mut keys = Keys::default();
+        keys.text("preset", host.line(), "ingress-nginx");
+        let (config, config_title) = config_map(host, cluster, notes);
+        let mut reader = Reader { settings: &config, about: &config_title, notes };
+        keys.extend(&policy(&mut reader));
+        keys.extend(&global_settings(&mut reader));
+        let mut reader = Reader { settings: flags, about: &title, notes };
+        // `NGINXController.Stop` sleeps that long before it tells nginx to quit.
+        if let Some((delay, line)) = reader.seconds("shutdown-grace-period", 0..=NUMBER_MAX) {
+            keys.time("shutdown_delay", line, delay.min(HOUR));
+        }
+        reader.leave_out("ingress-nginx", &NOT_MODELLED);
+        Controller {
+            watches_classless: reader.is_set("watch-ingress-without-class"),
+            matches_class_name: reader.is_set("ingress-class-by-name"),
+            proxy: Proxy { host, title: "ingress-nginx", keys },
+            flags,
+            defaults: config,
+        }
+    }
+
+    fn flag(&self, name: &str) -> Option<&'a str> {
+        self.flags.get(name).map(|(value, _)| value.as_str()).filter(|value| !value.is_empty())
+    }
+
+    /// Follows `k8sStore.GetIngressClass`. An IngressClass that is in no file is taken to be named as `--ingress-class` says.
+    pub fn serves(&self, ingress: &Ingress, class: ClassOf<'_>) -> bool {
+        let host = self.proxy.host;
+        if self.flag("watch-namespace").is_some_and(|name| own_namespace(name, host) != ingress.name.0) {
+            return false;
+        }
+        let own_class = self.flag("ingress-class").unwrap_or("nginx");
+        match (class.name, class.object, class.annotated) {
+            (Some(name), Some(object), _) => {
+                object.controller == self.flag("controller-class").unwrap_or(CONTROLLER)
+                    || self.matches_class_name && name == own_class
+            }
+            (Some(name), None, _) | (None, _, Some(name)) => name == own_class,
+            // Before 1.0, a controller of the default class took these too.
+            (None, _, None) => {
+                self.watches_classless || own_class == "nginx" && host.program().version.is_some_and(|it| it.0 == 0)
+            }
+        }
+    }
+
+    pub fn add_ingresses(&self, ingresses: &[&Ingress], cluster: &Cluster<'_>, paths: &mut Paths) {
+        let prefix = format!("{}/", self.flag("annotations-prefix").unwrap_or("nginx.ingress.kubernetes.io"));
+        let (mut primaries, mut canaries) = (Vec::new(), BTreeMap::new());
+        for ingress in ingresses {
+            let (settings, title) = (with_prefix(&ingress.annotations, &prefix), ingress.about());
+            let mut reader = Reader { settings: &settings, about: &title, notes: &mut paths.notes };
+            if reader.is_set("canary") {
+                let weights = canary_weights(&mut reader);
+                canaries.extend(ingress.paths.iter().map(|path| (location(path), (*ingress, path, weights))));
+            } else {
+                primaries.push((*ingress, self.route_policy(&mut reader)));
+            }
+        }
+        let mut unmatched = canaries.clone();
+        for (ingress, policy) in primaries {
+            for path in &ingress.paths {
+                let mut rule = ingress.rule(path, policy.clone());
+                // `mergeAlternativeBackends`: a canary shares the location, and the settings, of its primary Ingress.
+                if let Some((_, canary, (weight, total))) = canaries.get(&location(path)) {
+                    unmatched.remove(&location(path));
+                    rule.backends[0].weight = total - weight;
+                    rule.backends.push(Backend::new(canary.service.clone(), *weight));
+                }
+                paths.add_rule(cluster, &self.proxy, rule);
+            }
+        }
+        for (ingress, _, _) in unmatched.into_values() {
+            let text = "is a canary, but no other Ingress has its host and path, so it gets no requests";
+            paths.notes.warn(&ingress.about(), ingress.line, text);
+        }
+    }
+
+    /// The keys that an Ingress changes.
+    fn route_policy(&self, reader: &mut Reader<'_>) -> Keys {
+        let mut keys = policy(reader);
+        // The ConfigMap's `off` has become `retries = 0`, which conditions alone would not undo.
+        let was_off = self.defaults.get("proxy-next-upstream").is_some_and(|(value, _)| value == "off");
+        match (was_off, keys.line_of("retry_on"), keys.line_of("retries")) {
+            (true, Some(line), None) => {
+                let tries = self.defaults.get("proxy-next-upstream-tries").and_then(|(value, _)| value.parse().ok());
+                keys.count("retries", line, retries(tries.unwrap_or(3)));
+            }
+            (true, None, Some(line)) => keys.count("retries", line, 0),
+            _ => {}
+        }
+        keys
+    }
+}
+
+fn location(path: &IngressPath) -> (&str, &str) {
+    (&path.host, &path.path)
+}
+
+/// The chart writes a controller's own namespace as `$(POD_NAMESPACE)`.
+fn own_namespace<'n>(name: &'n str, host: Host<'n>) -> &'n str {
+    if name.starts_with("$(") { &host.key.namespace } else { name }
+}
+
+/// The values of the ConfigMap that `--configmap` names, and its title.
+fn config_map(host: Host<'_>, cluster: &Cluster<'_>, notes: &mut Notes) -> (Settings, String) {
+    let Some((flag, line)) = host.program().settings.get("configmap") else { return Default::default() };
+    let (namespace, name) = flag.split_once('/').unwrap_or((&host.key.namespace, flag));
+    let namespace = own_namespace(namespace, host);
+    let title = about("ConfigMap", namespace, name);
+    let data = cluster.traffic.config_maps.get(&(namespace.to_owned(), name.to_owned()));
+    if data.is_none() {
+        notes.caveat(&title, *line, "is in no file: ingress-nginx is assumed to have its default timeouts and retries");
+    }
+    (data.cloned().unwrap_or_default(), title)
+}
+
+/// nginx counts the first attempt too, and takes 0 for no limit.
+fn retries(tries: u64) -> u64 {
+    tries.checked_sub(1).unwrap_or(RETRIES_MAX).min(RETRIES_MAX)
+}
+
+/// The settings that both the ConfigMap and an annotation can give.
+fn policy(reader: &mut Reader<'_>) -> Keys {
+    let mut keys = Keys::default();
+    for (name, key) in [("proxy-connect-timeout", "connect_timeout"), ("proxy-read-timeout", "try_timeout")] {
+        if let Some((timeout, line)) = reader.seconds(name, 1..=NUMBER_MAX) {
+            keys.time(key, line, timeout.min(HOUR));
+        }
+    }
+    if let Some((tries, line)) = reader.number("proxy-next-upstream-tries", 0..=NUMBER_MAX) {
+        keys.count("retries", line, retries(tries));
+    }
+    let allowed = "error, timeout, invalid_header, http_500 and the like, non_idempotent, off";
+    if let Some((conditions, line)) = reader.parsed("proxy-next-upstream", allowed, retry_conditions) {
+        keys.retry_on(line, conditions);
+    }
+    if let Some((time, line)) = reader.seconds("proxy-next-upstream-timeout", 0..=NUMBER_MAX) {
+        keys.time("retry_within", line, time.min(HOUR));
+    }
+    if let Some((algorithm, line)) = reader.word("load-balance", &["round_robin", "ewma"]) {
+        keys.text("balancing", line, if algorithm == "ewma" { "least-request" } else { "round-robin" });
+        if algorithm == "ewma" {
+            reader.notes.assume(reader.about, line, "ewma is simulated as the less busy of two random pods");
+        }
+    }
+    if let Some((uses_service, line)) = reader.flag("service-upstream") {
+        keys.text("upstream", line, if uses_service { "cluster-ip" } else { "pods" });
+    }
+    reader.leave_out("ingress-nginx", &NOT_MODELLED);
+    keys
+}
+
+/// The `retry_on` of a `proxy_next_upstream` directive.
+fn retry_conditions(directive: &str) -> Option<Vec<&'static str>> {
+    let mut conditions = Vec::new();
+    for word in directive.split_whitespace() {
+        conditions.extend(match word {
+            "off" => return Some(Vec::new()),
+            "error" => &["connect-failure", "reset"][..],
+            "timeout" => &["timeout"],
+            "http_500" => &["500"],
+            "http_502" => &["502"],
+            "http_504" => &["504"],
+            "http_503" => &["503"],
+            // Simulated applications send none of these responses, and requests have no method.
+            "invalid_header" | "http_403" | "http_404" | "http_429" | "non_idempotent" => &[],
+            _ => return None,
+        });
+    }
+    Some(conditions)
+}
+
+/// The settings that only the ConfigMap can give.
+fn global_settings(reader: &mut Reader<'_>) -> Keys {
+    let mut keys = Keys::default();
+    if let Some((time, line)) = reader.seconds("upstream-keepalive-timeout", 0..=NUMBER_MAX) {
+        keys.time("keep_alive", line, time.min(SimDuration::from_secs(86_400)));
+    }
+    if let Some((0, line)) = reader.number("upstream-keepalive-connections", 0..=NUMBER_MAX) {
+        keys.time("keep_alive", line, SimDuration::ZERO);
+    }
+    let time = |text: &str| parse_duration(text).or_else(|_| parse_duration(&format!("{text}s"))).ok();
+    if let Some((time, line)) = reader.parsed("worker-shutdown-timeout", "a duration such as 240s", time) {
+        keys.time("drain_time", line, time.min(HOUR));
+    }
+    keys
+}
+
+/// A canary's weight and the total. Follows `route_to_alternative_balancer` in balancer.lua.
+fn canary_weights(reader: &mut Reader<'_>) -> (u64, u64) {
+    let total = reader.number("canary-weight-total", 0..=NUMBER_MAX).map_or(100, |(total, _)| total.max(100));
+    let weight = reader.number("canary-weight", 0..=NUMBER_MAX).map_or(0, |(weight, _)| weight.min(total));
+    if let Some((_, line)) = ["canary-by-header", "canary-by-cookie"].iter().find_map(|name| reader.settings.get(*name))
+    {
+        reader.notes.assume(reader.about, *line, "no request is assumed to have the header or cookie of this canary");
+    }
+    (weight, total)
+}

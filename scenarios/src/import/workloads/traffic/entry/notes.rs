@@ -1,0 +1,44 @@
+//! Collects notes about entries, so that each is reported once however many routes it concerns.
+
+use crate::import::Told;
+use crate::import::fields::{Class, Unread};
+use crate::import::workloads::summaries::Summaries;
+use crate::scenario::tree::Line;
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Debug, Default)]
+pub(super) struct Notes {
+    summaries: Summaries,
+    /// The notes that become warnings with traffic, by their subject: the first text, and every line.
+    caveats: BTreeMap<String, (String, Line, BTreeSet<Line>)>,
+}
+
+impl Notes {
+    /// Reports an object that does not do what its author wants.
+    pub fn warn(&mut self, about: &str, line: Line, text: &str) {
+        self.summaries.warn(line, about, text);
+    }
+
+    /// Reports an assumption.
+    pub fn assume(&mut self, about: &str, line: Line, text: &str) {
+        self.summaries.assume(line, about, text);
+    }
+
+    /// Reports a guess that can change the verdict of a run with traffic. `subject` names the kind of problem.
+    pub fn caveat(&mut self, subject: &str, line: Line, text: &str) {
+        let caveat = self.caveats.entry(subject.to_owned()).or_insert_with(|| (text.to_owned(), line, BTreeSet::new()));
+        caveat.2.insert(line);
+    }
+
+    /// Reports a feature that the model lacks, and that can change the verdict of a run with traffic.
+    pub fn leave_out(&mut self, feature: &str, line: Line) {
+        self.caveat(feature, line, &Unread::not_modelled(feature, Class::Traffic, line).text);
+    }
+
+    pub fn report(self, told: &mut Told) {
+        self.summaries.report(told);
+        for (subject, (text, line, lines)) in self.caveats {
+            told.add_unread(subject, Unread { class: Class::Traffic, text, count: lines.len() as u64, line });
+        }
+    }
+}

@@ -1,0 +1,54 @@
+//! Ingress controllers and gateways without a preset. If their pods can be found, they become the generic proxy.
+
+use super::notes::Notes;
+use super::paths::Proxy;
+use super::settings::Keys;
+use super::{Cluster, Host};
+use crate::import::workloads::start::without_tag;
+
+struct Known {
+    title: &'static str,
+    /// A part of its controller's name, and usually of its class.
+    word: &'static str,
+    /// How the names of its images end.
+    images: &'static [&'static str],
+}
+
+const KNOWN: [Known; 7] = [
+    Known { title: "Traefik", word: "traefik", images: &["traefik"] },
+    Known { title: "HAProxy", word: "haproxy", images: &["haproxy-ingress", "haproxytech/kubernetes-ingress"] },
+    Known { title: "Kong", word: "kong", images: &["kong", "kong-gateway"] },
+    // The pods of Contour's Envoy have Contour's image too, for their shutdown manager.
+    Known { title: "Contour", word: "contour", images: &["envoy"] },
+    Known { title: "Emissary", word: "ambassador", images: &["emissary", "ambassador", "datawire/aes"] },
+    Known { title: "APISIX", word: "apisix", images: &["apisix"] },
+    Known { title: "F5 NGINX", word: "nginx", images: &["nginx-ingress", "nginx-plus-ingress"] },
+];
+
+/// Whether the name of a class is that of a proxy in pods.
+pub(super) fn names_a_proxy(class: &str) -> bool {
+    class.contains("istio") || KNOWN.iter().any(|known| class.contains(known.word))
+}
+
+/// The proxy that the name of a controller or of a class points to.
+pub(super) fn find<'a>(clue: &str, cluster: &Cluster<'a>, notes: &mut Notes) -> Option<Proxy<'a>> {
+    let known = KNOWN.iter().find(|known| clue.contains(known.word) && clue != super::nginx::CONTROLLER)?;
+    let runs_it = |host: &Host<'_>| {
+        let images = || host.workload.pod.containers.running().map(|container| without_tag(&container.image));
+        let is_named = |image: &str, name: &str| image == name || image.ends_with(&format!("/{name}"));
+        images().any(|image| known.images.iter().any(|name| is_named(image, name)))
+            && (known.word != "contour" || images().any(|image| is_named(image, "contour")))
+    };
+    Some(generic(Host::largest(cluster.hosts().filter(runs_it))?, known.title, notes))
+}
+
+/// A workload as the generic proxy.
+pub(super) fn generic<'a>(host: Host<'a>, title: &'a str, notes: &mut Notes) -> Proxy<'a> {
+    if host.home.is_some() {
+        let text = format!(
+            "{title} has no preset: it is simulated with the defaults of Envoy, and its own timeouts and retries are not read"
+        );
+        notes.caveat(&host.key.about(), host.line(), &text);
+    }
+    Proxy { host, title, keys: Keys::default() }
+}

@@ -1,0 +1,207 @@
+//! The load balancers, proxies and routes that the controllers create, and their tables.
+
+use super::super::{Name, reference, unique};
+use super::notes::Notes;
+use super::settings::Keys;
+use super::{Cluster, Host, Tables};
+use crate::import::Told;
+use crate::import::table::Table;
+use crate::import::workloads::remarks::about;
+use crate::scenario::tree::Line;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The largest weight that a scenario takes.
+const WEIGHT_MAX: u64 = 1_000_000;
+
+/// What a load balancer was made for. Traffic to a Service with several takes the first in this order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Origin {
+    Binding,
+    Service,
+    Ingress,
+    Gateway,
+    InternalService,
+}
+
+/// A load balancer with one target group.
+pub(super) struct Balancer {
+    pub origin: Origin,
+    pub name: String,
+    pub service: Name,
+    pub line: Line,
+    pub keys: Keys,
+}
+
+/// Where a route sends some of its requests.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Backend {
+    pub service: Name,
+    /// One of the Service's workloads, if only that one is meant.
+    pub workload: Option<Name>,
+    pub weight: u64,
+}
+
+impl Backend {
+    pub fn new(service: Name, weight: u64) -> Backend {
+        Backend { service, workload: None, weight }
+    }
+}
+
+/// A rule of an Ingress, an HTTPRoute or a VirtualService.
+pub(super) struct Rule {
+    /// What it is called if it has several Services.
+    pub name: Name,
+    pub line: Line,
+    pub backends: Vec<Backend>,
+    pub policy: Keys,
+}
+
+/// A workload that forwards requests.
+pub(super) struct Proxy<'a> {
+    pub host: Host<'a>,
+    /// Its program, for notes.
+    pub title: &'a str,
+    pub keys: Keys,
+}
+
+/// All entries so far.
+#[derive(Default)]
+pub(super) struct Paths {
+    pub notes: Notes,
+    pub balancers: Vec<Balancer>,
+    /// The proxies that are workloads, and the settings of sidecars.
+    pub proxies: BTreeMap<Name, Table>,
+    pub mesh_policies: Vec<Table>,
+    pub sidecars: BTreeMap<usize, String>,
+    /// By name, whether it has only one backend, and proxy: a route with weights gets its name first.
+    routes: BTreeMap<(Name, bool, Name), Table>,
+    unknown: BTreeMap<Name, Table>,
+    proxy_workloads: BTreeSet<usize>,
+}
+
+impl Paths {
+    /// Whether a Service has a workload in the files. If not, that is reported.
+    pub fn is_served(&mut self, cluster: &Cluster<'_>, service: &Name, line: Line) -> bool {
+        let is_served = !cluster.behind(service).is_empty();
+        if !is_served {
+            let text = "its Service has no Deployment or StatefulSet in the files, so it gets no requests";
+            self.notes.assume(&about("backend", &service.0, &service.1), line, text);
+        }
+        is_served
+    }
+
+    /// Records that requests reach a Service through something that is not modelled.
+    pub fn add_unknown(&mut self, cluster: &Cluster<'_>, service: &Name, entry: &str, line: Line) {
+        if self.is_served(cluster, service, line) {
+            let mut table = named(service, Table::new(line));
+            table.text("entry", line, entry);
+            self.unknown.entry(service.clone()).or_insert(table);
+        }
+    }
+
+    /// Adds a rule of a proxy: a route for each Service, and one that divides requests if it has several backends.
+    pub fn add_rule(&mut self, cluster: &Cluster<'_>, proxy: &Proxy<'_>, mut rule: Rule) {
+        let is_itself = |service: &Name| cluster.behind(service).iter().any(|home| home.index == proxy.host.index);
+        rule.backends.retain(|backend| backend.weight > 0 && !is_itself(&backend.service));
+        if proxy.host.home.is_none() {
+            let entry = format!("{} in the {}", proxy.title, proxy.host.key.about());
+            return rule.backends.iter().for_each(|it| self.add_unknown(cluster, &it.service, &entry, rule.line));
+        }
+        let listed = rule.backends.len();
+        rule.backends.retain(|backend| self.is_served(cluster, &backend.service, rule.line));
+        let services: BTreeSet<&Name> = rule.backends.iter().map(|backend| &backend.service).collect();
+        let Some(&first) = services.first() else { return };
+        if rule.backends.len() < listed {
+            let text = "a weighted backend has no workload in the files; the other backends get its requests";
+            self.notes.caveat("route with a missing backend", rule.line, text);
+        }
+        let name = proxy.host.name();
+        self.proxy_workloads.insert(proxy.host.index);
+        self.proxies.entry(name.clone()).or_insert_with(|| named(&name, proxy.keys.to_table(proxy.host.line())));
+        let is_split = rule.backends.len() > 1 || rule.backends[0].workload.is_some();
+        if is_split {
+            let mut table = rule.policy.to_table(rule.line);
+            table.tables("backends", rule.line, backend_tables(&rule.backends, rule.line));
+            self.add_route(if services.len() == 1 { first } else { &rule.name }, false, &name, table);
+        }
+        let has_own_route = |service: &&Name| !is_split || services.len() > 1 && **service != rule.name;
+        for service in services.iter().copied().filter(has_own_route) {
+            let mut table = rule.policy.to_table(rule.line);
+            table.text("service", rule.line, reference(service));
+            self.add_route(service, true, &name, table);
+        }
+    }
+
+    fn add_route(&mut self, name: &Name, is_plain: bool, proxy: &Name, table: Table) {
+        let known = self.routes.entry((name.clone(), is_plain, proxy.clone())).or_insert_with(|| table.clone());
+        if !known.says_the_same(&table) {
+            let text =
+                "several rules with different timeouts, retries or weights lead to it; all requests follow the first";
+            self.notes.assume(&about("Service", &name.0, &name.1), known.line(), text);
+        }
+    }
+
+    pub fn into_tables(mut self, told: &mut Told) -> Tables {
+        let balancers = self.balancer_tables();
+        let mut taken = BTreeSet::new();
+        let routes = self.routes.into_iter().map(|(((namespace, name), _, proxy), mut table)| {
+            table.text("proxy", table.line(), reference(&proxy));
+            let name = unique(&name, &namespace, &mut taken);
+            named(&(namespace, name), table)
+        });
+        let lists = vec![
+            ("load_balancers", balancers),
+            ("proxies", self.proxies.into_values().collect()),
+            ("routes", routes.collect()),
+            ("mesh_policies", self.mesh_policies),
+            ("unknown_entries", self.unknown.into_values().collect()),
+        ];
+        self.notes.report(told);
+        Tables { lists, sidecars: self.sidecars, proxies: self.proxy_workloads }
+    }
+
+    fn balancer_tables(&mut self) -> Vec<Table> {
+        self.balancers.sort_by_key(|balancer| balancer.origin);
+        let (mut tables, mut taken, mut first_origins) = (Vec::new(), BTreeSet::new(), BTreeMap::new());
+        for Balancer { origin, name, service, line, keys } in &self.balancers {
+            let name = unique(name, &service.0, &mut taken);
+            let mut table = named(&(service.0.clone(), name), keys.to_table(*line));
+            table.text("service", *line, reference(service));
+            tables.push(table);
+            let first = *first_origins.entry(service).or_insert(*origin);
+            if first != *origin {
+                let kind = match first {
+                    Origin::Binding => "its TargetGroupBinding",
+                    Origin::Service | Origin::InternalService => "the Service itself",
+                    Origin::Ingress => "its Ingress",
+                    Origin::Gateway => "its Gateway",
+                };
+                let text = format!("has several load balancers; traffic takes that of {kind} unless it names another");
+                self.notes.assume(&about("Service", &service.0, &service.1), *line, &text);
+            }
+        }
+        tables
+    }
+}
+
+/// Adds `name` and `namespace` to a table.
+pub(super) fn named((namespace, name): &Name, mut table: Table) -> Table {
+    let line = table.line();
+    table.text("name", line, name).text("namespace", line, namespace);
+    table
+}
+
+pub(super) fn backend_tables(backends: &[Backend], line: Line) -> Vec<Table> {
+    let largest = backends.iter().map(|backend| backend.weight).max().unwrap_or(1);
+    let divisor = largest.div_ceil(WEIGHT_MAX).max(1);
+    let table = |backend: &Backend| {
+        let mut table = Table::new(line);
+        match &backend.workload {
+            Some(workload) => table.text("deployment", line, reference(workload)),
+            None => table.text("service", line, reference(&backend.service)),
+        };
+        table.count("weight", line, backend.weight / divisor);
+        table
+    };
+    backends.iter().map(table).collect()
+}

@@ -1,0 +1,193 @@
+//! Settings that controllers take as text (annotations, flags and ConfigMaps), and the scenario keys that they become.
+
+use super::notes::Notes;
+use crate::import::table::Table;
+use crate::import::workloads::part::Part;
+use crate::scenario::tree::{Item, Line, Node, quoted};
+use crate::yaml::{self, Value};
+use sim_eks::quantity::{parse_duration, show_duration};
+use sim_kernel::SimDuration;
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::path::Path;
+
+/// The longest timeout or delay that a proxy's keys take.
+pub(super) const HOUR: SimDuration = SimDuration::from_secs(3_600);
+/// The most retries that a scenario takes.
+pub(super) const RETRIES_MAX: u64 = 100;
+
+/// Values by their names.
+pub(super) type Settings = BTreeMap<String, (String, Line)>;
+
+/// An object's annotations with a prefix, by the rest of their names.
+pub(super) fn annotations(object: Part<'_>, prefix: &str) -> Settings {
+    let entries = object.at("metadata.annotations").into_iter().flat_map(Part::entries);
+    let setting = |(key, part): (&str, Part<'_>)| {
+        Some((key.strip_prefix(prefix)?.to_owned(), (part.node.text()?.trim().to_owned(), part.line())))
+    };
+    entries.filter_map(setting).collect()
+}
+
+/// The settings with a prefix, by the rest of their names.
+pub(super) fn with_prefix(settings: &Settings, prefix: &str) -> Settings {
+    settings.iter().filter_map(|(key, value)| Some((key.strip_prefix(prefix)?.to_owned(), value.clone()))).collect()
+}
+
+/// Parses the YAML or JSON in a string. All of its values get the line of that string.
+pub(super) fn embedded_document(text: &str, line: Line) -> Option<yaml::Node> {
+    fn relocate(node: &mut yaml::Node, line: usize) {
+        node.line = line;
+        match &mut node.value {
+            Value::Scalar { .. } => {}
+            Value::List(items) => items.iter_mut().for_each(|item| relocate(item, line)),
+            Value::Map(entries) => entries.iter_mut().for_each(|entry| {
+                entry.line = line;
+                relocate(&mut entry.node, line);
+            }),
+        }
+    }
+    let roots = yaml::documents_of_part(Path::new(""), text, 0).ok()?.roots;
+    let mut root = roots.into_iter().next().unwrap_or_else(|| yaml::Node::new(0, Value::Map(Vec::new())));
+    relocate(&mut root, line.number as usize);
+    Some(root)
+}
+
+/// Reads a duration field such as `1.5s`, and refuses anything else.
+pub(super) fn duration(part: Part<'_>, path: &str) -> Option<(SimDuration, Line)> {
+    let field = part.at(path)?;
+    let text = field.text("")?;
+    let parsed = if text == "0" { Some(SimDuration::ZERO) } else { parse_duration(text).ok() };
+    if parsed.is_none() {
+        field.refuse("a duration such as 500ms or 10s");
+    }
+    Some((parsed?, field.line()))
+}
+
+/// Keys of a scenario table. Unlike in a [`Table`], a later value replaces an earlier one.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Keys(BTreeMap<&'static str, (Line, Node)>);
+
+impl Keys {
+    pub fn text(&mut self, key: &'static str, line: Line, text: &str) {
+        self.0.insert(key, (line, Node::Text(text.to_owned())));
+    }
+
+    pub fn count(&mut self, key: &'static str, line: Line, count: u64) {
+        self.0.insert(key, (line, Node::Integer(count.to_string())));
+    }
+
+    pub fn flag(&mut self, key: &'static str, line: Line, flag: bool) {
+        self.0.insert(key, (line, Node::Flag(flag)));
+    }
+
+    pub fn time(&mut self, key: &'static str, line: Line, time: SimDuration) {
+        self.text(key, line, &show_duration(time));
+    }
+
+    pub fn table(&mut self, key: &'static str, table: Table) {
+        self.0.insert(key, (table.line(), Item::from(table).node));
+    }
+
+    /// Sets a key to a duration field, if that is given. The value is moved into the range that the key takes.
+    pub fn copy_time(&mut self, key: &'static str, part: Part<'_>, path: &str, range: RangeInclusive<SimDuration>) {
+        if let Some((time, line)) = duration(part, path) {
+            self.time(key, line, time.clamp(*range.start(), *range.end()));
+        }
+    }
+
+    /// Sets `retry_on`. Without any condition, nothing is retried.
+    pub fn retry_on<'c>(&mut self, line: Line, conditions: impl IntoIterator<Item = &'c str>) {
+        let unique: std::collections::BTreeSet<&str> = conditions.into_iter().collect();
+        let items: Vec<Item> =
+            unique.into_iter().map(|word| Item { line, node: Node::Text(word.to_owned()) }).collect();
+        if items.is_empty() {
+            self.count("retries", line, 0);
+        } else {
+            self.0.insert("retry_on", (line, Node::List(items)));
+        }
+    }
+
+    pub fn line_of(&self, key: &str) -> Option<Line> {
+        self.0.get(key).map(|(line, _)| *line)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Lays other keys over these.
+    pub fn extend(&mut self, others: &Keys) {
+        self.0.extend(others.0.clone());
+    }
+
+    pub fn to_table(&self, line: Line) -> Table {
+        let mut table = Table::new(line);
+        for (key, (line, node)) in &self.0 {
+            table.set(key, *line, node.clone());
+        }
+        table
+    }
+}
+
+/// Parses settings. A value that the controller would refuse gets a warning, and the default holds.
+pub(super) struct Reader<'r> {
+    pub settings: &'r Settings,
+    /// The object that has them.
+    pub about: &'r str,
+    pub notes: &'r mut Notes,
+}
+
+impl<'r> Reader<'r> {
+    pub fn text(&self, name: &str) -> Option<&'r str> {
+        self.settings.get(name).map(|(value, _)| value.as_str())
+    }
+
+    pub fn parsed<T>(&mut self, name: &str, allowed: &str, parse: impl Fn(&'r str) -> Option<T>) -> Option<(T, Line)> {
+        let (value, line) = self.settings.get(name)?;
+        let read = parse(value);
+        if read.is_none() {
+            let text = format!("{name}: found {}; allowed: {allowed}; the default is taken", quoted(value));
+            self.notes.warn(self.about, *line, &text);
+        }
+        Some((read?, *line))
+    }
+
+    pub fn word(&mut self, name: &str, words: &[&'static str]) -> Option<(&'static str, Line)> {
+        self.parsed(name, &words.join(", "), |value| {
+            words.iter().copied().find(|word| word.eq_ignore_ascii_case(value))
+        })
+    }
+
+    /// A Boolean as Go's `strconv.ParseBool` takes it.
+    pub fn flag(&mut self, name: &str) -> Option<(bool, Line)> {
+        self.parsed(name, "true, false", |value| match value.to_ascii_lowercase().as_str() {
+            "true" | "t" | "1" => Some(true),
+            "false" | "f" | "0" => Some(false),
+            _ => None,
+        })
+    }
+
+    pub fn is_set(&mut self, name: &str) -> bool {
+        self.flag(name).is_some_and(|(flag, _)| flag)
+    }
+
+    pub fn number(&mut self, name: &str, range: RangeInclusive<u64>) -> Option<(u64, Line)> {
+        let allowed = format!("{} to {}", range.start(), range.end());
+        self.parsed(name, &allowed, |value| value.parse().ok().filter(|number| range.contains(number)))
+    }
+
+    /// A whole number of seconds.
+    pub fn seconds(&mut self, name: &str, range: RangeInclusive<u64>) -> Option<(SimDuration, Line)> {
+        self.number(name, range).map(|(count, line)| (SimDuration::from_secs(count), line))
+    }
+
+    /// Reports the settings whose names begin with one of `prefixes`, unless they switch their feature off.
+    pub fn leave_out(&mut self, owner: &str, prefixes: &[&str]) {
+        let in_use = self.settings.iter().filter(|(_, (value, _))| !["", "false", "off"].contains(&value.as_str()));
+        for (name, (_, line)) in in_use {
+            if let Some(prefix) = prefixes.iter().find(|prefix| name.starts_with(**prefix)) {
+                self.notes.leave_out(&format!("{owner} setting {}", prefix.trim_end_matches(['.', '-'])), *line);
+            }
+        }
+    }
+}
