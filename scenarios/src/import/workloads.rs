@@ -54,6 +54,7 @@ use quotas::Quotas;
 use remarks::{Remarks, about};
 use strategy::ReferringRollouts;
 use templates::Templates;
+pub use traffic::trim_istio_config;
 
 /// What is known of the workloads so far.
 #[derive(Debug, Default)]

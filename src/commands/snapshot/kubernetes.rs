@@ -2,14 +2,14 @@
 //! installed then costs only itself.
 
 use super::Collector;
-use super::redact::Redactor;
+use super::redact::{Redactor, reduced_config_map};
 use super::tool::{Call, Problem};
 use crate::arguments::Snapshot;
 use crate::exit::Failure;
 
 /// The built-in types that the importer reads or warns of. Services come first, because an environment variable is kept
-/// only if it names one. Secrets and ConfigMaps are never requested.
-const BUILT_IN: [&str; 24] = [
+/// only if it names one. Secrets are never requested.
+const BUILT_IN: [&str; 25] = [
     "services",
     "nodes",
     "namespaces",
@@ -30,6 +30,7 @@ const BUILT_IN: [&str; 24] = [
     "runtimeclasses.node.k8s.io",
     "serviceaccounts",
     "ingresses.networking.k8s.io",
+    "ingressclasses.networking.k8s.io",
     "limitranges",
     "resourcequotas",
     "mutatingwebhookconfigurations.admissionregistration.k8s.io",
@@ -37,7 +38,7 @@ const BUILT_IN: [&str; 24] = [
 ];
 
 /// The same for types that need a CustomResourceDefinition.
-const CUSTOM: [&str; 12] = [
+const CUSTOM: [&str; 23] = [
     "nodepools.karpenter.sh",
     "ec2nodeclasses.karpenter.k8s.aws",
     "nodeclasses.eks.amazonaws.com",
@@ -47,7 +48,18 @@ const CUSTOM: [&str; 12] = [
     "rollouts.argoproj.io",
     "verticalpodautoscalers.autoscaling.k8s.io",
     "targetgroupbindings.elbv2.k8s.aws",
+    "targetgroupbindings.eks.amazonaws.com",
+    "ingressclassparams.elbv2.k8s.aws",
+    "ingressclassparams.eks.amazonaws.com",
+    "gatewayclasses.gateway.networking.k8s.io",
+    "gateways.gateway.networking.k8s.io",
     "httproutes.gateway.networking.k8s.io",
+    "grpcroutes.gateway.networking.k8s.io",
+    "tcproutes.gateway.networking.k8s.io",
+    "tlsroutes.gateway.networking.k8s.io",
+    "loadbalancerconfigurations.gateway.k8s.aws",
+    "targetgroupconfigurations.gateway.k8s.aws",
+    "gateways.networking.istio.io",
     "virtualservices.networking.istio.io",
     "destinationrules.networking.istio.io",
 ];
@@ -56,9 +68,14 @@ fn resources() -> impl Iterator<Item = &'static str> {
     BUILT_IN.into_iter().chain(CUSTOM)
 }
 
-/// A resource type without its API group.
+/// The file of the ConfigMaps of ingress-nginx and Istio.
+const PROXY_CONFIG_MAPS: &str = "k8s-proxy-configmaps.json";
+
+/// A resource type without its API group, unless an earlier type has the same name.
 fn short(resource: &str) -> &str {
-    resource.split('.').next().unwrap_or(resource)
+    let name = resource.split('.').next().unwrap_or(resource);
+    let first = resources().find(|other| other.split('.').next() == Some(name));
+    if first == Some(resource) { name } else { resource }
 }
 
 fn file_name(resource: &str) -> String {
@@ -66,7 +83,7 @@ fn file_name(resource: &str) -> String {
 }
 
 pub fn file_names() -> impl Iterator<Item = String> {
-    resources().map(file_name)
+    resources().map(file_name).chain([PROXY_CONFIG_MAPS.to_owned()])
 }
 
 /// A call with the user's context.
@@ -80,8 +97,15 @@ fn get(arguments: &Snapshot, resource: &str) -> Call {
     kubectl(arguments, &["get", resource, "--all-namespaces", "--chunk-size=500", "-o", "json"])
 }
 
+/// Asks for one ConfigMap. RBAC can limit such a list to a name, and a ConfigMap that does not exist is no error.
+fn get_config_map(arguments: &Snapshot, namespace: &str, name: &str) -> Call {
+    let selector = format!("--field-selector=metadata.name={name}");
+    kubectl(arguments, &["get", "configmaps", "--namespace", namespace, &selector, "-o", "json"])
+}
+
 pub fn calls(arguments: &Snapshot) -> impl Iterator<Item = Call> {
-    resources().map(|resource| get(arguments, resource))
+    let of_proxies = get_config_map(arguments, "PROXY_NAMESPACE", "PROXY_CONFIG_MAP");
+    resources().map(|resource| get(arguments, resource)).chain([of_proxies])
 }
 
 pub fn collect(arguments: &Snapshot, collector: &mut Collector) -> Result<(), Failure> {
@@ -106,6 +130,31 @@ pub fn collect(arguments: &Snapshot, collector: &mut Collector) -> Result<(), Fa
             }
             Err(problem) => collector.failed(short(resource), &call, problem),
         }
+    }
+    collect_proxy_config_maps(arguments, &redactor, collector)
+}
+
+/// Collects the ConfigMaps that the workloads of ingress-nginx and istiod use.
+fn collect_proxy_config_maps(
+    arguments: &Snapshot,
+    redactor: &Redactor,
+    collector: &mut Collector,
+) -> Result<(), Failure> {
+    let mut list = collector.folder.list(PROXY_CONFIG_MAPS)?;
+    for (namespace, name) in redactor.proxy_config_maps() {
+        let call = get_config_map(arguments, namespace, name);
+        let result = call.stream(collector.timeout, &mut |object| {
+            if object["metadata"]["name"] == name.as_str() {
+                list.push(&reduced_config_map(&object));
+            }
+        });
+        if let Err(problem) = result {
+            collector.failed(&format!("the ConfigMap {namespace}/{name}"), &call, problem);
+        }
+    }
+    if list.count() > 0 {
+        collector.collected.push(format!("ConfigMaps of proxies ({})", list.count()));
+        collector.folder.keep(list)?;
     }
     Ok(())
 }

@@ -5,7 +5,9 @@
 
 mod annotations;
 mod container;
+mod entry;
 
+pub use entry::reduced_config_map;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
@@ -34,6 +36,7 @@ const TAGS: [&str; 5] =
 pub struct Redactor {
     /// The namespace and name of each Service so far.
     services: BTreeSet<(String, String)>,
+    entries: entry::Entries,
 }
 
 /// The object that a value is in.
@@ -51,8 +54,20 @@ impl Redactor {
         if object["kind"] == "Service" {
             self.services.insert((namespace.clone(), name.clone()));
         }
+        if object["kind"] == "Ingress" {
+            self.entries.alias_locations(object);
+        }
         redact(object, &Owner { name, namespace, services: &self.services });
         scenarios::trim_object(object);
+        // Old ReplicaSets may name ConfigMaps that are no longer in use.
+        if object["kind"] != "ReplicaSet" {
+            self.entries.find_config_map(object);
+        }
+    }
+
+    /// The namespace and name of each ConfigMap that configures ingress-nginx or Istio, as far as the objects have shown.
+    pub fn proxy_config_maps(&self) -> &BTreeSet<(String, String)> {
+        &self.entries.config_maps
     }
 }
 

@@ -16,6 +16,7 @@ use crate::import::fields::Class;
 use crate::scenario::tree::Line;
 use config_maps::ConfigMaps;
 pub(super) use entry::EntryProgram;
+pub use entry::trim_istio_config;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A namespace and a name.

@@ -1,10 +1,10 @@
 //! The annotations that a snapshot keeps.
 
-use super::REDACTED;
+use super::{REDACTED, entry};
 use serde_json::Value;
 
 /// Prefixes of the annotations that are kept with their values.
-const KEPT: [&str; 26] = [
+const KEPT: [&str; 28] = [
     "argocd.argoproj.io/hook",
     "autoscaling.keda.sh/paused",
     "cluster-autoscaler.kubernetes.io/",
@@ -13,6 +13,7 @@ const KEPT: [&str; 26] = [
     "consul.hashicorp.com/connect-inject",
     "controller.kubernetes.io/pod-deletion-cost",
     "dapr.io/enabled",
+    "gateway.istio.io/name-override",
     "helm.sh/hook",
     "ingressclass.kubernetes.io/is-default-class",
     "karpenter.sh/do-not-",
@@ -21,6 +22,7 @@ const KEPT: [&str; 26] = [
     "kubernetes.io/ingress-bandwidth",
     "kubernetes.io/ingress.class",
     "linkerd.io/inject",
+    "networking.istio.io/service-type",
     "service.kubernetes.io/topology-",
     "sidecar.istio.io/inject",
     "sidecar.istio.io/nativeSidecar",
@@ -48,7 +50,7 @@ const PRESENT: [&str; 4] = [
 const LOAD_BALANCERS: [&str; 2] = ["alb.ingress.kubernetes.io/", "service.beta.kubernetes.io/aws-load-balancer-"];
 
 /// The load balancer settings that are kept with their values: annotations without their prefix, and attributes.
-const SETTINGS: [&str; 27] = [
+const SETTINGS: [&str; 29] = [
     "backend-protocol",
     "connection-draining-enabled",
     "connection-draining-timeout",
@@ -66,9 +68,11 @@ const SETTINGS: [&str; 27] = [
     "healthcheck-unhealthy-threshold",
     "healthy-threshold-count",
     "idle_timeout.timeout_seconds",
+    "internal",
     "load_balancing.algorithm.type",
     "load_balancing.cross_zone.enabled",
     "nlb-target-type",
+    "scheme",
     "slow_start.duration_seconds",
     "stickiness.enabled",
     "target-type",
@@ -84,9 +88,13 @@ pub fn redact(annotations: &mut Value) {
         let setting = LOAD_BALANCERS.iter().find_map(|prefix| key.strip_prefix(prefix));
         match setting {
             Some(name) if SETTINGS.contains(&name) => {}
+            Some(name) if name.starts_with("actions.") => {
+                *value = entry::forward_action(value.as_str().unwrap_or_default()).into()
+            }
             Some(name) if name.contains("attributes") => *value = attributes(value.as_str().unwrap_or_default()).into(),
             Some(_) => *value = REDACTED.into(),
             None if PRESENT.contains(&key.as_str()) => *value = REDACTED.into(),
+            None if entry::redact_annotation(key, value) => {}
             None => return KEPT_EXACTLY.contains(&key.as_str()) || KEPT.iter().any(|prefix| key.starts_with(prefix)),
         }
         true

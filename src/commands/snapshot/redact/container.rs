@@ -1,5 +1,6 @@
 //! What a snapshot keeps of a container's environment, command line, hooks and probes.
 
+use super::entry::{self, Controller};
 use super::{Owner, REDACTED, VPC_CNI, is_plain, retain};
 use serde_json::{Map, Value, json};
 
@@ -28,6 +29,7 @@ enum Program {
     ClusterAutoscaler,
     Karpenter,
     VpcCni,
+    Entry(Controller),
     Other,
 }
 
@@ -41,7 +43,7 @@ impl Program {
         } else if owner.name == "aws-node" {
             Program::VpcCni
         } else {
-            Program::Other
+            Controller::of(container).map_or(Program::Other, Program::Entry)
         }
     }
 }
@@ -53,6 +55,7 @@ pub fn redact(container: &mut Map<String, Value>, owner: &Owner<'_>) {
         match key.as_str() {
             "env" => retain(value, |variable| redact_variable(variable, program, owner)),
             "command" | "args" if is_autoscaler => *value = flags(value).into(),
+            "command" | "args" if matches!(program, Program::Entry(_)) => *value = entry_flags(value).into(),
             "command" | "args" | "envFrom" => return false,
             "lifecycle" => value.as_object_mut().into_iter().flat_map(Map::values_mut).for_each(redact_handler),
             "livenessProbe" | "readinessProbe" | "startupProbe" => redact_handler(value),
@@ -72,6 +75,7 @@ fn redact_variable(variable: &mut Value, program: Program, owner: &Owner<'_>) ->
         // Of its other settings, the importer asks only whether they are set.
         Program::Karpenter => (is_reference || value.is_some_and(|it| !it.is_empty())).then(|| REDACTED.to_owned()),
         Program::VpcCni if VPC_CNI.contains(&name) => value.map(str::to_owned),
+        Program::Entry(Controller::Istiod) if name == "ENABLE_NATIVE_SIDECARS" => value.map(str::to_owned),
         _ if INJECTED.contains(&name) => None,
         _ => match value.and_then(|value| service_address(name, value, owner)) {
             Some(address) => Some(address),
@@ -105,7 +109,7 @@ fn words(list: &Value) -> Vec<&str> {
         .collect()
 }
 
-/// The flags of a node autoscaler, each as `--name` or `--name=value`.
+/// The flags of a controller, each as `--name` or `--name=value`.
 fn flags(list: &Value) -> Vec<String> {
     let is_flag = |word: &str| word.starts_with("--");
     let words = words(list);
@@ -119,8 +123,9 @@ fn flags(list: &Value) -> Vec<String> {
         {
             continue;
         }
-        let is_known =
-            WORD_FLAGS.contains(&name) || KARPENTER.contains(&name.to_uppercase().replace('-', "_").as_str());
+        let is_known = WORD_FLAGS.contains(&name)
+            || entry::FLAGS.contains(&name)
+            || KARPENTER.contains(&name.to_uppercase().replace('-', "_").as_str());
         flags.push(match value {
             None => format!("--{name}"),
             Some(value) if is_known || value.is_empty() || is_plain(value) => format!("--{name}={value}"),
@@ -130,6 +135,16 @@ fn flags(list: &Value) -> Vec<String> {
     flags
 }
 
+/// The known flags of a controller of load balancers or of a proxy, after the name of ingress-nginx's program.
+fn entry_flags(list: &Value) -> Vec<String> {
+    let program = words(list)
+        .first()
+        .filter(|word| word.ends_with(entry::NGINX_PROGRAM))
+        .map(|_| entry::NGINX_PROGRAM.to_owned());
+    let is_known = |flag: &String| flag[2..].split('=').next().is_some_and(|name| entry::FLAGS.contains(&name));
+    program.into_iter().chain(flags(list).into_iter().filter(is_known)).collect()
+}
+
 /// Keeps the kind and the port of a probe or a hook, and how long its command sleeps.
 fn redact_handler(handler: &mut Value) {
     for (kind, action) in handler.as_object_mut().into_iter().flatten() {
@@ -137,7 +152,9 @@ fn redact_handler(handler: &mut Value) {
             "exec" => {
                 let words = words(&action["command"]);
                 let is_sleep = |pair: &&[&str]| pair[0].rsplit('/').next() == Some("sleep") && is_plain(pair[1]);
-                let sleeps: Vec<&str> = words.windows(2).filter(is_sleep).flat_map(|pair| ["sleep", pair[1]]).collect();
+                let mut sleeps: Vec<&str> =
+                    words.windows(2).filter(is_sleep).flat_map(|pair| ["sleep", pair[1]]).collect();
+                sleeps.extend(words.iter().find(|word| **word == "/wait-shutdown"));
                 *action = json!({"command": if sleeps.is_empty() { vec![REDACTED] } else { sleeps }});
             }
             "httpGet" | "tcpSocket" | "grpc" => *action = json!({"port": action["port"]}),

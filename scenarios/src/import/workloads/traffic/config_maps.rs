@@ -20,7 +20,8 @@ impl ConfigMaps {
             let value = part.node.text().filter(|value| key == "mesh" || value.len() <= VALUE_BYTES_MAX)?;
             Some((key.to_owned(), (value.to_owned(), part.line())))
         });
-        self.0.insert(name, values.collect());
+        // A snapshot can have other keys of the same ConfigMap in a second file.
+        self.0.entry(name).or_default().extend(values);
     }
 
     pub fn get(&self, name: &Name) -> Option<&Data> {

@@ -19,6 +19,7 @@ use super::super::owners::{Key, Owners, Workload};
 use super::super::writing::{Home, Neighbourhood};
 use super::{Name, Part, Served, Table, Tables, Told, Traffic};
 use crate::yaml::{Node, documents_of_part};
+pub use istio::trim_istio_config;
 use paths::Paths;
 pub(in crate::import::workloads) use program::EntryProgram;
 use program::Software;

@@ -17,6 +17,7 @@ use crate::import::workloads::containers::Role;
 use crate::import::workloads::selectors::{Labels, Selector};
 use crate::scenario::tree::Item;
 use config::ControlPlanes;
+pub use config::trim_istio_config;
 pub(super) use deployment::generated_objects;
 use objects::{Destination, DestinationRule, HttpRule, VirtualService};
 pub(super) use objects::{Objects, service_of};

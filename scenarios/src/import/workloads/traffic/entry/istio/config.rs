@@ -11,6 +11,8 @@ use crate::import::fields::report_refused;
 use crate::import::workloads::part::Part;
 use crate::import::workloads::remarks::about;
 use crate::scenario::tree::Line;
+use crate::yaml::{Node, Usage, Value};
+use serde_json::Value as Json;
 
 const REVISION: &str = "istio.io/rev";
 const ROOT_NAMESPACE: &str = "istio-system";
@@ -167,4 +169,24 @@ fn read_embedded<T>(text: &str, line: Line, title: &str, notes: &mut Notes, read
         notes.warn(title, line, &format!("{field}{}; the default is taken", problem.text));
     }
     Some(value)
+}
+
+/// Reduces Istio's mesh config, or the annotation `proxy.istio.io/config`, to the fields that an import reads. Both are YAML in
+/// a string, and can hold tokens. The result is JSON, and an empty object if the text is not YAML.
+pub fn trim_istio_config(text: &str) -> String {
+    fn read_fields(node: &Node) -> Json {
+        match &node.value {
+            Value::Scalar { text, plain: true } => serde_json::from_str(text).unwrap_or_else(|_| text.as_str().into()),
+            Value::Scalar { text, .. } => text.as_str().into(),
+            _ => {
+                let read = node.peek_entries().iter().filter(|entry| entry.node.usage() != Usage::Unread);
+                Json::Object(read.map(|entry| (entry.key.clone(), read_fields(&entry.node))).collect())
+            }
+        }
+    }
+    let document = embedded_document(text, Line::default()).filter(|root| matches!(root.value, Value::Map(_)));
+    let Some(document) = document else { return "{}".to_owned() };
+    MeshConfig::read(Part::new(0, &document));
+    shutdown(Part::new(0, &document));
+    read_fields(&document).to_string()
 }

@@ -1,0 +1,186 @@
+//! What a snapshot keeps of the controllers and proxies through which requests enter.
+
+use super::REDACTED;
+use serde_json::{Map, Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The first argument of ingress-nginx, which identifies it whatever its image is called.
+pub const NGINX_PROGRAM: &str = "/nginx-ingress-controller";
+
+/// The flags of the AWS Load Balancer Controller and of ingress-nginx that the importer reads.
+pub const FLAGS: [&str; 13] = [
+    "annotations-prefix",
+    "configmap",
+    "controller-class",
+    "default-target-type",
+    "enable-topology-aware-routing",
+    "feature-gates",
+    "ingress-class",
+    "ingress-class-by-name",
+    "load-balancer-class",
+    "shutdown-grace-period",
+    "watch-ingress-without-class",
+    "watch-namespace",
+    "watch-namespace-selector",
+];
+
+/// The settings of ingress-nginx, in its ConfigMap or in annotations, that are kept with their values.
+const NGINX_SETTINGS: [&str; 13] = [
+    "canary",
+    "canary-weight",
+    "canary-weight-total",
+    "load-balance",
+    "proxy-connect-timeout",
+    "proxy-next-upstream",
+    "proxy-next-upstream-timeout",
+    "proxy-next-upstream-tries",
+    "proxy-read-timeout",
+    "service-upstream",
+    "upstream-keepalive-connections",
+    "upstream-keepalive-timeout",
+    "worker-shutdown-timeout",
+];
+
+/// Those of which only their use matters.
+const NGINX_FEATURES: [&str; 11] = [
+    "affinity",
+    "auth-url",
+    "canary-by-cookie",
+    "canary-by-header",
+    "global-auth-url",
+    "global-rate-limit",
+    "limit-connections",
+    "limit-rpm",
+    "limit-rps",
+    "mirror-target",
+    "upstream-hash-by",
+];
+
+/// The controllers whose settings the importer reads.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Controller {
+    LoadBalancer,
+    IngressNginx,
+    Istiod,
+}
+
+impl Controller {
+    pub fn of(container: &Map<String, Value>) -> Option<Controller> {
+        let first_word = |key: &str| container.get(key).and_then(|list| list[0].as_str()).unwrap_or_default();
+        let image = container.get("image").and_then(Value::as_str).unwrap_or_default();
+        let name = image.rsplit('/').next().and_then(|name| name.split([':', '@']).next()).unwrap_or_default();
+        let of_nginx = ["ingress-nginx/controller", "ingress-nginx-controller", "nginx-ingress-controller"];
+        if name.contains("aws-load-balancer-controller") || name == "aws-alb-ingress-controller" {
+            Some(Controller::LoadBalancer)
+        } else if of_nginx.iter().any(|known| image.contains(known))
+            || ["command", "args"].into_iter().any(|key| first_word(key).ends_with(NGINX_PROGRAM))
+        {
+            Some(Controller::IngressNginx)
+        } else {
+            ["pilot", "istio-pilot", "istiod"].contains(&name).then_some(Controller::Istiod)
+        }
+    }
+}
+
+/// What the objects so far have shown of entries.
+#[derive(Debug, Default)]
+pub struct Entries {
+    /// The namespace and name of each ConfigMap that configures ingress-nginx or Istio.
+    pub config_maps: BTreeSet<(String, String)>,
+    /// A number for each host and path of an Ingress.
+    aliases: BTreeMap<String, usize>,
+}
+
+impl Entries {
+    /// Notes the ConfigMap of a workload that has been reduced.
+    pub fn find_config_map(&mut self, workload: &Value) {
+        let (template, own_namespace) = (&workload["spec"]["template"], workload["metadata"]["namespace"].as_str());
+        let own_namespace = own_namespace.unwrap_or("default");
+        for container in template["spec"]["containers"].as_array().into_iter().flatten() {
+            let found = match container.as_object().and_then(Controller::of) {
+                Some(Controller::IngressNginx) => {
+                    let words = ["command", "args"].into_iter().filter_map(|key| container[key].as_array()).flatten();
+                    let flag = words.filter_map(|word| word.as_str()?.strip_prefix("--configmap=")).next_back();
+                    flag.map(|flag| match flag.split_once('/') {
+                        Some((namespace, name)) if !namespace.starts_with("$(") => (namespace, name.to_owned()),
+                        other => (own_namespace, other.map_or(flag, |(_, name)| name).to_owned()),
+                    })
+                }
+                Some(Controller::Istiod) => match template["metadata"]["labels"]["istio.io/rev"].as_str() {
+                    None | Some("default") => Some((own_namespace, "istio".to_owned())),
+                    Some(revision) => Some((own_namespace, format!("istio-{revision}"))),
+                },
+                _ => None,
+            };
+            // The names become arguments of kubectl.
+            let is_name = |name: &str| {
+                name.starts_with(|first: char| first.is_ascii_alphanumeric())
+                    && name.chars().all(|it| it.is_ascii_alphanumeric() || "-.".contains(it))
+            };
+            let valid = found.filter(|(namespace, name)| is_name(namespace) && is_name(name));
+            self.config_maps.extend(valid.map(|(namespace, name)| (namespace.to_owned(), name)));
+        }
+    }
+
+    /// Replaces the hosts and paths of an Ingress, which can hold tokens. A canary only needs to know which are equal.
+    pub fn alias_locations(&mut self, ingress: &mut Value) {
+        let mut alias = |value: Option<&mut Value>| {
+            let Some(Value::String(text)) = value.filter(|value| **value != "/" && **value != "") else { return };
+            let next = self.aliases.len() + 1;
+            *text = format!("{REDACTED}-{}", self.aliases.entry(text.clone()).or_insert(next));
+        };
+        for rule in ingress.pointer_mut("/spec/rules").and_then(Value::as_array_mut).into_iter().flatten() {
+            alias(rule.get_mut("host"));
+            let paths = rule.pointer_mut("/http/paths").and_then(Value::as_array_mut);
+            paths.into_iter().flatten().for_each(|path| alias(path.get_mut("path")));
+        }
+    }
+}
+
+/// The ConfigMap of ingress-nginx or of Istio, with only the settings that the importer reads.
+pub fn reduced_config_map(object: &Value) -> Value {
+    let mut data = object["data"].as_object().cloned().unwrap_or_default();
+    data.retain(|key, value| match key.as_str() {
+        "mesh" => redact_istio_config(value),
+        _ => redact_nginx_setting(key, value),
+    });
+    let metadata = json!({"name": object["metadata"]["name"], "namespace": object["metadata"]["namespace"]});
+    json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data})
+}
+
+/// Redacts an annotation of ingress-nginx or of Istio's proxy. Returns whether to keep it.
+pub fn redact_annotation(key: &str, value: &mut Value) -> bool {
+    match key.split_once('/') {
+        Some(("proxy.istio.io", "config")) => redact_istio_config(value),
+        // `--annotations-prefix` can change the prefix.
+        Some((prefix, name)) if prefix.contains("nginx") || prefix.contains("ingress") => {
+            redact_nginx_setting(name, value)
+        }
+        _ => false,
+    }
+}
+
+fn redact_nginx_setting(name: &str, value: &mut Value) -> bool {
+    let is_feature = NGINX_FEATURES.contains(&name);
+    if is_feature && !matches!(value.as_str(), Some("" | "false" | "off")) {
+        *value = REDACTED.into();
+    }
+    is_feature || NGINX_SETTINGS.contains(&name)
+}
+
+fn redact_istio_config(value: &mut Value) -> bool {
+    *value = scenarios::trim_istio_config(value.as_str().unwrap_or_default()).into();
+    true
+}
+
+/// The Services and weights of an ALB's `actions.` annotation. The rest can hold headers and response bodies.
+pub fn forward_action(action: &str) -> String {
+    fn field<'v>(value: &'v Value, name: &str) -> &'v Value {
+        let mut fields = value.as_object().into_iter().flatten();
+        fields.find(|(key, _)| key.eq_ignore_ascii_case(name)).map_or(&Value::Null, |(_, value)| value)
+    }
+    let action: Value = serde_json::from_str(action).unwrap_or_default();
+    let groups = field(field(&action, "forwardConfig"), "targetGroups").as_array().into_iter().flatten();
+    let kept = groups.map(|it| json!({"serviceName": field(it, "serviceName"), "weight": field(it, "weight")}));
+    json!({"forwardConfig": {"targetGroups": kept.collect::<Vec<_>>()}}).to_string()
+}
