@@ -144,9 +144,11 @@ fn shown_by(change: &Change) -> &'static [&'static str] {
         ZonePowerLoss { .. } | ZoneCut { .. } => {
             &["workload.recovery", "workload.availability", "client.*.outage", "api.outage.kubelet"]
         }
-        NodeLoss { .. } | SpotReclaim { .. } | OutOfService { .. } | ForceDeletePods { .. } => {
-            &["workload.recovery", "workload.availability", "nodes.moved", "pods.killed"]
-        }
+        NodeLoss { .. }
+        | Disturbance { what: Fault::Stop(_), .. }
+        | SpotReclaim { .. }
+        | OutOfService { .. }
+        | ForceDeletePods { .. } => &["workload.recovery", "workload.availability", "nodes.moved", "pods.killed"],
         ApiServerLoss { .. } | ApiServerCrash { .. } | ApiServerTermination { .. } => {
             &["api.outage.kubelet", "controllers.failover", "client.*.outage", "nodes.not_ready_falsely"]
         }

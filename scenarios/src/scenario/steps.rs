@@ -149,11 +149,6 @@ fn change(fields: &Fields, stage: &Stage<'_>, notes: &mut Vec<Note>, errors: &mu
             Some(Change::EtcdStorage { what: storage(fields, stage.cluster, errors)?, lasts })
         }
         "node.taint" => chaos::taint(fields, stage, lasts, errors),
-        // A share of one zone stays the change that stored records have; any other choice of nodes is a disturbance.
-        "node.stop" if fields.has("zone") && !fields.has("node_group") && !fields.has("count") => {
-            let zone = zone(fields, stage.cluster, stage.cluster.zones.len(), errors)?;
-            Some(Change::NodeLoss { zone, share: share(fields, errors)?, lasts })
-        }
         "deployment.scale" => {
             let deployment = deployment(fields, stage.deployments, errors)?;
             Some(Change::ScaleDeployment { deployment, replicas: *fields.count("replicas")? as u32 })

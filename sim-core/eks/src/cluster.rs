@@ -30,7 +30,7 @@ use crate::stations::compute::karpenter::Karpenter;
 use crate::stations::compute::memory::Memory;
 use crate::stations::compute::node::Node;
 use crate::stations::compute::node_autoscaler::NodeAutoscaler;
-use crate::stations::compute::node_group::{AtRisk, NodeGroup, Shortage};
+use crate::stations::compute::node_group::{AtRisk, NodeGroup};
 use crate::stations::compute::volumes::Volumes;
 use crate::stations::compute::vpc_cni::AddressPool;
 use crate::stations::compute::zonal_shift::ZonalShift;
@@ -133,8 +133,6 @@ pub struct ClusterState {
     pub(crate) scaling: ScalingProbe,
     /// Instances that EC2 lets the account launch.
     pub(crate) run_instances: TokenBucket,
-    /// Where EC2 has no instances to launch.
-    pub(crate) shortages: Vec<Shortage>,
     pub(crate) spot_at_risk: Vec<AtRisk>,
     /// Pods of which the kube-proxies of some zones have not heard what the API says of them.
     pub(crate) unheard: Vec<(ZoneSet, PodId)>,
@@ -242,7 +240,6 @@ impl ClusterState {
                 parameters.ec2.run_instances_rate,
                 parameters.ec2.run_instances_burst,
             ),
-            shortages: Vec::new(),
             spot_at_risk: Vec::new(),
             unheard: Vec::new(),
             cut_off: ZoneSet::default(),

@@ -9,6 +9,7 @@ mod compat;
 mod engine;
 pub mod event;
 mod events;
+mod fault;
 pub mod ids;
 pub mod journeys;
 pub mod measures;

@@ -10,7 +10,7 @@ mod topology;
 use crate::objects::{LabelIndex, Objects, Workload};
 use crate::plan::{Note, NoteKind, Plan};
 use serde_json::Value;
-use sim_kernel::Digest;
+use sim_kernel::{Digest, SimTime};
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 
@@ -57,6 +57,25 @@ impl Model {
     /// The same faults in each other zone, with the name of the zone. See [`Plan::elsewhere`].
     pub fn elsewhere(&self) -> Vec<(String, Model)> {
         self.plan.elsewhere().into_iter().map(|(zone, plan)| (zone, self.with_plan(plan))).collect()
+    }
+
+    /// [`Plan::disturbance`] with the faults of the objects, where rolling updates are over at `settled`.
+    pub(crate) fn disturbance_with_updates_until(&self, settled: SimTime) -> Option<(SimTime, SimTime)> {
+        let faults = self.objects.faults.iter().map(|fault| (fault.at, fault.lasts.map(|lasts| fault.at + lasts)));
+        self.plan.disturbance_with(settled, faults)
+    }
+
+    /// Ends every fault at `now` that can be undone, and removes the later ones. Returns how many that were.
+    pub(crate) fn call_off_faults(&mut self, now: SimTime) -> usize {
+        let mut count = self.plan.steps.extract_if(.., |step| step.at > now && step.change.is_fault()).count();
+        count += self.objects.faults.extract_if(.., |fault| fault.at > now).count();
+        for step in &mut self.plan.steps {
+            count += usize::from(step.change.cut_short(now.saturating_since(step.at)));
+        }
+        for fault in &mut self.objects.faults {
+            count += usize::from(fault.cut_short(now));
+        }
+        count
     }
 
     /// The plan alone, with a warning if objects are lost.

@@ -80,11 +80,7 @@ impl Subject for Run {
 
     fn apply(&mut self, change: &Change) {
         let now = self.simulation.now();
-        self.simulation.act(|Engine(world), future| {
-            world.faults.struck.push(None);
-            let index = world.faults.struck.len() as u32 - 1;
-            world.change(now, index, change, future);
-        });
+        self.simulation.act(|Engine(world), future| world.make_change_now(now, change, future));
     }
 
     /// Share of the control plane's API servers and etcd members that are down.

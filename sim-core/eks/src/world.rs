@@ -13,7 +13,6 @@ pub(crate) use api::{ComponentClient, Start};
 use crate::aim::{Aim, Caller, ClientClass, Outcome, Work};
 use crate::cause::Cause;
 use crate::cluster::ClusterState;
-use crate::event::Part;
 use crate::events::{Event, Future};
 use crate::ids::{ApiServerId, Component};
 use crate::model::Model;
@@ -31,7 +30,7 @@ use clients::Clients;
 use controllers::Controllers;
 pub(crate) use dependencies::StandIn;
 use etcd::EtcdCluster;
-pub(crate) use faults::{Faults, Lasting};
+pub(crate) use faults::{ActiveFault, Faults};
 use network::Network;
 use sim_kernel::{Calendar, Law, Purpose, RunKey, SimTime};
 use std::sync::Arc;
@@ -155,7 +154,7 @@ impl World {
         self.churn_begins(future);
         self.node_autoscaler_begins(future);
         self.traffic_begins(future);
-        self.await_step(0, future);
+        self.steps_begin(future);
         self.stop_conditions_begin(future);
         self.etcd_storage_begins(future);
         self.etcd_turn(SimTime::ZERO, None, future, |etcd, turn| etcd.begin(turn));
@@ -169,11 +168,6 @@ impl World {
     /// The API servers in a zone, alive or not.
     pub(crate) fn servers_in(&self, zone: ZoneId) -> Vec<ApiServerId> {
         self.server_ids().filter(|server| self.api.servers[server.index()].zone == zone).collect()
-    }
-
-    /// Whether a step of the plan holds a part of the control plane down.
-    pub(crate) fn is_held_down(&self, part: Part) -> bool {
-        self.faults.held_down.iter().any(|(held, _)| *held == part)
     }
 
     /// The name of a zone.
@@ -376,9 +370,9 @@ impl World {
             Event::Scaling => self.scaling_looks(now, future),
             Event::Roll(generation) => self.roll_goes_on(now, generation, future),
             Event::SupportEnded(tries) => self.forced_upgrade(now, tries, future),
-            Event::Step(index) => self.step(now, index, future),
-            Event::StepEnds => self.end_steps(now, future),
-            Event::StepAgain(index) => self.step_again(now, index, future),
+            Event::Step(position) => self.step_is_due(now, position, future),
+            Event::StepEnds => self.end_faults(now, future),
+            Event::StepAgain(index) => self.try_step(now, index, future),
             Event::NodeLifecycle(generation, clock) => self.node_lifecycle(now, generation, clock, future),
             Event::TolerationEnds(node) => self.toleration_ends(now, node, future),
             Event::CloudNodeTick(generation) => self.cloud_node_tick(now, generation, future),

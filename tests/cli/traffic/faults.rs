@@ -160,7 +160,7 @@ fn a_fault_without_a_target_says_so() {
         ("http.fault deployment = 'coredns', abort = '5%'", ""),
         ("network.latency deployment = 'web', latency = '1s'", "traffic=[]"),
         ("network.partition deployment = 'web'", "deployments.web.replicas=0"),
-        ("node.stop zone = 'a', share = '1%'", ""),
+        ("spot.reclaim zone = 'a'", ""),
     ] {
         assert_eq!(with(&[fault], sets).first("fault/no-target").round(), 60.0, "{fault}");
     }

@@ -5,6 +5,7 @@ use super::recovery::{Faults, OwnProbes, Recovery, Wait};
 use crate::balance::Balance;
 use crate::ids::{DeploymentId, NodeId, PodId};
 use crate::measures::{count, measure, time};
+use crate::objects::Objects;
 use crate::plan::{Plan, ZoneId};
 use crate::probes::Gauge;
 use crate::stations::compute::node::{Instance, Node, Ready};
@@ -18,7 +19,6 @@ use sim_study::{Measure, Series, Unit};
 #[derive(Clone, Debug)]
 pub struct ClusterProbe {
     off: bool,
-    first_fault: Option<SimTime>,
     ready: Gauge,
     serving: Gauge,
     pending: Gauge,
@@ -120,7 +120,6 @@ impl ClusterProbe {
         let gauge = || Gauge::new(0.0, plan.window(), SimTime::ZERO + plan.warm_up);
         ClusterProbe {
             off: plan.modes.probes_off,
-            first_fault: plan.steps.iter().filter(|step| step.change.is_fault()).map(|step| step.at).min(),
             ready: gauge(),
             serving: gauge(),
             pending: gauge(),
@@ -138,7 +137,7 @@ impl ClusterProbe {
             last_not_ready: None,
             last_tainted: None,
             last_evicted: None,
-            faults: Faults::of(plan),
+            faults: Faults::of(plan, &Objects::default()),
             recovery: Recovery::default(),
             own: OwnProbes::new(plan),
             grows_since: None,
@@ -240,8 +239,8 @@ impl ClusterProbe {
     }
 
     /// The faults of the run have other times than were planned.
-    pub(crate) fn faults_change(&mut self, plan: &Plan) {
-        self.faults = Faults::of(plan);
+    pub(crate) fn faults_change(&mut self, plan: &Plan, objects: &Objects) {
+        self.faults = Faults::of(plan, objects);
     }
 
     /// Zones reach each other as this says.
@@ -639,6 +638,6 @@ impl ClusterProbe {
     }
 
     fn since_fault(&self, name: &str, at: Option<SimTime>) -> Measure {
-        time(name, at.zip(self.first_fault).map(|(at, fault)| at.saturating_since(fault)))
+        time(name, at.zip(self.faults.first(SimTime::MAX)).map(|(at, fault)| at.saturating_since(fault)))
     }
 }

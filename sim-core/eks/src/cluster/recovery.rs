@@ -1,6 +1,7 @@
 //! How long services took to be whole again after a fault, all of them and each by itself.
 
 use crate::measures::{measure, time};
+use crate::objects::Objects;
 use crate::plan::{Plan, WorkloadKind};
 use crate::probes::Gauge;
 use crate::record::{has_objective, told_workloads, workload_measures_of};
@@ -23,14 +24,14 @@ pub(crate) enum Wait {
 pub(super) struct Faults(Vec<(SimTime, Option<SimTime>)>);
 
 impl Faults {
-    /// Those of a plan.
-    pub fn of(plan: &Plan) -> Self {
-        let faults = plan.steps.iter().filter(|step| step.change.is_fault());
-        Faults(faults.map(|step| (step.at, step.change.lasts().map(|lasts| step.at + lasts))).collect())
+    /// Those of a plan and its objects.
+    pub fn of(plan: &Plan, objects: &Objects) -> Self {
+        let faults = objects.schedule(plan).into_iter().filter(|step| step.is_fault);
+        Faults(faults.map(|step| (step.at, step.lasts.map(|lasts| step.at + lasts))).collect())
     }
 
     /// When the first one began, if one has by `now`.
-    fn first(&self, now: SimTime) -> Option<SimTime> {
+    pub fn first(&self, now: SimTime) -> Option<SimTime> {
         self.0.iter().map(|(begins, _)| *begins).filter(|begins| *begins <= now).min()
     }
 

@@ -11,7 +11,7 @@ use crate::cause::Cause;
 use crate::event::{CandidateStep, Part};
 use crate::events::{Event, Future};
 use crate::ids::{ApiServerId, Component, MemberId};
-use crate::plan::{PartitionTarget, ZoneId};
+use crate::plan::ZoneId;
 use crate::probes::timeline::Involved;
 use crate::record::{EventKind, Weight};
 use crate::stations::control_plane::Role;
@@ -22,12 +22,8 @@ use sim_kernel::{Purpose, SimTime};
 const START: Purpose = Purpose::new("power/start");
 const RESTART: Purpose = Purpose::new("power/restart");
 
-const NO_SERVER: &str = "fault finds no living API server: nothing happens";
-
 impl World {
-    pub(crate) fn zone_loses_power(&mut self, now: SimTime, index: u32, zone: ZoneId, future: &mut Future) {
-        let name = self.zone_name(zone);
-        let cause = self.turn(now, None, EventKind::ZoneDark, index, zone, || format!("zone {name} loses power"));
+    pub(crate) fn zone_loses_power(&mut self, now: SimTime, zone: ZoneId, cause: Cause, future: &mut Future) {
         if !self.zones.lose_power(zone, now, cause) {
             return;
         }
@@ -48,13 +44,7 @@ impl World {
         self.nat_may_reroute(now, future);
     }
 
-    pub(crate) fn zone_regains_power(&mut self, now: SimTime, zone: ZoneId, future: &mut Future) {
-        if self.zones.has_power(zone) {
-            return;
-        }
-        let name = self.zone_name(zone);
-        let cause = self.zones.dark_since(zone).and_then(|(_, cause)| cause);
-        let cause = self.turn(now, cause, EventKind::ZoneLit, 0, zone, || format!("power returns to zone {name}"));
+    pub(crate) fn zone_regains_power(&mut self, now: SimTime, zone: ZoneId, cause: Cause, future: &mut Future) {
         self.zones.regain_power(zone);
         self.zone_power_returned(now, zone, cause, future);
         for server in self.servers_in(zone) {
@@ -91,94 +81,24 @@ impl World {
         noted
     }
 
-    pub(crate) fn lose_server_alone(&mut self, now: SimTime, index: u32, zone: Option<ZoneId>, future: &mut Future) {
-        let Some(server) = self.server_to_strike(zone) else { return self.no_target(now, index, NO_SERVER) };
-        let zone = self.api.servers[server.index()].zone;
-        self.hold_down(index, Part::ApiServer(server));
-        let name = self.zone_name(zone);
-        let cause =
-            self.turn(now, None, EventKind::ServerLost, index, zone, || format!("API server in {name} stops silently"));
-        self.server_dies(now, server, cause, future);
-    }
-
-    /// The process of an API server crashes.
-    pub(crate) fn crash_a_server(&mut self, now: SimTime, index: u32, zone: Option<ZoneId>, future: &mut Future) {
-        match self.server_to_strike(zone) {
-            Some(server) => self.server_crashes(now, server, None, future),
-            None => self.no_target(now, index, NO_SERVER),
-        }
-    }
-
-    /// The instance of an API server is terminated.
-    pub(crate) fn terminate_a_server(&mut self, now: SimTime, index: u32, zone: Option<ZoneId>, future: &mut Future) {
-        match self.server_to_strike(zone) {
-            Some(server) => self.server_is_terminated(now, index, server, future),
-            None => self.no_target(now, index, NO_SERVER),
-        }
-    }
-
     /// The instance of an API server is terminated. While it shuts down its kernel resets the connections; then nothing
     /// answers at its address, to which the balancer sends new flows until it has found out.
-    fn server_is_terminated(&mut self, now: SimTime, index: u32, server: ApiServerId, future: &mut Future) {
-        let zone = self.api.servers[server.index()].zone;
-        self.hold_down(index, Part::ApiServer(server));
-        let name = self.zone_name(zone);
-        let text = || format!("instance of the API server in {name} is terminated");
-        let cause = self.turn(now, None, EventKind::ServerTerminated, index, zone, text);
+    pub(crate) fn server_is_terminated(
+        &mut self,
+        now: SimTime,
+        server: ApiServerId,
+        cause: Cause,
+        future: &mut Future,
+    ) {
+        self.faults.terminated.insert(server);
         let had = self.api.servers[server.index()].crash(now, cause);
         self.drop_all_from_server(had);
         self.reset_by_the_machine(now, server, cause, future);
         self.server_dies(now, server, cause, future);
     }
 
-    /// A running API server of a zone, or the one beside the controllers' leader.
-    fn server_to_strike(&self, zone: Option<ZoneId>) -> Option<ApiServerId> {
-        let leader = || self.leader(Component::ControllerManager).map(|(server, _)| server).into_iter().collect();
-        let candidates = zone.map_or_else(leader, |zone| self.servers_in(zone));
-        candidates.into_iter().find(|server| self.api.servers[server.index()].is_up())
-    }
-
-    /// The member of a zone stops, or the leader.
-    pub(crate) fn lose_member_alone(&mut self, now: SimTime, index: u32, zone: Option<ZoneId>, future: &mut Future) {
-        let member = zone.map_or_else(|| self.etcd.raft.leader(), |zone| self.member_in(zone));
-        let Some(member) = member.filter(|member| self.etcd.raft.is_up(*member)) else {
-            return self.no_target(now, index, "fault finds no living etcd member: nothing happens");
-        };
-        self.hold_down(index, Part::EtcdMember(member));
-        self.member_dies(now, member, None, future);
-    }
-
-    pub(crate) fn partition_etcd(&mut self, now: SimTime, index: u32, target: PartitionTarget, future: &mut Future) {
-        let members = match target {
-            PartitionTarget::Leader => self.etcd.raft.leader().into_iter().collect(),
-            PartitionTarget::Zone(zone) => self.members_in(zone),
-            PartitionTarget::All => self.etcd.raft.ids().collect(),
-        };
-        if members.is_empty() {
-            return self.no_target(now, index, "fault finds no such etcd member: nothing happens");
-        }
-        self.cut_members_off(now, index, members, future);
-    }
-
-    /// A fault holds a part of the control plane down until it ends: power alone does not bring it back.
-    fn hold_down(&mut self, index: u32, part: Part) {
-        self.faults.struck[index as usize] = Some(part);
-        self.faults.held_down.retain(|(held, _)| *held != part);
-        self.faults.held_down.push((part, index));
-    }
-
-    /// A fault lets a part go: it starts again, if it has power.
-    pub(crate) fn let_go(&mut self, now: SimTime, index: u32, future: &mut Future) {
-        let Some(part) = self.faults.struck[index as usize] else { return };
-        let held = self.faults.held_down.len();
-        self.faults.held_down.retain(|(_, step)| *step != index);
-        if self.faults.held_down.len() < held {
-            self.start_later(now, part, future);
-        }
-    }
-
     /// The machine of an API server dies silently, with the components on it.
-    fn server_dies(&mut self, now: SimTime, server: ApiServerId, cause: Cause, future: &mut Future) {
+    pub(crate) fn server_dies(&mut self, now: SimTime, server: ApiServerId, cause: Cause, future: &mut Future) {
         if self.api.servers[server.index()].is_silent() {
             return;
         }
@@ -214,7 +134,7 @@ impl World {
     }
 
     /// Something starts once it has power and its time has passed.
-    fn start_later(&mut self, now: SimTime, part: Part, future: &mut Future) {
+    pub(crate) fn start_later(&mut self, now: SimTime, part: Part, future: &mut Future) {
         let parameters = &self.plan.parameters;
         let (law, entity, life) = match part {
             Part::ApiServer(server) => {
@@ -231,7 +151,7 @@ impl World {
 
     /// A part of the control plane starts, unless it has died again or has no power.
     pub(crate) fn start(&mut self, now: SimTime, part: Part, life: u32, future: &mut Future) {
-        if self.is_held_down(part) {
+        if self.faults.hold_down(part) {
             return;
         }
         match part {

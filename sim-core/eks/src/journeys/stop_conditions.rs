@@ -46,23 +46,15 @@ impl World {
         self.faults.alarms[alarm].share_answered(answered, failed)
     }
 
-    /// The run goes on with a copy of the plan in which every fault is over by now.
     fn faults_are_stopped(&mut self, now: SimTime, condition: StopCondition, future: &mut Future) {
-        self.faults.are_stopped = true;
-        let steps = &mut Arc::make_mut(&mut self.plan).steps;
-        let mut stopped = steps.extract_if(self.faults.begun.., |step| step.change.is_fault()).count();
-        for (index, step) in (0..).zip(&mut steps[..self.faults.begun]) {
-            if step.change.cut_short(now.saturating_since(step.at)) {
-                self.faults.open.retain(|(_, open)| *open != index);
-                self.faults.open.push((now, index));
-                stopped += 1;
-            }
-        }
+        self.faults.call_off(now);
+        // Metrics take the times of faults from the model, so the run goes on with a copy in which all are over.
+        let stopped = Arc::make_mut(&mut self.plan).call_off_faults(now);
         if stopped > 0 {
             let text = || format!("a stop condition calls off {}: {}", counted(stopped, "fault"), condition.describe());
             self.probes.timeline.record(now, Weight::Turn, self.faults.latest, EventKind::FaultStopped, (), text);
-            self.cluster.probe.faults_change(&self.plan);
-            self.end_steps(now, future);
+            self.cluster.probe.faults_change(&self.plan, &self.plan.objects);
         }
+        self.end_faults(now, future);
     }
 }

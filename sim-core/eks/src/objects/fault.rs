@@ -50,7 +50,17 @@ impl Fault {
         Fault { at, lasts, kind }
     }
 
-    fn scheduled(&self) -> ScheduledStep {
+    /// Ends it at `now`. Returns whether it would have lasted longer.
+    pub(crate) fn cut_short(&mut self, now: SimTime) -> bool {
+        let lasted = now.saturating_since(self.at);
+        let is_cut = !self.kind.is_momentary() && self.lasts.is_none_or(|lasts| lasts > lasted);
+        if is_cut {
+            self.lasts = Some(lasted);
+        }
+        is_cut
+    }
+
+    pub(crate) fn scheduled(&self) -> ScheduledStep {
         let (lasts, summary) = (self.lasts.filter(|_| !self.kind.is_momentary()), self.kind.describe());
         let description = match lasts {
             Some(lasts) => format!("{summary} for {}", show_duration(lasts)),

@@ -135,6 +135,7 @@ fn loses_capacity(change: &Change) -> bool {
         Change::ZonePowerLoss { .. }
             | Change::ZoneCut { .. }
             | Change::NodeLoss { .. }
+            | Change::Disturbance { what: Disturbance::Stop(_), .. }
             | Change::SpotReclaim { .. }
             | Change::ShiftCluster { .. }
     )

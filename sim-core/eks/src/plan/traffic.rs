@@ -378,18 +378,22 @@ impl Plan {
     /// From the start of the first fault, change, spike or ramp to the end of the last. One without an end of its own lasts
     /// to the end of the run. `None` if nothing happens.
     pub fn disturbance(&self) -> Option<(SimTime, SimTime)> {
-        self.disturbance_with_updates_until(self.end())
+        self.disturbance_with(self.end(), [])
     }
 
-    /// The same, where rolling updates are over at `settled`.
-    pub(crate) fn disturbance_with_updates_until(&self, settled: SimTime) -> Option<(SimTime, SimTime)> {
+    /// The same, where rolling updates are over at `settled`, and with the beginnings and ends of further faults.
+    pub(crate) fn disturbance_with(
+        &self,
+        settled: SimTime,
+        faults: impl IntoIterator<Item = (SimTime, Option<SimTime>)>,
+    ) -> Option<(SimTime, SimTime)> {
         let steps = self.steps.iter().map(|step| match step.change {
             super::Change::UpdateDeployment { .. } | super::Change::UpdateNodeGroup { .. } if settled > step.at => {
                 (step.at, Some(settled))
             }
             _ => (step.at, step.change.lasts().map(|lasts| step.at + lasts)),
         });
-        let all = steps.chain(self.traffic.sources.iter().filter_map(|source| source.surge));
+        let all = steps.chain(faults).chain(self.traffic.sources.iter().filter_map(|source| source.surge));
         let spans = all.map(|(from, to)| (from, to.map_or(self.end(), |to| to.min(self.end()))));
         spans.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1)))
     }

@@ -90,7 +90,7 @@ pub(super) fn windows_of(plan: &Plan, from: SimTime, to: SimTime) -> Range<usize
 
 /// The requests of some flows together, by window.
 struct Requests<'p> {
-    plan: &'p Plan,
+    plan: &'p Model,
     settled: SimTime,
     end: SimTime,
     windows: Vec<Counts>,
@@ -104,7 +104,7 @@ struct Requests<'p> {
 impl<'p> Requests<'p> {
     /// Each flow comes with the number of its requests that were open at the end.
     fn of<'f>(
-        plan: &'p Plan,
+        plan: &'p Model,
         flows: impl IntoIterator<Item = (&'f Flow, u64)>,
         settled: SimTime,
         end: SimTime,

@@ -1,15 +1,16 @@
 //! Who can reach whom, which way, and why not: every flow of the cluster as rules, routes and what is alive have it at one
 //! moment. The same questions that a dial asks are asked here, so what is shown is what requests experience.
 
+use crate::fault::{self, Effect};
 use crate::ids::ApiServerId;
-use crate::plan::{AwsService, Disturbance, Family, Network, ZoneId};
+use crate::plan::{AwsService, Family, Network, ZoneId};
 use crate::probes::{Flow, NodesAt, Path};
 use crate::stations::network::Breach;
 use crate::stations::network::vpc::Target;
 use crate::stations::network::{
     Address, Addressed, Addresses, Closure, DnsView, Hop, NO_NAMES, Origin, Owner, Place, SiteAt, SiteId, Trace,
 };
-use crate::world::{Lasting, World};
+use crate::world::{ActiveFault, World};
 use sim_kernel::SimDuration;
 use std::collections::BTreeSet;
 
@@ -247,8 +248,8 @@ impl World {
         if let Some(fault) =
             self.outage_of(service).filter(|_| trace.closed.is_none() && self.vpc.zone_of(site).is_some())
         {
-            let what = match fault.what {
-                Disturbance::UpstreamDnsLoss => "the VPC's resolver".to_owned(),
+            let what = match fault.target {
+                fault::Target::UpstreamDns => "the VPC's resolver".to_owned(),
                 _ => format!("AWS {}", service.name()),
             };
             trace.closed = Some(Closure::Dead { what });
@@ -264,8 +265,12 @@ impl World {
     }
 
     /// The fault that keeps every caller from a service, whatever its way there.
-    pub(crate) fn outage_of(&self, service: AwsService) -> Option<&Lasting> {
-        self.faults.lasting(&[Disturbance::AwsOutage(service), Disturbance::UpstreamDnsLoss])
+    pub(crate) fn outage_of(&self, service: AwsService) -> Option<&ActiveFault> {
+        self.faults.active().find(|fault| match fault.target {
+            fault::Target::AwsApi(down) => down == service && fault.effect == Effect::OUTAGE,
+            fault::Target::UpstreamDns => true,
+            _ => false,
+        })
     }
 
     /// The zone of the failed NAT gateway that keeps a site from a service, if one does.
@@ -297,8 +302,10 @@ impl World {
 
     /// Why a site does not reach a service.
     pub(crate) fn why_unreached(&self, site: SiteId, service: AwsService) -> String {
-        self.outage_of(service)
-            .map_or_else(|| self.path_to_aws(site, service).decided_by, |fault| fault.what.describe(&self.plan))
+        self.outage_of(service).map_or_else(
+            || self.path_to_aws(site, service).decided_by,
+            |fault| self.faults.step(fault.step).summary.clone(),
+        )
     }
 
     /// From the API servers to the nodes that hold pods of admission webhooks.

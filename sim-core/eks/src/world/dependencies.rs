@@ -45,10 +45,3 @@ pub(super) fn of(model: &Model, key: RunKey) -> Vec<Tracked> {
     };
     model.objects.dependencies.iter().map(tracked).collect()
 }
-
-impl super::Faults {
-    /// The cause of the `dependency.down` fault that is in force on a dependency.
-    pub fn dependency_outage(&self, _name: &str) -> Option<Cause> {
-        None
-    }
-}

@@ -24,8 +24,7 @@ pub(crate) struct EtcdCluster {
     pub volumes: LogVolumes,
     /// By member: its zone.
     pub places: Vec<ZoneId>,
-    /// The members that are cut off from all others, by the steps of the plan that did it.
-    pub cuts: Vec<(u32, Vec<MemberId>, Cause)>,
+
     /// By member: how far its replacement has come, if it is replaced.
     pub replacements: Vec<Option<MemberReplacement>>,
     /// The member that each API server's connection leads to, where they go through a balancer.
@@ -63,7 +62,6 @@ impl EtcdCluster {
             machines: EtcdMachines::new(members, parameters),
             volumes: LogVolumes::new(members, parameters),
             places: (0..members).map(ZoneId).collect(),
-            cuts: Vec::new(),
             replacements: vec![None; members.into()],
             routes: first_routes(placement.api_servers.len(), members, key),
             story: None,

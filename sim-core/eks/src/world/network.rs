@@ -32,8 +32,6 @@ pub(crate) struct Network {
     pub vpc_story: Cause,
     /// Which sites were said to have no way to the endpoint, by the facts that say so.
     pub site_stories: Vec<(SiteId, Cause)>,
-    /// The beginnings of the steps of the plan in the VPC, by their indices.
-    pub vpc_faults: Vec<(u32, Cause)>,
 }
 
 impl Network {
@@ -59,7 +57,6 @@ impl Network {
             address_stories: vec![None; plan.cluster.network.subnets.len()],
             vpc_story: None,
             site_stories: Vec::new(),
-            vpc_faults: Vec::new(),
         }
     }
 }

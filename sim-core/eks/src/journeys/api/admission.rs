@@ -13,8 +13,9 @@ use crate::aim::{Aim, Outcome, Work};
 use crate::cause::Cause;
 use crate::event::RequestStep;
 use crate::events::Future;
+use crate::fault::{Effect, Target};
 use crate::ids::{ApiServerId, DeploymentId, PodId};
-use crate::plan::{Disturbance, WebhookRules, WebhookTrouble};
+use crate::plan::{WebhookRules, WebhookTrouble};
 use crate::record::{EventKind, Weight};
 use crate::stations::control_plane::webhooks::{Backend, Reply};
 use crate::stations::network::SiteId;
@@ -89,8 +90,8 @@ impl World {
     fn call_webhook(&self, slot: u32, webhook: usize) -> Reply {
         let request = self.requests.at(slot);
         let mut draw = self.key.draw(WEBHOOK, request.entity, request.ordinal << 8 | webhook as u64);
-        let latency = self.plan.parameters.webhook.latency.duration(&mut draw)
-            + self.added_delay(|fault| delay_of(webhook, fault));
+        let latency =
+            self.plan.parameters.webhook.latency.duration(&mut draw) + self.faults.delay(Target::Webhook(webhook));
         let share = draw.uniform();
         let planned = &self.plan.webhooks[webhook];
         let on_the_way = match self.api.webhooks.backend(webhook, share) {
@@ -119,7 +120,7 @@ impl World {
     fn note_webhook_failure(&mut self, now: SimTime, webhook: usize) -> Cause {
         let deployment = self.plan.webhooks[webhook].deployment;
         let behind = deployment.and_then(|index| self.cluster.deployments[index].story);
-        let slow = self.faults.disturbances.iter().find(|fault| delay_of(webhook, fault.what).is_some());
+        let slow = self.faults.on(Target::Webhook(webhook)).next();
         let cause = self
             .api
             .webhooks
@@ -149,33 +150,12 @@ impl World {
         }
     }
 
-    /// A webhook stops answering.
-    pub(crate) fn webhook_fails(&mut self, now: SimTime, index: u32, webhook: usize, trouble: WebhookTrouble) {
-        let name = self.plan.webhooks[webhook].name.clone();
-        let what = match trouble {
-            WebhookTrouble::Silent => "does not answer any more",
-            WebhookTrouble::Refuses => "refuses every call",
-        };
-        let note = || format!("webhook {name} {what}");
-        let cause =
-            self.probes.timeline.record(now, Weight::Turn, None, EventKind::WebhookDown, u64::from(index), note);
-        self.api.webhooks.fails(webhook, trouble, cause);
-    }
-
-    /// A webhook answers again.
-    pub(crate) fn webhook_recovers(&mut self, now: SimTime, index: u32, webhook: usize) {
-        let name = self.plan.webhooks[webhook].name.clone();
-        let cause = self.api.webhooks.cause(webhook);
-        let note = || format!("webhook {name} answers again");
-        self.probes.timeline.record(now, Weight::Turn, cause, EventKind::WebhookWell, u64::from(index), note);
-        self.api.webhooks.recovers(webhook);
-    }
-}
-
-/// What a fault adds to the latency of a webhook.
-fn delay_of(webhook: usize, fault: Disturbance) -> Option<SimDuration> {
-    match fault {
-        Disturbance::SlowWebhook(slow, by) if slow == webhook => Some(by),
-        _ => None,
+    /// A fault of a webhook has begun or ended. Silence hides refusals.
+    pub(crate) fn webhook_follows_faults(&mut self, webhook: usize) {
+        let troubled = |effect, trouble| Some((trouble, self.faults.find(Target::Webhook(webhook), effect)?.cause));
+        match troubled(Effect::Stop, WebhookTrouble::Silent).or(troubled(Effect::OUTAGE, WebhookTrouble::Refuses)) {
+            Some((trouble, cause)) => self.api.webhooks.fails(webhook, trouble, cause),
+            None => self.api.webhooks.recovers(webhook),
+        }
     }
 }

@@ -12,12 +12,10 @@
 //! or a CI system brings a token of its own, which no server has seen before.
 
 use crate::aim::{Caller, Outcome};
-use crate::cause::Cause;
 use crate::event::RequestStep;
 use crate::events::Future;
+use crate::fault::{Effect, Target};
 use crate::ids::NodeId;
-use crate::plan::StsTrouble;
-use crate::record::{EventKind, Weight};
 use crate::stations::network::ConnectionState;
 use crate::stations::services::identity::Trouble;
 use crate::world::World;
@@ -95,24 +93,15 @@ impl World {
         }
     }
 
-    /// STS is in trouble from now on.
-    pub(crate) fn sts_fails(&mut self, now: SimTime, index: u32, trouble: StsTrouble) -> Cause {
-        let (trouble, what) = match trouble {
-            StsTrouble::Silent => (Trouble::Silent, "STS does not answer"),
-            StsTrouble::Refuses => (Trouble::Refuses, "STS refuses every call"),
-            StsTrouble::Slow(more) => (Trouble::Slow(more), "STS answers slowly"),
-        };
-        let note = || format!("{what}: API servers know IAM callers only as long as they remember them");
-        let cause = self.probes.timeline.record(now, Weight::Turn, None, EventKind::StsTrouble, u64::from(index), note);
-        self.api.sts.fails(trouble, cause);
-        cause
-    }
-
-    /// STS is well again.
-    pub(crate) fn sts_recovers(&mut self, now: SimTime, index: u32) {
-        let cause = self.api.sts.cause();
-        let note = || "STS answers again".to_owned();
-        self.probes.timeline.record(now, Weight::Turn, cause, EventKind::StsWell, u64::from(index), note);
-        self.api.sts.recovers();
+    /// A fault of STS has begun or ended. Silence hides refusals, which hide delays; delays add up.
+    pub(crate) fn sts_follows_faults(&mut self) {
+        let silent = self.faults.find(Target::Sts, Effect::Stop).map(|fault| (Trouble::Silent, fault.cause));
+        let refuses = self.faults.find(Target::Sts, Effect::OUTAGE).map(|fault| (Trouble::Refuses, fault.cause));
+        let delay = Trouble::Slow(self.faults.delay(Target::Sts));
+        let slow = self.faults.on(Target::Sts).last().map(|fault| (delay, fault.cause));
+        match silent.or(refuses).or(slow) {
+            Some((trouble, cause)) => self.api.sts.fails(trouble, cause),
+            None => self.api.sts.recovers(),
+        }
     }
 }

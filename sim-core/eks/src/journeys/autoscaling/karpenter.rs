@@ -15,7 +15,7 @@ use crate::cause::Cause;
 use crate::event::{InstanceStep, KarpenterStep};
 use crate::events::{Event, Future};
 use crate::ids::{GroupId, NodeId, OfferingId};
-use crate::journeys::disturbances::AwsCall;
+use crate::journeys::faults::AwsCall;
 use crate::plan::{NodePool, ZoneId};
 use crate::probes::timeline::Involved;
 use crate::quantity::counted;

@@ -9,7 +9,7 @@
 use crate::event::ScalerStep;
 use crate::events::{Event, Future};
 use crate::ids::{Component, NodeId, PodId};
-use crate::journeys::disturbances::AwsCall;
+use crate::journeys::faults::AwsCall;
 use crate::plan::{AutoscalerKind, AwsService, NodeAutoscaler, ZoneId};
 use crate::probes::timeline::Message;
 use crate::record::{EventKind, Weight};

@@ -274,36 +274,6 @@ impl World {
         }
     }
 
-    /// Members are cut off from all others, by the step of the plan with this index.
-    pub(crate) fn cut_members_off(&mut self, now: SimTime, index: u32, members: Vec<MemberId>, future: &mut Future) {
-        let led = self.etcd.raft.leader().filter(|leader| members.contains(leader));
-        let name = |member: &MemberId| self.zone_name(self.member_zone(*member));
-        let text = match (&members[..], led) {
-            ([one], Some(_)) => format!("etcd leader in {} is cut off from the other members", name(one)),
-            ([one], None) => format!("etcd member in {} is cut off from the others", name(one)),
-            _ => "etcd members are cut off from each other".to_owned(),
-        };
-        let cause = self.probes.timeline.record(now, Weight::Turn, None, EventKind::EtcdCut, u64::from(index), || text);
-        self.etcd.cuts.push((index, members, cause));
-        self.etcd_ways_change(now, cause, future);
-    }
-
-    /// A cut among the members is over.
-    pub(crate) fn members_meet_again(&mut self, now: SimTime, index: u32, future: &mut Future) {
-        let Some(found) = self.etcd.cuts.iter().position(|(cut, ..)| *cut == index) else { return };
-        let (.., cause) = self.etcd.cuts.remove(found);
-        let lasting = self.etcd.cuts.last().map(|(.., cause)| *cause);
-        let text = match lasting {
-            Some(_) => "a cut between etcd members ends; another one lasts",
-            None => "etcd members that were cut off reach the others again",
-        };
-        let healed =
-            self.probes
-                .timeline
-                .record(now, Weight::Turn, cause, EventKind::EtcdHealed, u64::from(index), || text.to_owned());
-        self.etcd_ways_change(now, lasting.unwrap_or(healed), future);
-    }
-
     /// Why the members of etcd do not do what they should: nobody leads, or some are apart, or were.
     pub(crate) fn etcd_trouble(&self) -> Cause {
         self.etcd.raft.vacant_since().and_then(|(_, cause)| cause).or(self.etcd.story)
@@ -311,7 +281,8 @@ impl World {
 
     /// Messages may pass between other members than before.
     pub(crate) fn etcd_ways_change(&mut self, now: SimTime, cause: Cause, future: &mut Future) {
-        let cut_off = |member: &MemberId| self.etcd.cuts.iter().any(|(_, members, _)| members.contains(member));
+        let cut_off =
+            |member: &MemberId| self.faults.etcd_partitions().any(|fault| fault.members().any(|cut| cut == *member));
         let alone: Vec<MemberId> = self.etcd.raft.ids().filter(cut_off).collect();
         let apart = |a: &MemberId, b: &MemberId| {
             alone.contains(a) || alone.contains(b) || !self.zones.reaches(self.member_zone(*a), self.member_zone(*b))

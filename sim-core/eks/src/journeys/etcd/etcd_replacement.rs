@@ -17,6 +17,7 @@
 use super::election::{Surroundings, surroundings};
 use crate::event::{MemberStep, Part};
 use crate::events::{Event, Future};
+use crate::fault::Effect;
 use crate::ids::MemberId;
 use crate::placement::CONTROL_PLANE_ZONES;
 use crate::plan::ZoneId;
@@ -117,7 +118,7 @@ impl World {
 
     /// Whether the machine of a dead member starts by itself: its zone was dark and has power again.
     fn boots(&self, member: MemberId) -> bool {
-        self.zones.has_power(self.member_zone(member)) && !self.is_held_down(Part::EtcdMember(member))
+        self.zones.has_power(self.member_zone(member)) && !self.faults.hold_down(Part::EtcdMember(member))
     }
 
     fn look_again(&self, now: SimTime, member: MemberId, step: MemberStep, future: &mut Future) {
@@ -181,7 +182,7 @@ impl World {
             self.member_will_go_home(now, member, future);
             return self.member_will_be_found_dead(now, member, future);
         }
-        self.faults.held_down.retain(|(part, _)| *part != Part::EtcdMember(member));
+        self.faults.release_member(member, |effect| *effect == Effect::Stop);
         if replacement == Some(MemberReplacement::InPlace) {
             self.etcd.replacements[member.index()] = None;
             return self.member_starts(now, member, future);
@@ -278,9 +279,7 @@ impl World {
         self.etcd.places[member.index()] = zone;
         self.etcd.volumes.heal(member, &self.plan.parameters.etcd);
         self.etcd.database.copy_to(member);
-        for (_, cut_off, _) in &mut self.etcd.cuts {
-            cut_off.retain(|other| *other != member);
-        }
+        self.faults.release_member(member, |_| true);
         self.etcd_ways_change(now, noted.or(cause), future);
         self.member_starts(now, member, future);
     }

@@ -12,8 +12,8 @@ use crate::aim::{Aim, Call, Caller};
 use crate::cause::Cause;
 use crate::event::{Part, StorageStep};
 use crate::events::{Event, Future};
+use crate::fault::Effect;
 use crate::ids::MemberId;
-use crate::plan::{MemberChoice, Step, StorageChange};
 use crate::quantity::GIGABYTE;
 use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
@@ -66,102 +66,25 @@ impl World {
         }
     }
 
-    /// The change of a step of the plan begins.
-    pub(crate) fn storage_change(&mut self, now: SimTime, index: u32, change: &StorageChange, future: &mut Future) {
-        match change {
-            StorageChange::SlowDisk { member, .. } => {
-                if let Some((id, cause)) = self.disk_fails(now, index, *member, "is slow") {
-                    self.disk_follows(now, id, cause);
+    /// A member's disk is as slow as the worst of its faults, or sound.
+    pub(crate) fn disk_follows_faults(&mut self, member: MemberId) {
+        let etcd = &self.plan.parameters.etcd;
+        let (mut slow, mut stalled_until, mut latest) = (Vec::new(), SimTime::ZERO, None);
+        for fault in self.faults.active().filter(|fault| fault.parts.contains(&Part::EtcdMember(member))) {
+            match &fault.effect {
+                Effect::SlowFsync { law, times } => {
+                    let default = (*times <= 1).then_some(&etcd.slow_fsync);
+                    slow.push((law.as_ref().or(default).cloned(), (*times).max(1)));
                 }
-            }
-            StorageChange::StalledDisk { member } => {
-                if let Some((id, cause)) = self.disk_fails(now, index, *member, "stalls") {
-                    self.disk_follows(now, id, cause);
-                }
-            }
-            StorageChange::Fill { .. } => self.runaway_begins(now, index, future),
-            StorageChange::SpaceRepair => self.repair_begins(now, future),
-        }
-    }
-
-    /// A member's disk is as slow as the worst of what troubles it now, or sound. Whether anything does.
-    fn disk_follows(&mut self, now: SimTime, member: MemberId, cause: Cause) -> bool {
-        let plan = self.plan.clone();
-        let etcd = &plan.parameters.etcd;
-        let struck = |step: usize| self.faults.struck[step] == Some(Part::EtcdMember(member));
-        let lasts = |step: &Step| step.at <= now && step.change.lasts().is_none_or(|lasts| now < step.at + lasts);
-        let present = plan.steps.iter().enumerate().filter(|(index, step)| struck(*index) && lasts(step));
-        let (mut slow, mut stalled_until, mut is_troubled) = (Vec::new(), SimTime::ZERO, false);
-        for (_, step) in present {
-            match step.change.storage() {
-                Some(StorageChange::SlowDisk { fsync, times, .. }) => {
-                    let own = (*times <= 1).then_some(&etcd.slow_fsync);
-                    slow.push((fsync.as_ref().or(own).cloned(), (*times).max(1)));
-                }
-                Some(StorageChange::StalledDisk { .. }) => {
-                    stalled_until = stalled_until.max(step.at + step.change.lasts().unwrap_or(SimDuration::ZERO));
-                }
+                Effect::StallDisk => stalled_until = stalled_until.max(fault.until.unwrap_or(self.plan.end())),
                 _ => continue,
             }
-            is_troubled = true;
+            latest = fault.cause;
         }
         self.etcd.volumes.heal(member, etcd);
         self.etcd.volumes.slow_down(member, &slow);
         self.etcd.volumes.stall(member, stalled_until);
-        if is_troubled {
-            self.etcd.volumes.blame(member, cause);
-        }
-        is_troubled
-    }
-
-    /// The change of a step of the plan ends.
-    pub(crate) fn storage_change_ends(&mut self, now: SimTime, index: u32, change: &StorageChange) {
-        match change {
-            StorageChange::SlowDisk { .. } | StorageChange::StalledDisk { .. } => {
-                let Some(Part::EtcdMember(member)) = self.faults.struck[index as usize] else { return };
-                let name = self.zone_name(self.member_zone(member));
-                let cause = self.etcd.volumes.trouble(member);
-                if self.disk_follows(now, member, cause) {
-                    return;
-                }
-                self.probes.timeline.record(
-                    now,
-                    Weight::Turn,
-                    cause,
-                    EventKind::EtcdDiskWell,
-                    u64::from(index),
-                    || format!("disk of the etcd member in {name} is well again"),
-                );
-            }
-            StorageChange::Fill { .. } => {
-                if let Some(runaway) = self.etcd.runaways.iter_mut().find(|runaway| runaway.step == index) {
-                    runaway.active = false;
-                }
-            }
-            StorageChange::SpaceRepair => {}
-        }
-    }
-
-    fn disk_fails(&mut self, now: SimTime, index: u32, choice: MemberChoice, what: &str) -> Option<(MemberId, Cause)> {
-        let leader = self.etcd.raft.leader();
-        let mut living = self.etcd.raft.ids().filter(|member| self.etcd.raft.is_up(*member));
-        let member = match choice {
-            MemberChoice::Leader => leader,
-            MemberChoice::Follower => living.find(|member| Some(*member) != leader),
-            MemberChoice::Zone(zone) => self.member_in(zone),
-        };
-        let Some(member) = member else {
-            self.no_target(now, index, "fault finds no such etcd member: nothing happens");
-            return None;
-        };
-        self.faults.struck[index as usize] = Some(Part::EtcdMember(member));
-        let role = if leader == Some(member) { "leader" } else { "follower" };
-        let name = self.zone_name(self.member_zone(member));
-        let cause = self.probes.timeline.record(now, Weight::Turn, None, EventKind::EtcdDisk, u64::from(index), || {
-            format!("disk of the etcd {role} in {name} {what}")
-        });
-        self.etcd.volumes.blame(member, cause);
-        Some((member, cause))
+        self.etcd.volumes.blame(member, latest);
     }
 
     /// Bytes of the revision that a request writes; a deletion leaves only a mark.
@@ -274,27 +197,23 @@ impl World {
         }
     }
 
-    fn runaway_begins(&mut self, now: SimTime, index: u32, future: &mut Future) {
-        let Some(number) = self.etcd.runaways.iter().position(|runaway| runaway.step == index) else {
-            return self.no_target(now, index, "client that fills etcd is not in the plan: nothing happens");
-        };
-        let text = self.plan.describe(&self.plan.steps[index as usize].change);
-        self.etcd.fill_cause =
-            self.probes.timeline.record(now, Weight::Turn, None, EventKind::EtcdFill, u64::from(index), || text);
+    /// The client of a step begins to fill the database.
+    pub(crate) fn runaway_begins(&mut self, now: SimTime, step: u32, cause: Cause, future: &mut Future) {
+        let Some(number) = self.etcd.runaways.iter().position(|runaway| runaway.step == step) else { return };
+        self.etcd.fill_cause = cause;
         self.etcd.runaways[number].active = true;
         self.runaway_creates(now, number as u32, 0, future);
+    }
+
+    pub(crate) fn runaway_ends(&mut self, step: u32) {
+        self.etcd.runaways.iter_mut().filter(|runaway| runaway.step == step).for_each(|runaway| runaway.active = false);
     }
 
     /// A runaway client creates its next object, and goes on whatever the answer.
     fn runaway_creates(&mut self, now: SimTime, number: u32, object: u32, future: &mut Future) {
         let runaway = self.etcd.runaways[number as usize];
-        let Some(StorageChange::Fill { per_second, .. }) = self.plan.steps[runaway.step as usize].change.storage()
-        else {
-            unreachable!("runaway clients come from such steps");
-        };
-        if !runaway.active {
-            return;
-        }
+        let fault = self.faults.active().find(|fault| fault.step == runaway.step && runaway.active);
+        let Some(Effect::CreateObjects { per_second }) = fault.map(|fault| &fault.effect) else { return };
         let mut draw = self.key.draw(FILL, u64::from(number), u64::from(object));
         // Between none and twice the mean, so that no two clients keep step.
         let pause = SimDuration::from_secs_f64(2.0 * draw.uniform() / f64::from(*per_second));
@@ -303,7 +222,7 @@ impl World {
     }
 
     /// Somebody at the provider begins: first the superfluous objects are deleted, without grace.
-    fn repair_begins(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn repair_begins(&mut self, now: SimTime, future: &mut Future) {
         if self.etcd.repairing.is_some() {
             return;
         }

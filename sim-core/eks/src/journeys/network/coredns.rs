@@ -5,14 +5,15 @@
 //!     no answer: asked again after the client's time-out, which is load as well
 //! ```
 
+use crate::fault::{Effect, Target};
 use crate::ids::PodId;
+use crate::journeys::faults::impaired;
 use crate::parameters::CorednsParameters;
-use crate::plan::Disturbance;
 use crate::probes::coredns::Names;
 use crate::record::{EventKind, Weight};
 use crate::stations::network::pod_link::PodLink;
 use crate::stations::services::coredns::{DnsSettings, Offered, Replica, Served, serve_repeated};
-use crate::world::{Lasting, World};
+use crate::world::{ActiveFault, World};
 use sim_kernel::{SimDuration, SimTime};
 
 /// What `names` of a second come to as queries.
@@ -49,7 +50,7 @@ impl World {
     /// The parameters of CoreDNS. Without its upstream every packet to the resolver is lost, and its cache soon holds no outside name.
     fn coredns_now(&self) -> CorednsParameters {
         let usual = self.plan.parameters.coredns.clone();
-        match self.faults.lasting(&[Disturbance::UpstreamDnsLoss]) {
+        match self.faults.find(Target::UpstreamDns, Effect::Stop) {
             Some(_) => CorednsParameters { resolver_packets: 0, cache_hits: 0.0, ..usual },
             None => usual,
         }
@@ -71,7 +72,7 @@ impl World {
 
     /// What faults do to a query, on average over the replicas that answer. An answer after the client's time-out is lost.
     pub(crate) fn link_to_dns(&self) -> PodLink {
-        if self.faults.disturbances.is_empty() {
+        if !self.faults.touch_pods() && self.faults.on(Target::ClusterDns).next().is_none() {
             return PodLink::default();
         }
         let replicas =
@@ -87,31 +88,25 @@ impl World {
     }
 
     fn with_dns_faults(&self, link: PodLink) -> PodLink {
-        let link = self.faults.disturbances.iter().fold(link, |link, fault| match fault.what {
-            Disturbance::DnsLoss(share) => link.losing(share),
-            Disturbance::SlowDns(by) => link.slower(by),
-            _ => link,
-        });
+        let link = self.faults.on(Target::ClusterDns).fold(link, impaired);
         if link.delay > self.plan.parameters.coredns.client_timeout { PodLink::default().losing(1.0) } else { link }
     }
 
     /// The share of look-ups that get an error for an answer.
     pub(crate) fn dns_errors(&self) -> f64 {
-        let spared = |fault: &Lasting| if let Disturbance::DnsErrors(share) = fault.what { 1.0 - share } else { 1.0 };
         let expired = self.serving.as_ref().map_or(0.0, |serving| serving.look_ups.expired);
-        1.0 - (1.0 - expired) * self.faults.disturbances.iter().map(spared).product::<f64>()
+        1.0 - (1.0 - expired) * (1.0 - self.faults.errors(Target::ClusterDns))
     }
 
     /// The fault by which queries are lost on their way, if any are.
-    fn dns_fault(&self) -> Option<&Lasting> {
-        use Disturbance::{DnsLoss, Latency, PacketLoss, Partition, PortBlackhole, SlowDns};
+    fn dns_fault(&self) -> Option<&ActiveFault> {
         let listed = self.network.coredns.listed();
-        let own = self.faults.disturbances.iter().filter(|fault| matches!(fault.what, DnsLoss(_) | SlowDns(_)));
         let on_replicas = listed.iter().flat_map(|pod| self.faults_on(*pod));
-        let on_links = on_replicas
-            .filter(|fault| matches!(fault.what, Latency(..) | PacketLoss(..) | Partition(_) | PortBlackhole(_)));
+        let mut on_the_way = self.faults.on(Target::ClusterDns).chain(on_replicas);
         let loses = || self.link_to_dns().loss > 0.0 || listed.iter().any(|pod| self.link_of(*pod).is_cut());
-        own.chain(on_links).next().filter(|_| loses())
+        on_the_way
+            .find(|fault| matches!(fault.effect, Effect::Delay(_) | Effect::Loss(_) | Effect::Partition))
+            .filter(|_| loses())
     }
 
     /// What becomes of queries now.
@@ -142,7 +137,7 @@ impl World {
         let (late, errors) = (self.link_to_dns().delay, self.dns_errors());
         let Some(loses) = self.probes.coredns.look(now, names, served, late, errors) else { return };
         let living = replicas.iter().filter(|replica| replica.answers).count();
-        let upstream = self.faults.lasting(&[Disturbance::UpstreamDnsLoss]).map(|fault| fault.cause);
+        let upstream = self.faults.find(Target::UpstreamDns, Effect::Stop).map(|fault| fault.cause);
         let on_the_way = self.dns_fault().map(|fault| fault.cause);
         let cause = upstream.or(on_the_way).unwrap_or(self.cluster.deployments[coredns.index()].story);
         self.probes.timeline.record(now, Weight::Turn, cause, EventKind::DnsLoses, u64::from(loses), || match loses {

@@ -6,49 +6,31 @@
 //!       (not before its next repetition, and never where the client's ping has waited too long by then: GivenUp)
 //! ```
 //!
-//! What an impaired zone does to single messages lies in the station ([`Zones`]); here are its beginning and its end.
+//! What an impaired zone does to single messages lies in the station ([`Zones`]).
 //!
 //! [`Zones`]: crate::stations::network::Zones
 
+use crate::cause::Cause;
 use crate::event::{ConnectionStep, RequestStep};
 use crate::events::{Event, Future};
 use crate::ids::{ApiServerId, MemberId};
 use crate::plan::ZoneId;
-use crate::record::EventKind;
 use crate::stations::control_plane::{LinkState, MemberCall, Passage};
 use crate::stations::network::Breach;
-use crate::stations::network::{Address, Addressed, ConnectionState, Impairment, Legs, Origin, Owner, Way};
+use crate::stations::network::{Address, Addressed, ConnectionState, Legs, Origin, Owner, Way};
 use crate::world::World;
-use sim_kernel::{Law, SimDuration, SimTime};
+use sim_kernel::{SimDuration, SimTime};
 
 impl World {
-    /// A zone becomes slow and lossy at its border.
-    pub(crate) fn zone_impaired(&mut self, now: SimTime, index: u32, zone: ZoneId, latency: &Law, loss: f64) {
-        let name = self.zone_name(zone);
-        self.turn(now, None, EventKind::ZoneImpaired, index, zone, || {
-            let latency = crate::quantity::show_duration(SimDuration::from_secs_f64(latency.median()));
-            format!("zone {name} is slow and lossy: {latency} each way, {:.1} % loss", loss * 100.0)
-        });
-        self.zones.impair(Impairment { index, zone, latency: latency.clone(), loss });
-    }
-
-    /// An impaired zone is as before.
-    pub(crate) fn zone_cleared(&mut self, now: SimTime, index: u32) {
-        let Some(zone) = self.zones.clear(index) else { return };
-        let (name, cause) = (self.zone_name(zone), self.faults.stories[zone.index()]);
-        let text = match self.zones.is_zone_impaired(zone) {
-            true => format!("a fault of the network of zone {name} ends; another one lasts"),
-            false => format!("the network of zone {name} is as before"),
-        };
-        self.turn(now, cause, EventKind::ZoneClear, index, zone, || text);
-    }
-
     /// A zone that lives is cut off from the others, and from the internet too if `internet`.
-    pub(crate) fn zone_cut_off(&mut self, now: SimTime, index: u32, zone: ZoneId, internet: bool, future: &mut Future) {
-        let name = self.zone_name(zone);
-        let from = if internet { "the other zones and the internet" } else { "the other zones" };
-        let cause =
-            self.turn(now, None, EventKind::ZoneCutOff, index, zone, || format!("zone {name} is cut off from {from}"));
+    pub(crate) fn zone_cut_off(
+        &mut self,
+        now: SimTime,
+        zone: ZoneId,
+        internet: bool,
+        cause: Cause,
+        future: &mut Future,
+    ) {
         for way in self.ways_to_cut(zone, internet) {
             self.zones.cut(way);
         }
@@ -87,14 +69,11 @@ impl World {
     pub(crate) fn zone_reached_again(
         &mut self,
         now: SimTime,
-        index: u32,
         zone: ZoneId,
         internet: bool,
+        cause: Cause,
         future: &mut Future,
     ) {
-        let (name, cause) = (self.zone_name(zone), self.faults.stories[zone.index()]);
-        let cause =
-            self.turn(now, cause, EventKind::ZoneReached, index, zone, || format!("zone {name} is reached again"));
         for way in self.ways_to_cut(zone, internet) {
             self.zones.heal(way);
         }

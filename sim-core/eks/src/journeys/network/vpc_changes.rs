@@ -9,7 +9,8 @@
 use crate::aim::{Aim, Caller, Outcome};
 use crate::cause::Cause;
 use crate::events::Future;
-use crate::plan::{AwsService, Change, Rule, ZoneId};
+use crate::fault::Target;
+use crate::plan::{AwsService, Rule, ZoneId};
 use crate::record::{EventKind, Weight};
 use crate::world::World;
 use sim_kernel::SimTime;
@@ -18,30 +19,48 @@ use sim_kernel::SimTime;
 const DELETION: u32 = u32::MAX;
 
 impl World {
-    /// A change of the plan that concerns the VPC happens.
-    pub(crate) fn network_changes(&mut self, now: SimTime, index: u32, change: &Change, future: &mut Future) {
-        if let Change::EndpointAccess { access } = change {
-            return self.access_changes(now, access, future);
+    /// A NAT gateway, the interfaces of EKS in a zone or a VPC endpoint stops.
+    pub(crate) fn vpc_part_fails(&mut self, now: SimTime, part: &Target, cause: Cause, future: &mut Future) {
+        self.count_vpc_fault(now, part, true, cause, future);
+        self.ways_in_vpc_change(now, cause, future);
+    }
+
+    /// One of the faults of such a part ends.
+    pub(crate) fn vpc_part_recovers(&mut self, now: SimTime, part: &Target, cause: Cause, future: &mut Future) {
+        self.count_vpc_fault(now, part, false, cause, future);
+        self.nat_may_reroute(now, future);
+        for slot in 0..self.connections.slots() {
+            self.path_returns(now, slot, future);
         }
-        if let Change::DeleteCluster { client } = change {
-            return self.deletes_cluster(now, *client, future);
+        self.dials_hear(now, future);
+    }
+
+    /// Each part counts its faults, and works while it has none.
+    fn count_vpc_fault(&mut self, now: SimTime, part: &Target, fails: bool, cause: Cause, future: &mut Future) {
+        match *part {
+            Target::NatGateways(zone) => self.nat_gateways_turn(zone, fails),
+            Target::Interfaces(zone) => self.interfaces_of_zone_turn(now, zone, fails, cause, future),
+            Target::VpcEndpoint(service) => self.vpc.endpoint_fails(service, fails),
+            _ => unreachable!("no other target is a part of the VPC"),
         }
-        let cause = self.vpc_turns(now, None, EventKind::VpcChange, u64::from(index), self.plan.describe(change));
-        self.network.vpc_faults.push((index, cause));
-        match change {
-            Change::SecurityRule { group, rule, allow } => self.rule_changes(now, index, *group, rule, *allow),
-            Change::NatLoss { zone, .. } => self.nat_gateways_turn(*zone, true),
-            Change::InterfaceLoss { zone, .. } => self.interfaces_of_zone_turn(now, *zone, true, cause, future),
-            Change::ServiceEndpointLoss { service, .. } => self.vpc.endpoint_fails(*service, true),
-            _ => unreachable!("every other change is made elsewhere"),
-        }
+    }
+
+    fn ways_in_vpc_change(&mut self, now: SimTime, cause: Cause, future: &mut Future) {
         self.nat_may_reroute(now, future);
         self.silence_broken(now, cause, future);
         self.dials_hear(now, future);
     }
 
     /// A group has each rule once: what is there already is not added, what is not there is not taken away.
-    fn rule_changes(&mut self, now: SimTime, index: u32, group: usize, rule: &Rule, allow: bool) {
+    pub(crate) fn rule_changes(
+        &mut self,
+        now: SimTime,
+        index: u32,
+        (group, rule, allow): (usize, &Rule, bool),
+        future: &mut Future,
+    ) {
+        let text = self.faults.step(index).description.clone();
+        let cause = self.vpc_turns(now, None, EventKind::VpcChange, u64::from(index), text);
         let changes = if allow { self.vpc.allow(group, rule.clone()) } else { self.vpc.revoke(group, rule) };
         if !changes {
             let what = if allow { "it has this rule already" } else { "it has no such rule" };
@@ -58,40 +77,7 @@ impl World {
         if !allow {
             self.note_locked_out(now);
         }
-    }
-
-    /// A fault in the VPC ends.
-    pub(crate) fn network_fault_ends(&mut self, now: SimTime, index: u32, future: &mut Future) {
-        let cause = self.network.vpc_faults.iter().find(|(of, _)| *of == index).and_then(|(_, cause)| *cause);
-        let what = match self.plan.steps[index as usize].change {
-            Change::NatLoss { zone, .. } => {
-                self.nat_gateways_turn(zone, false);
-                let all = 0..self.vpc.network().nat_gateways.len();
-                match all.into_iter().all(|nat| self.vpc.nat_is_up(nat)) {
-                    true => "the NAT gateways work again".to_owned(),
-                    false => "a fault of the NAT gateways ends; another one lasts".to_owned(),
-                }
-            }
-            Change::InterfaceLoss { zone, .. } => {
-                self.interfaces_of_zone_turn(now, zone, false, cause, future);
-                let name = self.zone_name(zone);
-                match self.network.interfaces.struck(zone) {
-                    None => format!("the interfaces of EKS in {name} work again"),
-                    Some(_) => format!("a fault of the interfaces of EKS in {name} ends; another one lasts"),
-                }
-            }
-            Change::ServiceEndpointLoss { service, .. } => {
-                self.vpc.endpoint_fails(service, false);
-                format!("the VPC endpoint of {} answers again", service.name())
-            }
-            _ => return,
-        };
-        self.vpc_turns(now, cause, EventKind::VpcWell, u64::from(index), what);
-        self.nat_may_reroute(now, future);
-        for slot in 0..self.connections.slots() {
-            self.path_returns(now, slot, future);
-        }
-        self.dials_hear(now, future);
+        self.ways_in_vpc_change(now, cause, future);
     }
 
     fn nat_gateways_turn(&mut self, zone: Option<ZoneId>, fails: bool) {
@@ -104,7 +90,7 @@ impl World {
     }
 
     /// A tool that needs the API of Kubernetes deletes the cluster: it drains the nodes first.
-    fn deletes_cluster(&mut self, now: SimTime, client: usize, future: &mut Future) {
+    pub(crate) fn deletes_cluster(&mut self, now: SimTime, client: usize, future: &mut Future) {
         let first: u32 = self.plan.clients[..client].iter().map(|before| before.count).sum();
         let name = self.plan.clients[client].name.clone();
         self.probes.timeline.record(now, Weight::Turn, None, EventKind::ClusterDelete, client as u64, || {

@@ -13,7 +13,7 @@
 use crate::event::PoolStep;
 use crate::events::{Event, Future};
 use crate::ids::{NodeId, PodId};
-use crate::journeys::disturbances::AwsCall;
+use crate::journeys::faults::AwsCall;
 use crate::plan::{AwsService, Cluster, Family, ZoneId};
 use crate::probes::timeline::Message;
 use crate::record::{EventKind, Weight};

@@ -15,12 +15,13 @@ use crate::aim::Aim;
 use crate::cause::Cause;
 use crate::event::KarpenterStep;
 use crate::events::{Event, Future};
+use crate::fault::{Effect, Target};
 use crate::ids::{GroupId, NodeId, PodId};
-use crate::plan::{Change, ZoneId};
+use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
 use crate::stations::compute::node::Instance;
 use crate::stations::services::pod::Pod;
-use crate::world::World;
+use crate::world::{ActiveFault, World};
 use sim_kernel::{Purpose, SimTime};
 
 const NOTICED: Purpose = Purpose::new("zonal-shift/noticed");
@@ -44,18 +45,17 @@ impl World {
     }
 
     /// A fault begins or ends. Where it strikes a whole zone, AWS notices after some minutes.
-    pub(crate) fn aws_may_notice(
-        &mut self,
-        now: SimTime,
-        step: u32,
-        change: &Change,
-        begins: bool,
-        future: &mut Future,
-    ) {
-        let is_authorized = self.plan.cluster.zonal_shift && self.plan.parameters.zonal_shift.autoshift;
-        let (Some(zone), true) = (change.zone(), is_authorized && !matches!(change, Change::NodeLoss { .. })) else {
+    pub(crate) fn aws_may_notice(&mut self, now: SimTime, fault: &ActiveFault, begins: bool, future: &mut Future) {
+        use Effect::{ImpairBorder, Partition, PartitionFromZones, Stop};
+        let (&Target::Zone(zone), Stop | Partition | PartitionFromZones | ImpairBorder { .. }) =
+            (&fault.target, &fault.effect)
+        else {
             return;
         };
+        if !self.plan.cluster.zonal_shift || !self.plan.parameters.zonal_shift.autoshift {
+            return;
+        }
+        let step = fault.step;
         let parameters = &self.plan.parameters.zonal_shift;
         let law = if begins { &parameters.detection } else { &parameters.recovery };
         let time = law.duration(&mut self.key.draw(NOTICED, u64::from(step), u64::from(begins)));

@@ -8,8 +8,8 @@
 
 use crate::cause::Cause;
 use crate::events::{Event, Future};
+use crate::fault::Effect;
 use crate::ids::NodeId;
-use crate::plan::Disturbance;
 use crate::record::{EventKind, Weight};
 use crate::stations::compute::memory::Watch;
 use crate::stations::compute::node::Instance;
@@ -75,8 +75,8 @@ impl World {
     /// The fault that leaves less free than the kubelet wants, if one does.
     fn why_disk_is_full(&self, node: NodeId) -> Option<Cause> {
         let wanted = self.plan.parameters.eviction.disk_free;
-        let fills = |what| matches!(what, Disturbance::DiskFill(_, used) if used + wanted > 1.0);
-        self.faults_on_node(node).find(|fault| fills(fault.what)).map(|fault| fault.cause)
+        let fills = |effect: &Effect| matches!(effect, Effect::FillDisk(used) if used + wanted > 1.0);
+        self.faults_on_node(node).find(|fault| fills(&fault.effect)).map(|fault| fault.cause)
     }
 
     fn disk(&mut self, node: NodeId) -> &mut Watch {

@@ -9,11 +9,12 @@
 use crate::cause::Cause;
 use crate::event::{InstanceStep, PodStep};
 use crate::events::{Event, Future};
+use crate::fault::{Launches, Target};
 use crate::ids::{NodeId, PodId};
-use crate::plan::{AmiFamily, Disturbance, ZoneId};
+use crate::plan::{AmiFamily, ZoneId};
 use crate::record::{EventKind, Weight};
 use crate::stations::compute::boot::boot_time;
-use crate::stations::compute::node::{Arrival, Instance, Node, Ready};
+use crate::stations::compute::node::{Arrival, Instance, Ready};
 use crate::stations::services::pod::Pod;
 use crate::world::World;
 use sim_kernel::{Law, Purpose, SimTime};
@@ -22,7 +23,6 @@ const BOOT: Purpose = Purpose::new("instance/boot");
 const CNI: Purpose = Purpose::new("instance/cni");
 const IMPAIRED: Purpose = Purpose::new("instance/impaired");
 const POWER: Purpose = Purpose::new("instance/power");
-const STOP: Purpose = Purpose::new("instance/stop");
 
 impl World {
     /// An instance has come a step further.
@@ -41,7 +41,7 @@ impl World {
             InstanceStep::FoundImpaired => self.instance_is_found_impaired(now, node, future),
             InstanceStep::PowerReturns if self.is_retiring(node) => self.retired_instance_ends(now, node, future),
             InstanceStep::PowerReturns => {
-                if self.zones.has_power(self.cluster.zone_of(node)) {
+                if self.may_boot(node) {
                     self.cluster.nodes[node.index()].wakes();
                     self.boot(now, node, future);
                 }
@@ -66,7 +66,7 @@ impl World {
         let family = self.plan.cluster.offering(state.offering).label("karpenter.k8s.aws/instance-family");
         let mut draw = self.key.draw(BOOT, u64::from(node.0), u64::from(life));
         let time = boot_time(&self.plan.parameters.node_group, ami, &family.unwrap_or_default(), &mut draw);
-        let delay = self.added_delay(|fault| if let Disturbance::SlowLaunch(by) = fault { Some(by) } else { None });
+        let delay = self.faults.delay(Target::Launches(Launches::default()));
         future.schedule(now + time + delay, Event::Instance(node, life, InstanceStep::KubeletStarts));
     }
 
@@ -214,8 +214,21 @@ impl World {
 
     /// A zone's instances lose their power.
     pub(crate) fn zone_power_lost(&mut self, now: SimTime, zone: ZoneId, cause: Cause, future: &mut Future) {
+        let nodes: Vec<NodeId> = (0..self.cluster.node_count()).map(NodeId).collect();
+        self.instances_stop(now, zone, &nodes, cause, future);
+    }
+
+    /// Those of the instances that are in a zone stop silently.
+    pub(crate) fn instances_stop(
+        &mut self,
+        now: SimTime,
+        zone: ZoneId,
+        nodes: &[NodeId],
+        cause: Cause,
+        future: &mut Future,
+    ) {
         let dead_before = self.cluster.probe.dead_endpoints();
-        for node in (0..self.cluster.node_count()).map(NodeId) {
+        for &node in nodes {
             if self.cluster.zone_of(node) == zone {
                 self.instance_stops(now, node, cause, future);
             }
@@ -225,64 +238,27 @@ impl World {
 
     /// A zone's power returns: the instances that were not terminated meanwhile boot one after another.
     pub(crate) fn zone_power_returned(&mut self, now: SimTime, zone: ZoneId, cause: Cause, future: &mut Future) {
-        let returns = |node: &Node| node.zone == zone && node.stopped_by.is_none();
-        self.instances_return(now, cause, self.nodes_that(returns), future);
+        let nodes = (0..self.cluster.node_count()).map(NodeId).filter(|node| self.cluster.zone_of(*node) == zone);
+        self.instances_return(now, cause, nodes.collect(), future);
     }
 
-    /// A share of a zone's living instances stops silently, drawn by lot. `step` tells one such fault from another.
-    pub(crate) fn nodes_stop(
-        &mut self,
-        now: SimTime,
-        step: u32,
-        zone: ZoneId,
-        share: f64,
-        cause: Cause,
-        future: &mut Future,
-    ) {
-        let nodes = (0..self.cluster.node_count()).map(NodeId);
-        let lives = |node: &NodeId| self.cluster.zone_of(*node) == zone && self.cluster.nodes[node.index()].lives();
-        let lot = |node: &NodeId| self.key.draw(STOP, u64::from(node.0), u64::from(step)).next_u64();
-        let mut nodes: Vec<NodeId> = nodes.filter(lives).collect();
-        nodes.sort_by_key(lot);
-        let count = (nodes.len() as f64 * share).round() as usize;
-        if count == 0 {
-            self.no_target(now, step, "the fault's share comes to no running node: nothing happens");
-        }
-        nodes.truncate(count);
-        nodes.sort_unstable();
-        let dead_before = self.cluster.probe.dead_endpoints();
-        for node in nodes {
-            self.cluster.nodes[node.index()].stopped_by = Some(step);
-            self.instance_stops(now, node, cause, future);
-        }
-        self.note_dead_endpoints(now, zone, dead_before, cause);
-    }
-
-    /// The instances that a fault stopped boot again: where there is power now, the others once it returns.
-    pub(crate) fn nodes_return(&mut self, now: SimTime, step: u32, cause: Cause, future: &mut Future) {
-        let mut nodes = self.nodes_that(|node| node.stopped_by == Some(step));
-        for node in &nodes {
-            self.cluster.nodes[node.index()].stopped_by = None;
-        }
-        nodes.retain(|node| self.zones.has_power(self.cluster.zone_of(*node)));
-        self.instances_return(now, cause, nodes, future);
-    }
-
-    fn nodes_that(&self, choice: impl Fn(&Node) -> bool) -> Vec<NodeId> {
-        let all = (0..).map(NodeId).zip(&self.cluster.nodes);
-        all.filter(|(_, node)| choice(node)).map(|(id, _)| id).collect()
-    }
-
-    fn instances_return(&mut self, now: SimTime, cause: Cause, nodes: Vec<NodeId>, future: &mut Future) {
+    /// Stopped instances boot one after another, unless they still lack power or a fault holds them down.
+    pub(crate) fn instances_return(&mut self, now: SimTime, cause: Cause, nodes: Vec<NodeId>, future: &mut Future) {
         let law = self.plan.parameters.node_group.power_return_spread.clone();
         for node in nodes {
-            let is_micro_vm = self.is_micro_vm(node); // what it was lies in memory only
-            let state = &mut self.cluster.nodes[node.index()];
-            if state.instance() == Instance::Dark && !is_micro_vm {
-                state.returns_by = cause;
+            // What a micro-VM was lies in memory only.
+            if self.cluster.nodes[node.index()].instance() == Instance::Dark
+                && !self.is_micro_vm(node)
+                && self.may_boot(node)
+            {
+                self.cluster.nodes[node.index()].returns_by = cause;
                 self.after(now, node, &law, POWER, InstanceStep::PowerReturns, future);
             }
         }
+    }
+
+    fn may_boot(&self, node: NodeId) -> bool {
+        self.zones.has_power(self.cluster.zone_of(node)) && !self.faults.hold_instance(node)
     }
 
     /// An instance stops silently, and with it its kubelet and containers.

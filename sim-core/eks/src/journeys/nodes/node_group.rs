@@ -3,14 +3,15 @@
 use crate::cause::Cause;
 use crate::event::InstanceStep;
 use crate::events::{Event, Future};
+use crate::fault::{Effect, Launches, Target};
 use crate::ids::{GroupId, NodeId, OfferingId};
-use crate::journeys::disturbances::AwsCall;
-use crate::plan::{AwsService, Disturbance, ZoneId};
+use crate::journeys::faults::AwsCall;
+use crate::plan::{AwsService, ZoneId};
 use crate::probes::timeline::Involved;
 use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
 use crate::stations::compute::node::{Instance, Launch, Node, Ready};
-use crate::stations::compute::node_group::{Limit, Shortage};
+use crate::stations::compute::node_group::Limit;
 use crate::world::World;
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
@@ -32,7 +33,7 @@ impl World {
         let before = state.wanted();
         let desired = desired.unwrap_or(before);
         if min.or(max).is_some() && state.min().max(desired).min(state.max()) == before {
-            let text = || self.plan.describe(&self.plan.steps[index as usize].change);
+            let text = || self.faults.step(index).description.clone();
             let involved = Involved::from(group).with_key(u64::from(index));
             self.probes.timeline.record(now, Weight::Turn, None, EventKind::GroupBounds, involved, text);
             return;
@@ -110,11 +111,10 @@ impl World {
 
     /// The same of one of its offerings.
     pub(crate) fn lacks_offering(&self, group: GroupId, zone: ZoneId, offering: OfferingId) -> bool {
-        let short = |shortage: &Shortage| shortage.holds(group, zone, self.plan.cluster.offering(offering));
         self.keeps_out_of(group) == Some(zone)
             || !self.zones.has_power(zone)
-            || self.faults.lasting(&[Disturbance::AwsOutage(AwsService::Ec2)]).is_some()
-            || self.cluster.shortages.iter().any(short)
+            || self.faults.find(Target::AwsApi(AwsService::Ec2), Effect::OUTAGE).is_some()
+            || self.shortages().any(|(short, _)| short.include(group, zone, self.plan.cluster.offering(offering)))
             || self.quota_in_the_way(self.plan.cluster.offering(offering)).is_some()
             || !self.has_address_for_node(group.index(), zone)
     }
@@ -156,19 +156,18 @@ impl World {
 
     /// What a group lacks in each of these zones, and the fact that brought it.
     pub(crate) fn why_no_launch(&self, group: GroupId, zones: &[ZoneId]) -> (Cause, &'static str) {
-        if let Some(outage) = self.faults.lasting(&[Disturbance::AwsOutage(AwsService::Ec2)]) {
+        if let Some(outage) = self.faults.find(Target::AwsApi(AwsService::Ec2), Effect::OUTAGE) {
             return (outage.cause, "working EC2 API");
         }
         let mut offerings = self.plan.cluster.node_groups[group.index()].offerings.iter();
         if let Some(quota) = offerings.find_map(|offering| self.quota_in_the_way(offering)) {
             return (quota.cause, "vCPU quota left");
         }
-        let is_short = |shortage: &&Shortage| zones.iter().any(|zone| shortage.concerns(group, *zone));
-        let short = self.cluster.shortages.iter().find(is_short);
+        let short = self.shortages().find(|(short, _)| zones.iter().any(|zone| short.concern(group, *zone)));
         let dark = zones.iter().find_map(|zone| self.zones.dark_since(*zone)).and_then(|(_, cause)| cause);
         let has_power = zones.iter().any(|zone| self.zones.has_power(*zone));
         match short {
-            Some(shortage) => (shortage.cause.or(dark), "capacity"),
+            Some((_, cause)) => (cause.or(dark), "capacity"),
             None if has_power => (dark, "address for an instance"),
             None => (dark, "capacity"),
         }
@@ -188,32 +187,12 @@ impl World {
         }
     }
 
-    /// EC2 runs out of instances to launch.
-    pub(crate) fn capacity_runs_short(
-        &mut self,
-        now: SimTime,
-        step: u32,
-        (zone, node_group): (Option<ZoneId>, Option<usize>),
-        (instance_type, spot): (Option<String>, bool),
-    ) {
-        let what = if spot { "Spot capacity" } else { "capacity" };
-        let what = instance_type.as_ref().map_or_else(|| what.to_owned(), |short| format!("{what} of {short}"));
-        let group = node_group.map(|index| GroupId(index as u16));
-        let place = zone.map_or_else(|| "every zone".to_owned(), |zone| self.zone_name(zone));
-        let whose =
-            node_group.map_or("every node group", |index| &self.plan.cluster.node_groups[index].name).to_owned();
-        let note = || format!("EC2 has insufficient {what} in {place} for {whose}");
-        let cause =
-            self.probes.timeline.record(now, Weight::Turn, None, EventKind::CapacityShort, u64::from(step), note);
-        self.cluster.shortages.push(Shortage { step, zone, group, instance_type, spot, cause });
-    }
-
-    /// EC2 has instances again; the groups find out when they try again.
-    pub(crate) fn capacity_returns(&mut self, now: SimTime, step: u32) {
-        let cause = self.cluster.shortages.iter().find(|shortage| shortage.step == step).and_then(|found| found.cause);
-        self.cluster.shortages.retain(|shortage| shortage.step != step);
-        let note = || "EC2 has capacity again".to_owned();
-        self.probes.timeline.record(now, Weight::Turn, cause, EventKind::CapacityBack, u64::from(step), note);
+    /// The launches for which EC2 has no capacity, each with the event of its fault.
+    fn shortages(&self) -> impl Iterator<Item = (&Launches, Cause)> {
+        self.faults.active().filter_map(|fault| match (&fault.target, &fault.effect) {
+            (Target::Launches(launches), Effect::Stop) => Some((launches, fault.cause)),
+            _ => None,
+        })
     }
 
     fn launch(&mut self, now: SimTime, group: GroupId, zone: ZoneId, future: &mut Future) {

@@ -41,7 +41,11 @@ impl World {
             all.filter(|(_, node)| node.zone == zone && is_meant(node)).map(|(id, _)| id).collect();
         let (name, count) = (self.zone_name(zone), nodes.len());
         if count == 0 {
-            return self.no_target(now, index, "no node of the zone is to be put out of service: nothing happens");
+            // At the end there is nothing to report: the nodes have been replaced meanwhile.
+            if out {
+                self.no_target(now, index, "no node of the zone is to be put out of service: nothing happens");
+            }
+            return;
         }
         let what = if out { "out of service, as they are not Ready" } else { "in service again" };
         let note = || format!("an administrator puts {} of {name} {what}", counted(count, "node"));

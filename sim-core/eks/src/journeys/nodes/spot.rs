@@ -13,33 +13,19 @@ use crate::cause::Cause;
 use crate::event::InstanceStep;
 use crate::events::{Event, Future};
 use crate::ids::{GroupId, NodeId};
-use crate::plan::ZoneId;
 use crate::quantity::show_duration;
 use crate::record::{EventKind, Weight};
 use crate::stations::compute::node::{Instance, Node};
 use crate::stations::compute::node_group::AtRisk;
-use crate::world::World;
-use sim_kernel::{Purpose, SimTime};
-
-const LOT: Purpose = Purpose::new("spot/reclaimed");
+use crate::world::{ActiveFault, World};
+use sim_kernel::SimTime;
 
 impl World {
-    /// EC2 takes back a share of the Spot instances, of a zone and a node group or of all; first it may only recommend to
-    /// replace them. `step` tells one such wave from another.
-    pub(crate) fn spot_is_reclaimed(
-        &mut self,
-        now: SimTime,
-        step: u32,
-        place: (Option<ZoneId>, Option<usize>),
-        (share, is_recommended): (f64, bool),
-        future: &mut Future,
-    ) {
-        let mut nodes = self.spot_nodes(place);
-        nodes.sort_by_key(|node| self.key.draw(LOT, u64::from(node.0), u64::from(step)).next_u64());
-        let (all, count) = (nodes.len(), (nodes.len() as f64 * share).round() as usize);
-        nodes.truncate(count);
-        nodes.sort_unstable();
-        if !is_recommended {
+    /// EC2 takes back the Spot instances of a fault. If that has an end, EC2 only recommends to replace them until then.
+    pub(crate) fn spot_is_reclaimed(&mut self, now: SimTime, fault: &ActiveFault, future: &mut Future) {
+        let nodes: Vec<NodeId> = fault.nodes.keys().copied().collect();
+        let (step, count, all) = (fault.step, nodes.len(), self.candidate_node_count(fault));
+        if fault.until.is_none() {
             return self.spot_gets_notice(now, step, &nodes, all, future);
         }
         let note = || format!("EC2 recommends to replace {count} of {all} Spot instances: it may take them back");
@@ -54,18 +40,6 @@ impl World {
                 self.node_group(now, group, future);
             }
         }
-    }
-
-    /// The Spot instances of a zone and a node group, or of all.
-    fn spot_nodes(&self, (zone, node_group): (Option<ZoneId>, Option<usize>)) -> Vec<NodeId> {
-        let is_meant = |node: &Node| {
-            self.plan.cluster.node_groups.get(node.group.index()).is_some() // and no micro-VM
-                && self.plan.cluster.offering(node.offering).spot
-                && zone.is_none_or(|zone| zone == node.zone)
-                && node_group.is_none_or(|group| group == node.group.index())
-                && self.may_get_notice(node)
-        };
-        (0..).map(NodeId).zip(&self.cluster.nodes).filter(|(_, node)| is_meant(node)).map(|(id, _)| id).collect()
     }
 
     fn may_get_notice(&self, node: &Node) -> bool {

@@ -7,10 +7,10 @@
 //!
 //! All NoExecute taints take this path: those of kubectl, node groups and dumps, not-ready, unreachable and out-of-service.
 
+use crate::cause::Cause;
 use crate::events::{Event, Future};
 use crate::ids::{Controller, NodeId, PodId};
-use crate::plan::{NodeChoice, Taint, TaintEffect};
-use crate::record::{EventKind, Weight};
+use crate::plan::{Taint, TaintEffect};
 use crate::stations::compute::node::Ready;
 use crate::stations::control_plane::taint_eviction::{NOT_READY, UNREACHABLE};
 use crate::world::World;
@@ -20,30 +20,17 @@ impl World {
     pub(crate) fn kubectl_taints(
         &mut self,
         now: SimTime,
-        step: u32,
-        choice: NodeChoice,
+        node: NodeId,
         taint: &Taint,
+        cause: Cause,
         future: &mut Future,
     ) {
-        let text = || format!("kubectl taints {} with {taint}", choice.describe("node", &self.plan));
-        let cause = self.probes.timeline.record(now, Weight::Turn, None, EventKind::TaintSet, u64::from(step), text);
-        let nodes = self.drawn_nodes(now, step, choice, |node| node.ready().is_some());
-        self.faults.taints.insert(step, (nodes.clone(), cause));
-        for node in nodes {
-            self.cluster.placement.taint(node, taint.clone());
-            self.controllers.taint_eviction.add(node, taint.clone(), cause);
-            self.start_tolerations(now, self.turn_of(now, node), node, future);
-        }
+        self.cluster.placement.taint(node, taint.clone());
+        self.controllers.taint_eviction.add(node, taint.clone(), cause);
+        self.start_tolerations(now, self.turn_of(now, node), node, future);
     }
 
-    pub(crate) fn kubectl_untaints(&mut self, now: SimTime, step: u32, taint: &Taint, future: &mut Future) {
-        let Some((nodes, cause)) = self.faults.taints.remove(&step) else { return };
-        let text = || format!("kubectl removes the taint {taint}");
-        self.probes.timeline.record(now, Weight::Turn, cause, EventKind::FaultEnds, u64::from(step), text);
-        nodes.into_iter().for_each(|node| self.taint_is_removed(now, node, taint, future));
-    }
-
-    pub(super) fn taint_is_removed(&mut self, now: SimTime, node: NodeId, taint: &Taint, future: &mut Future) {
+    pub(crate) fn taint_is_removed(&mut self, now: SimTime, node: NodeId, taint: &Taint, future: &mut Future) {
         self.cluster.placement.untaint(node, taint);
         self.controllers.taint_eviction.remove(node, taint);
         self.evict_for_taints(now, node, future);

@@ -13,8 +13,8 @@ use crate::cause::Cause;
 use crate::event::PodStep;
 use crate::events::{Event, Future};
 use crate::ids::{ImageId, NodeId, PodId};
-use crate::journeys::disturbances::AwsCall;
-use crate::plan::{AwsService, Disturbance, Registry};
+use crate::journeys::faults::AwsCall;
+use crate::plan::{AwsService, Registry};
 use crate::probes::timeline::Message;
 use crate::quantity::MIB;
 use crate::record::{EventKind, Weight};
@@ -31,9 +31,6 @@ const INIT: Purpose = Purpose::new("pod/init-container");
 
 /// What ECR needs on the way to a node.
 const ECR: [AwsService; 3] = [AwsService::EcrApi, AwsService::EcrDkr, AwsService::S3];
-
-/// The faults that keep every node from the registries on the internet.
-const NO_REGISTRY: [Disturbance; 2] = [Disturbance::RegistryOutage, Disturbance::UpstreamDnsLoss];
 
 /// Why a pull does not begin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -193,7 +190,7 @@ impl World {
     fn way_to_registries(&self, node: NodeId) -> Result<Option<u8>, Refusal> {
         let ways = self.vpc.ways(self.origin_of(node).site);
         let is_open = ways.internet && self.way_out_is_whole(self.cluster.zone_of(node), ways.nat);
-        if is_open && self.faults.lasting(&NO_REGISTRY).is_none() { Ok(ways.nat) } else { Err(Refusal::NoInternet) }
+        if is_open && self.outage_of_registries().is_none() { Ok(ways.nat) } else { Err(Refusal::NoInternet) }
     }
 
     /// A look whether an image is the latest one does not count as a pull.
@@ -305,7 +302,7 @@ impl World {
     }
 
     fn note_refusal(&mut self, now: SimTime, pod: PodId, node: NodeId, refusal: Refusal) {
-        let outage = self.faults.lasting(&NO_REGISTRY).filter(|_| refusal == Refusal::NoInternet);
+        let outage = self.outage_of_registries().filter(|_| refusal == Refusal::NoInternet);
         let cause = outage.map_or(self.cluster.pods[pod.index()].story, |outage| outage.cause);
         let parameters = &self.plan.parameters.image;
         let (subject, text) = match refusal {

@@ -15,15 +15,14 @@ use crate::aim::Aim;
 use crate::event::{PodStep, VolumeStep};
 use crate::events::{Event, Future};
 use crate::ids::{Controller, DeploymentId, NodeId, PodId, VolumeId};
-use crate::journeys::disturbances::AwsCall;
-use crate::plan::Disturbance;
+use crate::journeys::faults::AwsCall;
 use crate::probes::timeline::Involved;
 use crate::record::{EventKind, Weight};
 use crate::stations::compute::node::Ready;
 use crate::stations::compute::volumes::{Attachment, Host, Reconciliation};
 use crate::stations::services::pod::Object;
 use crate::world::World;
-use sim_kernel::{Law, Purpose, SimTime};
+use sim_kernel::{Law, Purpose, SimDuration, SimTime};
 
 const ATTACH_DETACH: Controller = Controller::AttachDetach;
 const STEP: Purpose = Purpose::new("volume/step");
@@ -339,10 +338,7 @@ impl World {
         let ordinal = volume.next_draw();
         let time = law.duration(&mut self.key.draw(STEP, entity, ordinal));
         let (zone, is_of_ebs) = (volume.zone, !matches!(step, VolumeStep::Mounted | VolumeStep::Unmounted));
-        let delay = self.added_delay(|fault| match fault {
-            Disturbance::SlowVolumes(slow, by) if is_of_ebs && (slow.is_none() || slow == zone) => Some(by),
-            _ => None,
-        });
+        let delay = if is_of_ebs { self.ebs_delay(zone) } else { SimDuration::ZERO };
         future.schedule(now + time + delay, Event::Volume(id, life, step));
     }
 

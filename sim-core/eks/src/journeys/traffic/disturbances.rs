@@ -2,11 +2,11 @@
 
 use crate::cause::Cause;
 use crate::events::Future;
+use crate::fault::{Effect, Target};
 use crate::ids::PodId;
-use crate::plan::Disturbance;
 use crate::record::EventKind;
 use crate::stations::services::pod::{Containers, Object};
-use crate::world::World;
+use crate::world::{ActiveFault, World};
 use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::{Change, Impairment};
 use std::collections::BTreeMap;
@@ -26,8 +26,8 @@ impl World {
     /// Tells the stream what the faults in force do to a pod's link, CPU and answers.
     pub(super) fn impair_server(&mut self, now: SimTime, pod: PodId) {
         let Some(node) = self.serving().pods.get(&pod).map(|known| known.node) else { return };
-        let (late, answered) = self.faults_on(pod).fold((SimDuration::ZERO, 1.0), |sum, fault| match fault.what {
-            Disturbance::HttpFault { abort, delay, .. } => (sum.0 + delay, sum.1 * (1.0 - abort)),
+        let (late, answered) = self.faults_on(pod).fold((SimDuration::ZERO, 1.0), |sum, fault| match fault.effect {
+            Effect::Degrade { errors, delay, .. } => (sum.0 + delay, sum.1 * (1.0 - errors)),
             _ => sum,
         });
         let (link, cpu, pod) = (self.link_of(pod), self.cpu_for_server(pod, node), sim_traffic::PodId(pod.0));
@@ -40,26 +40,26 @@ impl World {
 
     /// [`World::probe_delay`] for each server that a fault touches.
     pub(super) fn probe_delays(&self, now: SimTime) -> BTreeMap<PodId, Option<SimDuration>> {
-        let disturbed = self.serving.iter().filter(|_| !self.faults.disturbances.is_empty());
+        let disturbed = self.serving.iter().filter(|_| self.faults.touch_pods());
         let pods = disturbed.flat_map(|serving| serving.pods.keys().copied());
         pods.filter(|pod| self.faults_on(*pod).next().is_some()).map(|pod| (pod, self.probe_delay(now, pod))).collect()
     }
 
     /// The kernel kills the containers that hold more requests than a fault allows.
     pub(super) fn overloaded_containers_are_killed(&mut self, now: SimTime, future: &mut Future) {
-        for index in 0..self.faults.disturbances.len() {
-            let fault = &self.faults.disturbances[index];
-            let (Disturbance::OomUnderLoad { deployment, in_flight }, cause) = (fault.what, fault.cause) else {
-                continue;
-            };
-            for pod in self.pods_with_more_requests(now, deployment, in_flight) {
+        let limit = |fault: &ActiveFault| match (&fault.target, &fault.effect) {
+            (&Target::Workload(workload), &Effect::Limit(in_flight)) => Some((workload, in_flight, fault.cause)),
+            _ => None,
+        };
+        for (workload, in_flight, cause) in self.faults.active().filter_map(limit).collect::<Vec<_>>() {
+            for pod in self.pods_with_more_requests(now, workload, in_flight) {
                 let why = "it runs out of memory for its requests in flight";
                 self.container_is_oom_killed(now, pod, cause, (EventKind::MemoryLimit, why), future);
             }
         }
     }
 
-    fn pods_with_more_requests(&mut self, now: SimTime, workload: usize, than: u32) -> Vec<PodId> {
+    fn pods_with_more_requests(&mut self, now: SimTime, workload: usize, than: u64) -> Vec<PodId> {
         let Some(serving) = self.serving.as_deref_mut() else { return Vec::new() };
         let reader = serving.stream.at(now);
         let runs = |pod: &PodId| {
@@ -67,7 +67,8 @@ impl World {
             (state.deployment.index(), state.object(), state.containers())
                 == (workload, Object::Bound, Containers::Running)
         };
-        let has_more = |pod: &PodId| reader.pod(sim_traffic::PodId(pod.0)).is_some_and(|load| load.in_flight > than);
+        let has_more =
+            |pod: &PodId| reader.pod(sim_traffic::PodId(pod.0)).is_some_and(|load| u64::from(load.in_flight) > than);
         serving.pods.keys().copied().filter(runs).filter(has_more).collect()
     }
 }

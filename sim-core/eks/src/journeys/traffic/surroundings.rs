@@ -1,8 +1,9 @@
 //! What requests meet on their way to a pod: nodes, zones and the links between them, CoreDNS, and the controllers of
 //! load balancers.
 
+use crate::fault::Target;
 use crate::ids::{Component, NodeId};
-use crate::plan::{AwsService, Disturbance, ZoneId};
+use crate::plan::{AwsService, ZoneId};
 use crate::stations::compute::node::Ready;
 use crate::stations::network::Place;
 use crate::world::World;
@@ -91,10 +92,7 @@ impl World {
 
     /// The state of a round trip that stays inside a zone.
     fn link_inside(&self, zone: ZoneId) -> Change {
-        let delay = self.added_delay(|fault| match fault {
-            Disturbance::SlowZone(slow, by) if slow == zone => Some(by),
-            _ => None,
-        });
+        let delay = self.faults.delay(Target::Zone(zone));
         let zone = sim_traffic::ZoneId(zone.0);
         Change::Link { from: Some(zone), to: zone, delay, loss: 0.0 }
     }

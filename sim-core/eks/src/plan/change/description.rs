@@ -8,13 +8,37 @@ use sim_kernel::SimDuration;
 impl Plan {
     /// What a change does, for people: `zone eu-west-1a loses power for 30m`. Names that the plan lacks show as `?`.
     pub fn describe(&self, change: &Change) -> String {
+        let what = self.summarise(change);
+        match change.lasts() {
+            _ if matches!(change, Change::Disturbance { what, .. } if what.is_momentary()) => what,
+            Some(span) if matches!(change, Change::SpotReclaim { .. }) => {
+                format!("{what} with {} between the two", crate::quantity::show_duration(span))
+            }
+            Some(span) => format!("{what} for {}", crate::quantity::show_duration(span)),
+            None if change.is_fault()
+                && !matches!(
+                    change,
+                    Change::ApiServerCrash { .. }
+                        | Change::ApiServerTermination { .. }
+                        | Change::SpotReclaim { .. }
+                        | Change::LeakMemory { .. }
+                ) =>
+            {
+                format!("{what} for good")
+            }
+            None => what,
+        }
+    }
+
+    /// What a change does, without its duration.
+    pub(crate) fn summarise(&self, change: &Change) -> String {
         let zone = |id: &ZoneId| self.cluster.zones.get(id.index()).map_or("?", |zone| zone.name.as_str());
         let place = |at: &Option<ZoneId>| at.as_ref().map_or(String::new(), |id| format!(" in {}", zone(id)));
         let group = |word: &str, index: &Option<usize>| {
             let found = index.and_then(|index| self.cluster.node_groups.get(index));
             found.map_or(String::new(), |group| format!(" {word} node group {}", group.name))
         };
-        let what = match change {
+        match change {
             Change::EtcdStorage { what, .. } => what.describe(&self.cluster),
             Change::ZonePowerLoss { zone: id, .. } => format!("zone {} loses power", zone(id)),
             Change::ApiServerLoss { zone: Some(id), .. } => format!("the API server in {} stops silently", zone(id)),
@@ -112,7 +136,6 @@ impl Plan {
                 format!("managed node group {name} is updated, {max_unavailable} of its nodes at a time{how}")
             }
             Change::Traffic { what, .. } => what.describe(self),
-            Change::Disturbance { what, .. } if what.is_momentary() => return what.describe(self),
             Change::Disturbance { what, .. } => what.describe(self),
             Change::TaintNodes { nodes, taint, .. } => {
                 format!("kubectl taints {} with {taint}", nodes.describe("node", self))
@@ -159,24 +182,6 @@ impl Plan {
                 let sizes = sizes.iter().filter_map(|(what, size)| size.map(|size| format!("{what}{size}")));
                 format!("node group {name} is scaled to {} nodes", sizes.collect::<Vec<_>>().join(", "))
             }
-        };
-        match change.lasts() {
-            Some(span) if matches!(change, Change::SpotReclaim { .. }) => {
-                format!("{what} with {} between the two", crate::quantity::show_duration(span))
-            }
-            Some(span) => format!("{what} for {}", crate::quantity::show_duration(span)),
-            None if change.is_fault()
-                && !matches!(
-                    change,
-                    Change::ApiServerCrash { .. }
-                        | Change::ApiServerTermination { .. }
-                        | Change::SpotReclaim { .. }
-                        | Change::LeakMemory { .. }
-                ) =>
-            {
-                format!("{what} for good")
-            }
-            None => what,
         }
     }
 }

@@ -116,6 +116,7 @@ impl Change {
             | Change::NodeLoss { zone, .. }
             | Change::ZoneImpairment { zone, .. }
             | Change::ZoneCut { zone, .. } => Some(*zone),
+            Change::Disturbance { what: Disturbance::Stop(nodes), .. } => nodes.zone,
             _ => None,
         }
     }

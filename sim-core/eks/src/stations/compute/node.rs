@@ -85,7 +85,7 @@ pub struct Node {
     pub story: Cause,
     /// What lets it boot again, once it does.
     pub returns_by: Cause,
-    /// The fault that stopped it alone, by the index of its step.
+    /// Always `None`: several faults can hold an instance down, and the world keeps track of them.
     pub stopped_by: Option<u32>,
     /// Whether it was launched in place of a lost one.
     pub replaces: bool,
@@ -251,7 +251,6 @@ impl Node {
     pub fn wakes(&mut self) {
         debug_assert_eq!(self.instance, Instance::Dark, "only what is dark wakes");
         self.life += 1;
-        self.stopped_by = None;
         self.story = self.returns_by.take().or(self.story);
         self.boots();
     }

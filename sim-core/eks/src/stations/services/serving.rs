@@ -5,7 +5,7 @@ use super::look_ups::LookUps;
 use crate::cause::Cause;
 use crate::ids::{DeploymentId, NodeId, PodId};
 use crate::plan::Plan;
-use crate::plan::traffic::{Probe, TrafficFault};
+use crate::plan::traffic::Probe;
 use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::{Change, Endpoint, Process, Traffic};
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,8 +28,6 @@ pub(crate) struct Serving {
     pub backends: Vec<Vec<usize>>,
     /// By server: the servers through which requests reach its pods.
     pub frontends: Vec<Vec<usize>>,
-    /// The faults that last, each with its step and its fact.
-    pub faults: Vec<(u32, TrafficFault, Cause)>,
     /// Whether nodes of unknown state stay instance targets.
     pub keeps_unknown_nodes: bool,
     /// Whether the subnets are too full for load balancers to grow.
@@ -107,7 +105,6 @@ impl Serving {
             servers,
             backends,
             frontends,
-            faults: Vec::new(),
             keeps_unknown_nodes: false,
             lacks_addresses: false,
             look_ups: LookUps::default(),

@@ -43,7 +43,7 @@ impl World {
     fn steady_pods(&self, workload: DeploymentId, scrape: SimTime) -> Option<u32> {
         let changed = self.cluster.autoscalers[workload.index()].last_readiness_change;
         let is_recent = changed.is_some_and(|at| scrape < at + self.plan.parameters.hpa.metrics_period);
-        if is_recent || !self.faults.disturbances.is_empty() {
+        if is_recent || self.faults.touch_pods() {
             return None;
         }
         let deployment = &self.cluster.deployments[workload.index()];

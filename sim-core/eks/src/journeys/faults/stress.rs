@@ -4,8 +4,8 @@
 //! and the weights of cgroups leave each pod the CPU that it requests.
 
 use crate::cause::Cause;
+use crate::fault::Effect;
 use crate::ids::{DeploymentId, NodeId, PodId};
-use crate::plan::Disturbance;
 use crate::quantity::Resources;
 use crate::world::World;
 use sim_kernel::SimTime;
@@ -33,8 +33,8 @@ impl World {
     pub(crate) fn stress_in(&self, pod: PodId, by: SimTime) -> Resources {
         let state = &self.cluster.pods[pod.index()];
         let alive = self.faults_on(pod).filter(|fault| fault.pods.get(&state.entity()) == Some(&state.life()));
-        alive.fold(Resources::default(), |sum, fault| match fault.what {
-            Disturbance::PodStress(_, uses) if fault.since <= by => Resources {
+        alive.fold(Resources::default(), |sum, fault| match fault.effect {
+            Effect::Stress(uses) if fault.since <= by => Resources {
                 milli_cpu: sum.milli_cpu.saturating_add(uses.milli_cpu),
                 memory_mib: sum.memory_mib.saturating_add(uses.memory_mib),
             },
@@ -44,8 +44,8 @@ impl World {
 
     /// What stress takes of the allocatable resources of an EC2 node.
     pub(crate) fn stress_on(&self, node: NodeId) -> Resources {
-        let (cpu, memory) = self.faults_on_node(node).fold((0.0, 0.0), |sum, fault| match fault.what {
-            Disturbance::NodeStress { cpu, memory, .. } => (sum.0 + cpu, sum.1 + memory),
+        let (cpu, memory) = self.faults_on_node(node).fold((0.0, 0.0), |sum, fault| match fault.effect {
+            Effect::StressNode { cpu, memory } => (sum.0 + cpu, sum.1 + memory),
             _ => sum,
         });
         let all = self.plan.cluster.offering(self.cluster.nodes[node.index()].offering).allocatable;
@@ -55,7 +55,7 @@ impl World {
 
     /// The fault whose stress takes memory on a node.
     pub(crate) fn memory_hog(&self, node: NodeId) -> Cause {
-        self.faults_on_node(node).find(|fault| fault.what.takes_memory())?.cause
+        self.faults_on_node(node).find(|fault| fault.effect.takes_memory())?.cause
     }
 
     /// The CPU that all processes of a container can use: its limit, within what it gets of its node.

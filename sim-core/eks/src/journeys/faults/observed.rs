@@ -1,10 +1,11 @@
 //! Pods that a dump shows in `CrashLoopBackOff`.
 
 use crate::events::Future;
+use crate::fault::{Effect, Fault, Target};
 use crate::ids::{NodeId, PodId};
-use crate::plan::{Disturbance, PodChoice};
+use crate::plan::PodChoice;
 use crate::record::{EventKind, Weight};
-use crate::world::{Lasting, World};
+use crate::world::{ActiveFault, World};
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 
@@ -35,9 +36,10 @@ impl World {
             let cause =
                 self.probes.timeline.record(now, Weight::Step, None, EventKind::PodCrashLoop, state.deployment, text);
             let choice = PodChoice { deployment: workload, zone: None, share: 1.0, count: Some(1) };
-            let mut fault = Lasting::new(now, NO_STEP, Disturbance::CrashLoop(choice), cause);
+            let planned = Fault { target: Target::Pods(choice), effect: Effect::CrashLoop, duration: None };
+            let mut fault = ActiveFault { cause, ..ActiveFault::new(NO_STEP, &planned, now, None) };
             fault.pods.insert(state.entity(), state.life());
-            self.faults.disturbances.push(fault);
+            self.faults.activate(fault);
             self.cluster.pods[pod.index()].story = cause;
             self.container_restarts(now, pod, future);
         }

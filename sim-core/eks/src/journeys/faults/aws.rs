@@ -1,12 +1,13 @@
 //! Calls to AWS that fail now and then, and quotas that refuse launches. Each caller retries as it does after any failure.
 
 use crate::cause::Cause;
+use crate::fault::{Effect, Target};
 use crate::ids::NodeId;
-use crate::plan::{AwsService, Disturbance, Offering};
+use crate::plan::{AwsService, Offering, ZoneId};
 use crate::record::{EventKind, Weight};
 use crate::stations::compute::node::Instance;
-use crate::world::{Lasting, World};
-use sim_kernel::{Purpose, SimTime};
+use crate::world::{ActiveFault, World};
+use sim_kernel::{Purpose, SimDuration, SimTime};
 
 const ERROR: Purpose = Purpose::new("disturbance/aws-error");
 
@@ -45,26 +46,41 @@ impl World {
     /// Draws whether a call fails, and returns the fact if so. `caller` tells the calls of one instant apart.
     pub(crate) fn aws_call_fails(&mut self, now: SimTime, call: AwsCall, caller: u64) -> Option<Cause> {
         let mut draw = None;
-        let fails = |fault: &&Lasting| match fault.what {
-            Disturbance::AwsErrors(service, share) if call.needs().contains(&service) => {
+        let fails = |fault: &&ActiveFault| match (&fault.target, &fault.effect) {
+            // Callers find out about a complete outage before they call: see `outage_of`.
+            (Target::AwsApi(service), &Effect::Errors(share @ ..1.0)) if call.needs().contains(service) => {
                 draw.get_or_insert_with(|| self.key.draw(ERROR, caller, now.as_nanos())).chance(share)
             }
             _ => false,
         };
-        let cause = self.faults.disturbances.iter().find(fails)?.cause;
+        let cause = self.faults.active().find(fails)?.cause;
         let (kind, purpose) = call.told();
         let text = || format!("a call to AWS to {purpose} fails, and is retried later");
         Some(self.probes.timeline.record(now, Weight::Step, cause, kind, call as u64, text))
     }
 
     /// The quota that one more instance of an offering would exceed.
-    pub(crate) fn quota_in_the_way(&self, offering: &Offering) -> Option<&Lasting> {
-        self.faults.disturbances.iter().find(|fault| match fault.what {
-            Disturbance::VcpuQuota { spot, vcpus } => {
-                spot == offering.spot && self.vcpus_in_use(spot) + offering.vcpu() > vcpus
-            }
-            _ => false,
-        })
+    pub(crate) fn quota_in_the_way(&self, offering: &Offering) -> Option<&ActiveFault> {
+        let is_exceeded = |vcpus: u64| self.vcpus_in_use(offering.spot) + offering.vcpu() > vcpus;
+        let mut quotas = self.faults.on(Target::VcpuQuota { spot: offering.spot });
+        quotas.find(|fault| matches!(fault.effect, Effect::Limit(vcpus) if is_exceeded(vcpus)))
+    }
+
+    /// Why EBS moves no volume of a zone, if it does not: it is stuck, or the CSI driver's calls to EC2 fail.
+    pub(crate) fn volumes_are_stuck(&self, zone: Option<ZoneId>) -> Option<Cause> {
+        let stuck = |zone| self.faults.find(Target::Ebs(zone), Effect::Stop);
+        stuck(None).or(stuck(zone)).or(self.outage_of(AwsService::Ec2)).map(|fault| fault.cause)
+    }
+
+    /// What faults add to each operation of EBS on a volume of a zone.
+    pub(crate) fn ebs_delay(&self, zone: Option<ZoneId>) -> SimDuration {
+        let in_zone = zone.map_or(SimDuration::ZERO, |zone| self.faults.delay(Target::Ebs(Some(zone))));
+        self.faults.delay(Target::Ebs(None)) + in_zone
+    }
+
+    /// The fault that keeps every node from the registries on the internet.
+    pub(crate) fn outage_of_registries(&self) -> Option<&ActiveFault> {
+        self.faults.active().find(|fault| matches!(fault.target, Target::Registries | Target::UpstreamDns))
     }
 
     fn vcpus_in_use(&self, spot: bool) -> u64 {

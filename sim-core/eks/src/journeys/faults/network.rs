@@ -6,11 +6,11 @@
 //! ```
 
 use crate::events::Future;
+use crate::fault::Effect;
 use crate::ids::{NodeId, PodId};
-use crate::plan::{Disturbance, Victims};
 use crate::stations::network::Owner;
 use crate::stations::network::pod_link::PodLink;
-use crate::world::{Lasting, World};
+use crate::world::{ActiveFault, World};
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
 const PROBE: Purpose = Purpose::new("disturbance/probe");
@@ -23,8 +23,7 @@ impl World {
 
     /// What the network adds to a kubelet's probe, which opens a connection and sends a request; `None` if it gets no answer.
     pub(crate) fn probe_delay(&self, now: SimTime, pod: PodId) -> Option<SimDuration> {
-        let is_in_the_way =
-            |fault: &&Lasting| fault.nodes.is_empty() && !matches!(fault.what, Disturbance::Partition(_));
+        let is_in_the_way = |fault: &&ActiveFault| fault.nodes.is_empty() && fault.effect != Effect::Partition;
         let link = self.faults_on(pod).filter(is_in_the_way).fold(PodLink::default(), impaired);
         let mut draw = self.key.draw(PROBE, self.cluster.pods[pod.index()].entity(), now.as_nanos());
         let connect = link.round_trip(self.plan.parameters.connection.syn_retry, &mut draw)?;
@@ -33,42 +32,39 @@ impl World {
 
     /// Whether no packet leaves or reaches a node.
     pub(crate) fn is_isolated(&self, node: NodeId) -> bool {
-        self.faults_on_node(node).any(|fault| isolates_nodes(fault.what))
+        self.faults_on_node(node).any(ActiveFault::isolates_nodes)
     }
 
     /// The partition of some nodes has begun or ended: their connections fall silent, or carry on.
-    pub(super) fn nodes_part_or_rejoin(&mut self, now: SimTime, fault: &Lasting, future: &mut Future) {
+    pub(super) fn nodes_part_or_rejoin(&mut self, now: SimTime, fault: &ActiveFault, future: &mut Future) {
         for slot in 0..self.connections.slots() {
             let node = match self.connections.at(slot).owner {
                 Owner::Kubelet(node) => node,
                 Owner::Workload(process) => self.clients.processes[process as usize].node,
                 _ => continue,
             };
-            if fault.nodes.contains(&node) {
+            if fault.nodes.contains_key(&node) {
                 self.connections.at_mut(slot).origin = self.origin_of(node);
                 self.path_returns(now, slot, future);
             }
         }
         self.silence_broken(now, fault.cause, future);
         self.dials_hear(now, future);
-        fault.nodes.iter().for_each(|node| self.traffic_follows_node(now, *node));
+        fault.nodes.keys().for_each(|node| self.traffic_follows_node(now, *node));
     }
 
     /// The latest partition of nodes that is in force.
-    pub(crate) fn partition_of_nodes(&self) -> Option<&Lasting> {
-        self.faults.disturbances.iter().rfind(|fault| isolates_nodes(fault.what))
+    pub(crate) fn partition_of_nodes(&self) -> Option<&ActiveFault> {
+        self.faults.active().rfind(|fault| fault.isolates_nodes())
     }
 }
 
-pub(super) fn isolates_nodes(fault: Disturbance) -> bool {
-    matches!(fault, Disturbance::Partition(Victims::Nodes(_)) | Disturbance::PacketLoss(Victims::Nodes(_), 1.0..))
-}
-
-fn impaired(link: PodLink, fault: &Lasting) -> PodLink {
-    match fault.what {
-        Disturbance::Latency(_, by) => link.slower(by),
-        Disturbance::PacketLoss(_, share) => link.losing(share),
-        Disturbance::Partition(_) | Disturbance::PortBlackhole(_) => link.losing(1.0),
+/// A link with one more fault on it.
+pub(crate) fn impaired(link: PodLink, fault: &ActiveFault) -> PodLink {
+    match fault.effect {
+        Effect::Delay(by) => link.slower(by),
+        Effect::Loss(share) => link.losing(share),
+        Effect::Partition => link.losing(1.0),
         _ => link,
     }
 }

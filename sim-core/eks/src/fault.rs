@@ -1,0 +1,239 @@
+//! The one form in which the engine knows a fault: a target, an effect and a duration.
+//!
+//! A plan stores faults in the released enums, which have a variant for each combination and several for some.
+//! [`compile`] translates them when a run starts, and `journeys/faults.rs` carries them out.
+
+mod compile;
+
+use crate::ids::GroupId;
+use crate::plan::{AwsService, Change, NodeChoice, Offering, PodChoice, Taint, ZoneId};
+use crate::quantity::Resources;
+pub(crate) use compile::compile;
+use sim_kernel::{Law, SimDuration, SimTime};
+
+/// A fault or a change of the model.
+#[derive(Clone, Debug)]
+pub(crate) struct Step {
+    pub start: SimTime,
+    pub action: Action,
+    /// Whether it breaks something, rather than being an operator's decision.
+    pub is_fault: bool,
+    /// Whether it is a write to the Kubernetes API, and has to wait for an API server.
+    pub is_a_write: bool,
+    /// What happens, for the timeline.
+    pub summary: String,
+    /// The same with the duration.
+    pub description: String,
+}
+
+/// What a step does.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Action {
+    /// A fault, or an operator's countermeasure that is undone after a time, such as a zonal shift.
+    Fault(Fault),
+    /// A change that is never undone, such as a rollout.
+    Change(Change),
+}
+
+/// An effect on a target for some time.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Fault {
+    pub target: Target,
+    pub effect: Effect,
+    /// `None` is until the end of the run, or no time at all for an effect that is not [reversible](Effect::is_reversible).
+    pub duration: Option<SimDuration>,
+}
+
+/// What a fault acts on. Indices are those of the plan's lists.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Target {
+    // These are selected when the fault begins, so their replacements are healthy.
+    Nodes(NodeChoice),
+    Kubelets(NodeChoice),
+    Pods(PodChoice),
+    /// The volumes of these pods, whichever pod uses them later.
+    Volumes(PodChoice),
+    /// The API server of a zone, or the one beside the controllers' leader.
+    ApiServer(Option<ZoneId>),
+    EtcdMembers(Members),
+
+    // These need no selection.
+    Zone(ZoneId),
+    /// Every matching node with a probability of the choice's share, including those that join later.
+    EachNode(NodeChoice),
+    /// All pods of a workload, including those that start later.
+    Workload(usize),
+    /// An administrator or a CI system.
+    Client(usize),
+    Webhook(usize),
+    EtcdDatabase,
+    ClusterDns,
+    /// The VPC's resolver.
+    UpstreamDns,
+    /// The NAT gateway of a zone, or all.
+    NatGateways(Option<ZoneId>),
+    /// The network interfaces that EKS owns in a zone.
+    Interfaces(ZoneId),
+    VpcEndpoint(AwsService),
+    /// The regional API of an AWS service.
+    AwsApi(AwsService),
+    Sts,
+    /// The image registries on the internet.
+    Registries,
+    /// The operations of EBS that create, attach and detach volumes, in a zone or everywhere.
+    Ebs(Option<ZoneId>),
+    /// EC2's launches of some kind of instance.
+    Launches(Launches),
+    /// The account's quota of vCPUs for Spot or for On-Demand instances.
+    VcpuQuota {
+        spot: bool,
+    },
+    LoadBalancerController,
+    /// The health checks of all load balancers of applications.
+    HealthChecks,
+    /// A database or another service outside the cluster, by name.
+    Dependency(String),
+}
+
+/// Members of etcd, by their role when the fault begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Members {
+    Leader,
+    /// The first living member that does not lead.
+    Follower,
+    InZone(ZoneId),
+    All,
+}
+
+/// Launches of instances. The default is all of them.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Launches {
+    pub zone: Option<ZoneId>,
+    pub group: Option<GroupId>,
+    pub instance_type: Option<String>,
+    pub only_spot: bool,
+}
+
+/// What a fault does. Shares are 0 to 1.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Effect {
+    /// The target stops working without telling anyone.
+    Stop,
+    /// The target crashes once and starts again by itself. A dependency fails over.
+    Restart,
+    /// The target crashes at every start.
+    CrashLoop,
+    /// The target is removed. A pod gets this grace period in place of its own.
+    Terminate {
+        grace: Option<SimDuration>,
+    },
+    /// EC2 takes Spot instances back. With a duration, it recommends replacing them for so long first.
+    Reclaim,
+    /// No I/O completes on the target's disk.
+    StallDisk,
+
+    /// Each round trip or operation takes so much longer.
+    Delay(SimDuration),
+    /// This share of the round trips loses a packet.
+    Loss(f64),
+    /// This share of the calls fails at once.
+    Errors(f64),
+    /// The target runs, but is cut off from its peers. A pod is still reached by its kubelet's probes.
+    Partition,
+    /// A zone is cut off from the other zones, but not from the internet.
+    PartitionFromZones,
+    /// Each message that crosses a zone's border is delayed, and may be lost.
+    ImpairBorder {
+        latency: Law,
+        loss: f64,
+    },
+    /// Servers work `slowdown` times as long, answer `delay` later, and end a share of their requests with a 500.
+    Degrade {
+        slowdown: f64,
+        delay: SimDuration,
+        errors: f64,
+    },
+
+    /// A process in each container uses these resources, until that container ends.
+    Stress(Resources),
+    /// A process outside all pods uses these shares of a node's allocatable resources.
+    StressNode {
+        cpu: f64,
+        memory: f64,
+    },
+    /// Containers use more memory every minute, until their workload gets a new template.
+    Leak {
+        mib_per_minute: u64,
+        up_to_mib: Option<u64>,
+    },
+    /// The root disk is full to this share.
+    FillDisk(f64),
+    /// An fsync takes `times` as long as the law says. See [`crate::plan::StorageChange::SlowDisk`].
+    SlowFsync {
+        law: Option<Law>,
+        times: u32,
+    },
+    /// A client creates so many large objects a second.
+    CreateObjects {
+        per_second: u32,
+    },
+    /// The most vCPUs of a quota, or the most requests in flight that a container survives.
+    Limit(u64),
+
+    Taint(Taint),
+    /// New instances never register, not even after the fault.
+    NeverJoin,
+    /// New nodes register, but their network never comes up, not even after the fault.
+    NeverInitialise,
+    /// The API servers refuse the target's credentials, from a moment that is drawn within this time.
+    RevokeCredentials {
+        within: SimDuration,
+    },
+
+    /// The provider shifts the API endpoint's traffic away from a zone.
+    ShiftEndpoint,
+    /// An administrator shifts the cluster away from a zone.
+    ShiftCluster,
+    /// An administrator taints the nodes of a zone that are not Ready as out of service.
+    OutOfService,
+}
+
+impl Fault {
+    /// Whether it stays active after it has begun.
+    pub fn lasts(&self) -> bool {
+        self.effect.is_reversible() || self.duration.is_some()
+    }
+}
+
+impl Effect {
+    /// Every call fails.
+    pub const OUTAGE: Effect = Effect::Errors(1.0);
+
+    /// Whether the end of the fault undoes it.
+    pub fn is_reversible(&self) -> bool {
+        !matches!(self, Effect::Restart | Effect::Terminate { .. } | Effect::Reclaim | Effect::Leak { .. })
+    }
+
+    /// Whether it makes pods or nodes use memory that no pod has requested.
+    pub fn takes_memory(&self) -> bool {
+        match self {
+            Effect::Stress(uses) => uses.memory_mib > 0,
+            Effect::StressNode { memory, .. } => *memory > 0.0,
+            _ => false,
+        }
+    }
+}
+
+impl Launches {
+    /// Whether these include the launch of an offering by a group in a zone.
+    pub fn include(&self, group: GroupId, zone: ZoneId, offering: &Offering) -> bool {
+        (offering.spot || !self.only_spot)
+            && self.instance_type.as_ref().is_none_or(|own| *own == offering.instance_type)
+            && self.concern(group, zone)
+    }
+
+    /// Whether these include some launch by a group in a zone.
+    pub fn concern(&self, group: GroupId, zone: ZoneId) -> bool {
+        self.zone.is_none_or(|own| own == zone) && self.group.is_none_or(|own| own == group)
+    }
+}

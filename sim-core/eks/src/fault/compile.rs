@@ -1,0 +1,213 @@
+//! Translates the stored forms of faults into [`Fault`]. Forms that mean the same become the same value.
+
+use super::Effect::*;
+use super::{Action, Effect, Fault, Launches, Members, Step, Target};
+use crate::ids::GroupId;
+use crate::model::Model;
+use crate::objects::{self, FaultKind, PodKill};
+use crate::plan::traffic::TrafficFault;
+use crate::plan::{
+    Change, Disturbance, MemberChoice, NodeChoice, PartitionTarget, StorageChange, StsTrouble, Victims, WebhookTrouble,
+};
+use sim_kernel::{SimDuration, SimTime};
+
+const TERMINATE: Effect = Terminate { grace: None };
+
+/// The steps of the plan, then the faults of the objects. A step's index keys its random draws.
+pub(crate) fn compile(model: &Model) -> Vec<Step> {
+    let planned = model.steps.iter().map(|step| Step::of_change(model, step.at, &step.change));
+    planned.chain(model.objects.faults.iter().map(Step::of_object)).collect()
+}
+
+impl Step {
+    /// The step that makes a change at a time.
+    pub fn of_change(model: &Model, start: SimTime, change: &Change) -> Step {
+        if let Change::NodeLoss { zone, share, lasts } = *change {
+            let what = Disturbance::Stop(NodeChoice { zone: Some(zone), node_group: None, share, count: None });
+            return Step::of_change(model, start, &Change::Disturbance { what, lasts });
+        }
+        let action = match of_change(model, start, change) {
+            Some((target, effect)) => Action::Fault(fault(target, effect, change.lasts())),
+            None => Action::Change(change.clone()),
+        };
+        Step {
+            start,
+            action,
+            is_fault: change.is_fault(),
+            is_a_write: change.is_a_write(),
+            summary: model.summarise(change),
+            description: model.describe(change),
+        }
+    }
+
+    fn of_object(stored: &objects::Fault) -> Step {
+        let (target, effect) = match &stored.kind {
+            FaultKind::DependencyFailover(name) => (Target::Dependency(name.clone()), Restart),
+            FaultKind::DependencyDown(name) => (Target::Dependency(name.clone()), Stop),
+        };
+        Step {
+            start: stored.at,
+            action: Action::Fault(fault(target, effect, stored.lasts)),
+            is_fault: true,
+            is_a_write: false,
+            summary: stored.kind.describe(),
+            description: stored.scheduled().description,
+        }
+    }
+}
+
+fn fault(target: Target, effect: Effect, lasts: Option<SimDuration>) -> Fault {
+    let duration = lasts.filter(|_| effect.is_reversible() || effect == Reclaim);
+    Fault { target, effect, duration }
+}
+
+/// `None` for a change that is never undone.
+fn of_change(model: &Model, start: SimTime, change: &Change) -> Option<(Target, Effect)> {
+    Some(match change.clone() {
+        Change::ZonePowerLoss { zone, .. } => (Target::Zone(zone), Stop),
+        Change::ZoneCut { zone, internet: true, .. } => (Target::Zone(zone), Partition),
+        Change::ZoneCut { zone, internet: false, .. } => (Target::Zone(zone), PartitionFromZones),
+        Change::ZoneImpairment { zone, latency, loss, .. } => (Target::Zone(zone), ImpairBorder { latency, loss }),
+        Change::ZonalShift { zone, .. } => (Target::Zone(zone), ShiftEndpoint),
+        Change::ShiftCluster { zone, .. } => (Target::Zone(zone), ShiftCluster),
+        Change::OutOfService { zone, .. } => (Target::Zone(zone), OutOfService),
+
+        Change::ApiServerLoss { zone, .. } => (Target::ApiServer(zone), Stop),
+        Change::ApiServerCrash { zone } => (Target::ApiServer(zone), Restart),
+        Change::ApiServerTermination { zone } => (Target::ApiServer(zone), TERMINATE),
+        Change::EtcdMemberLoss { zone, .. } => {
+            (Target::EtcdMembers(zone.map_or(Members::Leader, Members::InZone)), Stop)
+        }
+        Change::EtcdPartition { target, .. } => (Target::EtcdMembers(target.into()), Partition),
+        Change::EtcdStorage { what, .. } => return of_storage(what),
+        Change::StsTrouble { trouble: StsTrouble::Silent, .. } => (Target::Sts, Stop),
+        Change::StsTrouble { trouble: StsTrouble::Refuses, .. } => (Target::Sts, Effect::OUTAGE),
+        Change::StsTrouble { trouble: StsTrouble::Slow(by), .. } => (Target::Sts, Delay(by)),
+        Change::WebhookTrouble { webhook, trouble: WebhookTrouble::Silent, .. } => (Target::Webhook(webhook), Stop),
+        Change::WebhookTrouble { webhook, .. } => (Target::Webhook(webhook), Effect::OUTAGE),
+
+        Change::NatLoss { zone, .. } => (Target::NatGateways(zone), Stop),
+        Change::InterfaceLoss { zone, .. } => (Target::Interfaces(zone), Stop),
+        Change::ServiceEndpointLoss { service, .. } => (Target::VpcEndpoint(service), Stop),
+
+        Change::TaintNodes { nodes, taint, .. } => (Target::Nodes(nodes), Taint(taint)),
+        Change::SpotReclaim { zone, node_group, share, .. } => {
+            (Target::Nodes(NodeChoice { zone, node_group, share, count: None }), Reclaim)
+        }
+        Change::CapacityShortage { zone, node_group, instance_type, spot, .. } => {
+            let group = node_group.map(|index| GroupId(index as u16));
+            (Target::Launches(Launches { zone, group, instance_type, only_spot: spot }), Stop)
+        }
+        Change::LeakMemory { deployment, mib_per_minute, up_to_mib } => {
+            (Target::Workload(deployment), Leak { mib_per_minute, up_to_mib })
+        }
+        Change::Traffic { what, .. } => of_traffic(what),
+        Change::Disturbance { what, .. } => of_disturbance(model, start, what),
+        _ => return None,
+    })
+}
+
+fn of_storage(change: StorageChange) -> Option<(Target, Effect)> {
+    Some(match change {
+        StorageChange::SlowDisk { member, fsync, times } => {
+            (Target::EtcdMembers(member.into()), SlowFsync { law: fsync, times })
+        }
+        StorageChange::StalledDisk { member } => (Target::EtcdMembers(member.into()), StallDisk),
+        StorageChange::Fill { per_second, .. } => (Target::EtcdDatabase, CreateObjects { per_second }),
+        StorageChange::SpaceRepair => return None,
+    })
+}
+
+fn of_traffic(fault: TrafficFault) -> (Target, Effect) {
+    match fault {
+        TrafficFault::ControllerDown => (Target::LoadBalancerController, Stop),
+        TrafficFault::ChecksFail(share) => (Target::HealthChecks, Errors(share)),
+        TrafficFault::Impairment { deployment, slowdown, errors } => {
+            (Target::Workload(deployment), Degrade { slowdown, delay: SimDuration::ZERO, errors })
+        }
+    }
+}
+
+fn of_disturbance(model: &Model, start: SimTime, disturbance: Disturbance) -> (Target, Effect) {
+    use Disturbance as Stored;
+    match disturbance {
+        Stored::Stop(nodes) => (Target::Nodes(nodes), Stop),
+        Stored::Reboot(nodes) => (Target::Nodes(nodes), Restart),
+        Stored::Termination(nodes) => (Target::Nodes(nodes), TERMINATE),
+        Stored::KubeletStop(nodes) => (Target::Kubelets(nodes), Stop),
+        Stored::NodeStress { nodes, cpu, memory } => (Target::Nodes(nodes), StressNode { cpu, memory }),
+        Stored::DiskFill(nodes, used) => (Target::Nodes(nodes), FillDisk(used)),
+        Stored::NeverJoins(nodes) => (Target::EachNode(nodes), NeverJoin),
+        Stored::NeverInitialises(nodes) => (Target::EachNode(nodes), NeverInitialise),
+        Stored::NodeCredentials(nodes, within) => (Target::EachNode(nodes), RevokeCredentials { within }),
+
+        Stored::PodKill(pods) => (Target::Pods(pods), Terminate { grace: grace(model, start, pods.deployment) }),
+        Stored::ContainerKill(pods) => (Target::Pods(pods), Restart),
+        Stored::CrashLoop(pods) => (Target::Pods(pods), CrashLoop),
+        Stored::PodStress(pods, uses) => (Target::Pods(pods), Stress(uses)),
+        Stored::HttpFault { pods, abort, delay } => {
+            (Target::Pods(pods), Degrade { slowdown: 1.0, delay, errors: abort })
+        }
+        Stored::OomUnderLoad { deployment, in_flight } => (Target::Workload(deployment), Limit(in_flight.into())),
+        Stored::PausedVolumes(pods) => (Target::Volumes(pods), StallDisk),
+        Stored::DetachedVolumes(pods) => (Target::Volumes(pods), CrashLoop),
+
+        Stored::Latency(victims, by) => (victims.into(), Delay(by)),
+        // Probes never cross a node's link, so for nodes there is no difference between the two.
+        Stored::Partition(victims) | Stored::PacketLoss(victims @ Victims::Nodes(_), 1.0..) => {
+            (victims.into(), Partition)
+        }
+        Stored::PacketLoss(victims, share) => (victims.into(), Loss(share)),
+        Stored::PortBlackhole(pods) => (Target::Pods(pods), Loss(1.0)),
+        Stored::SlowZone(zone, by) => (Target::Zone(zone), Delay(by)),
+        Stored::DnsLoss(share) => (Target::ClusterDns, Loss(share)),
+        Stored::DnsErrors(share) => (Target::ClusterDns, Errors(share)),
+        Stored::SlowDns(by) => (Target::ClusterDns, Delay(by)),
+        Stored::UpstreamDnsLoss => (Target::UpstreamDns, Stop),
+
+        Stored::AwsOutage(service) => (Target::AwsApi(service), Effect::OUTAGE),
+        Stored::AwsErrors(service, share) => (Target::AwsApi(service), Errors(share)),
+        Stored::VcpuQuota { spot, vcpus } => (Target::VcpuQuota { spot }, Limit(vcpus)),
+        Stored::SlowLaunch(by) => (Target::Launches(Launches::default()), Delay(by)),
+        Stored::SlowVolumes(zone, by) => (Target::Ebs(zone), Delay(by)),
+        Stored::StuckVolumes(zone) => (Target::Ebs(zone), Stop),
+        Stored::RegistryOutage => (Target::Registries, Stop),
+        Stored::RevokedRole(client) => (Target::Client(client), RevokeCredentials { within: SimDuration::ZERO }),
+        Stored::SlowWebhook(webhook, by) => (Target::Webhook(webhook), Delay(by)),
+    }
+}
+
+/// The grace period of a `pod.kill`, which the objects hold.
+fn grace(model: &Model, start: SimTime, workload: usize) -> Option<SimDuration> {
+    let mut kills = model.objects.pod_kills.iter().filter(|kill| kill.at == start);
+    kills.find(|kill| kill.workload == model.workload_full_name(workload)).map(PodKill::effective_grace)
+}
+
+impl From<Victims> for Target {
+    fn from(victims: Victims) -> Target {
+        match victims {
+            Victims::Pods(pods) => Target::Pods(pods),
+            Victims::Nodes(nodes) => Target::Nodes(nodes),
+        }
+    }
+}
+
+impl From<MemberChoice> for Members {
+    fn from(choice: MemberChoice) -> Members {
+        match choice {
+            MemberChoice::Leader => Members::Leader,
+            MemberChoice::Follower => Members::Follower,
+            MemberChoice::Zone(zone) => Members::InZone(zone),
+        }
+    }
+}
+
+impl From<PartitionTarget> for Members {
+    fn from(target: PartitionTarget) -> Members {
+        match target {
+            PartitionTarget::Leader => Members::Leader,
+            PartitionTarget::Zone(zone) => Members::InZone(zone),
+            PartitionTarget::All => Members::All,
+        }
+    }
+}
