@@ -12,7 +12,7 @@ traffic = [{ name = "web", rate = "60/s" }]
 fn shop_with(fault: &str, times: &str, sets: &str) -> Seen {
     let (kind, keys) = fault.split_once(' ').unwrap_or((fault, ""));
     let tables = format!("{SHOP}[[faults]]\nkind = '{kind}'\n{}", format!("{times}, {keys}").replace(", ", "\n"));
-    run(&written(&tables, &format!("duration=45s; {sets}")).unwrap_or_else(|errors| panic!("{errors}")))
+    run(&written(&tables, &format!("duration=45s;{sets}")).unwrap_or_else(|errors| panic!("{errors}")))
 }
 
 #[test]

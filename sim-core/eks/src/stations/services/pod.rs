@@ -119,7 +119,7 @@ pub struct Standing {
     pub serving: bool,
     /// It answers whoever reaches it.
     pub answers: bool,
-    /// It runs in a zone that is not cut off, and opens connections itself.
+    /// It runs in a zone that is not cut off, and opens connections to Services. A DaemonSet's pod does not.
     pub is_client: bool,
     /// The zones whose kube-proxies do the opposite of what `listed` says: they have not heard of the last change.
     pub outdated: ZoneSet,
@@ -352,7 +352,7 @@ impl Pod {
     pub fn standing(&self) -> Standing {
         let answers = matches!(self.containers, Containers::Running | Containers::Stopping) && !self.is_unresponsive;
         let serving = self.listed && answers && !self.is_cut_off;
-        let is_client = answers && self.object != Object::Gone && !self.is_cut_off;
+        let is_client = answers && self.object != Object::Gone && !self.is_cut_off && !self.is_daemon();
         let (pending, listed, outdated) = (self.is_pending(), self.listed, self.outdated);
         Standing { pending, listed, serving, answers, is_client, outdated }
     }
