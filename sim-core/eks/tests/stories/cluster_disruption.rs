@@ -191,7 +191,9 @@ fn a_zone_that_is_cut_off_fails_connections_over_its_border_and_no_others() {
         let record = story(30).placed(api_servers, "b", "b").minutes(40).at(10, cut).record();
         let failing = |seconds| level(&record, "workload.connections.failed", seconds);
         assert_eq!(failing(590), 0.0);
-        assert!((failing(620) - 1.0 / 3.0).abs() < 0.01, "{} with API servers in {api_servers}", failing(620));
+        // 30 of the 90 pods are behind the cut, and up to both replicas of CoreDNS.
+        let behind = failing(620) * 92.0;
+        assert!((29.99..32.01).contains(&behind), "{behind} with API servers in {api_servers}");
         assert!(failing(720) < 0.01, "{} with API servers in {api_servers}", failing(720));
         assert_eq!(failing(1_780), 0.0);
         assert!(failing(2_100) < 0.01, "{}", failing(2_100));
