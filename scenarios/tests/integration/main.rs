@@ -3,6 +3,7 @@
 mod clusters;
 mod controllers;
 mod eksctl;
+mod entries;
 mod fuzz;
 mod image_pulls;
 mod import;

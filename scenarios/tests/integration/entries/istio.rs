@@ -1,0 +1,128 @@
+//! Istio's gateways, sidecars and policies.
+
+use super::{app, gateway_api, import, labelled_workload, object, service, try_import, workload};
+
+const INJECTED: &str =
+    "{apiVersion: v1, kind: Namespace, metadata: {name: default, labels: {istio-injection: enabled}}}";
+
+fn istio(kind: &str, name: &str, spec: &str) -> String {
+    object("networking.istio.io/v1", kind, &format!("name: {name}"), spec)
+}
+
+fn istiod(version: &str) -> String {
+    let metadata = "labels: {app: istiod, sidecar.istio.io/inject: 'false'}";
+    labelled_workload("istiod", metadata, &format!("image: 'docker.io/istio/pilot:{version}'"))
+}
+
+/// The pods of a gateway, their load balancer, and the Gateway `public`.
+fn gateway() -> String {
+    let gateway = istio("Gateway", "public", "selector: {app: edge}");
+    [workload("edge", "name: istio-proxy, image: auto"), service("edge", "", "type: LoadBalancer"), gateway]
+        .join("\n---\n")
+}
+
+#[test]
+fn virtual_service_becomes_a_route_of_the_gateway() {
+    let rule = "route: [{destination: {host: web.default.svc.cluster.local}}], timeout: 2.5s, \
+        retries: {attempts: 4, perTryTimeout: 500ms, retryOn: 'connect-failure,503'}";
+    let routes =
+        istio("VirtualService", "shop", &format!("hosts: ['*'], gateways: [default/public], http: [{{{rule}}}]"));
+    let mesh = "{apiVersion: v1, kind: ConfigMap, metadata: {name: istio}, data: {mesh: \"defaultConfig:\\n  terminationDrainDuration: 45s\"}}";
+    let imported = import(&[&app("web"), &gateway(), &istiod("1.28.0"), mesh, &routes]);
+    let of_proxy = ["preset = \"istio-gateway\"", "control_plane = \"default/istiod\"", "drain_time = \"45s\""];
+    imported.expect("proxies", "edge", &of_proxy);
+    imported.expect("routes", "web", &["\ntimeout = \"2s500ms\"", "try_timeout = \"500ms\"", "retries = 4", "\"503\""]);
+    imported.expect("deployments", "edge", &["!sidecar"]);
+    assert!(imported.tables("mesh_policies").is_empty());
+
+    let errors = try_import(&[&routes.replace("2.5s", "soon"), &app("web")]).err().expect("an error");
+    assert!(errors.to_string().contains("objects.yaml:2: spec.http[0].timeout: expected a duration"), "{errors}");
+}
+
+#[test]
+fn sidecar_is_native_by_version_unless_the_pod_says_otherwise() {
+    let classic = "labels: {app: web}, annotations: {sidecar.istio.io/nativeSidecar: 'false', \
+        proxy.istio.io/config: '{terminationDrainDuration: 20s}'}";
+    for (version, metadata, expected) in [
+        ("1.26.3", "labels: {app: web}", ["!native", "!drain_time"]),
+        ("1.27.0", "labels: {app: web}", ["native = true", "!drain_time"]),
+        ("1.27.0", classic, ["!native", "drain_time = \"20s\""]),
+    ] {
+        let imported =
+            import(&[INJECTED, &istiod(version), &labelled_workload("web", metadata, "name: app, image: web")]);
+        imported.expect("deployments", "web", &["sidecar = \"default/istio-proxy\""]);
+        imported.expect("deployments", "istiod", &["!\nsidecar ="]);
+        imported.expect("proxies", "istio-proxy", &expected);
+    }
+}
+
+#[test]
+fn destination_rule_and_subsets_become_the_policy_of_a_service() {
+    let version = |name: &str| {
+        labelled_workload(&format!("web-{name}"), &format!("labels: {{app: web, version: {name}}}"), "image: web")
+    };
+    let subsets = "subsets: [{name: old, labels: {version: v1}}, {name: new, labels: {version: v2}}]";
+    let policy = "trafficPolicy: {loadBalancer: {simple: ROUND_ROBIN}, outlierDetection: {consecutive5xxErrors: 3, maxEjectionPercent: 50}, \
+        connectionPool: {tcp: {maxConnections: 10}}}";
+    let rule = istio("DestinationRule", "web", &format!("host: web, {subsets}, {policy}"));
+    let for_all = istio("DestinationRule", "all", "host: '*.local', trafficPolicy: {loadBalancer: {simple: RANDOM}}");
+    let split = "hosts: [web], http: [{match: [{headers: {user: {exact: me}}}], route: [{destination: {host: web, subset: new}}]}, \
+        {route: [{destination: {host: web, subset: old}, weight: 90}, {destination: {host: web, subset: new}, weight: 10}]}]";
+    let workloads = [version("v1"), version("v2"), service("web", "", ""), app("cart")].join("\n---\n");
+    let imported = import(&[INJECTED, &workloads, &rule, &for_all, &istio("VirtualService", "web", split)]);
+    imported.expect(
+        "mesh_policies",
+        "web",
+        &["default/web-v1", "weight = 90", "weight = 10", "round-robin", "locality = true"],
+    );
+    imported.expect("mesh_policies", "web", &["consecutive_errors = 3", "max_ejection_percent = 50"]);
+    imported.expect("mesh_policies", "cart", &["balancing = \"random\"", "!locality"]);
+    imported.expect_warning("maxConnections");
+}
+
+#[test]
+fn gateway_of_the_gateway_api_gets_the_pods_that_istiod_would_create() {
+    let nlb = "service.beta.kubernetes.io/aws-load-balancer-type: nlb-ip";
+    let gateway = gateway_api(
+        "Gateway",
+        "public",
+        &format!("gatewayClassName: istio, infrastructure: {{annotations: {{{nlb}}}}}"),
+    );
+    let rule = "{timeouts: {request: 3s}, backendRefs: [{name: web, weight: 3}, {name: next}]}";
+    let route = gateway_api("HTTPRoute", "web", &format!("parentRefs: [{{name: public}}], rules: [{rule}]"));
+    let imported = import(&[&app("web"), &app("next"), &gateway, &route]);
+    imported.expect("deployments", "public-istio", &["replicas = 1"]);
+    imported.expect("load_balancers", "public-istio", &["type = \"nlb\""]);
+    imported.expect(
+        "routes",
+        "web",
+        &["proxy = \"default/public-istio\"", "timeout = \"3s\"", "weight = 3", "default/next"],
+    );
+
+    let own =
+        labelled_workload("edge", "labels: {gateway.networking.k8s.io/gateway-name: public}", "name: istio-proxy");
+    let imported = import(&[&app("web"), &app("next"), &gateway, &route, &own]);
+    imported.expect("routes", "web", &["proxy = \"default/edge\""]);
+    assert_eq!(imported.tables("deployments").len(), 3);
+}
+
+#[test]
+fn what_is_not_modelled_of_a_mesh_warns() {
+    let ambient = INJECTED.replace("istio-injection: enabled", "istio.io/dataplane-mode: ambient");
+    import(&[&ambient, &app("web")]).expect_warning("ambient mode");
+    let routes = istio("VirtualService", "web", "gateways: [public], http: [{route: [{destination: {host: web}}]}]");
+    import(&[&app("web"), &routes]).expect_warning("the Istio Gateway default/public");
+    let broken = labelled_workload(
+        "web",
+        "annotations: {proxy.istio.io/config: 'terminationDrainDuration: long'}",
+        "image: web",
+    );
+    import(&[INJECTED, &broken]).expect_warning("terminationDrainDuration: expected a duration");
+}
+
+#[test]
+fn trimmed_config_has_only_the_fields_that_are_read() {
+    let config = "connectTimeout: 2s\ndefaultConfig: {proxyMetadata: {TOKEN: secret, EXIT_ON_ZERO_ACTIVE_CONNECTIONS: 'true'}}\nca: {token: secret}";
+    let expected = serde_json::json!({"connectTimeout": "2s", "defaultConfig": {"proxyMetadata": {"EXIT_ON_ZERO_ACTIVE_CONNECTIONS": "true"}}});
+    assert_eq!(serde_json::from_str::<serde_json::Value>(&scenarios::trim_istio_config(config)).ok(), Some(expected));
+}

@@ -1,0 +1,195 @@
+//! The load balancers of AWS.
+
+use super::{app, gateway_api, import, ingress, ingress_class, object, service, try_import, workload};
+
+const NLB: &str = "type = \"nlb\"";
+const CLASSIC: &str = "type = \"classic\"";
+/// An ALB is the default type.
+const ALB: &str = "!\ntype =";
+const IP: &str = "target_type = \"ip\"";
+const INSTANCE: &str = "target_type = \"instance\"";
+const AUTO_MODE: &str = "{apiVersion: eks.amazonaws.com/v1, kind: NodeClass, metadata: {name: default}, spec: {}}";
+
+fn controller(version: &str, flags: &str) -> String {
+    workload("controller", &format!("image: 'eks/aws-load-balancer-controller:{version}', args: [{flags}]"))
+}
+
+fn web() -> String {
+    workload("web", "image: web")
+}
+
+fn webhooks(webhook: &str) -> String {
+    format!(
+        "{{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingWebhookConfiguration, metadata: {{name: lb}}, webhooks: [{{{webhook}}}]}}"
+    )
+}
+
+fn namespace(label: &str) -> String {
+    format!(
+        "{{apiVersion: v1, kind: Namespace, metadata: {{name: default, labels: {{{label}/pod-readiness-gate-inject: enabled}}}}}}"
+    )
+}
+
+#[test]
+fn new_service_belongs_to_the_controller_that_would_claim_it() {
+    let other_webhook = webhooks("name: mpod.elbv2.k8s.aws");
+    let selective = webhooks("name: mservice.elbv2.k8s.aws, objectSelector: {matchLabels: {lb: new}}");
+    let eksctl = "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {name: shop, region: eu-west-1}\nautoModeConfig: {enabled: true}";
+    for (others, expected) in [
+        (vec![], [CLASSIC, INSTANCE]),
+        (vec![controller("v2.13.0", "")], [NLB, INSTANCE]),
+        (vec![controller("v2.13.0", "--default-target-type, ip")], [NLB, IP]),
+        (vec![controller("v2.4.7", "--default-target-type=ip")], [CLASSIC, INSTANCE]),
+        (vec![controller("v2.13.0", "--feature-gates=EnableServiceController=false")], [CLASSIC, INSTANCE]),
+        (vec![controller("v2.13.0", ""), other_webhook], [CLASSIC, INSTANCE]),
+        (vec![controller("v2.13.0", ""), selective], [CLASSIC, INSTANCE]),
+        (vec![webhooks("name: mservice.elbv2.k8s.aws")], [NLB, INSTANCE]),
+        (vec![AUTO_MODE.to_owned()], [NLB, IP]),
+        (vec![eksctl.to_owned()], [NLB, IP]),
+    ] {
+        let objects = [others, vec![web(), service("web", "", "type: LoadBalancer")]].concat();
+        import(&objects.iter().map(String::as_str).collect::<Vec<_>>()).expect("load_balancers", "web", &expected);
+    }
+}
+
+#[test]
+fn dump_shows_which_load_balancer_a_service_has() {
+    for (metadata, hostname, expected) in [
+        ("uid: a", "", CLASSIC),
+        ("", "a1b2-99.eu-west-1.elb.amazonaws.com", CLASSIC),
+        ("", "a1b2-99.elb.eu-west-1.amazonaws.com", "type = \"nlb-in-tree\""),
+        ("finalizers: [service.k8s.aws/resources]", "shop-99.elb.eu-west-1.amazonaws.com", NLB),
+    ] {
+        let status = format!(", status: {{loadBalancer: {{ingress: [{{hostname: '{hostname}'}}]}}}}}}");
+        let stored = service("web", metadata, "type: LoadBalancer");
+        let stored = format!("{}{status}", &stored[..stored.len() - 1]);
+        import(&[&controller("v2.13.0", ""), &web(), &stored]).expect("load_balancers", "web", &[expected]);
+    }
+}
+
+#[test]
+fn binding_of_the_controller_shows_the_target_type_and_adds_no_load_balancer() {
+    let metadata = "name: k8s-web, labels: {ingress.k8s.aws/stack-name: web}";
+    let binding =
+        object("elbv2.k8s.aws/v1beta1", "TargetGroupBinding", metadata, "serviceRef: {name: web}, targetType: ip");
+    let imported = import(&[&app("web"), &ingress("web", "", "ingressClassName: alb", "web"), &binding]);
+    imported.expect("load_balancers", "web", &[ALB, IP]);
+    assert_eq!(imported.tables("load_balancers").len(), 1);
+    assert!(!imported.warns("TargetGroupBinding"));
+}
+
+#[test]
+fn ingress_follows_the_controller_of_its_class() {
+    let default = "name: edge, annotations: {ingressclass.kubernetes.io/is-default-class: 'true'}";
+    let (web, service) = (web(), service("web", "", "type: NodePort"));
+    for (class, spec, expected) in [
+        (ingress_class("name: edge", "controller: ingress.k8s.aws/alb"), "ingressClassName: edge", INSTANCE),
+        (ingress_class("name: edge", "controller: eks.amazonaws.com/alb"), "ingressClassName: edge", IP),
+        (ingress_class(default, "controller: eks.amazonaws.com/alb"), "", IP),
+        (controller("v2.13.0", "--ingress-class=edge, --default-target-type=ip"), "ingressClassName: edge", IP),
+    ] {
+        import(&[&web, &service, &class, &ingress("web", "", spec, "web")]).expect(
+            "load_balancers",
+            "web",
+            &[ALB, expected],
+        );
+    }
+    let class = ingress_class("name: alb", "controller: example.com/other");
+    let imported = import(&[&web, &service, &class, &ingress("web", "", "ingressClassName: alb", "web")]);
+    imported.expect("unknown_entries", "web", &["Ingress class alb"]);
+    assert!(imported.tables("load_balancers").is_empty());
+}
+
+#[test]
+fn class_parameters_override_annotations() {
+    let class = ingress_class(
+        "name: alb",
+        "controller: ingress.k8s.aws/alb, parameters: {kind: IngressClassParams, name: all}",
+    );
+    let spec = "targetType: ip, group: {name: shared}, loadBalancerAttributes: [{key: idle_timeout.timeout_seconds, value: '20'}]";
+    let parameters = object("elbv2.k8s.aws/v1beta1", "IngressClassParams", "name: all", spec);
+    let ingress = ingress("web", "alb.ingress.kubernetes.io/target-type: instance", "ingressClassName: alb", "web");
+    let expected = [IP, "group = \"shared\"", "idle_timeout = \"20s\""];
+    import(&[&app("web"), &class, &parameters, &ingress]).expect("load_balancers", "web", &expected);
+    let without = import(&[&app("web"), &class, &ingress]);
+    without.expect_warning("IngressClassParams all: is in no file");
+    without.expect_warning("instance targets need a Service with node ports");
+}
+
+#[test]
+fn action_leads_to_its_services() {
+    let action = r#"alb.ingress.kubernetes.io/actions.split: '{"type": "forward", "forwardConfig": {"targetGroups":
+        [{"serviceName": "web", "weight": 9}, {"serviceName": "next", "weight": 1}, {"serviceName": "old", "weight": 0}]}}'"#;
+    let imported =
+        import(&[&app("web"), &app("next"), &app("old"), &ingress("shop", action, "ingressClassName: alb", "split")]);
+    imported.expect("load_balancers", "shop-web", &["service = \"default/web\""]);
+    assert_eq!(imported.tables("load_balancers").len(), 2);
+    imported.expect_warning("weights between target groups are not modelled");
+}
+
+#[test]
+fn binding_is_a_stated_guess_with_the_readiness_gate_of_its_controller() {
+    let binding = |group: &str, spec: &str| {
+        object(&format!("{group}/v1"), "TargetGroupBinding", "name: web", &format!("serviceRef: {{name: web}}, {spec}"))
+    };
+    for (group, label, spec, expected) in [
+        ("elbv2.k8s.aws", "elbv2.k8s.aws", "", [ALB, "readiness_gate = true"]),
+        ("eks.amazonaws.com", "eks.amazonaws.com", "targetType: ip", [ALB, "readiness_gate = true"]),
+        ("eks.amazonaws.com", "elbv2.k8s.aws", "targetGroupProtocol: TCP", [NLB, "!readiness_gate"]),
+    ] {
+        // The Service's own load balancer yields its name.
+        let imported =
+            import(&[&web(), &service("web", "", "type: LoadBalancer"), &namespace(label), &binding(group, spec)]);
+        imported.expect("load_balancers", "web", &[IP, expected[0], expected[1]]);
+        imported.expect("load_balancers", "web-2", &[CLASSIC]);
+        imported.expect_warning("no file describes its load balancer");
+    }
+    let errors = try_import(&[&app("web"), &binding("elbv2.k8s.aws", "targetType: pod")]).err().expect("an error");
+    assert!(errors.to_string().contains("objects.yaml:6: spec.targetType"), "{errors}");
+}
+
+#[test]
+fn gateway_has_the_defaults_of_the_controller_and_merges_its_configurations() {
+    let class = |kind: &str| gateway_api("GatewayClass", "aws", &format!("controllerName: gateway.k8s.aws/{kind}"));
+    let gateway =
+        gateway_api("Gateway", "public", "gatewayClassName: aws, infrastructure: {parametersRef: {name: lb}}");
+    let route =
+        |kind: &str| gateway_api(kind, "web", "parentRefs: [{name: public}], rules: [{backendRefs: [{name: web}]}]");
+    let (web, service) = (web(), service("web", "", "type: NodePort"));
+    let defaults = [INSTANCE, "check_interval = \"15s\"", "\nhealthy_threshold = 3", "unhealthy_threshold = 3"];
+    for (kind, of_route, expected) in [("alb", "HTTPRoute", ALB), ("alb", "GRPCRoute", ALB), ("nlb", "TCPRoute", NLB)] {
+        let imported = import(&[&web, &service, &class(kind), &gateway, &route(of_route)]);
+        imported.expect("load_balancers", "web", &[&defaults[..], &[expected]].concat());
+    }
+    let configuration =
+        |kind: &str, name: &str, spec: &str| object("gateway.k8s.aws/v1", kind, &format!("name: {name}"), spec);
+    let balancer = configuration("LoadBalancerConfiguration", "lb", "defaultTargetGroupConfiguration: {name: all}");
+    let for_all = "defaultConfiguration: {targetType: ip, healthCheckConfig: {healthCheckTimeout: 2}}";
+    let own = "targetReference: {name: web}, defaultConfiguration: {healthCheckConfig: {healthCheckInterval: 7}}, routeConfigurations: \
+        [{routeIdentifier: {kind: HTTPRoute}, targetGroupProps: {targetGroupAttributes: [{key: deregistration_delay.timeout_seconds, value: '9'}]}}]";
+    let (for_all, own) = (
+        configuration("TargetGroupConfiguration", "all", for_all),
+        configuration("TargetGroupConfiguration", "own", own),
+    );
+    let expected = [IP, "check_interval = \"7s\"", "check_timeout = \"5s\"", "deregistration_delay = \"9s\""];
+    import(&[&web, &service, &class("alb"), &gateway, &route("HTTPRoute"), &balancer, &for_all, &own]).expect(
+        "load_balancers",
+        "web",
+        &expected,
+    );
+}
+
+#[test]
+fn entry_that_is_not_modelled_is_named_beside_the_verdict() {
+    let route = gateway_api("HTTPRoute", "web", "parentRefs: [{name: public}], rules: [{backendRefs: [{name: web}]}]");
+    let gateway = gateway_api("Gateway", "public", "gatewayClassName: cilium");
+    for (objects, entry) in [
+        (ingress("web", "", "", "web"), "an Ingress without a class"),
+        (ingress("web", "", "ingressClassName: nginx", "web"), "Ingress class nginx"),
+        (route.clone(), "Gateway default/public"),
+        (format!("{route}\n---\n{gateway}"), "Gateway class cilium"),
+        (service("web", "", "type: LoadBalancer, loadBalancerClass: metallb"), "loadBalancerClass metallb"),
+    ] {
+        import(&[&app("web"), &objects]).expect_warning(entry);
+    }
+}

@@ -1,0 +1,89 @@
+//! ingress-nginx, and ingress controllers without a preset.
+
+use super::{app, import, ingress, ingress_class, service, workload};
+
+const CLASS: &str = "ingressClassName: nginx";
+
+/// A controller behind a load balancer.
+fn controller(name: &str, flags: &str) -> String {
+    let container = format!("image: 'registry.k8s.io/ingress-nginx/controller:v1.13.0', args: [{flags}]");
+    format!("{}\n---\n{}", workload(name, &container), service(name, "", "type: LoadBalancer"))
+}
+
+fn annotations(all: &[&str]) -> String {
+    all.iter().map(|each| format!("nginx.ingress.kubernetes.io/{each}")).collect::<Vec<_>>().join(", ")
+}
+
+#[test]
+fn controller_takes_its_settings_from_flags_config_map_and_annotations() {
+    let controller = controller("edge", "'--configmap=$(POD_NAMESPACE)/settings', --shutdown-grace-period=40");
+    let config = "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {proxy-connect-timeout: '2', \
+        proxy-next-upstream-tries: '5', worker-shutdown-timeout: 90s, upstream-keepalive-connections: '0'}}";
+    let own =
+        annotations(&["proxy-read-timeout: '10'", "proxy-next-upstream: error http_503", "service-upstream: 'true'"]);
+    let imported = import(&[&app("web"), &controller, config, &ingress("shop", &own, CLASS, "web")]);
+    let of_proxy = ["preset = \"ingress-nginx\"", "shutdown_delay = \"40s\"", "drain_time = \"1m30s\"", "retries = 4"];
+    imported.expect("proxies", "edge", &of_proxy);
+    imported.expect("proxies", "edge", &["connect_timeout = \"2s\"", "keep_alive = \"0s\""]);
+    let of_route =
+        ["proxy = \"default/edge\"", "try_timeout = \"10s\"", "\"503\"", "!\"timeout\"", "upstream = \"cluster-ip\""];
+    imported.expect("routes", "web", &of_route);
+    import(&[&app("web"), &controller, &ingress("shop", "", CLASS, "web")])
+        .expect_warning("ConfigMap settings: is in no file");
+}
+
+#[test]
+fn each_controller_serves_its_own_class() {
+    let public = controller("public", "--watch-ingress-without-class");
+    let private = controller("private", "--controller-class=k8s.io/private, --ingress-class=private");
+    let class = ingress_class("name: office", "controller: k8s.io/private");
+    for (annotations, spec, proxy) in [
+        ("", CLASS, "public"),
+        ("", "", "public"),
+        ("", "ingressClassName: office", "private"),
+        ("kubernetes.io/ingress.class: private", "", "private"),
+    ] {
+        let imported = import(&[&app("web"), &public, &private, &class, &ingress("web", annotations, spec, "web")]);
+        imported.expect("routes", "web", &[&format!("proxy = \"default/{proxy}\"")]);
+        assert_eq!(imported.tables("routes").len(), 1);
+    }
+}
+
+#[test]
+fn canary_takes_its_weight_of_the_same_location() {
+    let canary = ingress("next", &annotations(&["canary: 'true'", "canary-weight: '20'"]), CLASS, "next");
+    let others = [app("web"), app("next"), controller("edge", "")].join("\n---\n");
+    let imported = import(&[&others, &ingress("web", "", CLASS, "web"), &canary]);
+    imported.expect("routes", "web", &["weight = 80", "default/next", "weight = 20"]);
+    import(&[&others, &canary]).expect_warning("no other Ingress has its host and path");
+}
+
+#[test]
+fn wrong_and_unmodelled_annotations_warn_with_their_line() {
+    let wrong = annotations(&["proxy-read-timeout: 60s", "affinity: cookie", "proxy-next-upstream: 'off'"]);
+    let imported = import(&[&ingress("web", &wrong, CLASS, "web"), &app("web"), &controller("edge", "")]);
+    imported.expect("routes", "web", &["!try_timeout", "retries = 0"]);
+    imported.expect_warning("objects.yaml:2 Ingress web: proxy-read-timeout: found");
+    imported.expect_warning("ingress-nginx setting affinity");
+}
+
+#[test]
+fn controller_in_a_daemon_set_is_an_unknown_entry() {
+    let daemon_set = controller("edge", "").replace("Deployment", "DaemonSet").replace("replicas: 2, ", "");
+    import(&[&app("web"), &daemon_set, &ingress("web", "", CLASS, "web")])
+        .expect_warning("ingress-nginx in the DaemonSet edge");
+}
+
+#[test]
+fn other_controller_is_the_generic_proxy_with_a_warning() {
+    for (image, controller, title) in [
+        ("traefik:v3.1", "traefik.io/ingress-controller", "Traefik"),
+        ("nginx/nginx-ingress:5.0.0", "nginx.org/ingress-controller", "F5 NGINX"),
+    ] {
+        let (pods, class) = (workload("edge", &format!("image: '{image}'")), format!("controller: {controller}"));
+        let imported =
+            import(&[&app("web"), &pods, &ingress_class("name: nginx", &class), &ingress("web", "", CLASS, "web")]);
+        imported.expect("proxies", "edge", &["!preset"]);
+        imported.expect_warning(&format!("{title} has no preset"));
+    }
+}
