@@ -1,6 +1,7 @@
 //! Random scenarios with parameters at the ends of their ranges: whatever is accepted runs to its end, keeps its books,
 //! and tells the same facts in whatever order equal times are handled where delays are drawn.
 
+use crate::step_kinds::{any_kind, append_if_accepted};
 use scenarios::{Request, load};
 use sim_eks::plan::Plan;
 use sim_eks::{DECLARATIONS, Record, Run};
@@ -19,40 +20,16 @@ fn one_of<'a>(draw: &mut Draw, choices: &[&'a str]) -> &'a str {
     choices[draw.below(choices.len() as u64) as usize]
 }
 
-/// A fault or a change at some second of ten minutes, in the words of a scenario file.
-fn step(draw: &mut Draw, names: &mut Vec<String>) -> String {
-    let zone = one_of(draw, &["a", "b", "c", "first", "second"]);
-    let member = one_of(draw, &["a", "b", "c", "leader"]);
-    let seconds = draw.below(400);
-    let count = draw.below(13);
-    let (table, mut keys, lasts) = match draw.below(9) {
-        0 => ("faults", format!("kind = \"zone.power_loss\"\nzone = \"{zone}\""), true),
-        1 => ("faults", format!("kind = \"apiserver.member_loss\"\nzone = \"{member}\""), true),
-        2 => ("faults", format!("kind = \"etcd.member_loss\"\nzone = \"{member}\""), true),
-        3 => ("faults", format!("kind = \"node.stop\"\nzone = \"{zone}\"\nshare = \"{}%\"", 1 + draw.below(100)), true),
-        4 | 5 => {
-            let latency = one_of(draw, &["0s", "1ms", "40ms", "2s", "uniform(0s, 1s)", "exponential(100ms)"]);
-            let loss = draw.below(21);
-            let keys =
-                format!("kind = \"zone.impair\"\nzone = \"{zone}\"\nlatency = \"{latency}\"\nloss = \"{loss}%\"");
-            ("faults", keys, true)
-        }
-        6 => ("faults", format!("kind = \"zone.cut_off\"\nzone = \"{zone}\"\ninternet = {}", draw.chance(0.5)), true),
-        7 => ("changes", format!("kind = \"deployment.scale\"\ndeployment = \"web\"\nreplicas = {}", 5 * count), false),
-        _ => ("changes", format!("kind = \"node_group.scale\"\nnode_group = \"general\"\ndesired = {count}"), false),
-    };
-    if lasts && draw.chance(0.8) {
-        write!(keys, "\nlasts = \"{}s\"", 1 + draw.below(300)).expect("text");
-    }
-    match names.last() {
-        Some(name) if draw.chance(0.3) => write!(keys, "\nafter = \"{name}\"\nwait = \"{}s\"", draw.below(60)),
-        _ => write!(keys, "\nat = \"{seconds}s\""),
-    }
-    .expect("text");
+/// Adds a fault or a change of any kind, at a time or after the previous one, if the scenario accepts it.
+fn add_step(text: &mut String, draw: &mut Draw, names: &mut Vec<String>) {
     let name = format!("step {}", names.len());
-    write!(keys, "\nname = \"{name}\"").expect("text");
-    names.push(name);
-    format!("\n[[{table}]]\n{keys}\n")
+    let timing = match names.last() {
+        Some(previous) if draw.chance(0.3) => format!("after = '{previous}'\nwait = '{}s'", draw.below(60)),
+        _ => format!("at = '{}s'", draw.below(400)),
+    };
+    if append_if_accepted(text, &any_kind(draw).random(&format!("name = '{name}'\n{timing}"), draw)) {
+        names.push(name);
+    }
 }
 
 fn scenario(draw: &mut Draw) -> String {
@@ -73,8 +50,8 @@ fn scenario(draw: &mut Draw) -> String {
         }
     }
     let mut names = Vec::new();
-    for _ in 0..draw.below(6) {
-        text.push_str(&step(draw, &mut names));
+    for _ in 0..draw.below(9) {
+        add_step(&mut text, draw, &mut names);
     }
     text
 }
@@ -127,7 +104,7 @@ fn random_scenarios_at_the_ends_of_the_ranges_run_keep_their_books_and_know_no_t
         std::fs::write(&path, &text).expect("a scenario is written");
         let path = path.to_str().expect("a path in UTF-8");
         let request = Request { scenario: path, cluster: None, sets: &sets, still: draw.chance(0.2) };
-        let Ok(mut plan) = load(&request) else { continue }; // overlapping faults, contradicting parameters
+        let Ok(mut plan) = load(&request) else { continue }; // contradicting parameters
         accepted += 1;
         let told = format!("{number} {sets:?} still: {}\n{text}", request.still);
         let plain = record(&Arc::new(plan.clone()), &told);

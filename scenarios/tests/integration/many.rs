@@ -1,6 +1,7 @@
 //! Whatever a scenario asks for, it is refused with the name of a field, or its run ends and its books balance: random
 //! scenarios over the whole format, and many of one thing, which chance alone does not bring about.
 
+use crate::step_kinds::{any_kind, append_if_accepted};
 use proptest::collection::vec;
 use proptest::option::weighted;
 use proptest::prelude::*;
@@ -8,6 +9,7 @@ use proptest::sample::{Index, select};
 use proptest::test_runner::{RngSeed, TestRunner};
 use scenarios::{InputErrors, Request, load};
 use sim_eks::{Record, Run};
+use sim_kernel::{Purpose, RunKey};
 use sim_study::{Outcome, Subject};
 use std::cell::Cell;
 use std::path::PathBuf;
@@ -185,77 +187,21 @@ const WEBHOOK: Keys = &[
     ("exempts_itself", FLAG),
 ];
 
-/// What may fail for a while or for good.
-const FAULTS: &[&str] = &[
-    "[[faults]]\nkind = \"network.partition\"\ncount = 1",
-    "[[faults]]\nkind = \"pod.stress\"\ndeployment = \"web\"\ncpu = \"500m\"\nmemory = \"2Gi\"",
-    "[[faults]]\nkind = \"node.stress\"\ncpu = \"90%\"\nmemory = \"95%\"",
-    "[[faults]]\nkind = \"node.taint\"\nshare = \"50%\"\ntaint = \"chaos=true:NoExecute\"",
-    "[[faults]]\nkind = \"disk.fill\"\nshare = \"50%\"\nused = \"95%\"",
-    "[[faults]]\nkind = \"cloud_api.error\"\nservice = \"ec2\"\nshare = \"50%\"",
-    "[[faults]]\nkind = \"quota.reached\"\nvcpus = 8\nspot = false",
-    "[[faults]]\nkind = \"dns.upstream_loss\"",
-    "[[faults]]\nkind = \"aws_api.outage\"\nservice = \"ec2\"",
-    "[[faults]]\nkind = \"node.never_joins\"",
-    "[[faults]]\nkind = \"node.never_initialises\"\nshare = \"50%\"",
-    "[[faults]]\nkind = \"kubelet.stop\"\nshare = \"50%\"",
-    "[[faults]]\nkind = \"node.credentials_loss\"\nwithin = \"2m\"",
-    "[[faults]]\nkind = \"volume.stuck\"",
-    "[[faults]]\nkind = \"pod.crash_loop\"\ndeployment = \"coredns\"",
-    "[[faults]]\nkind = \"zone.power_loss\"\nzone = \"first\"",
-    "[[faults]]\nkind = \"apiserver.member_loss\"\nzone = \"leader\"",
-    "[[faults]]\nkind = \"etcd.member_loss\"\nzone = \"leader\"",
-    "[[faults]]\nkind = \"etcd.partition\"\ntarget = \"all\"",
-    "[[faults]]\nkind = \"etcd.slow_disk\"\nmember = \"leader\"\ntimes = 1000",
-    "[[faults]]\nkind = \"etcd.fill\"\nper_second = 50\nobject_bytes = 1000000",
-    "[[faults]]\nkind = \"sts.outage\"\nanswer = \"silent\"",
-    "[[faults]]\nkind = \"capacity.shortage\"\nzone = \"a\"",
-    "[[faults]]\nkind = \"nat.loss\"",
-    "[[faults]]\nkind = \"eni.loss\"\nzone = \"b\"",
-    "[[faults]]\nkind = \"node.stop\"\nzone = \"b\"\nshare = \"100%\"",
-    "[[faults]]\nkind = \"zone.impair\"\nzone = \"a\"\nlatency = \"1s\"\nloss = \"20%\"",
-    "[[faults]]\nkind = \"zone.cut_off\"\nzone = \"second\"\ninternet = true",
-    "[[faults]]\nkind = \"webhook.down\"\nwebhook = \"guard\"\nanswer = \"silent\"",
-];
-
-/// What happens at a moment.
-const STEPS: &[&str] = &[
-    "[[faults]]\nkind = \"node.reboot\"\nshare = \"50%\"",
-    "[[faults]]\nkind = \"node.terminate\"\nshare = \"50%\"",
-    "[[faults]]\nkind = \"pod.kill\"\ndeployment = \"coredns\"",
-    "[[faults]]\nkind = \"apiserver.crash\"\nzone = \"a\"",
-    "[[faults]]\nkind = \"spot.reclaim\"\nshare = \"50%\"",
-    "[[faults]]\nkind = \"workload.leak\"\ndeployment = \"web\"\nper_minute = \"500Mi\"",
-    "[[changes]]\nkind = \"control_plane.upgrade\"",
-    "[[changes]]\nkind = \"control_plane.restart\"",
-    "[[changes]]\nkind = \"control_plane.change_tier\"\ntier = \"xl\"",
-    "[[changes]]\nkind = \"endpoint.access\"\naccess = \"private\"",
-    "[[changes]]\nkind = \"nodes.out_of_service\"\nzone = \"first\"",
-    "[[changes]]\nkind = \"cluster.zonal_shift\"\nzone = \"a\"",
-    "[[changes]]\nkind = \"node_group.scale\"\nnode_group = \"g\"\ndesired = 9\nmax = 15",
-    "[[changes]]\nkind = \"node_group.update\"\nnode_group = \"g\"\nforce = true",
-    "[[changes]]\nkind = \"node.drain\"\nnode_group = \"g\"\nnodes = 3",
-    "[[changes]]\nkind = \"node_pool.new_ami\"",
-    "[[changes]]\nkind = \"fargate.patch\"",
-    "[[changes]]\nkind = \"deployment.scale\"\ndeployment = \"web\"\nreplicas = 200",
-    "[[changes]]\nkind = \"deployment.update\"\ndeployment = \"web\"",
-    "[[changes]]\nkind = \"daemonset.update\"\ndaemon_set = \"aws-node\"",
-    "[[changes]]\nkind = \"pods.force_delete\"\ndeployment = \"web\"",
-];
-
-fn step() -> impl Strategy<Value = String> {
-    (select([FAULTS, STEPS].concat()), 0u32..600, weighted(0.6, 1u32..400)).prop_map(|(what, at, lasts)| {
-        let lasts = lasts.filter(|_| FAULTS.contains(&what));
-        let lasts = lasts.map_or(String::new(), |lasts| format!("lasts = \"{lasts}s\"\n"));
-        format!("\n{what}\nat = \"{at}s\"\n{lasts}")
-    })
+/// Adds up to five steps of any kind that the scenario accepts.
+fn with_steps(mut text: String, seed: u64) -> String {
+    let mut draw = RunKey::new(seed, 0).draw(Purpose::new("many/steps"), 0, 0);
+    for _ in 0..draw.below(6) {
+        let timing = format!("at = '{}s'", draw.below(600));
+        append_if_accepted(&mut text, &any_kind(&mut draw).random(&timing, &mut draw));
+    }
+    text
 }
 
 /// A scenario of ten minutes, from nothing but a cluster to some of everything.
 fn scenario() -> impl Strategy<Value = String> {
     let maybe = |share, table| weighted(share, table).prop_map(Option::unwrap_or_default);
     let group = select(vec![0, 1, 4, 12]).prop_flat_map(|desired| {
-        table("[[cluster.node_groups]]\nname = \"g\"", GROUP)
+        table("[[cluster.node_groups]]\nname = \"general\"", GROUP)
             .prop_map(move |group| format!("{group}desired = {desired}\n"))
     });
     let cluster = (table("[cluster]\nname = \"c\"", CLUSTER), group);
@@ -277,11 +223,12 @@ fn scenario() -> impl Strategy<Value = String> {
         maybe(0.3, client.boxed()),
         maybe(0.2, table("[[webhooks]]\nname = \"guard\"", WEBHOOK).boxed()),
         maybe(0.3, select(autoscalers.to_vec()).boxed()),
-        vec(step(), 0..6).prop_map(|steps| steps.concat()),
+        any::<u64>(),
     );
-    (cluster, rest).prop_map(|((cluster, group), (fargate, network, web, job, client, webhook, scaler, steps))| {
-        ["duration = \"10m\"\n", &cluster, &group, &fargate, &network, &web, &job, &client, &webhook, &scaler, &steps]
-            .concat()
+    (cluster, rest).prop_map(|((cluster, group), (fargate, network, web, job, client, webhook, scaler, seed))| {
+        let tables =
+            ["duration = \"10m\"\n", &cluster, &group, &fargate, &network, &web, &job, &client, &webhook, &scaler];
+        with_steps(tables.concat(), seed)
     })
 }
 

@@ -1,0 +1,51 @@
+//! What holds for every kind of fault: how it selects its targets, overlaps with others, and ends.
+
+mod every_kind;
+mod random;
+mod spellings;
+
+use crate::step_kinds::CLUSTER;
+use scenarios::{Extras, InputErrors, Request};
+use sim_eks::{Model, Record, Run};
+use sim_study::{Outcome, Subject};
+use std::sync::Arc;
+
+/// Loads the text of a scenario.
+pub fn load(text: &str) -> Result<Model, InputErrors> {
+    let directory = tempfile::tempdir().expect("a directory");
+    let path = directory.path().join("case.toml");
+    std::fs::write(&path, text).expect("a file");
+    let request = Request { scenario: path.to_str().expect("UTF-8"), cluster: None, sets: &[], still: false };
+    scenarios::load_model(&request, Extras::default())
+}
+
+/// Some steps on the cluster that has a target for each.
+fn model(minutes: u32, steps: &str) -> Model {
+    load(&format!("duration = '{minutes}m'\n{CLUSTER}{steps}")).unwrap_or_else(|errors| panic!("{errors}\n{steps}"))
+}
+
+fn run(model: Model) -> Record {
+    let model = Arc::new(model);
+    let mut run = Run::of_model(&model, 1, 0);
+    run.run_until(model.end()).expect("the run ends");
+    let record = run.finish();
+    assert_eq!(record.contradiction(), None);
+    record
+}
+
+/// A fault, given as its kind and its other keys: `node.stop count = 1, at = '1m'`.
+fn fault(text: &str) -> String {
+    let (kind, keys) = text.split_once(' ').expect("a kind and keys");
+    format!("\n[[faults]]\nkind = '{kind}'\n{}\n", keys.replace(", ", "\n"))
+}
+
+/// The second at which each event of a kind first happened.
+fn times(record: &Record, kind: &str) -> Vec<f64> {
+    record.timeline.iter().filter(|event| event.kind == kind).map(|event| event.first.as_secs_f64()).collect()
+}
+
+/// The value of a series in the window of a second.
+fn value_at(record: &Record, name: &str, second: f64) -> f64 {
+    let series = record.series.iter().find(|series| series.name == name).expect("a series");
+    series.values[(second / series.window_s) as usize].expect("a value")
+}

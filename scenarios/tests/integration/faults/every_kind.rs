@@ -1,0 +1,117 @@
+//! Each kind of step in the format, on a cluster that is busy enough to notice it.
+
+use super::{fault, model, run, times, value_at};
+use crate::step_kinds::{KINDS, StepKind};
+use sim_eks::Record;
+use sim_kernel::{SimDuration, SimTime};
+
+const MINUTES: u32 = 7;
+
+/// Nodes, pods and volumes are added once during the faults, and once after them.
+fn background() -> String {
+    let at = |second: u32, count: u32| {
+        let scale =
+            |kind: &str, keys: String| format!("\n[[changes]]\nkind = '{kind}.scale'\nat = '{second}s'\n{keys}\n");
+        scale("node_group", format!("node_group = 'general'\ndesired = {count}"))
+            + &scale("deployment", format!("deployment = 'web'\nreplicas = {count}"))
+            + &scale("deployment", format!("deployment = 'db'\nreplicas = {count}"))
+    };
+    at(70, 4) + &at(250, 5)
+}
+
+/// A run with a step that begins after a minute.
+fn with(kind: &StepKind, lasts: &str, more: &str) -> Record {
+    run(model(MINUTES, &(kind.typical(&format!("at = '60s'\nlasts = '{lasts}'")) + more + &background())))
+}
+
+/// The kinds that accept `lasts`. Only nodes that are not Ready can be put out of service, which has a test of its own.
+fn lasting_kinds() -> impl Iterator<Item = &'static StepKind> {
+    KINDS.iter().filter(|kind| kind.accepts_lasts && kind.name != "nodes.out_of_service")
+}
+
+/// The first metric or series that differs by more than rounding and a shift of microseconds.
+fn difference(one: &Record, other: &Record) -> Option<String> {
+    let differ = |one: Option<f64>, other: Option<f64>| match (one, other) {
+        (Some(one), Some(other)) => (one - other).abs() > 1e-4 * one.abs().max(1.0),
+        _ => one != other,
+    };
+    let metric = one.measures.iter().zip(&other.measures).find(|(one, other)| differ(one.value, other.value));
+    let mut series = one.series.iter().zip(&other.series);
+    let series = series.find(|(one, other)| one.values.iter().zip(&other.values).any(|(a, b)| differ(*a, *b)));
+    let metric = metric.map(|(one, other)| format!("{}: {:?} and {:?}", one.name, one.value, other.value));
+    series.map(|(one, _)| one.name.clone()).or(metric)
+}
+
+#[test]
+fn every_fault_finds_its_target_and_is_the_first_fault() {
+    for kind in KINDS.iter().filter(|kind| kind.table == "faults") {
+        let lasts = if kind.accepts_lasts { "\nlasts = '20s'" } else { "" };
+        let model = model(1, &kind.typical(&format!("at = '10s'{lasts}")));
+        let schedule = model.objects.schedule(&model);
+        assert!(matches!(&schedule[..], [step] if step.is_fault), "{}: {schedule:?}", kind.name);
+        let record = run(model);
+        assert_eq!(times(&record, "fault/no-target"), [], "{}", kind.name);
+        assert!(record.timeline.iter().any(|event| event.first.as_secs_f64() == 10.0), "{}", kind.name);
+    }
+}
+
+#[test]
+fn every_fault_acts_until_its_own_end_whatever_ends_before() {
+    let mut wrong = Vec::new();
+    for kind in lasting_kinds() {
+        // The same fault twice. The reader refuses some overlaps, so the first is moved afterwards: it then begins a
+        // microsecond before the second, and ends a microsecond into it.
+        let first = kind.typical("at = '30s'\nlasts = '2us'");
+        let mut twice = model(MINUTES, &(first + &kind.typical("at = '60s'\nlasts = '2m'") + &background()));
+        let just_before = SimTime::ZERO + SimDuration::from_micros(59_999_999);
+        match twice.objects.faults.first_mut() {
+            Some(fault) => fault.at = just_before,
+            None => twice.steps[0].at = just_before,
+        }
+        // A step without an effect takes the place of the first, since the position of a step keys its draws.
+        let idle =
+            "\n[[changes]]\nkind = 'deployment.priority'\ndeployment = 'worker'\npriority = '0'\nat = '59.999999s'\n";
+        let idle = if twice.objects.faults.is_empty() { idle } else { "" };
+        let once = with(kind, "2m", idle);
+        if let Some(difference) = difference(&once, &run(twice)) {
+            wrong.push(format!("{} is changed by a short one: {difference}", kind.name));
+        }
+        if difference(&once, &with(kind, "1h", idle)).is_none() {
+            wrong.push(format!("{} does not end", kind.name));
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn every_fault_ends_quietly_after_its_targets_are_gone() {
+    let terminate = fault("node.terminate at = '65s'");
+    for kind in lasting_kinds() {
+        let record = with(kind, "2m", &terminate);
+        assert!(times(&record, "fault/no-target").iter().all(|at| *at <= 65.0), "{}", kind.name);
+    }
+}
+
+#[test]
+fn stopped_nodes_that_were_replaced_do_not_return() {
+    let mut model = model(12, &fault("node.stop node_group = 'general', at = '10s', lasts = '9m'"));
+    model.parameters.set("node_group.impaired_detection", "30s").expect("a parameter");
+    let record = run(model);
+    assert_eq!(value_at(&record, "nodes.ready", 715.0), value_at(&record, "nodes.ready", 5.0));
+    assert!(times(&record, "instance/boots").iter().all(|at| *at < 550.0));
+}
+
+#[test]
+fn nodes_stay_out_of_service_until_the_last_step_ends_and_may_be_gone_by_then() {
+    let out = |at, lasts| {
+        format!("\n[[changes]]\nkind = 'nodes.out_of_service'\nzone = 'b'\nat = '{at}'\nlasts = '{lasts}'\n")
+    };
+    let steps =
+        fault("node.stop zone = 'b', node_group = 'general', at = '10s'") + &out("2m", "1m") + &out("150s", "4m");
+    let mut stays = model(7, &steps);
+    let mut replaced = stays.clone();
+    stays.parameters.set("node_group.replace_instances", "false").expect("a parameter");
+    assert_eq!(times(&run(stays), "node/out-of-service"), [120.0, 390.0]);
+    replaced.parameters.set("node_group.impaired_detection", "150s").expect("a parameter");
+    assert!(!times(&run(replaced), "fault/no-target").contains(&390.0));
+}

@@ -1,0 +1,41 @@
+//! Random steps of every kind in the format, overlapping on a cluster that has a target for each.
+
+use super::{load, run};
+use crate::step_kinds::{CLUSTER, KINDS, any_kind, append_if_accepted};
+use sim_kernel::{Purpose, RunKey};
+use std::collections::BTreeSet;
+
+const STEPS: Purpose = Purpose::new("fuzz/steps");
+
+/// Each scenario has so many kinds in the order of the format, and as many drawn ones.
+const KINDS_IN_TURN: usize = 4;
+const ROUNDS: usize = 4;
+
+const KARPENTER: &str = "\n[autoscaler]\nkind = 'karpenter'\n\n[[node_pools]]\nname = 'default'\n";
+const CLUSTER_AUTOSCALER: &str = "\n[autoscaler]\nkind = 'cluster-autoscaler'\n";
+
+/// A rule that a later step can revoke.
+const RULE: &str = "\n[[changes]]\nkind = 'security_group.allow'\ngroup = 'ControlPlaneSecurityGroup'\n\
+                    rule = '443 from 10.9.0.0/16'\nat = '1s'\n";
+
+#[test]
+fn random_steps_of_every_kind_run_to_the_end_and_balance() {
+    let mut unseen: BTreeSet<&str> = KINDS.iter().map(|kind| kind.name.as_str()).collect();
+    let turns = (0..ROUNDS).flat_map(|round| KINDS.chunks(KINDS_IN_TURN).map(move |kinds| (round, kinds)));
+    for (number, (round, kinds)) in (0..).zip(turns) {
+        let mut draw = RunKey::new(1, 0).draw(STEPS, number, 0);
+        let autoscaler = [KARPENTER, "", KARPENTER, CLUSTER_AUTOSCALER][round % 4];
+        let mut text = format!("duration = '6m'\n{CLUSTER}{autoscaler}{RULE}");
+        let drawn: Vec<_> = kinds.iter().map(|_| any_kind(&mut draw)).collect();
+        for kind in kinds.iter().chain(drawn) {
+            let repeats = if draw.chance(0.2) { "\nrepeat = 3\nevery = '20s'" } else { "" };
+            let timing = format!("at = '{}s'{repeats}", draw.below(200));
+            if append_if_accepted(&mut text, &kind.random(&timing, &mut draw)) {
+                unseen.remove(kind.name.as_str());
+            }
+        }
+        let model = load(&text).unwrap_or_else(|errors| panic!("{errors}"));
+        assert!(std::panic::catch_unwind(|| run(model)).is_ok(), "{text}");
+    }
+    assert!(unseen.is_empty(), "never accepted: {unseen:?}");
+}

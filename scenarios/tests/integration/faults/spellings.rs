@@ -1,0 +1,141 @@
+//! Faults that mean the same give the same result, and all select their targets by one rule.
+
+use super::{fault, model, run, times, value_at};
+use sim_eks::plan::{Change, MemberChoice, Step, StorageChange, ZoneId};
+use sim_eks::{Model, Record, Run};
+use sim_kernel::{SimDuration, SimTime};
+use sim_study::Subject;
+use std::sync::Arc;
+
+const TIMING: &str = "at = '20s', lasts = '90s'";
+
+fn at(seconds: u64) -> SimTime {
+    SimTime::ZERO + SimDuration::from_secs(seconds)
+}
+
+#[track_caller]
+fn assert_same(one: &Record, other: &Record, what: &str) {
+    let events = |record: &Record| -> Vec<_> { record.timeline.iter().map(|it| (it.first, it.kind.clone())).collect() };
+    assert_eq!(events(one), events(other), "{what}");
+    assert_eq!((one.digest, &one.measures), (other.digest, &other.measures), "{what}");
+}
+
+#[test]
+fn two_spellings_of_a_fault_give_the_same_run() {
+    for (one, other) in [
+        (
+            "node.stop zone = 'a', share = '50%', node_group = 'general'",
+            "node.stop zone = 'a', count = 1, node_group = 'general'",
+        ),
+        ("node.stop zone = 'b'", "node.stop zone = 'b', count = 100"),
+        ("node.stop zone = 'b', share = '1%'", "node.stop zone = 'b', count = 1"),
+        ("network.partition zone = 'a'", "network.loss zone = 'a', loss = '100%'"),
+        ("network.port_blackhole deployment = 'web'", "network.loss deployment = 'web', loss = '100%'"),
+        ("aws_api.outage service = 'ec2'", "cloud_api.error service = 'ec2', share = '100%'"),
+        ("pod.crash_loop deployment = 'web', share = '67%'", "pod.crash_loop deployment = 'web', count = 2"),
+    ] {
+        let growth = "\n[[changes]]\nkind = 'node_group.scale'\nnode_group = 'general'\ndesired = 4\nat = '30s'\n";
+        let record = |text| run(model(3, &(fault(&format!("{text}, {TIMING}")) + growth)));
+        assert_same(&record(one), &record(other), one);
+    }
+}
+
+#[test]
+fn the_stored_loss_of_nodes_is_a_stop_of_nodes() {
+    let written = model(3, &fault(&format!("node.stop zone = 'a', share = '50%', {TIMING}")));
+    let mut stored = written.clone();
+    stored.steps[0].change = Change::NodeLoss { zone: ZoneId(0), share: 0.5, lasts: written.steps[0].change.lasts() };
+    assert_eq!(stored.elsewhere().len(), written.elsewhere().len());
+    assert_same(&run(stored), &run(written), "node.stop");
+}
+
+/// The cluster with six nodes in the group `general`, none of which is replaced.
+fn six_nodes(minutes: u32, faults: &[&str]) -> Model {
+    let mut model = model(minutes, &faults.iter().map(|text| fault(text)).collect::<String>());
+    model.cluster.node_groups[0].desired = 6;
+    model.parameters.set("node_group.replace_instances", "false").expect("a parameter");
+    model
+}
+
+/// How many nodes fewer are Ready at a second than at the start.
+fn nodes_lost(record: &Record, second: f64) -> f64 {
+    value_at(record, "nodes.ready", 0.0) - value_at(record, "nodes.ready", second)
+}
+
+#[test]
+fn every_effect_takes_the_same_number_of_nodes() {
+    for kind in ["node.stop", "kubelet.stop", "network.partition"] {
+        for (amount, nodes) in [("share = '1%'", 1.0), ("share = '45%'", 3.0), ("count = 2", 2.0), ("count = 99", 6.0)]
+        {
+            let record = run(six_nodes(2, &[&format!("{kind} node_group = 'general', {amount}, at = '15s'")]));
+            assert_eq!(nodes_lost(&record, 115.0), nodes, "{kind} {amount}");
+        }
+    }
+}
+
+#[test]
+fn a_fault_on_all_nodes_includes_those_that_another_holds_down() {
+    let second = "zone = 'b', node_group = 'general', at = '60s', lasts = '5m'";
+    for first in ["node.stop zone = 'b'", "zone.power_loss zone = 'b'"] {
+        for kind in ["node.stop", "network.partition"] {
+            let faults = [&format!("{first}, at = '15s', lasts = '60s'"), &format!("{kind} {second}")];
+            let mut model = six_nodes(10, &faults.map(String::as_str));
+            model.parameters.set("node_group.power_return_spread", "1s").expect("a parameter");
+            let record = run(model);
+            assert_eq!([355.0, 595.0].map(|second| nodes_lost(&record, second)), [2.0, 0.0], "{first}, then {kind}");
+        }
+    }
+}
+
+#[test]
+fn a_repeated_fault_takes_running_nodes_first() {
+    let record =
+        run(six_nodes(3, &["node.stop node_group = 'general', count = 1, at = '15s', repeat = 4, every = '5s'"]));
+    assert_eq!(nodes_lost(&record, 175.0), 4.0);
+}
+
+#[test]
+fn a_second_crash_loop_outlasts_the_first() {
+    let crash = |timing| fault(&format!("pod.crash_loop deployment = 'web', {timing}"));
+    let record = run(model(5, &(crash("at = '10s', lasts = '30s'") + &crash("at = '20s', lasts = '4m'"))));
+    assert_eq!(times(&record, "fault/no-target"), []);
+    assert_eq!(value_at(&record, "pods.serving", 5.0) - value_at(&record, "pods.serving", 245.0), 3.0);
+}
+
+#[test]
+fn a_fault_that_is_applied_to_a_run_ends_like_a_planned_one() {
+    let lasts = Some(SimDuration::from_secs(30));
+    let what = StorageChange::StalledDisk { member: MemberChoice::Leader };
+    for change in [Change::ZonePowerLoss { zone: ZoneId(0), lasts }, Change::EtcdStorage { what, lasts }] {
+        let calm = Arc::new(model(2, ""));
+        let mut applied = Run::of_model(&calm, 1, 0);
+        applied.run_until(at(20)).expect("the run goes on");
+        applied.apply(&change);
+        applied.run_until(calm.end()).expect("the run ends");
+        let record = applied.finish();
+        assert_eq!([times(&record, "zone/lit"), times(&record, "etcd/disk-well")].concat(), [50.0]);
+    }
+}
+
+#[test]
+fn a_disk_that_stalls_without_an_end_stalls_until_the_run_ends() {
+    let record = |lasts| {
+        let mut model = model(2, "");
+        let what = StorageChange::StalledDisk { member: MemberChoice::Leader };
+        model.steps.push(Step { at: at(20), change: Change::EtcdStorage { what, lasts } });
+        run(model).series
+    };
+    assert_eq!(record(None), record(Some(SimDuration::from_secs(100))));
+}
+
+#[test]
+fn a_stop_condition_cancels_later_faults_and_leaves_changes_alone() {
+    let stop = "\n[[stop_conditions]]\nmeasure = 'traffic.availability'\nbelow = '50%'\nfor = '20s'\n";
+    let later =
+        fault("pod.kill deployment = 'db', at = '2m'") + &fault("dependency.failover dependency = 'orders', at = '2m'");
+    let change = "\n[[changes]]\nkind = 'deployment.scale'\ndeployment = 'db'\nreplicas = 0\nat = '130s'\n";
+    let record = run(model(3, &(fault("dependency.down dependency = 'orders', at = '10s'") + &later + change + stop)));
+    assert_eq!(times(&record, "fault/begins"), [10.0]);
+    assert_eq!(times(&record, "fault/ends"), times(&record, "fault/stopped"));
+    assert_eq!(value_at(&record, "pods.serving", 5.0) - value_at(&record, "pods.serving", 175.0), 2.0);
+}

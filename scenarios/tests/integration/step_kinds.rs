@@ -1,0 +1,151 @@
+//! The kinds of faults and changes with their keys, read from the format's own schema, and values for each key.
+//! A new key without values here fails the tests that use this module.
+
+use crate::faults::load;
+use serde_json::Value;
+use sim_kernel::Draw;
+use std::sync::LazyLock;
+
+/// A cluster on which the values below name something that exists.
+pub const CLUSTER: &str = include_str!("../data/every_target.toml");
+
+/// The keys that say when a step happens.
+const TIMING: [&str; 8] = ["kind", "name", "at", "after", "wait", "repeat", "every", "lasts"];
+
+pub static KINDS: LazyLock<Vec<StepKind>> = LazyLock::new(|| {
+    let schema = scenarios::schema();
+    let of_table = |table: &'static str| {
+        let variants = schema["properties"][table]["items"]["anyOf"].as_array().expect("a list of kinds");
+        variants.iter().map(move |variant| StepKind::new(table, variant))
+    };
+    of_table("faults").chain(of_table("changes")).collect()
+});
+
+pub struct StepKind {
+    /// `faults` or `changes`.
+    pub table: &'static str,
+    pub name: String,
+    pub accepts_lasts: bool,
+    keys: Vec<Key>,
+}
+
+struct Key {
+    name: String,
+    is_required: bool,
+    /// In TOML. The first is typical, and the others are often extreme.
+    values: Vec<String>,
+}
+
+impl StepKind {
+    fn new(table: &'static str, schema: &Value) -> StepKind {
+        let properties = schema["properties"].as_object().expect("keys");
+        let name = properties["kind"]["enum"][0].as_str().expect("a name").to_owned();
+        let required = schema["required"].as_array().expect("a list");
+        let own = properties.iter().filter(|(key, _)| !TIMING.contains(&key.as_str()));
+        let keys = own.map(|(key, property)| Key {
+            name: key.clone(),
+            is_required: required.iter().any(|required| required == key) || is_needed(&name, key),
+            values: match property["enum"].as_array() {
+                Some(words) => words.iter().map(Value::to_string).collect(),
+                None if property["type"] == "boolean" => vec!["false".to_owned(), "true".to_owned()],
+                None => values(&name, key).iter().map(|value| (*value).to_owned()).collect(),
+            },
+        });
+        StepKind { table, keys: keys.collect(), accepts_lasts: properties.contains_key("lasts"), name }
+    }
+
+    /// A step with typical values for the keys that it needs. `timing` has lines such as `at = '1m'`.
+    pub fn typical(&self, timing: &str) -> String {
+        self.written(timing, |key| key.is_required.then_some(0))
+    }
+
+    /// A step with any values for the keys that it needs, and for some others.
+    pub fn random(&self, timing: &str, draw: &mut Draw) -> String {
+        let lasts = self.accepts_lasts && (draw.chance(0.8) || self.name == "etcd.stalled_disk");
+        let lasts = if lasts { format!("\nlasts = '{}s'", 1 + draw.below(200)) } else { String::new() };
+        self.written(&format!("{timing}{lasts}"), |key| {
+            (key.is_required || draw.chance(0.3)).then(|| draw.below(key.values.len() as u64) as usize)
+        })
+    }
+
+    fn written(&self, timing: &str, mut choose: impl FnMut(&Key) -> Option<usize>) -> String {
+        let lines = self.keys.iter().filter_map(|key| Some(format!("{} = {}\n", key.name, key.values[choose(key)?])));
+        format!("\n[[{}]]\nkind = '{}'\n{}{timing}\n", self.table, self.name, lines.collect::<String>())
+    }
+}
+
+/// Appends a step to a scenario unless that is refused, in which case each error must name a field.
+pub fn append_if_accepted(scenario: &mut String, step: &str) -> bool {
+    let Err(errors) = load(&format!("{scenario}{step}")) else {
+        scenario.push_str(step);
+        return true;
+    };
+    assert!(errors.0.iter().all(|error| !error.field.is_empty()), "{errors}");
+    false
+}
+
+pub fn any_kind(draw: &mut Draw) -> &'static StepKind {
+    &KINDS[draw.below(KINDS.len() as u64) as usize]
+}
+
+/// Keys that the schema calls optional, but without which a step is refused or has no fixed target.
+fn is_needed(kind: &str, key: &str) -> bool {
+    matches!(
+        (kind, key),
+        ("pod.stress" | "node.stress", "memory")
+            | ("http.fault", "abort")
+            | ("deployment.impair", "errors")
+            | ("zone.impair", "latency")
+            | ("node_group.scale", "desired")
+            | ("apiserver.member_loss" | "etcd.member_loss", "zone")
+            | ("etcd.partition", "target")
+            | ("etcd.slow_disk" | "etcd.stalled_disk", "member")
+    )
+}
+
+fn values(kind: &str, key: &str) -> &'static [&'static str] {
+    let family = kind.split('.').next().expect("a first part");
+    match (family, key) {
+        ("volume", "deployment") => &["'db'"],
+        (_, "deployment") => &["'web'", "'db'", "'coredns'", "'worker'"],
+        ("apiserver" | "etcd", "zone") => &["'a'", "'b'", "'c'", "'leader'"],
+        (_, "zone") => &["'a'", "'b'", "'c'", "'first'"],
+        (_, "node_group") => &["'general'", "'spot'"],
+        (_, "node_pool") => &["'default'"],
+        (_, "instance_type") => &["'m5.large'"],
+        (_, "daemon_set") => &["'aws-node'", "'kube-proxy'"],
+        (_, "webhook") => &["'guard'"],
+        (_, "dependency") => &["'orders'"],
+        (_, "service") => &["'ec2'"],
+        ("clients", "client") => &["'metrics'"],
+        (_, "client") => &["'admin'"],
+        (_, "target") => &["'all'", "'leader'", "'a'"],
+        (_, "member") => &["'a'", "'leader'", "'follower'"],
+        (_, "group") => &["'ControlPlaneSecurityGroup'"],
+        (_, "rule") => &["'443 from 10.9.0.0/16'"],
+        (_, "public_access_cidrs") => &["['192.0.2.0/24']"],
+        (_, "taint") => &["'chaos=true:NoExecute'", "'chaos:NoSchedule'"],
+
+        ("zone", "loss") => &["'5%'", "'20%'"],
+        ("node", "cpu" | "memory") => &["'100%'", "'90%'", "'1%'"],
+        (_, "share" | "loss" | "errors" | "abort") => &["'50%'", "'1%'", "'100%'"],
+        (_, "used") => &["'100%'", "'50%'"],
+        (_, "latency" | "delay") => &["'500ms'", "'1ms'", "'2s'"],
+        (_, "by") => &["'3s'", "'1ms'", "'10m'"],
+        (_, "recommended" | "within" | "grace" | "value") => &["'30s'", "'0s'", "'5m'"],
+        (_, "fsync") => &["'200ms'", "'lognormal(median 20ms, p95 2s)'"],
+        (_, "slowdown") => &["'2x'", "'1000x'"],
+        (_, "cpu") => &["'500m'", "'64'"],
+        (_, "memory" | "per_minute" | "up_to") => &["'2Gi'", "'300Mi'", "'64Gi'"],
+        (_, "priority") => &["'1000'", "'system-cluster-critical'"],
+        (_, "times") => &["1000", "2"],
+        (_, "per_second") => &["5", "20"],
+        (_, "object_bytes") => &["1000000", "1", "10000000"],
+        (_, "count" | "nodes" | "max_unavailable" | "in_flight") => &["1", "2", "100"],
+        (_, "replicas") => &["6", "0", "60"],
+        (_, "desired" | "vcpus") => &["5", "0", "12"],
+        (_, "min") => &["0"],
+        (_, "max") => &["15"],
+        _ => panic!("give values for the key {key} of {kind}"),
+    }
+}
