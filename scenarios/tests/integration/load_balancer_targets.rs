@@ -36,3 +36,23 @@ fn nodes_with_the_exclusion_label_are_no_targets() {
     }
     assert_eq!(metric(&run(&load(&objects, INSTANCE_TARGETS), 0), "traffic.availability"), 0.0);
 }
+
+#[test]
+fn a_new_target_waits_for_its_first_health_check() {
+    let rollout = |interval: &str, parameters: &str| {
+        let scenario = format!(
+            r#"
+duration = "12m"
+warm_up = "10s"
+load_balancers = [{{ name = "web", readiness_gate = true, check_interval = "{interval}" }}]
+traffic = [{{ name = "web", rate = "1/s" }}]
+changes = [{{ kind = "deployment.update", deployment = "web", at = "1m" }}]
+{parameters}
+"#
+        );
+        metric(&run(&load(&cluster(), &scenario), 0), "deployments.rollout")
+    };
+    assert!(rollout("120s", "") > rollout("5s", "") + 60.0);
+    let set = r#"parameters = { alb = { registration_time = "2s" } }"#;
+    assert!((rollout("120s", set) - rollout("5s", set)).abs() < 10.0);
+}

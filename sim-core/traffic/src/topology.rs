@@ -62,7 +62,10 @@ pub struct CallOptions {
 /// The options of a [`TargetGroup`](crate::TargetGroup).
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
-pub struct GroupOptions {}
+pub struct GroupOptions {
+    /// Replaces its load balancer's [`registration`](crate::Balancer::registration) time.
+    pub registration: Option<sim_kernel::Law>,
+}
 
 /// The options of a [`Source`](crate::Source).
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -30,7 +30,7 @@ use crate::stations::service::{Handler, ServiceState};
 use crate::stations::target_group::{GroupState, TargetState};
 use crate::stations::tries::Tries;
 use crate::tcp::Tcp;
-use crate::topology::Topology;
+use crate::topology::{GroupOptions, Topology};
 use crate::wheel::Wheel;
 
 /// The requests of one run, and everything that they meet. A clone goes on exactly as its original.
@@ -92,6 +92,7 @@ pub struct Traffic {
 
     pub(crate) balancers: Vec<BalancerState>,
     pub(crate) groups: Vec<GroupState>,
+    pub(crate) group_options: Vec<GroupOptions>,
     pub(crate) targets: Vec<TargetState>,
     pub(crate) reconciler: Reconciler,
     pub(crate) shift: Option<ZoneId>,
@@ -154,6 +155,7 @@ impl Traffic {
             sidecars: BTreeMap::new(),
             balancers: layout.balancers.iter().map(BalancerState::new).collect(),
             groups: vec![GroupState::new(layout.zones); layout.groups.len()],
+            group_options: topology.groups.clone(),
             targets: Vec::new(),
             reconciler: Reconciler::new(&layout.controller),
             shift: None,

@@ -1,7 +1,9 @@
 //! A model's traffic as `sim-traffic` takes it.
 
 use super::Model;
-use sim_traffic::{LayoutError, ServiceId, Topology};
+use crate::parameters::{AlbParameters, ClassicLbParameters};
+use sim_kernel::Law;
+use sim_traffic::{BalancerKind, LayoutError, ServiceId, Topology};
 
 impl Model {
     /// Checks the limits of the traffic.
@@ -21,10 +23,29 @@ impl Model {
         }
         self.add_call_graph(&traffic, &mut topology);
         self.connect_to_dependencies(&mut topology);
+        self.follow_check_intervals(&mut topology);
         let parameters = &self.parameters;
         topology.tcp.syn_timeout = parameters.connection.syn_retry;
         topology.tcp.timeout_max = parameters.network.rto_max;
         topology.tcp.give_up = parameters.network.tcp_give_up;
         topology
+    }
+
+    /// A new target of an ALB or a Classic Load Balancer gets its first health check within one interval, unless the user
+    /// has set that time. An NLB's is measured, and much longer.
+    fn follow_check_intervals(&self, topology: &mut Topology) {
+        let (alb, classic) = (AlbParameters::default(), ClassicLbParameters::default());
+        for (options, group) in topology.groups.iter_mut().zip(&topology.layout.groups) {
+            let balancer = &topology.layout.balancers[group.balancer.index()];
+            let default = match balancer.kind {
+                BalancerKind::Application => &alb.registration_time,
+                BalancerKind::ClassicTcp | BalancerKind::ClassicHttp => &classic.registration_time,
+                BalancerKind::Network => continue,
+            };
+            if balancer.registration == *default {
+                let interval = group.check.interval.as_secs_f64();
+                options.registration = Some(Law::uniform(default.quantile(0.0).min(interval / 2.0), interval));
+            }
+        }
     }
 }

@@ -106,8 +106,12 @@ impl Traffic {
             self.remove_unwanted(group, &wanted).into_iter().for_each(|id| self.deregistered(now, id));
             for id in self.add_wanted(group, wanted) {
                 self.note(now, id, TargetEvent::Registered);
-                let delay =
-                    self.balancer_of(id).registration.duration(&mut self.run.draw(REGISTRATION, id.0.into(), 0));
+                let own = self.group_options[group.index()].registration.as_ref();
+                let delay = own.unwrap_or(&self.balancer_of(id).registration).duration(&mut self.run.draw(
+                    REGISTRATION,
+                    id.0.into(),
+                    0,
+                ));
                 self.controls.schedule(now + delay, Control::Known(id));
             }
         }
