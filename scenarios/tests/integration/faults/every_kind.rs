@@ -50,7 +50,7 @@ fn every_fault_finds_its_target_and_is_the_first_fault() {
         let schedule = model.objects.schedule(&model);
         assert!(matches!(&schedule[..], [step] if step.is_fault), "{}: {schedule:?}", kind.name);
         let record = run(model);
-        assert_eq!(times(&record, "fault/no-target"), [], "{}", kind.name);
+        assert_eq!(times(&record, "fault/no-target"), [0.0; 0], "{}", kind.name);
         assert!(record.timeline.iter().any(|event| event.first.as_secs_f64() == 10.0), "{}", kind.name);
     }
 }

@@ -98,7 +98,7 @@ fn a_repeated_fault_takes_running_nodes_first() {
 fn a_second_crash_loop_outlasts_the_first() {
     let crash = |timing| fault(&format!("pod.crash_loop deployment = 'web', {timing}"));
     let record = run(model(5, &(crash("at = '10s', lasts = '30s'") + &crash("at = '20s', lasts = '4m'"))));
-    assert_eq!(times(&record, "fault/no-target"), []);
+    assert_eq!(times(&record, "fault/no-target"), [0.0; 0]);
     assert_eq!(value_at(&record, "pods.serving", 5.0) - value_at(&record, "pods.serving", 245.0), 3.0);
 }
 
