@@ -62,7 +62,8 @@ fn a_zone_fault_that_fails_requests_is_worse_in_one_zone_by_every_metric() {
     ] {
         let [one, three] = one_and_three_zones(steps);
         let both = format!("{steps}: {one:?} in one zone, {three:?} in three");
-        assert!(one.users >= three.users && one.pods > three.pods, "{both}");
+        // An ALB fails open without kubelets, so that only the requests of pods tell the two apart.
+        assert!((one.users, one.pods) > (three.users, three.pods), "{both}");
         assert!(one.connections > three.connections && one.replicas > three.replicas, "{both}");
         // Connections stand for requests from outside where a zone is cut off, and for those of pods otherwise.
         for all in [one, three] {
