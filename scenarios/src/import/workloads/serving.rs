@@ -1,14 +1,18 @@
-//! What a pod's spec says of it as a server: its credentials, and the hosts in its environment.
+//! What a pod's spec says of it as a server: its credentials, and the addresses that it is configured with.
 
+use super::super::fields::Class;
 use super::super::table::Table;
+use super::addresses::{Address, AddressBook, Configuration};
+use super::owners::Key;
 use super::part::Part;
-use crate::scenario::tree::Line;
+use super::pod::Pod;
 
 /// What links a pod to other objects.
 #[derive(Debug, Default)]
 pub(super) struct Links {
-    /// Host names in its environment.
-    pub hosts: Vec<(String, Line)>,
+    pub configuration: Configuration,
+    /// The hosts that its configuration names, once all files are read.
+    pub addresses: Vec<Address>,
     pub service_account: String,
     /// Whether it has a readiness gate of the AWS Load Balancer Controller.
     pub has_gate: bool,
@@ -26,18 +30,18 @@ pub(super) fn serving(spec: Part<'_>, table: &mut Table) -> Links {
     }
     let mut gates = spec.items("readinessGates").filter_map(|gate| gate.text("conditionType"));
     Links {
-        hosts: variables().filter_map(|variable| Some((host(variable)?.to_owned(), variable.line()))).collect(),
+        configuration: Configuration::read(spec),
+        addresses: Vec::new(),
         service_account: spec.text("serviceAccountName").unwrap_or("default").to_owned(),
         has_gate: gates.any(|gate| gate.starts_with("target-health.")),
     }
 }
 
-/// The host in `cart:7070` or `http://cart/items`, or in `cart` if the variable's name says that it is one.
-fn host(variable: Part<'_>) -> Option<&str> {
-    let (name, value) = (variable.text("name")?, variable.text("value")?);
-    let is_address =
-        value.contains(':') || ["HOST", "ADDR", "ADDRESS", "ENDPOINT"].iter().any(|end| name.ends_with(end));
-    let rest = value.split_once("://").map_or(value, |(_, rest)| rest.trim_start_matches('/'));
-    let host = rest.split('/').next()?.rsplit('@').next()?.split(':').next()?;
-    (is_address && host.len() <= 253).then_some(host)
+/// Replaces a pod's configuration by the addresses in it.
+pub(super) fn resolve_addresses(key: &Key, pod: &mut Pod, book: &AddressBook) {
+    let configuration = std::mem::take(&mut pod.links.configuration);
+    pod.links.addresses = book.addresses(&key.namespace, &configuration);
+    if let Some(line) = book.missing_config_map(&key.namespace, &configuration) {
+        pod.remarks.leave_out_as(Class::Traffic, "envFrom of a ConfigMap that is not in the files", line);
+    }
 }

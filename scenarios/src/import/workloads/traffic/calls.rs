@@ -1,60 +1,94 @@
-//! No manifest says who calls whom. A workload whose environment has the address of a Service is taken to call it.
+//! No manifest says who calls whom. A workload that is configured with the address of a Service is guessed to call it.
+//!
+//! Which of these guesses a request makes depends on where it enters, and is decided in `scenario/traffic/calls/guesses.rs`.
 
+use super::super::addresses::Address;
+use super::super::writing::Neighbourhood;
 use super::{Class, Home, Key, Name, Remarks, Served, TABLES_MAX, Table, Told, Traffic, Workload, reference, unique};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-/// The calls of the workloads that have a Service themselves, but for those that would close a cycle.
+/// A workload that knows more HTTP backends than this is taken for a router, which sends each request to one of them.
+const BACKENDS_MAX: usize = 5;
+
+/// An address of a Service with workloads.
+struct Backend<'a> {
+    service: &'a Name,
+    address: &'a Address,
+    is_grpc: bool,
+}
+
+impl Backend<'_> {
+    fn is_http(&self) -> bool {
+        !self.is_grpc && !self.address.is_data_store
+    }
+}
+
+/// The guessed calls, in the order of the names of their callers and Services.
 pub(super) fn tables(
     traffic: &Traffic,
     served: &Served<'_>,
     workloads: &[(Key, Workload)],
+    all: &Neighbourhood,
     told: &mut Told,
 ) -> Vec<Table> {
-    let callers: BTreeMap<usize, &Home> = served.values().flatten().map(|home| (home.index, *home)).collect();
-    let (mut tables, mut taken, mut called) = (Vec::new(), BTreeSet::new(), vec![Vec::new(); workloads.len()]);
-    for (index, from) in callers {
-        let (key, workload) = &workloads[index];
-        for (host, line) in &workload.pod.links.hosts {
-            let Some((name, to)) = service_of(host, &key.namespace).and_then(|name| served.get_key_value(&name)) else {
-                continue;
-            };
-            if to.iter().any(|to| to.index == index) || to.iter().all(|to| called[index].contains(&to.index)) {
-                continue;
-            }
-            if tables.len() < TABLES_MAX && to.iter().any(|to| reaches(&called, to.index, index)) {
-                told.leave_out_as(Class::Traffic, "calls that would close a cycle", *line);
-                continue;
-            }
-            called[index].extend(to.iter().map(|to| to.index));
-            let mut table = Table::new(*line);
-            table.text("name", *line, unique(&format!("{}-{}", from.name, name.1), "", &mut taken));
-            table.text("from", *line, &from.name).text("to", *line, reference(name));
-            table.text("connections", *line, if traffic.services[*name].is_grpc { "multiplexed" } else { "pooled" });
-            tables.push(table);
+    let callers = all.homes().iter().map(|home| (home, backends(home, &workloads[home.index].1, traffic, served)));
+    let mut callers: Vec<(&Home, Vec<Backend<'_>>)> = callers.filter(|(_, backends)| !backends.is_empty()).collect();
+    callers.sort_by_key(|(home, _)| &home.name);
+    // Half of the list is left to calls that are not guessed.
+    let room = TABLES_MAX / 2;
+    let is_crowded = callers.iter().map(|(_, backends)| backends.len()).sum::<usize>() > room;
+    let most = if is_crowded { (room / callers.len()).max(1) } else { room };
+    let (mut tables, mut taken) = (Vec::new(), BTreeSet::new());
+    for (from, backends) in callers {
+        if let Some(first) = backends.get(most) {
+            told.leave_out_as(Class::Traffic, format!("guessed calls beyond {most} of a workload"), first.address.line);
         }
+        let is_router = backends.iter().filter(|backend| backend.is_http()).count() > BACKENDS_MAX;
+        let own = backends.iter().take(most);
+        tables.extend(own.map(|backend| table(from, backend, is_router && backend.is_http(), &mut taken)));
     }
     if let Some(first) = tables.first() {
         let mut remarks = Remarks::new("calls");
-        remarks.assume(
-            first.line(),
-            "with traffic, each request calls every Service in its pod's environment once, and needs the answer",
+        let text = format!(
+            "guessed from the addresses in variables, ConfigMaps and arguments: a request calls each Service once and needs the answer, or only one of more than {BACKENDS_MAX} HTTP backends"
         );
+        remarks.assume(first.line(), text);
         remarks.tell(told);
     }
     tables
 }
 
-/// The Service of `cart`, `cart.shop` or `cart.shop.svc.cluster.local`.
-fn service_of(host: &str, namespace: &str) -> Option<Name> {
-    let mut parts = host.split('.');
-    let (name, namespace) = (parts.next()?, parts.next().unwrap_or(namespace));
-    parts.next().is_none_or(|part| part == "svc").then(|| (namespace.to_owned(), name.to_owned()))
+/// The Services that a workload knows, except those that select itself or only workloads that another one does.
+fn backends<'a>(from: &Home, workload: &'a Workload, traffic: &Traffic, served: &Served<'_>) -> Vec<Backend<'a>> {
+    let known = workload.pod.links.addresses.iter().filter_map(|address| {
+        let service = address.service.as_ref().filter(|service| served.contains_key(service))?;
+        Some(Backend { service, address, is_grpc: address.is_dns_target || traffic.services[service].is_grpc })
+    });
+    let mut backends: Vec<Backend<'a>> = known.collect();
+    backends.sort_by_key(|backend| (!backend.address.is_dns_target, backend.service));
+    let mut called = BTreeSet::new();
+    backends.retain(|backend| {
+        let selected: BTreeSet<usize> = served[backend.service].iter().map(|home| home.index).collect();
+        let is_new = !selected.contains(&from.index) && !selected.is_subset(&called);
+        called.extend(selected.into_iter().filter(|_| is_new));
+        is_new
+    });
+    backends
 }
 
-fn reaches(called: &[Vec<usize>], from: usize, to: usize) -> bool {
-    let (mut seen, mut next) = (vec![false; called.len()], vec![from]);
-    while let Some(own) = next.pop() {
-        next.extend(called[own].iter().filter(|other| !std::mem::replace(&mut seen[**other], true)));
+fn table(from: &Home, backend: &Backend<'_>, is_alternative: bool, taken: &mut BTreeSet<Name>) -> Table {
+    let line = backend.address.line;
+    let mut table = Table::new(line);
+    table.text("name", line, unique(&format!("{}-{}", from.name, backend.service.1), "", taken));
+    table.text("from", line, &from.name).text("to", line, reference(backend.service));
+    table.text("connections", line, if backend.is_grpc { "multiplexed" } else { "pooled" });
+    if backend.address.is_dns_target && backend.address.is_headless {
+        // The policy is in the client's code. This pair is how round robin is set up on Kubernetes.
+        table.text("balancing", line, "round-robin");
     }
-    seen[to]
+    if is_alternative {
+        table.text("one_of", line, "backends");
+    }
+    table.flag("guessed", line, true);
+    table
 }

@@ -1,0 +1,122 @@
+//! The addresses that workloads are configured with, and the Services behind them.
+
+mod configuration;
+mod scan;
+
+pub(super) use configuration::Configuration;
+
+use super::part::Part;
+use crate::scenario::tree::Line;
+use configuration::ConfigMaps;
+use std::collections::BTreeMap;
+
+/// The most ExternalName Services in a row that are followed.
+const ALIASES_MAX: usize = 4;
+
+/// The usual ports of MySQL, PostgreSQL, SQL Server, Redis and its Sentinel, Memcached, MongoDB, Cassandra, Elasticsearch,
+/// RabbitMQ, Kafka and NATS.
+const DATA_PORTS: [u16; 12] = [3306, 5432, 1433, 6379, 26379, 11211, 27017, 9042, 9200, 5672, 9092, 4222];
+
+/// A namespace and a name.
+type Name = (String, String);
+
+/// A host that a workload's configuration names.
+#[derive(Debug)]
+pub(super) struct Address {
+    /// In lower case; for an ExternalName Service, the name that it stands for. A bare word after a key such as `DB_HOST` counts
+    /// too, so print a host only once it is known to be one.
+    pub host: String,
+    /// The Service of that name, if the files have one.
+    pub service: Option<Name>,
+    /// Whether it is written as a gRPC target: `dns:///cart:7070`.
+    pub is_dns_target: bool,
+    pub is_headless: bool,
+    /// Whether the Service has the port of a database, a cache or a message broker.
+    pub is_data_store: bool,
+    pub line: Line,
+}
+
+/// What is needed to resolve addresses: ConfigMaps, and the names of Services.
+#[derive(Debug, Default)]
+pub(super) struct AddressBook {
+    /// By namespace.
+    config_maps: BTreeMap<String, ConfigMaps>,
+    services: BTreeMap<Name, Service>,
+}
+
+#[derive(Debug)]
+struct Service {
+    external_name: Option<String>,
+    is_headless: bool,
+    is_data_store: bool,
+}
+
+impl AddressBook {
+    /// Notes a ConfigMap or a Service of the core API group, which others may read too. Returns whether it is one.
+    pub fn note(&mut self, kind: &str, object: Part<'_>) -> bool {
+        let text = |path: &str| object.at(path)?.node.text();
+        let Some(name) = text("metadata.name").map(str::to_owned) else { return false };
+        let namespace = text("metadata.namespace").filter(|name| !name.is_empty()).unwrap_or("default").to_owned();
+        if kind == "ConfigMap" {
+            self.config_maps.entry(namespace).or_default().insert(name, configuration::data(object));
+            return true;
+        }
+        let mut ports = object.items("spec.ports").filter_map(|port| port.get("port")?.node.text()?.parse().ok());
+        let service = Service {
+            external_name: text("spec.externalName").map(|name| name.trim_end_matches('.').to_ascii_lowercase()),
+            is_headless: text("spec.clusterIP") == Some("None"),
+            is_data_store: ports.any(|port| DATA_PORTS.contains(&port)),
+        };
+        self.services.insert((namespace, name), service);
+        true
+    }
+
+    /// The addresses of a pod, each once, in the order of their hosts.
+    pub fn addresses(&self, namespace: &str, configuration: &Configuration) -> Vec<Address> {
+        let hosts = configuration.hosts(namespace, self.config_maps_of(namespace));
+        let mut all: Vec<Address> = hosts.into_iter().map(|(host, line)| self.resolve(host, namespace, line)).collect();
+        all.sort_by(|one, other| (&one.host, !one.is_dns_target).cmp(&(&other.host, !other.is_dns_target)));
+        all.dedup_by(|next, first| next.host == first.host);
+        all
+    }
+
+    /// Where a pod takes its variables from a ConfigMap that is not in the files.
+    pub fn missing_config_map(&self, namespace: &str, configuration: &Configuration) -> Option<Line> {
+        configuration.missing(self.config_maps_of(namespace))
+    }
+
+    fn config_maps_of(&self, namespace: &str) -> &ConfigMaps {
+        static NONE: ConfigMaps = ConfigMaps::new();
+        self.config_maps.get(namespace).unwrap_or(&NONE)
+    }
+
+    fn resolve(&self, found: scan::Host, namespace: &str, line: Line) -> Address {
+        let mut host = found.name;
+        let mut service = self.service_of(&host, namespace);
+        for _ in 0..ALIASES_MAX {
+            let Some(name) = service.and_then(|(_, service)| service.external_name.as_ref()) else { break };
+            host.clone_from(name);
+            // A CNAME record holds an absolute name, to which no search domain is added.
+            service = self.service_of(name, namespace).filter(|_| name.contains(".svc."));
+        }
+        Address {
+            host,
+            service: service.map(|(name, _)| name.clone()),
+            is_dns_target: found.is_dns_target,
+            is_headless: service.is_some_and(|(_, service)| service.is_headless),
+            is_data_store: service.is_some_and(|(_, service)| service.is_data_store),
+            line,
+        }
+    }
+
+    /// The Service of `cart`, `cart.shop` or `cart.shop.svc.cluster.local`, or the headless one of the pod `db-0.db`.
+    fn service_of(&self, host: &str, namespace: &str) -> Option<(&Name, &Service)> {
+        let named = |host: &str| {
+            let mut labels = host.split('.');
+            let name = labels.next()?.to_owned();
+            let found = self.services.get_key_value(&(labels.next().unwrap_or(namespace).to_owned(), name));
+            found.filter(|_| labels.next().is_none_or(|label| label == "svc"))
+        };
+        named(host).or_else(|| named(host.split_once('.')?.1).filter(|(_, service)| service.is_headless))
+    }
+}

@@ -1,0 +1,93 @@
+//! Finds the host names in a text: a variable's value, a command line or a configuration file.
+
+/// Stands for a `$(VARIABLE)` whose value is unknown. It can be a port, but no part of a host name.
+pub(super) const UNKNOWN: &str = "$";
+
+/// The ends of the keys whose values are addresses even without a scheme or a port. A plural `s` may follow.
+const ADDRESS_KEYS: [&str; 12] =
+    ["host", "hostname", "addr", "address", "addresse", "endpoint", "url", "uri", "server", "broker", "backend", "upstream"];
+/// Parts of the keys whose values list clients, or hosts to treat specially.
+const OTHER_KEYS: [&str; 4] = ["allowed", "cors", "origin", "no_proxy"];
+/// The name resolvers of gRPC, after which the host follows a third slash (grpc/grpc, doc/naming.md).
+const GRPC_SCHEMES: [&str; 4] = ["dns", "xds", "kubernetes", "passthrough"];
+
+/// A host name in lower case.
+#[derive(Debug, PartialEq)]
+pub(super) struct Host {
+    pub name: String,
+    /// Whether it is written as a gRPC target that the client resolves by DNS: `dns:///cart:7070`.
+    pub is_dns_target: bool,
+}
+
+/// The hosts in the value of `key`: those with a scheme or a port, full names, and bare ones after a key such as `DB_HOST`.
+pub(super) fn hosts(key: &str, text: &str) -> Vec<Host> {
+    let mut found = Vec::new();
+    let is_separator = |letter: char| letter.is_whitespace() || "\"'`;=()[]{}<>|&\\".contains(letter);
+    let is_one_value = !text.trim().contains(is_separator);
+    let mut key = if is_one_value { key } else { "" };
+    let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    for word in lines.flat_map(|line| line.split(is_separator)).filter(|word| !["", ":", "-"].contains(word)) {
+        let lower = std::mem::replace(&mut key, word).trim_end_matches(':').to_ascii_lowercase();
+        if !OTHER_KEYS.iter().any(|part| lower.contains(part)) {
+            let singular = lower.strip_suffix('s').unwrap_or(&lower);
+            let is_address = ADDRESS_KEYS.iter().any(|end| lower.ends_with(end) || singular.ends_with(end));
+            found.extend(word.split(',').filter_map(|item| host(item, is_address)));
+        }
+    }
+    found
+}
+
+fn host(word: &str, is_address: bool) -> Option<Host> {
+    let (scheme, rest) = match word.split_once("://") {
+        Some((scheme, rest)) if GRPC_SCHEMES.contains(&scheme) => (Some(scheme), rest.trim_start_matches('/')),
+        Some((scheme, rest)) => (Some(scheme), rest),
+        None => (None, word),
+    };
+    let authority = rest.split(['/', '?']).next()?;
+    // A password may hold a slash, which leaves something that is no port after the user's name.
+    let (name, port) = name_and_port(authority.rsplit('@').next()?)
+        .or_else(|| name_and_port(rest.rsplit_once('@')?.1.split(['/', '?']).next()?))?;
+    let name = name.trim_end_matches('.').to_ascii_lowercase();
+    let is_full = name.ends_with(".svc") || name.contains(".svc.") || name.ends_with(".amazonaws.com");
+    (scheme.is_some() || port.is_some() || is_full || is_address)
+        .then(|| Host { name, is_dns_target: scheme == Some("dns") })
+}
+
+fn name_and_port(authority: &str) -> Option<(&str, Option<&str>)> {
+    let (name, port) = authority.split_once(':').map_or((authority, None), |(name, port)| (name, Some(port)));
+    let is_port = |port: &str| port == UNKNOWN || port.len() > 1 && port.parse::<u16>().is_ok();
+    let is_name = name.len() <= 253
+        && name.starts_with(|first: char| first.is_ascii_alphanumeric())
+        && name.chars().all(|letter| letter.is_ascii_alphanumeric() || "-.".contains(letter));
+    (is_name && port.is_none_or(is_port)).then_some((name, port))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hosts_are_found_in_the_usual_notations() {
+        for (key, text, expected) in [
+            ("A", "cart:7070", "cart"),
+            ("A", "http://Cart.shop./items?next=1", "cart.shop"),
+            ("A", "cart", ""),
+            ("CART_HOST", "cart", "cart"),
+            ("KAFKA_BROKERS", "a,b", "a b"),
+            ("A", "cart.shop.svc.cluster.local", "cart.shop.svc.cluster.local"),
+            ("A", "jdbc:postgresql://user:p/w@db:5432/orders", "db"),
+            ("A", "mongodb://a:27017,b:27017/x", "a b"),
+            ("A", "user:password@tcp(db:3306)/orders", "db"),
+            ("A", "Host=db;Port=5432;Database=orders", "db"),
+            ("", "serve --db-host db --backends=http://a:80/ --name cart", "db a"),
+            ("app.yaml", "# url: http://old\ncache:\n  host: redis\nimage: web:7\n", "redis"),
+            ("app.json", r#"{"host": "db", "name": "cart"}"#, "db"),
+            ("ALLOWED_HOSTS", "web,api", ""),
+            ("A", "file:///data", ""),
+            ("A", "dns:///cart:$", "cart"),
+        ] {
+            let names: Vec<String> = hosts(key, text).into_iter().map(|host| host.name).collect();
+            assert_eq!(names.join(" "), expected, "{text}");
+        }
+    }
+}
