@@ -1,5 +1,6 @@
 //! What the users of services saw: the table of requests, and why they failed or were slow.
 
+mod calls;
 mod faults;
 
 use crate::Document;
@@ -99,7 +100,8 @@ pub(crate) fn reason(plan: &Plan, record: &DetailedRecord, measure: &str) -> Opt
             clock(failed.last)
         )
     };
-    let clauses = told().map(|failed| clause(failed) + &kept_connections(plan, failed)).collect::<Vec<_>>().join("; ");
+    let context = |failed| kept_connections(plan, failed) + &calls::on_the_way(plan, record, failed);
+    let clauses = told().map(|failed| clause(failed) + &context(failed)).collect::<Vec<_>>().join("; ");
     let faults = faults::behind(plan, record, main, root(record, main));
     let sentence = format!(
         "{}in one run, {} failed{} {clauses}",
@@ -202,7 +204,7 @@ fn seen(symptom: Symptom) -> &'static str {
 }
 
 /// Names the faults that slow requests down, and what requests waited for.
-fn why_slow(plan: &Plan, record: &Record, counts_faults: bool) -> Reason {
+fn why_slow(plan: &Plan, record: &DetailedRecord, counts_faults: bool) -> Reason {
     let faults = if counts_faults { faults::slowing(plan, record) } else { Vec::new() };
     let clauses: Vec<String> = faults.iter().map(|fact| fact.text.clone()).chain(waits(plan, record)).collect();
     if clauses.is_empty() {
@@ -214,7 +216,7 @@ fn why_slow(plan: &Plan, record: &Record, counts_faults: bool) -> Reason {
 }
 
 /// Names the service where most requests waited, or else retries.
-fn waits(plan: &Plan, record: &Record) -> Option<String> {
+fn waits(plan: &Plan, record: &DetailedRecord) -> Option<String> {
     let value = |name: &str| record.measures.iter().find(|it| it.name == name).and_then(|it| it.value).unwrap_or(0.0);
     let waits = plan.traffic.servers.iter().flat_map(|server| {
         let kinds = [("queued", "a worker"), ("throttled", "CPU")];
@@ -223,7 +225,9 @@ fn waits(plan: &Plan, record: &Record) -> Option<String> {
     let retries = value("traffic.retries");
     match waits.max_by(|one, other| one.0.total_cmp(&other.0)).filter(|(share, ..)| *share >= TELLING) {
         Some((share, name, what)) => {
-            Some(format!("{:.0} % of the requests to {name} waited for {what}", share * 100.0))
+            let server = plan.traffic.servers.iter().position(|server| server.name == *name)?;
+            let pinned = calls::pinned_connections(plan, record, server);
+            Some(format!("{:.0} % of the requests to {name} waited for {what}{pinned}", share * 100.0))
         }
         None if retries > TELLING * value("traffic.answered") => {
             Some(format!("clients retried {} times", show(Unit::Count, retries)))

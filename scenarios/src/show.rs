@@ -1,5 +1,6 @@
 //! The resolved plan, for people: `ekssim show`.
 
+mod calls;
 mod traffic;
 
 use crate::explain::{in_words, origin};
@@ -42,6 +43,7 @@ pub fn show_model(model: &Model) -> String {
     }
     show_objects(&mut page, model);
     traffic::show_traffic(&mut page, plan);
+    calls::show_calls(&mut page, model);
     page.section("Clients outside the cluster");
     page.rows(
         &plan

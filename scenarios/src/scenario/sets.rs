@@ -291,8 +291,12 @@ fn listed<'t, 'p>(table: &'t mut Item, list: &str, path: &'p [String]) -> Result
     }
 }
 
-/// Whether a table has a name, alone or as `namespace/name`. Clients without one go by their class.
+/// Whether a table has a name, alone or as `namespace/name`. Clients without one go by their class, and calls by `FROM-TO`.
 pub(super) fn is_named(item: &Item, wanted: &str) -> bool {
+    if let (None, Some(from), Some(to)) = (item.text("name"), item.text("from"), item.text("to")) {
+        let [short_from, short_to] = [from, to].map(|name| name.rsplit('/').next().unwrap_or(name));
+        return wanted == format!("{from}-{to}") || wanted == format!("{short_from}-{short_to}");
+    }
     let name = item.text("name").or_else(|| item.text("class"));
     let namespace = item.text("namespace").unwrap_or("default");
     name.is_some_and(|name| {

@@ -1,5 +1,6 @@
 //! The record: everything that one run measured, as plain data. Reports are made from it alone.
 
+mod calls;
 mod creation;
 mod dependency;
 mod details;
@@ -12,6 +13,7 @@ mod ways;
 pub use crate::balance::Balance;
 use crate::measures::{self, names, rows_of};
 use crate::plan::{Client, Deployment, Plan, WorkloadClient};
+pub use calls::CallRecord;
 pub use creation::{CreationRecord, DaemonSetLine, Listing, NodeLine, PhaseRecord, PodLine, ServiceLine, TaskRecord};
 pub use dependency::{
     DEPENDENCY_DOWNTIME, DependencyOutage, DependencyRecord, OutageCause, dependency_failure_in_words,

@@ -237,6 +237,7 @@ impl Run {
             unreachable_tolerations: tolerations_of_last_pods(&world.plan, &last_pods),
             closed_by_nat_gateway: world.closed_by_nat_gateway(),
             private_clients: world.private_clients(),
+            calls: crate::record::CallRecord::all_of(&world.plan),
             dependencies: dependencies.records,
         };
         let record = Record {

@@ -23,6 +23,7 @@ const KINDS: &[fn(&Model) -> Option<Remedy>] = &[
     traffic::retry_budget,
     traffic::keep_alive_pings,
     traffic::client_retries,
+    traffic::balanced_calls,
     traffic::twice_the_pods,
     traffic::faster_checks,
     traffic::prefer_close,

@@ -80,7 +80,7 @@ metadata: {name: web, namespace: shop, annotations: {eks.amazonaws.com/role-arn:
 fn the_shop_has_the_calls_that_its_environment_names() {
     let traffic = load("az-failure", &shop(), "traffic.frontend.rate=200/s").expect("a plan").traffic;
     let front = &traffic.servers[0];
-    assert_eq!((traffic.servers.len(), traffic.calls().count(), front.calls.len()), (11, 15, 7));
+    assert_eq!((traffic.servers.len(), traffic.calls().count(), front.calls.len()), (11, 10, 7));
     assert_eq!((front.cpu_limit_milli, front.calls[0].client.connections), (Some(200), Reuse::Multiplexed));
     assert!(front.readiness_probe.is_some() && front.liveness_probe.is_some());
     assert_eq!(traffic.load_balancers[0].title(), "Classic Load Balancer frontend-external");

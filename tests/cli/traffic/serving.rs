@@ -1,6 +1,8 @@
 //! Services, HorizontalPodAutoscalers, probes and webhooks, from manifests to the results of a run.
 
 mod autoscalers;
+mod calls;
+mod guesses;
 mod probes;
 mod services;
 mod webhooks;
@@ -71,6 +73,7 @@ fn try_load(scenario: &str, manifests: &str, sets: &[&str]) -> Result<Model, Str
         (&again.deployments, &again.traffic, &again.webhooks, &again.objects.webhook_scopes),
         (&model.deployments, &model.traffic, &model.webhooks, &model.objects.webhook_scopes)
     );
+    assert_eq!(again.objects.traffic.calls, model.objects.traffic.calls);
     assert_eq!(again.service_members(), model.service_members());
     let rules = |model: &Model| -> Vec<_> {
         model.pod_autoscalers().into_iter().flatten().map(|each| (each.metrics, each.behavior)).collect()

@@ -65,6 +65,20 @@ impl Model {
                 .is_none_or(|own| own.balancing.is_none() && own.max_connection_age.is_none())
     }
 
+    /// If a call [is pinned](Model::is_pinned) and its callers are fewer than the pods that they call: how many each are, as planned.
+    pub fn pinned_pods(&self, caller: &Server, call: &Call) -> Option<(u32, u32)> {
+        if !self.is_pinned(call) {
+            return None;
+        }
+        let replicas = |server: &Server| self.deployments[server.deployment].replicas;
+        let (servers, target) = (&self.traffic.servers, self.traffic.servers.get(call.to)?);
+        let pods = match self.traffic.is_shared_service(call.to) {
+            true => self.service_members()[call.to].iter().map(|member| replicas(&servers[*member])).sum(),
+            false => replicas(target),
+        };
+        (replicas(caller) < pods).then_some((replicas(caller), pods))
+    }
+
     /// Adds the settings of the call graph to the topology of this traffic.
     pub(super) fn add_call_graph(&self, traffic: &Traffic, topology: &mut Topology) {
         let settings = &self.objects.traffic;

@@ -123,6 +123,7 @@ impl Traffic {
             queue: VecDeque::new(),
             booked: VecDeque::new(),
             wake: SimTime::MAX,
+            fails_checks_from: SimTime::MAX,
             quota: cpu_limit_milli.map(Quota::new),
             first_pool: self.pools.len() as u32,
             is_sound: false,

@@ -13,7 +13,7 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 use super::routing::Unconnected;
 use super::{CUT_NOTICE, Control};
 use crate::facts::{Cause, GroupHealth, Moment, TargetEvent};
-use crate::ids::{GroupId, TargetId};
+use crate::ids::{GroupId, PodId, TargetId};
 use crate::layout::{BalancerKind, TargetType};
 use crate::stations::pool::Route;
 use crate::stations::target_group::{Backend, Health, TargetState};
@@ -24,9 +24,17 @@ const PHASE: Purpose = Purpose::new("traffic/health-check-phase");
 const EJECTION: Purpose = Purpose::new("traffic/ejection");
 
 impl Traffic {
+    /// From `from` on, a pod answers the HTTP health checks of load balancers with an error and keeps serving, until its
+    /// process ends. Checks that have been made already stay as they were.
+    pub fn fail_health_checks(&mut self, pod: PodId, from: SimTime) {
+        if let Some(server) = self.pods.get(&pod) {
+            self.servers[server.index()].fails_checks_from = from;
+        }
+    }
+
     pub(super) fn check(&mut self, now: SimTime, id: TargetId) {
         if self.targets[id.index()].health == Health::Draining {
-            return;
+            return self.check_draining(now, id);
         }
         let check = self.group_of(id).check;
         let (after, passed) = match self.ask(now, id) {
@@ -36,6 +44,28 @@ impl Traffic {
         };
         self.controls.schedule(now + after, Control::Checked(id, passed));
         self.controls.schedule(now + check.interval, Control::Check(id));
+    }
+
+    /// A pod that fails its checks on purpose can leave the rotation before its deregistration takes effect
+    /// (aws/containers-roadmap, issue 470). Nothing else is held against a deregistered target.
+    fn check_draining(&mut self, now: SimTime, id: TargetId) {
+        let (check, target) = (self.group_of(id).check, &self.targets[id.index()]);
+        let Backend::Pod(server) = target.backend else { return };
+        let from = self.servers[server.index()].fails_checks_from;
+        if !check.http || !target.in_rotation || from == SimTime::MAX {
+            return;
+        }
+        // The first failed check came within an interval of `from`.
+        if now >= from + check.interval * u64::from(check.unhealthy_threshold.saturating_sub(1)) {
+            return self.becomes_unhealthy(now, id);
+        }
+        self.controls.schedule(now + check.interval, Control::Check(id));
+    }
+
+    fn becomes_unhealthy(&mut self, now: SimTime, id: TargetId) {
+        self.note(now, id, TargetEvent::Unhealthy);
+        let lag = self.balancer_of(id).ejection.duration(&mut self.run.draw(EJECTION, id.0.into(), now.as_nanos()));
+        self.controls.schedule(now + lag, Control::Ejected(id));
     }
 
     /// How long a target takes to pass a check.
@@ -56,6 +86,9 @@ impl Traffic {
         if !group.check.http {
             return Ok(path.round_trip);
         }
+        if now >= self.servers[server.index()].fails_checks_from {
+            return Err(Unconnected::Refused(Cause::Application));
+        }
         let wait = self.servers[server.index()].probe(now).ok_or(Unconnected::Dropped(Cause::PodFrozen))?;
         Ok(path.round_trip * 2 + wait)
     }
@@ -71,9 +104,7 @@ impl Traffic {
         if health_changed && passed {
             self.admit_to_rotation(now, id);
         } else if health_changed {
-            self.note(now, id, TargetEvent::Unhealthy);
-            let lag = self.balancer_of(id).ejection.duration(&mut self.run.draw(EJECTION, id.0.into(), now.as_nanos()));
-            self.controls.schedule(now + lag, Control::Ejected(id));
+            self.becomes_unhealthy(now, id);
         }
         if was_new || reach_changed || health_changed {
             self.rebuild(now, group);
@@ -93,13 +124,15 @@ impl Traffic {
 
     pub(super) fn ejected(&mut self, now: SimTime, id: TargetId) {
         let target = &mut self.targets[id.index()];
-        let group = target.group;
+        let (group, is_draining) = (target.group, target.health == Health::Draining);
         if target.health == Health::Healthy || !std::mem::take(&mut target.in_rotation) {
             return;
         }
         self.note(now, id, TargetEvent::OutOfRotation);
         self.rebuild(now, group);
+        // The connections of a deregistered target end by its deregistration delay.
         if self.balancer_of(id).kind == BalancerKind::Network
+            && !is_draining
             && self.groups[group.index()].health == GroupHealth::Serving
         {
             self.schedule_cut(now + CUT_NOTICE, id);

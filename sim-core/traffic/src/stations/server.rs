@@ -47,6 +47,8 @@ pub struct Server {
     pub link: Path,
     /// Added to each of its answers.
     pub delay: SimDuration,
+    /// From when its process answers HTTP health checks with an error; [`SimTime::MAX`] if never.
+    pub fails_checks_from: SimTime,
     /// The sums of the delays by its CPU limit, and of the waits for its node's cores.
     pub limit_wait_ns: u64,
     pub node_wait_ns: u64,
@@ -183,6 +185,7 @@ impl Server {
     /// Ends the process, and returns its queue.
     pub fn exit(&mut self, now: SimTime) -> VecDeque<(SimTime, TryId)> {
         self.life = self.life.wrapping_add(1);
+        self.fails_checks_from = SimTime::MAX;
         self.cpu_reserved_ns = self.cpu_used(now).as_nanos();
         self.quota.iter_mut().for_each(Quota::clear);
         self.share.iter_mut().for_each(Share::clear);

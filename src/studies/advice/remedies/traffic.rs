@@ -3,7 +3,7 @@
 use super::workloads::{for_each, set};
 use super::{Remedy, drains, happens, quoted, remedy, strikes_a_zone};
 use sim_eks::Model;
-use sim_eks::plan::traffic::{LoadBalancer, Reuse, Source, TargetType};
+use sim_eks::plan::traffic::{Call, LoadBalancer, Reuse, Source, TargetType};
 use sim_eks::plan::{Change, Deployment};
 
 /// The quantile of each delay that a preStop hook has to outlast.
@@ -69,9 +69,28 @@ pub(super) fn keep_alive_pings(plan: &Model) -> Option<Remedy> {
     remedy("keep-alive pings on gRPC connections", applies.then_some("app_client.dead_after=30s"))
 }
 
+/// The calls whose long-lived connections leave some pods without work.
+fn pinned_calls(plan: &Model) -> impl Iterator<Item = &Call> {
+    let servers = plan.traffic.servers.iter();
+    servers.flat_map(|server| server.calls.iter().filter(|call| plan.pinned_pods(server, call).is_some()))
+}
+
+pub(super) fn balanced_calls(plan: &Model) -> Option<Remedy> {
+    let sets = pinned_calls(plan).map(|call| format!("calls.{}.balancing=round-robin", quoted(&call.name)));
+    remedy("client-side round robin of gRPC calls, on a headless Service", sets)
+}
+
+/// Not for a workload that only pinned calls reach: its new pods would get none.
 pub(super) fn twice_the_pods(plan: &Model) -> Option<Remedy> {
+    let traffic = &plan.traffic;
+    let has_idle_pods = |server: usize| {
+        let pinned = pinned_calls(plan).filter(|call| call.to == server).count();
+        let senders = traffic.calls().map(|call| call.to).chain(traffic.sources.iter().map(|source| source.server));
+        pinned == 1 && senders.filter(|target| *target == server).count() == 1
+    };
     let serves = |of: &Deployment| {
-        plan.traffic.servers.iter().any(|server| std::ptr::eq(&plan.deployments[server.deployment], of))
+        let mut servers = traffic.servers.iter().enumerate();
+        servers.any(|(index, server)| std::ptr::eq(&plan.deployments[server.deployment], of) && !has_idle_pods(index))
     };
     for_each(plan, "twice the replicas of", serves, |of| {
         let twice = of.replicas * 2;

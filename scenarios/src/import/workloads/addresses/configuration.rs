@@ -72,7 +72,10 @@ impl Configuration {
             let keys = list(volume.get("configMap")?, "items").filter_map(|item| text(item, "key"));
             Some((text(volume, "configMap.name")?, keys.collect()))
         });
-        Configuration { containers: spec.items("containers").map(Container::read).collect(), mounted: mounted.collect() }
+        Configuration {
+            containers: spec.items("containers").map(Container::read).collect(),
+            mounted: mounted.collect(),
+        }
     }
 
     /// Every host that it names, with the line that does.

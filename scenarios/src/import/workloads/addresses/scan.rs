@@ -4,8 +4,10 @@
 pub(super) const UNKNOWN: &str = "$";
 
 /// The ends of the keys whose values are addresses even without a scheme or a port. A plural `s` may follow.
-const ADDRESS_KEYS: [&str; 12] =
-    ["host", "hostname", "addr", "address", "addresse", "endpoint", "url", "uri", "server", "broker", "backend", "upstream"];
+const ADDRESS_KEYS: [&str; 12] = [
+    "host", "hostname", "addr", "address", "addresse", "endpoint", "url", "uri", "server", "broker", "backend",
+    "upstream",
+];
 /// Parts of the keys whose values list clients, or hosts to treat specially.
 const OTHER_KEYS: [&str; 4] = ["allowed", "cors", "origin", "no_proxy"];
 /// The name resolvers of gRPC, after which the host follows a third slash (grpc/grpc, doc/naming.md).

@@ -3,8 +3,7 @@
 //! Which of these guesses a request makes depends on where it enters, and is decided in `scenario/traffic/calls/guesses.rs`.
 
 use super::super::addresses::Address;
-use super::super::writing::Neighbourhood;
-use super::{Class, Home, Key, Name, Remarks, Served, TABLES_MAX, Table, Told, Traffic, Workload, reference, unique};
+use super::{Class, Key, Name, Remarks, Served, TABLES_MAX, Table, Told, Traffic, Workload, reference, unique};
 use std::collections::BTreeSet;
 
 /// A workload that knows more HTTP backends than this is taken for a router, which sends each request to one of them.
@@ -28,12 +27,13 @@ pub(super) fn tables(
     traffic: &Traffic,
     served: &Served<'_>,
     workloads: &[(Key, Workload)],
-    all: &Neighbourhood,
     told: &mut Told,
 ) -> Vec<Table> {
-    let callers = all.homes().iter().map(|home| (home, backends(home, &workloads[home.index].1, traffic, served)));
-    let mut callers: Vec<(&Home, Vec<Backend<'_>>)> = callers.filter(|(_, backends)| !backends.is_empty()).collect();
-    callers.sort_by_key(|(home, _)| &home.name);
+    let callers = workloads.iter().enumerate().filter_map(|(index, (_, workload))| {
+        Some((workload.pod.links.caller.as_deref()?, backends(index, workload, traffic, served)))
+    });
+    let mut callers: Vec<(&str, Vec<Backend<'_>>)> = callers.filter(|(_, backends)| !backends.is_empty()).collect();
+    callers.sort_by_key(|(name, _)| *name);
     // Half of the list is left to calls that are not guessed.
     let room = TABLES_MAX / 2;
     let is_crowded = callers.iter().map(|(_, backends)| backends.len()).sum::<usize>() > room;
@@ -59,7 +59,7 @@ pub(super) fn tables(
 }
 
 /// The Services that a workload knows, except those that select itself or only workloads that another one does.
-fn backends<'a>(from: &Home, workload: &'a Workload, traffic: &Traffic, served: &Served<'_>) -> Vec<Backend<'a>> {
+fn backends<'a>(index: usize, workload: &'a Workload, traffic: &Traffic, served: &Served<'_>) -> Vec<Backend<'a>> {
     let known = workload.pod.links.addresses.iter().filter_map(|address| {
         let service = address.service.as_ref().filter(|service| served.contains_key(service))?;
         Some(Backend { service, address, is_grpc: address.is_dns_target || traffic.services[service].is_grpc })
@@ -69,18 +69,18 @@ fn backends<'a>(from: &Home, workload: &'a Workload, traffic: &Traffic, served: 
     let mut called = BTreeSet::new();
     backends.retain(|backend| {
         let selected: BTreeSet<usize> = served[backend.service].iter().map(|home| home.index).collect();
-        let is_new = !selected.contains(&from.index) && !selected.is_subset(&called);
+        let is_new = !selected.contains(&index) && !selected.is_subset(&called);
         called.extend(selected.into_iter().filter(|_| is_new));
         is_new
     });
     backends
 }
 
-fn table(from: &Home, backend: &Backend<'_>, is_alternative: bool, taken: &mut BTreeSet<Name>) -> Table {
+fn table(from: &str, backend: &Backend<'_>, is_alternative: bool, taken: &mut BTreeSet<Name>) -> Table {
     let line = backend.address.line;
     let mut table = Table::new(line);
-    table.text("name", line, unique(&format!("{}-{}", from.name, backend.service.1), "", taken));
-    table.text("from", line, &from.name).text("to", line, reference(backend.service));
+    table.text("name", line, unique(&format!("{from}-{}", backend.service.1), "", taken));
+    table.text("from", line, from).text("to", line, reference(backend.service));
     table.text("connections", line, if backend.is_grpc { "multiplexed" } else { "pooled" });
     if backend.address.is_dns_target && backend.address.is_headless {
         // The policy is in the client's code. This pair is how round robin is set up on Kubernetes.

@@ -9,6 +9,7 @@ use crate::cause::Cause;
 use crate::event::TrafficStep;
 use crate::events::{Event, Future};
 use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::objects::TerminationStep;
 use crate::plan::traffic::OnSigterm;
 use crate::probes::timeline::Involved;
 use crate::quantity::show_duration;
@@ -142,10 +143,14 @@ impl World {
 
     /// A kubelet starts a pod's preStop hook at `from`, and sends SIGTERM after it.
     pub(crate) fn pre_stop_begins(&mut self, from: SimTime, pod: PodId, future: &mut Future) {
-        if self.serving.as_ref().is_some_and(|serving| serving.pods.contains_key(&pod)) {
-            let state = &self.cluster.pods[pod.index()];
-            let hook = self.plan.pod_start(state.deployment).stop.pre_stop;
-            future.schedule(from + hook, Event::Traffic(TrafficStep::Sigterm(pod, state.life())));
+        let Some(known) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else { return };
+        let state = &self.cluster.pods[pod.index()];
+        let sigterm = from + self.plan.pod_start(state.deployment).stop.pre_stop;
+        future.schedule(sigterm, Event::Traffic(TrafficStep::Sigterm(pod, state.life())));
+        let settings = self.plan.objects.traffic.servers.get(&self.plan.traffic.servers[known.server].name);
+        if let Some(step) = settings.and_then(|settings| settings.fails_health_check) {
+            let start = if step == TerminationStep::Sigterm { sigterm } else { from };
+            self.serving().stream.fail_health_checks(sim_traffic::PodId(pod.0), start);
         }
     }
 

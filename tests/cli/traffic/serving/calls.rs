@@ -1,0 +1,154 @@
+//! Call graphs in scenario files: classes, stages, alternatives, balancing, and the age of connections.
+
+use super::*;
+use crate::support::Place;
+
+/// `web` and two backends whose requests take 100 and 200 ms, with these calls.
+fn shop(calls: &str) -> String {
+    format!(
+        r#"duration = "1m"
+deployments = [
+  {{ name = "web", service_time = "1ms" }},
+  {{ name = "cart", service_time = "100ms" }},
+  {{ name = "stock", service_time = "200ms" }},
+]
+traffic = [
+  {{ name = "browse", to = "web", via = "cluster-ip", rate = "20/s" }},
+  {{ name = "buy", class = "order", to = "web", via = "cluster-ip", rate = "5/s" }},
+]
+calls = [{calls}]"#
+    )
+}
+
+const BOTH: &str = r#"{ from = "web", to = "cart" }, { from = "web", to = "stock" }"#;
+
+#[track_caller]
+fn assert_near(found: f64, expected: f64) {
+    assert!((found / expected - 1.0).abs() < 0.07, "{found} is not near {expected}");
+}
+
+#[test]
+fn calls_of_one_stage_run_in_parallel() {
+    let median = |sets: &[&str]| metric(&run(&load(&shop(BOTH), "", sets)), "traffic.latency.p50");
+    assert_near(median(&[]), 0.3);
+    assert_near(median(&["calls.web-cart.stage=1", "calls.web-stock.stage=1"]), 0.2);
+    let reversed = load(&shop(BOTH), "", &["calls.web-cart.stage=2", "calls.web-stock.stage=1"]);
+    assert_eq!(reversed.traffic.servers[0].calls[0].name, "web-stock");
+}
+
+#[test]
+fn a_class_decides_calls_and_service_times_at_any_depth() {
+    let calls = r#"{ from = "web", to = "cart" }, { from = "cart", to = "stock", classes = ["order"] }"#;
+    let record =
+        run(&load(&shop(calls), "", &[r#"deployments.cart.classes=[{name = "order", service_time = "500ms"}]"#]));
+    assert_near(metric(&record, "call.cart-stock.answered"), metric(&record, "traffic.buy.answered"));
+    assert_near(metric(&record, "traffic.browse.latency.p50"), 0.1);
+    assert_near(metric(&record, "traffic.buy.latency.p50"), 0.7);
+}
+
+#[test]
+fn a_class_has_its_own_cpu_time() {
+    let class = r#"deployments.stock.classes=[{name = "order", cpu_per_request = "200ms"}]"#;
+    let availability = |sets: &[&str]| metric(&run(&load(&shop(BOTH), "", sets)), "traffic.availability");
+    assert_eq!(availability(&["deployments.stock.cpu_limit=500m"]), 1.0);
+    assert!(availability(&["deployments.stock.cpu_limit=500m", class]) < 0.9);
+}
+
+#[test]
+fn a_request_makes_exactly_one_alternative_by_weight() {
+    let sets = ["calls.0.one_of=x", "calls.1.one_of=x", "calls.0.weight=3"];
+    let record = run(&load(&shop(BOTH), "", &sets));
+    let [cart, stock, all] =
+        ["call.web-cart", "call.web-stock", "traffic"].map(|whose| metric(&record, &format!("{whose}.answered")));
+    assert!((cart + stock - all).abs() < 5.0, "{cart} + {stock} of {all}");
+    assert_near(cart / all, 0.75);
+}
+
+/// Two callers send 120 calls a second to eight pods that take 50 each.
+const GRPC: &str = r#"duration = "2m"
+deployments = [{ name = "front", replicas = 2 }, { name = "backend", replicas = 8, cpu = "500m", cpu_limit = "500m", cpu_per_request = "10ms" }]
+calls = [{ from = "front", to = "backend", connections = "multiplexed" }]
+traffic = [{ name = "front", rate = "120/s" }]"#;
+
+#[test]
+fn client_side_balancing_and_a_connection_age_spread_grpc_calls() {
+    let availability = |sets: &[&str]| metric(&run(&load(GRPC, "", sets)), "traffic.availability");
+    assert!(availability(&[]) < 0.5);
+    assert_eq!(availability(&["calls.front-backend.balancing=round-robin"]), 1.0);
+    for set in ["calls.front-backend.max_connection_age=1s", "deployments.backend.max_connection_age=1s"] {
+        assert!(availability(&[set]) > 0.99, "{set}");
+    }
+}
+
+#[test]
+fn pinned_calls_are_the_reason_and_balancing_is_the_advice() {
+    let place = Place::new();
+    place.write("grpc.toml", &format!("{CLUSTER}\n{GRPC}"));
+    let words = |line: &str| place.run(line).1.split_whitespace().collect::<Vec<_>>().join(" ");
+    let summary = words("run grpc.toml --replications 1");
+    assert!(summary.contains("pin the calls front-backend to at most 2 of 8 pods"), "{summary}");
+    let advice = words("advise grpc.toml --replications 3");
+    assert!(advice.contains("calls.front-backend.balancing=round-robin"), "{advice}");
+    assert!(!advice.contains("backend.replicas"), "{advice}");
+}
+
+#[test]
+fn dropping_abandoned_requests_ends_an_overload_sooner() {
+    let scenario = r#"duration = "3m"
+deployments = [{ name = "web", workers = 1, queue = 10000, service_time = "50ms" }]
+traffic = [{ name = "web", via = "cluster-ip", rate = "10/s", shape = "spike", peak = "60/s", at = "30s", lasts = "20s", timeout = "1s" }]"#;
+    let last_failure = |sets: &[&str]| {
+        run(&load(scenario, "", sets)).failed_requests.iter().map(|it| it.last).max().expect("a failure").as_secs_f64()
+    };
+    // The spike leaves a backlog of 800 requests, which shrinks by 10 a second.
+    assert!((115.0..145.0).contains(&last_failure(&[])), "{}", last_failure(&[]));
+    assert!(last_failure(&["deployments.web.drops_abandoned=true"]) < 55.0);
+}
+
+#[test]
+fn a_pod_that_fails_its_health_check_leaves_an_nlb_before_its_deregistration() {
+    let scenario = r#"duration = "6m"
+deployments = [{ name = "web", replicas = 2, pre_stop = "75s", termination_grace = "90s" }]
+load_balancers = [{ name = "web", type = "nlb", check_protocol = "HTTP", check_interval = "5s", unhealthy_threshold = 2 }]
+traffic = [{ name = "web", rate = "10/s", connections = "per-request" }]
+changes = [{ kind = "deployment.scale", deployment = "web", replicas = 1, at = "1m" }]"#;
+    let failed = |sets: &[&str]| metric(&run(&load(scenario, "", sets)), "traffic.failed");
+    let fails = "deployments.web.fails_health_check=pre-stop";
+    assert!(failed(&[]) > 50.0);
+    assert_eq!(failed(&[fails]), 0.0);
+    assert!(failed(&[fails, "load_balancers.web.check_protocol=TCP"]) > 50.0);
+}
+
+#[test]
+fn a_tail_objective_warns_of_a_constant_or_default_service_time() {
+    let model = |objective: &str, sets: &[&str]| {
+        load(&format!("{}\nobjectives = {{ \"{objective}\" = \"<= 1s\" }}", shop(BOTH)), "", sets)
+    };
+    let spread = "deployments.stock.service_time=lognormal(median 200ms, p95 400ms)";
+    assert!(warns(
+        &model("traffic.latency.p99", &[]),
+        "a constant service time, which has no tail, in cart and 1 more"
+    ));
+    assert!(warns(
+        &model("call.web-cart.latency.p95", &["deployments.cart.service_time=null"]),
+        "default service time"
+    ));
+    assert!(!warns(&model("service.stock.latency.p99", &[spread]), "service time"));
+    assert!(!warns(&model("traffic.latency.p50", &[]), "service time"));
+}
+
+#[test]
+fn invalid_call_graphs_are_refused_and_an_unknown_class_is_a_warning() {
+    for (sets, expected) in [
+        (["calls.0.weight=2", "calls.0.stage=1"], "without one_of"),
+        (["calls.0.balancing=random", "calls.0.connections=pooled"], "needs connections"),
+        (["calls.0.dns_ttl=1s", "calls.0.stage=1"], "without client-side balancing"),
+        (["calls.0.classes=[]", "calls.0.stage=1"], "is empty"),
+        (["deployments.web.fails_health_check=sigterm", "calls.0.stage=1"], "needs on_sigterm"),
+        ([r#"deployments.cart.classes=[{name = "order", cpu_per_request = "1s"}]"#, "calls.0.stage=1"], "more than"),
+    ] {
+        let error = try_load(&shop(BOTH), "", &sets).expect_err(expected);
+        assert!(error.contains(expected), "{error}");
+    }
+    assert!(warns(&load(&shop(BOTH), "", &[r#"calls.0.classes=["orders"]"#]), "did you mean order"));
+}
