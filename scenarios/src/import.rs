@@ -30,7 +30,7 @@ use sim_eks::plan::{Note, NoteKind};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 pub(crate) use table::Table;
-pub use workloads::trim_istio_config;
+pub use workloads::{AddressFinder, trim_istio_config};
 
 /// The most invalid values that are listed. A dump repeats a mistake in every pod.
 const ERRORS_MAX: usize = 100;

@@ -20,7 +20,7 @@ mod written;
 mod yaml;
 
 pub use explain::explain;
-pub use import::{Filenames, Imported, import, import_into, trim_istio_config, trim_object};
+pub use import::{AddressFinder, Filenames, Imported, import, import_into, trim_istio_config, trim_object};
 pub use library::{
     ARCHITECTURES, Architecture, BuiltIn, SUITE, applications, change_of, fitted, is_application, library, suite,
 };

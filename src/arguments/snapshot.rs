@@ -30,6 +30,10 @@ pub struct Snapshot {
     #[arg(long, value_name = "NAME")]
     pub profile: Option<String>,
 
+    /// Also search all ConfigMaps for the addresses that pods call; nothing else of them is kept
+    #[arg(long)]
+    pub config_maps: bool,
+
     /// Seconds to wait for each call
     #[arg(long, value_name = "SECONDS", default_value_t = 120, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub timeout: u64,

@@ -106,6 +106,39 @@ fn snapshot_of_a_full_dump_gives_its_scenario() {
 }
 
 #[test]
+fn only_addresses_remain_of_arguments_and_config_maps() {
+    let object = |kind: &str, name: &str, rest: (&str, Value)| {
+        let version = if kind == "Deployment" { "apps/v1" } else { "v1" };
+        json!({"apiVersion": version, "kind": kind, "metadata": {"name": name, "namespace": "shop"}, rest.0: rest.1})
+    };
+    let workload = |name: &str, container: Value| {
+        let template = json!({"metadata": {"labels": {"app": name}}, "spec": {"containers": [container]}});
+        let service = object("Service", name, ("spec", json!({"selector": {"app": name}, "clusterIP": "None"})));
+        [object("Deployment", name, ("spec", json!({"template": template}))), service]
+    };
+    let web = json!({
+        "image": "web",
+        "args": ["--token=PLANTED", "--cart=dns:///cart:7070", "--other=https://planted.example"],
+        "envFrom": [{"configMapRef": {"name": "web"}}],
+    });
+    let data = json!({"KEY": "PLANTED", "DB": "postgres://planted:PLANTED@db:5432/planted"});
+    let items =
+        [workload("web", web), workload("cart", json!({"image": "cart"})), workload("db", json!({"image": "db"}))];
+    let items = [items.concat(), vec![object("ConfigMap", "web", ("data", data))]].concat();
+    let fakes = Fakes::with_objects(&json!({"items": items}));
+
+    assert_eq!(fakes.run("snapshot -o out").0, 0);
+    let (_, scenario, notes) = fakes.run("import -f out");
+    assert!(scenario.contains("round-robin") && !scenario.contains("web-db"), "{scenario}");
+    assert!((scenario + &notes).contains("a ConfigMap that is not in the files"));
+
+    assert_eq!(fakes.run("snapshot -o out --config-maps").0, 0);
+    assert!(fakes.scenario("out").contains("web-db"));
+    assert_eq!(fakes.scenario("out"), fakes.scenario("raw"));
+    assert!(fakes.files().values().all(|text| !text.to_lowercase().contains(PLANTED)));
+}
+
+#[test]
 fn planted_secrets_reach_neither_files_nor_messages() {
     let fakes = Fakes::new();
     fakes.0.write("replies/jobs.error", "exec plugin failed with the token PLANTED");

@@ -3,6 +3,7 @@
 //! Objects come one by one, and of each only what a scenario needs is kept. Which of them belong together is known at the end:
 //! pods and their owners, workloads and their autoscalers, budgets and volumes.
 
+mod addresses;
 mod affinity;
 mod autoscaling;
 mod bare;
@@ -42,6 +43,8 @@ use super::Told;
 use super::fields::Class;
 use super::table::Table;
 use crate::yaml::Node;
+use addresses::AddressBook;
+pub use addresses::AddressFinder;
 use autoscaling::Scalers;
 use bare::BarePods;
 use budgets::Budgets;
@@ -69,6 +72,7 @@ pub(crate) struct Workloads {
     templates: Templates,
     runs: Runs,
     traffic: traffic::Traffic,
+    address_book: AddressBook,
 }
 
 /// Whose kinds are meant: a custom resource may have one of the same name. The core group has no name.
@@ -91,6 +95,9 @@ const GROUPS: [(&str, &[&str]); 16] = [
     ("CapacityBuffer", &["autoscaling.x-k8s.io"]),
 ];
 
+/// Kinds that say where the addresses in a pod's configuration lead.
+const ADDRESSES: [(&str, &[&str]); 2] = [("ConfigMap", &[""]), ("Service", &[""])];
+
 /// DaemonSets that every cluster of a scenario has.
 const BUILT_IN: [&str; 2] = ["aws-node", "kube-proxy"];
 
@@ -101,6 +108,9 @@ impl Workloads {
         let kind = object.text("kind").unwrap_or_default();
         if self.templates.take(kind, object, told) {
             return true;
+        }
+        if is_of(&ADDRESSES, kind, object) {
+            self.address_book.note(kind, object);
         }
         if self.traffic.take(kind, object, told) {
             return true;
@@ -198,6 +208,7 @@ impl Workloads {
         for (key, workload) in &mut self.owners.workloads {
             self.priorities.apply(&mut workload.pod);
             self.traffic.give_credentials(key, workload);
+            serving::resolve_addresses(key, &mut workload.pod, &self.address_book);
         }
         self.scalers.apply(&mut self.owners, told);
         let budgets = self.budgets.finish(&mut self.owners, told);

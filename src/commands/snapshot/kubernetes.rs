@@ -7,8 +7,8 @@ use super::tool::{Call, Problem};
 use crate::arguments::Snapshot;
 use crate::exit::Failure;
 
-/// The built-in types that the importer reads or warns of. Services come first, because an environment variable is kept
-/// only if it names one. Secrets are never requested.
+/// The built-in types that the importer reads or warns of. Services come first, because an address in a pod's
+/// configuration is kept only if it names one. Secrets are never requested.
 const BUILT_IN: [&str; 25] = [
     "services",
     "nodes",
@@ -105,11 +105,19 @@ fn get_config_map(arguments: &Snapshot, namespace: &str, name: &str) -> Call {
 
 pub fn calls(arguments: &Snapshot) -> impl Iterator<Item = Call> {
     let of_proxies = get_config_map(arguments, "PROXY_NAMESPACE", "PROXY_CONFIG_MAP");
-    resources().map(|resource| get(arguments, resource)).chain([of_proxies])
+    let config_maps = arguments.config_maps.then(|| get(arguments, "configmaps"));
+    config_maps.into_iter().chain(resources().map(|resource| get(arguments, resource))).chain([of_proxies])
 }
 
 pub fn collect(arguments: &Snapshot, collector: &mut Collector) -> Result<(), Failure> {
     let mut redactor = Redactor::default();
+    if arguments.config_maps {
+        let call = get(arguments, "configmaps");
+        let result = call.stream(collector.timeout, &mut |object| redactor.note_config_map(&object));
+        if let Err(problem) = result.and_then(|rest| rest.get("items").map(drop).ok_or(Problem::NotJson)) {
+            collector.failed("configmaps", &call, problem);
+        }
+    }
     for (index, resource) in resources().enumerate() {
         let call = get(arguments, resource);
         let mut list = collector.folder.list(&file_name(resource))?;

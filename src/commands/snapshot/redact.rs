@@ -8,6 +8,7 @@ mod container;
 mod entry;
 
 pub use entry::reduced_config_map;
+use scenarios::AddressFinder;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
@@ -34,8 +35,8 @@ const TAGS: [&str; 5] =
 /// Reduces the objects of one cluster.
 #[derive(Debug, Default)]
 pub struct Redactor {
-    /// The namespace and name of each Service so far.
-    services: BTreeSet<(String, String)>,
+    /// Knows the Services and ConfigMaps so far.
+    finder: AddressFinder,
     entries: entry::Entries,
 }
 
@@ -43,7 +44,7 @@ pub struct Redactor {
 struct Owner<'r> {
     name: String,
     namespace: String,
-    services: &'r BTreeSet<(String, String)>,
+    finder: &'r AddressFinder,
 }
 
 impl Redactor {
@@ -51,18 +52,21 @@ impl Redactor {
     pub fn reduce(&mut self, object: &mut Value) {
         let text = |key: &str, default: &str| object["metadata"][key].as_str().unwrap_or(default).to_owned();
         let (name, namespace) = (text("name", ""), text("namespace", "default"));
-        if object["kind"] == "Service" {
-            self.services.insert((namespace.clone(), name.clone()));
-        }
+        self.finder.note(object);
         if object["kind"] == "Ingress" {
             self.entries.alias_locations(object);
         }
-        redact(object, &Owner { name, namespace, services: &self.services });
+        redact(object, &Owner { name, namespace, finder: &self.finder });
         scenarios::trim_object(object);
         // Old ReplicaSets may name ConfigMaps that are no longer in use.
         if object["kind"] != "ReplicaSet" {
             self.entries.find_config_map(object);
         }
+    }
+
+    /// Remembers a ConfigMap, to search it for the addresses of the pods that use it. Nothing else of it is kept.
+    pub fn note_config_map(&mut self, config_map: &Value) {
+        self.finder.note(config_map);
     }
 
     /// The namespace and name of each ConfigMap that configures ingress-nginx or Istio, as far as the objects have shown.
@@ -72,10 +76,15 @@ impl Redactor {
 }
 
 fn redact(value: &mut Value, owner: &Owner<'_>) {
+    let is_pod_spec = value["containers"].is_array();
+    let addresses = if is_pod_spec { owner.finder.addresses(&owner.namespace, value) } else { Vec::new() };
     match value {
         Value::Array(items) => items.iter_mut().for_each(|item| redact(item, owner)),
         Value::Object(fields) => fields.retain(|key, value| redact_field(key, value, owner)),
         _ => {}
+    }
+    if let Some(containers) = value.get_mut("containers") {
+        container::add_addresses(containers, addresses, owner);
     }
 }
 

@@ -33,7 +33,7 @@ fn only_read_fields() -> Scope {
     Scope { fields: None, inherited: Class::Ignore, is_root: false }
 }
 
-fn node_of(json: &Json) -> Node {
+pub(crate) fn node_of(json: &Json) -> Node {
     let value = match json {
         Json::String(text) => Value::Scalar { text: text.clone(), plain: false },
         Json::Array(items) => Value::List(items.iter().map(node_of).collect()),

@@ -1,9 +1,11 @@
 //! The addresses that workloads are configured with, and the Services behind them.
 
 mod configuration;
+mod finder;
 mod scan;
 
 pub(super) use configuration::Configuration;
+pub use finder::AddressFinder;
 
 use super::part::Part;
 use crate::scenario::tree::Line;
@@ -52,14 +54,14 @@ struct Service {
 }
 
 impl AddressBook {
-    /// Notes a ConfigMap or a Service of the core API group, which others may read too. Returns whether it is one.
-    pub fn note(&mut self, kind: &str, object: Part<'_>) -> bool {
+    /// Notes a ConfigMap or a Service of the core API group, which others may read too.
+    pub fn note(&mut self, kind: &str, object: Part<'_>) {
         let text = |path: &str| object.at(path)?.node.text();
-        let Some(name) = text("metadata.name").map(str::to_owned) else { return false };
+        let Some(name) = text("metadata.name").map(str::to_owned) else { return };
         let namespace = text("metadata.namespace").filter(|name| !name.is_empty()).unwrap_or("default").to_owned();
         if kind == "ConfigMap" {
             self.config_maps.entry(namespace).or_default().insert(name, configuration::data(object));
-            return true;
+            return;
         }
         let mut ports = object.items("spec.ports").filter_map(|port| port.get("port")?.node.text()?.parse().ok());
         let service = Service {
@@ -68,7 +70,6 @@ impl AddressBook {
             is_data_store: ports.any(|port| DATA_PORTS.contains(&port)),
         };
         self.services.insert((namespace, name), service);
-        true
     }
 
     /// The addresses of a pod, each once, in the order of their hosts.

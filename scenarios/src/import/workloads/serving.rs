@@ -13,8 +13,6 @@ pub(super) struct Links {
     pub configuration: Configuration,
     /// The hosts that its configuration names, once all files are read.
     pub addresses: Vec<Address>,
-    /// The name by which calls refer to its workload, once all names are known; `None` for a Job or a DaemonSet.
-    pub caller: Option<String>,
     pub service_account: String,
     /// Whether it has a readiness gate of the AWS Load Balancer Controller.
     pub has_gate: bool,
@@ -34,7 +32,6 @@ pub(super) fn serving(spec: Part<'_>, table: &mut Table) -> Links {
     Links {
         configuration: Configuration::read(spec),
         addresses: Vec::new(),
-        caller: None,
         service_account: spec.text("serviceAccountName").unwrap_or("default").to_owned(),
         has_gate: gates.any(|gate| gate.starts_with("target-health.")),
     }

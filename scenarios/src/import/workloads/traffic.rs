@@ -1,4 +1,4 @@
-//! Services and webhooks, the workloads behind them, the entries in front of them, and the calls that the environments of pods suggest.
+//! Services and webhooks, the workloads behind them, the entries in front of them, and the calls that the configuration of pods suggests.
 
 mod calls;
 mod config_maps;
@@ -122,7 +122,8 @@ impl Traffic {
         let services = served.iter().filter_map(|(name, homes)| self.services[*name].table(name, homes)).collect();
         let cluster = entry::Cluster { traffic: self, served: &served, workloads, homes: all };
         let mut tables = self.entries.tables(&cluster, told);
-        tables.lists.extend([("services", services), ("calls", calls::tables(self, &served, workloads, told))]);
+        let calls = calls::tables(self, &served, (workloads, all), &tables.proxies, told);
+        tables.lists.extend([("services", services), ("calls", calls)]);
         for (list, tables) in &mut tables.lists {
             for table in tables.drain(tables.len().min(TABLES_MAX)..) {
                 told.leave_out_as(Class::Traffic, format!("{list} beyond the first {TABLES_MAX}"), table.line());

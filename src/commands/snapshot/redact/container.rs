@@ -1,7 +1,7 @@
 //! What a snapshot keeps of a container's environment, command line, hooks and probes.
 
 use super::entry::{self, Controller};
-use super::{Owner, REDACTED, VPC_CNI, is_plain, retain};
+use super::{Owner, REDACTED, VPC_CNI, is_plain, objects, retain};
 use serde_json::{Map, Value, json};
 
 /// Variables of which only the name matters: EKS injects them into pods with AWS credentials.
@@ -53,10 +53,11 @@ pub fn redact(container: &mut Map<String, Value>, owner: &Owner<'_>) {
     let is_autoscaler = matches!(program, Program::ClusterAutoscaler | Program::Karpenter);
     container.retain(|key, value| {
         match key.as_str() {
-            "env" => retain(value, |variable| redact_variable(variable, program, owner)),
+            "env" => retain(value, |variable| redact_variable(variable, program)),
             "command" | "args" if is_autoscaler => *value = flags(value).into(),
             "command" | "args" if matches!(program, Program::Entry(_)) => *value = entry_flags(value).into(),
-            "command" | "args" | "envFrom" => return false,
+            "command" | "args" => return false,
+            "envFrom" => retain(value, |source| redact_source(source, owner)),
             "lifecycle" => value.as_object_mut().into_iter().flat_map(Map::values_mut).for_each(redact_handler),
             "livenessProbe" | "readinessProbe" | "startupProbe" => redact_handler(value),
             _ => {}
@@ -66,7 +67,7 @@ pub fn redact(container: &mut Map<String, Value>, owner: &Owner<'_>) {
 }
 
 /// Redacts an environment variable. Returns whether to keep it.
-fn redact_variable(variable: &mut Value, program: Program, owner: &Owner<'_>) -> bool {
+fn redact_variable(variable: &mut Value, program: Program) -> bool {
     let (name, value) = (variable["name"].as_str().unwrap_or_default(), variable["value"].as_str());
     let is_reference = variable.get("valueFrom").is_some();
     let value = match program {
@@ -77,27 +78,29 @@ fn redact_variable(variable: &mut Value, program: Program, owner: &Owner<'_>) ->
         Program::VpcCni if VPC_CNI.contains(&name) => value.map(str::to_owned),
         Program::Entry(Controller::Istiod) if name == "ENABLE_NATIVE_SIDECARS" => value.map(str::to_owned),
         _ if INJECTED.contains(&name) => None,
-        _ => match value.and_then(|value| service_address(name, value, owner)) {
-            Some(address) => Some(address),
-            None => return false,
-        },
+        _ => return false,
     };
     *variable = value.map_or_else(|| json!({"name": name}), |value| json!({"name": name, "value": value}));
     true
 }
 
-/// The Service that a value such as `postgres://user:password@db.shop:5432/orders` points to, as `tcp://db.shop`. The
-/// importer takes such variables for calls between workloads. The result consists of the Service's own name only.
-fn service_address(name: &str, value: &str, owner: &Owner<'_>) -> Option<String> {
-    let is_address =
-        value.contains(':') || ["HOST", "ADDR", "ADDRESS", "ENDPOINT"].iter().any(|end| name.ends_with(end));
-    let rest = value.split_once("://").map_or(value, |(_, rest)| rest.trim_start_matches('/'));
-    let host = rest.split('/').next()?.rsplit('@').next()?.split(':').next()?;
-    let mut labels = host.split('.');
-    let (service, namespace) = (labels.next()?, labels.next().unwrap_or(&owner.namespace));
-    let exists = owner.services.contains(&(namespace.to_owned(), service.to_owned()));
-    (is_address && exists && labels.next().is_none_or(|label| label == "svc"))
-        .then(|| format!("tcp://{service}.{namespace}"))
+/// Keeps of `envFrom` the names of the ConfigMaps that were not searched for addresses, so that runs can warn of them.
+fn redact_source(source: &mut Value, owner: &Owner<'_>) -> bool {
+    let name = source["configMapRef"]["name"].as_str().map(str::to_owned);
+    let Some(name) = name.filter(|name| !owner.finder.has_config_map(&owner.namespace, name)) else { return false };
+    *source = json!({"configMapRef": {"name": name}});
+    true
+}
+
+/// Gives the first of a pod's redacted containers one variable for each address that its configuration had. The importer
+/// guesses calls from them. The variables of the programs that it knows are settings, and stay as they are.
+pub fn add_addresses(containers: &mut Value, addresses: Vec<String>, owner: &Owner<'_>) {
+    let first = objects(containers).find(|container| Program::of(container, owner) == Program::Other);
+    let Some(container) = first.filter(|_| !addresses.is_empty()) else { return };
+    let mut variables = container.get("env").and_then(Value::as_array).cloned().unwrap_or_default();
+    let variable = |(number, url): (u32, String)| json!({"name": format!("ADDRESS_{number}"), "value": url});
+    variables.extend((1..).zip(addresses).map(variable));
+    container.insert("env".to_owned(), variables.into());
 }
 
 /// The words of a list, split where a shell would split a script.

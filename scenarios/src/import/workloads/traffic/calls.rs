@@ -3,6 +3,7 @@
 //! Which of these guesses a request makes depends on where it enters, and is decided in `scenario/traffic/calls/guesses.rs`.
 
 use super::super::addresses::Address;
+use super::super::writing::Neighbourhood;
 use super::{Class, Key, Name, Remarks, Served, TABLES_MAX, Table, Told, Traffic, Workload, reference, unique};
 use std::collections::BTreeSet;
 
@@ -22,15 +23,17 @@ impl Backend<'_> {
     }
 }
 
-/// The guessed calls, in the order of the names of their callers and Services.
+/// The guessed calls, in the order of the names of their callers and Services. A proxy has its routes instead.
 pub(super) fn tables(
     traffic: &Traffic,
     served: &Served<'_>,
-    workloads: &[(Key, Workload)],
+    (workloads, all): (&[(Key, Workload)], &Neighbourhood),
+    proxies: &BTreeSet<usize>,
     told: &mut Told,
 ) -> Vec<Table> {
     let callers = workloads.iter().enumerate().filter_map(|(index, (_, workload))| {
-        Some((workload.pod.links.caller.as_deref()?, backends(index, workload, traffic, served)))
+        let home = all.home(index).filter(|_| !proxies.contains(&index))?;
+        Some((home.name.as_str(), backends(index, workload, traffic, served)))
     });
     let mut callers: Vec<(&str, Vec<Backend<'_>>)> = callers.filter(|(_, backends)| !backends.is_empty()).collect();
     callers.sort_by_key(|(name, _)| *name);

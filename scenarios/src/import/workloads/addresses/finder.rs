@@ -1,0 +1,43 @@
+//! The address scan for `ekssim snapshot`, which must not keep the texts that it searches.
+
+use super::super::part::Part;
+use super::{Address, AddressBook, Configuration};
+use crate::import::fields::node_of;
+use serde_json::Value as Json;
+
+/// The domains of the endpoints of RDS, Aurora and ElastiCache.
+const AWS_DOMAINS: [&str; 2] = [".rds.amazonaws.com", ".cache.amazonaws.com"];
+
+/// Finds the addresses that an import would find in a pod's configuration.
+#[derive(Debug, Default)]
+pub struct AddressFinder(AddressBook);
+
+impl AddressFinder {
+    /// Remembers a Service or a ConfigMap, and ignores any other object.
+    pub fn note(&mut self, object: &Json) {
+        if let Some(kind @ ("Service" | "ConfigMap")) = object["kind"].as_str() {
+            self.0.note(kind, Part::new(1, &node_of(object)));
+        }
+    }
+
+    /// The addresses in a pod's spec that name a known Service, or an endpoint of RDS or ElastiCache. Each is a URL with
+    /// nothing but that name, such as `tcp://db.shop`, and means the same to an import as the original.
+    pub fn addresses(&self, namespace: &str, pod_spec: &Json) -> Vec<String> {
+        let configuration = Configuration::read(Part::new(1, &node_of(pod_spec)));
+        self.0.addresses(namespace, &configuration).iter().filter_map(url).collect()
+    }
+
+    /// Whether a ConfigMap has been noted.
+    pub fn has_config_map(&self, namespace: &str, name: &str) -> bool {
+        self.0.config_maps_of(namespace).contains_key(name)
+    }
+}
+
+fn url(address: &Address) -> Option<String> {
+    let scheme = if address.is_dns_target { "dns:///" } else { "tcp://" };
+    if let Some((namespace, name)) = &address.service {
+        return Some(format!("{scheme}{name}.{namespace}"));
+    }
+    let host = address.host.strip_suffix(".cn").unwrap_or(&address.host);
+    AWS_DOMAINS.iter().any(|domain| host.ends_with(domain)).then(|| format!("{scheme}{}", address.host))
+}
