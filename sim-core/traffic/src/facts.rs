@@ -176,11 +176,11 @@ pub struct Failure {
 pub enum Symptom {
     /// 500 from the pod: its own error, or a call of its that failed.
     Http500,
-    /// 502 from the load balancer: the target refused or reset the connection.
+    /// 502 from a load balancer or a proxy: the target refused or reset the connection.
     Http502,
-    /// 503: the load balancer has no target or no capacity, or the pod's queue is full.
+    /// 503: a load balancer or a proxy has no target or no capacity, the pod's queue is full, or Envoy cannot reach it.
     Http503,
-    /// 504 from the load balancer: the target did not connect or answer in time.
+    /// 504 from a load balancer or a proxy: the target did not connect or answer in time.
     Http504,
     /// The connection was refused.
     Refused,
@@ -218,7 +218,7 @@ pub enum Cause {
     BalancerOverloaded,
     /// The load balancer had no target to send it to.
     NoTarget,
-    /// kube-proxy had no endpoint to send it to.
+    /// kube-proxy, or a caller with its own list, had no endpoint to send it to.
     NoEndpoint,
     /// The load balancer cut the connection of a deregistered or unhealthy target.
     ConnectionCut,

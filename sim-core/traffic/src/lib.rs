@@ -17,7 +17,7 @@
 //!
 //! - A request reaches its pod at the instant it is sent; the time on the network is added to the answer. TLS
 //!   handshakes and bandwidth take no time.
-//! - Clients retry every kind of failure, do not cancel work that has timed out, and try one address for each try.
+//! - Clients other than proxies retry every kind of failure, do not cancel work that has timed out, and try one address for each try.
 //! - TCP has no fast retransmit and no congestion control, and the requests on one HTTP/2 connection retransmit
 //!   separately. A pod's own packet loss does not affect its DNS queries.
 //! - A pause does not lengthen work in flight, which ends at its own time or when the process resumes. A pod on a node
@@ -25,7 +25,8 @@
 //! - Load balancers have no passive health checks, anomaly mitigation, sticky sessions or surge queue.
 //! - A request's end is fixed when it gets a worker: a later change of its pod's CPU share or limit does not move it.
 //! - Proxies have no circuit breakers, slow start, consistent hashing, or ejection by success rate. The workers of one
-//!   proxy pod share their turn in round robin. gRPC reconnects to a pod without a back-off.
+//!   proxy pod share their turn in round robin, and the time-out of a try includes connecting. gRPC reconnects to a pod
+//!   without a back-off.
 
 mod balancing;
 mod call_options;

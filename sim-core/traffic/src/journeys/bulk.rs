@@ -58,14 +58,7 @@ impl Traffic {
         }
         // Drawn first, so that the processor works on it while it waits for the connections.
         let work = sender.handler.draw_work(request.source, [Impairment::NONE; 2], &mut self.run.draw(WORK, key, 0));
-        let way = match IS_UPSTREAM {
-            true => self.take_upstream_way(now, key, &mut request),
-            false => {
-                let deadline = now + sender.timeout.0;
-                self.take_clear_way::<IS_CALL>(now, key, request).map(|way| (way, deadline))
-            }
-        };
-        let Some((way, deadline)) = way else {
+        let Some((way, deadline)) = self.take_way::<IS_CALL, IS_UPSTREAM>(now, key, &mut request) else {
             return self.go_on_at_client(now, key, request);
         };
         let (sender, server) = (&mut self.senders[flow], &mut self.servers[way.route.server.index()]);
@@ -120,6 +113,21 @@ impl Traffic {
             self.blame_service(request.parent, service, Cause::Queueing, job.expected_wait);
         }
         Some(due)
+    }
+
+    /// A clear way for a try, and its deadline.
+    #[inline(always)]
+    fn take_way<const IS_CALL: bool, const IS_UPSTREAM: bool>(
+        &mut self,
+        now: SimTime,
+        key: u64,
+        request: &mut Request,
+    ) -> Option<(ClearWay, SimTime)> {
+        if IS_UPSTREAM {
+            return self.take_upstream_way(now, key, request);
+        }
+        let deadline = now + self.senders[request.flow.index()].timeout.0;
+        self.take_clear_way::<IS_CALL>(now, key, *request).map(|way| (way, deadline))
     }
 
     /// Makes a try's next call, and if that is its last one and is settled at once, books the try's answer too.

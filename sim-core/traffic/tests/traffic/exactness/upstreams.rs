@@ -83,7 +83,8 @@ proptest! {
         }
         if is_open_loop {
             (0..2).for_each(|source| bulk.change(now, Change::Rate(SourceId(source), 0.0)));
-            prop_assert_eq!(bulk.at(at(100)).in_flight(), 0, "a request never ended");
+            // One worker that waits for many retries can take hours to empty its queue.
+            prop_assert!((5..16).any(|power| bulk.at(at(1 << power)).in_flight() == 0), "a request never ended");
         }
     }
 }
