@@ -1,5 +1,6 @@
 //! The answer of a run in a few sentences: the verdict, its reasons, and what would help. Every format begins with them.
 
+mod dependencies;
 mod effects;
 mod fix;
 mod zones;
@@ -22,9 +23,10 @@ impl Report {
     /// | none | the verdict and the figure that decides it; without objectives, the effects |
     /// | `unhealthy` | pods that could not run even before the first fault, unless `why` says so |
     /// | `Warning` | something about the input that could change the verdict |
-    /// | `but` | the verdict is worse if the fault strikes another zone |
+    /// | `but` | the verdict is worse if the fault strikes another zone, or no objective covers a dependency that fails |
     /// | `why` | the reason for the verdict, and the margin of an objective that is met |
     /// | `also missed` | a further missed objective with its reason |
+    /// | `dependency` | the outages of dependencies outside the cluster |
     /// | `fix` | the change that helps most |
     /// | `effects` | what the faults and changes of the run did |
     /// | `outcome` | how updates, lockouts and the like ended in one run |
@@ -37,7 +39,8 @@ impl Report {
         let Some(first) = deciding.first() else {
             let mut sentences = effects::without_objectives(self);
             let after_answer = sentences.len().min(1);
-            sentences.splice(after_answer..after_answer, unhealthy_baseline(self).into_iter().chain(warnings));
+            let added = unhealthy_baseline(self).into_iter().chain(dependencies::sentences(self, None)).chain(warnings);
+            sentences.splice(after_answer..after_answer, added);
             return sentences;
         };
         let some = story::objectives(deciding.len(), verdict.objectives.len());
@@ -47,13 +50,18 @@ impl Report {
         };
         let line = format!("{}: {some}{whose}; {}", first.outcome.word().to_uppercase(), against_threshold(first));
         let mut sentences = vec![Sentence::answer(Some(first.outcome), line)];
-        if reason_for(self, &first.objective).is_none_or(|why| why.topic != Topic::UnhealthyBefore) {
+        let why = reason_for(self, &first.objective);
+        if why.as_ref().is_none_or(|why| why.topic != Topic::UnhealthyBefore) {
             sentences.extend(unhealthy_baseline(self));
         }
-        let (worse, alike): (Vec<_>, Vec<_>) =
+        let further = dependencies::sentences(self, why.as_ref().map(|why| why.cause.as_str()));
+        let (mut worse, outages): (Vec<_>, Vec<_>) = further.into_iter().partition(|it| it.outcome.is_some());
+        let (in_other_zones, alike): (Vec<_>, Vec<_>) =
             zones::sentences(self, &verdict).into_iter().partition(|sentence| sentence.outcome.is_some());
+        worse.extend(in_other_zones);
         let reasons = reasons(self, &deciding);
         sentences.extend(if verdict.missed { [reasons, warnings, worse] } else { [worse, reasons, warnings] }.concat());
+        sentences.extend(outages);
         sentences.extend(fix::sentence(self));
         sentences.extend(effects::sentences(self, &verdict));
         sentences.extend(alike);

@@ -3,6 +3,7 @@
 
 mod chain;
 mod counted;
+pub(crate) mod dependencies;
 mod pods;
 mod requests;
 mod unschedulable;
@@ -78,6 +79,7 @@ impl Reason {
 /// Why a measure of a run is what it is; `None` if the run does not tell.
 pub(crate) fn reason(plan: &Plan, record: &DetailedRecord, measure: &str) -> Option<Reason> {
     crate::traffic::reason(plan, record, measure)
+        .or_else(|| dependencies::reason(plan, record, measure))
         .or_else(|| unschedulable::availability_lost_before(plan, record, measure))
         .or_else(|| pods::reason(plan, record, measure))
         .or_else(|| requests::reason(plan, record, measure))

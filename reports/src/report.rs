@@ -79,6 +79,11 @@ impl Report {
         })
     }
 
+    /// The objects of the plan itself.
+    pub(crate) fn objects(&self) -> &Objects {
+        &self.objects
+    }
+
     /// The plan and those of its variants.
     pub(crate) fn plans(&self) -> Vec<&Plan> {
         std::iter::once(&self.plan).chain(self.plan.variants.iter().map(|variant| &variant.plan)).collect()

@@ -280,6 +280,11 @@ static LIBRARY: &[BuiltIn] = &[
         "One of three zones goes dark under a service that has room for the loss. How many requests fail behind an ALB or an NLB, and for how long?"
     ),
     built_in!(
+        "zone-loss-with-database",
+        "A zone goes down with the database",
+        "The zone with the database's primary goes down. How long do requests fail with a single zone, Multi-AZ or Aurora, and with a client that keeps dead connections?"
+    ),
+    built_in!(
         "node-update-with-traffic",
         "Nodes are replaced under traffic",
         "EKS updates a managed node group while its pods serve requests. Is a disruption budget enough to lose none?"

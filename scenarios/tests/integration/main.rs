@@ -2,6 +2,7 @@
 
 mod clusters;
 mod controllers;
+mod dependencies;
 mod eksctl;
 mod entries;
 mod faults;
