@@ -5,6 +5,7 @@
 //! ```
 
 mod aws;
+mod databases;
 mod folder;
 mod kubernetes;
 mod redact;

@@ -4,6 +4,7 @@ mod aws_network;
 mod check;
 mod command_line;
 mod create;
+mod dependencies;
 mod determinism;
 mod formats;
 mod hostile;

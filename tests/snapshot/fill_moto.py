@@ -1,4 +1,4 @@
-"""Creates an EKS cluster with a single NAT gateway in a local moto server, and writes its description to `raw/`.
+"""Creates an EKS cluster with a single NAT gateway, databases and a cache in a local moto server, and describes them in `raw/`.
 
 real_tools.py runs this with the server's address and dummy credentials in the environment.
 """
@@ -40,11 +40,47 @@ def create_vpc(ec2: Any) -> list[str]:
     return private
 
 
+def create_databases(rds: Any, caches: Any, subnets: list[str]) -> list[Any]:
+    """Creates an RDS instance, an Aurora cluster and a replication group, and returns their descriptions."""
+    rds.create_db_subnet_group(DBSubnetGroupName="private", DBSubnetGroupDescription="PLANTED", SubnetIds=subnets)
+    login = {"MasterUsername": "PLANTED", "MasterUserPassword": "PLANTED-password"}
+    common = {"DBSubnetGroupName": "private", "DBInstanceClass": "db.r6g.large"}
+    rds.create_db_instance(
+        DBInstanceIdentifier="ledger", Engine="postgres", AvailabilityZone=REGION + "a", **login, **common
+    )
+    aurora = {"DBClusterIdentifier": "catalog", "Engine": "aurora-postgresql"}
+    rds.create_db_cluster(DBSubnetGroupName="private", **aurora, **login)
+    for zone in "ab":
+        rds.create_db_instance(
+            DBInstanceIdentifier=f"catalog-{zone}", AvailabilityZone=REGION + zone, **aurora, **common
+        )
+    caches.create_cache_subnet_group(
+        CacheSubnetGroupName="private", CacheSubnetGroupDescription="PLANTED", SubnetIds=subnets
+    )
+    caches.create_replication_group(
+        ReplicationGroupId="sessions",
+        ReplicationGroupDescription="PLANTED",
+        Engine="redis",
+        CacheSubnetGroupName="private",
+        AutomaticFailoverEnabled=True,
+        NumCacheClusters=2,
+        PreferredCacheClusterAZs=[REGION + "b", REGION + "a"],
+    )
+    return [
+        rds.describe_db_instances(),
+        rds.describe_db_clusters(),
+        caches.describe_replication_groups(),
+        caches.describe_cache_clusters(ShowCacheNodeInfo=True),
+        caches.describe_cache_subnet_groups(),
+    ]
+
+
 def main() -> None:
     endpoint = os.environ.get("AWS_ENDPOINT_URL", "")
     if not endpoint.startswith("http://127.0.0.1:"):
         raise SystemExit("AWS_ENDPOINT_URL must be a moto server on 127.0.0.1")
-    ec2, eks = (boto3.client(service, region_name=REGION, endpoint_url=endpoint) for service in ("ec2", "eks"))
+    services = ("ec2", "eks", "rds", "elasticache")
+    ec2, eks, rds, caches = (boto3.client(service, region_name=REGION, endpoint_url=endpoint) for service in services)
     subnets = create_vpc(ec2)
     config = {"subnetIds": subnets, "endpointPublicAccess": True, "endpointPrivateAccess": False}
     eks.create_cluster(name="shop", version="1.34", roleArn=ROLE, resourcesVpcConfig=config, tags={"token": "PLANTED"})
@@ -54,6 +90,7 @@ def main() -> None:
     outputs = [eks.describe_cluster(name="shop"), eks.describe_nodegroup(**group)]
     for resources in ("vpcs", "subnets", "route_tables", "nat_gateways", "vpc_endpoints", "security_groups"):
         outputs.append(getattr(ec2, f"describe_{resources}")())
+    outputs.extend(create_databases(rds, caches, subnets))
     Path("raw").mkdir()
     Path("raw/aws.json").write_text(json.dumps(outputs, default=str))
 

@@ -171,8 +171,8 @@ def check(sandbox: Sandbox, ekssim: str) -> None:
     print(done.stderr + done.stdout, end="")
     index = json.loads((sandbox.work / "out/snapshot.json").read_text())
     expect({"what": "runtimeclasses", "reason": "permission denied"} in index["missing"], index)
-    # moto does not implement add-ons.
-    expect({missing["what"] for missing in index["missing"]} <= {"runtimeclasses", "add-ons"}, index)
+    # moto does not implement add-ons and serverless caches.
+    expect({missing["what"] for missing in index["missing"]} <= {"runtimeclasses", "add-ons", "serverless caches"}, index)
     expect("nodepools" in index["notInstalled"] and "k8s-scaledobjects.json" in index["files"], index)
 
     texts = {path.name: path.read_text() for path in (sandbox.work / "out").iterdir()}
@@ -190,8 +190,11 @@ def check(sandbox: Sandbox, ekssim: str) -> None:
     expect(scenario == untrimmed, f"the snapshot gives\n{scenario}\nthe untrimmed output gives\n{untrimmed}")
     expect("runtimeclasses (permission denied)" in notes, notes)
     expect(scenario.count("[[network.nat_gateways]]") == 1 and scenario.count('nat_gateway = "nat-') == 2, scenario)
+    for name, kind in [("ledger", "rds"), ("catalog", "aurora"), ("sessions", "elasticache")]:
+        expect(f'[[dependencies]]\nname = "{name}"\ntype = "{kind}"' in scenario, scenario)
     run = sandbox.run(ekssim, "run", "az-failure", "-f", "out", "--replications", "1", "--threads", "1", check=False)
     expect(run.returncode == 99 and "NAT gateway" in run.stdout, run.stdout + run.stderr)
+    expect("ledger (RDS in a single zone)" in " ".join(run.stdout.split()), run.stdout)
 
 
 def main() -> None:

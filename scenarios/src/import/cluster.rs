@@ -3,10 +3,12 @@
 //! ```text
 //!   aws eks describe-*    --answers--> what EKS is configured with
 //!   aws ec2 describe-*    --network--> the VPC
+//!   aws rds, elasticache  --dependencies--> databases and caches
 //!   Node, NodePool, Pod   --nodes, pools, fargate--> what runs         --finish--> tables
 //! ```
 
 mod answers;
+mod dependencies;
 mod fargate;
 mod finish;
 mod network;
@@ -22,6 +24,8 @@ use super::table::Table;
 use crate::scenario::tree::Line;
 use crate::yaml::Node;
 use answers::Answers;
+use dependencies::Dependencies;
+pub(crate) use dependencies::{Candidates, ExternalHost};
 use fargate::Fargate;
 use network::Network;
 use nodes::Nodes;
@@ -35,6 +39,7 @@ pub(crate) struct Cluster {
     nodes: Nodes,
     pools: Pools,
     fargate: Fargate,
+    dependencies: Dependencies,
 }
 
 impl Cluster {
@@ -43,7 +48,11 @@ impl Cluster {
         let object = Object { file, node: object };
         self.network.observe(object);
         match object.text(&["kind"]) {
-            None => self.network.take_output(object, told) || self.answers.take(object, &mut self.fargate, told),
+            None => {
+                self.dependencies.take_output(object, told)
+                    || self.network.take_output(object, told)
+                    || self.answers.take(object, &mut self.fargate, told)
+            }
             Some("Snapshot") => snapshot::take(object, told),
             Some("DaemonSet") => {
                 self.answers.vpc_cni.take_daemon_set(object, told);
@@ -70,9 +79,10 @@ impl Cluster {
         self.network.take_eksctl(text);
     }
 
-    /// Sets `cluster`, `network`, `autoscaler` and `node_pools` of a scenario, as far as the files tell of them.
-    pub fn finish(self, scenario: &mut Table, told: &mut Told) {
-        finish::finish(self, scenario, told);
+    /// Sets `cluster`, `network`, `autoscaler` and `node_pools` of a scenario, as far as the files tell of them. Returns the
+    /// databases and caches, which the workloads are still to be linked to.
+    pub fn finish(self, scenario: &mut Table, told: &mut Told) -> Candidates {
+        finish::finish(self, scenario, told)
     }
 }
 

@@ -38,6 +38,7 @@ pub(super) fn summary(imported: &Imported) -> String {
         (stateful, "StatefulSet"),
         (listed("daemon_sets").len(), "DaemonSet"),
         (listed("jobs").len(), "Job"),
+        (listed("dependencies").len(), "dependency"),
     ];
     parts.extend(counts.iter().filter(|(count, _)| *count > 0).map(|(count, kind)| counted_kind(*count as u64, kind)));
     let others = imported.objects.iter().filter(|(kind, _)| !IN_TABLES.contains(&kind.as_str()));

@@ -1,9 +1,9 @@
-//! Collects the EKS cluster and its VPC. The AWS CLI follows page tokens by itself.
+//! Collects the EKS cluster, its VPC, and the databases and caches of its region. The AWS CLI follows page tokens by itself.
 
-use super::Collector;
 use super::redact::Redactor;
 use super::target::{Target, eks_host};
 use super::tool::{Call, Problem};
+use super::{Collector, databases};
 use crate::arguments::aws_name;
 use crate::exit::Failure;
 use serde_json::Value;
@@ -67,11 +67,11 @@ fn file_name(what: &str) -> String {
 
 pub fn file_names() -> impl Iterator<Item = String> {
     let all = LISTED.iter().map(|listed| listed.what).chain(OF_VPC.map(|(what, ..)| what));
-    all.chain([CLUSTER]).map(file_name)
+    all.chain(databases::LISTS.map(|(what, ..)| what)).chain([CLUSTER]).map(file_name)
 }
 
 /// The calls for one cluster.
-struct Aws<'t> {
+pub struct Aws<'t> {
     target: &'t Target,
     cluster: &'t str,
 }
@@ -84,6 +84,7 @@ pub fn calls(target: &Target) -> Vec<Call> {
         calls.extend([aws.list(listed), aws.describe(listed, listed.only.unwrap_or("NAME"))]);
     }
     calls.extend(OF_VPC.map(|(_, subcommand, option, _)| aws.of_vpc(subcommand, option, "VPC_ID")));
+    calls.extend(databases::calls(&aws));
     calls
 }
 
@@ -129,11 +130,11 @@ pub fn collect(target: &Target, collector: &mut Collector) -> Result<(), Failure
         Some(vpc) => aws.collect_vpc(&vpc, collector)?,
         None => collector.skip("the network", "the cluster's VPC is not known"),
     }
-    Ok(())
+    databases::collect(&aws, collector)
 }
 
 impl Aws<'_> {
-    fn call(&self, words: &[&str]) -> Call {
+    pub fn call(&self, words: &[&str]) -> Call {
         let call = Call::new("aws", &[words, &["--output", "json"]].concat());
         call.option("--region", self.target.region.as_ref()).option("--profile", self.target.profile.as_ref())
     }
@@ -202,7 +203,7 @@ fn names(list: &Value) -> Vec<String> {
     list.as_array().into_iter().flatten().filter_map(|name| aws_name(name.as_str()?).ok()).collect()
 }
 
-fn write(what: &str, mut outputs: Vec<Value>, count: usize, collector: &mut Collector) -> Result<(), Failure> {
+pub fn write(what: &str, mut outputs: Vec<Value>, count: usize, collector: &mut Collector) -> Result<(), Failure> {
     outputs.iter_mut().for_each(|output| Redactor::default().reduce(output));
     let document = if outputs.len() == 1 { outputs.remove(0) } else { Value::Array(outputs) };
     collector.collected.push(format!("{what} ({count})"));

@@ -11,9 +11,9 @@ use crate::scenario::tree::Line;
 use std::collections::BTreeSet;
 
 /// Sets what is known.
-pub(super) fn finish(cluster: Cluster, scenario: &mut Table, told: &mut Told) {
-    let Cluster { mut answers, mut network, nodes, mut pools, fargate } = cluster;
-    network.select_vpc(&mut answers, told);
+pub(super) fn finish(cluster: Cluster, scenario: &mut Table, told: &mut Told) -> super::Candidates {
+    let Cluster { mut answers, mut network, nodes, mut pools, fargate, dependencies } = cluster;
+    let vpc = network.select_vpc(&mut answers, told);
     let described = answers.cluster.as_ref();
     pools.auto_mode |= nodes.auto_mode || described.is_some_and(|cluster| cluster.auto_mode);
     let is_known =
@@ -37,6 +37,7 @@ pub(super) fn finish(cluster: Cluster, scenario: &mut Table, told: &mut Told) {
     scenario.text_map("parameters", line, of_cluster.chain(answers.vpc_cni.settings()));
     pools.set(scenario);
     scenario.tables("observed_nodes", line, observed);
+    dependencies.finish(vpc, told)
 }
 
 /// Where the cluster is told of first.

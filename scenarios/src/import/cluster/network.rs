@@ -61,9 +61,11 @@ impl Network {
     }
 
     /// Drops everything outside the cluster's VPC, follows the routes, and gives `answers` the subnets that remain.
-    pub fn select_vpc(&mut self, answers: &mut Answers, told: &mut Told) {
+    /// Returns the id of that VPC, if it is known.
+    pub fn select_vpc(&mut self, answers: &mut Answers, told: &mut Told) -> Option<String> {
         let candidates = self.resources.vpc_ids();
-        match self.cluster_vpc(answers, &candidates) {
+        let vpc = self.cluster_vpc(answers, &candidates);
+        match vpc.clone() {
             Some(id) => {
                 if let Some(line) = self.resources.line.filter(|_| !candidates.is_empty() && !candidates.contains(&id))
                 {
@@ -93,6 +95,7 @@ impl Network {
         }
         let private: Vec<Option<bool>> = answers.groups.keys().map(|name| self.is_private(name, answers)).collect();
         answers.groups.values_mut().zip(private).for_each(|(group, is_private)| group.is_private = is_private);
+        vpc
     }
 
     /// The cluster's VPC, by the strongest evidence that points to exactly one.

@@ -61,7 +61,12 @@ fn of_command(line: &str) -> Option<String> {
         return Some(format!("found the message of a command that failed: {shown}"));
     }
     let is_table_of_aws = line.len() > 20 && line.chars().all(|c| matches!(c, '-' | '+' | '|'));
-    if is_table_of_aws || matches!(first, "CLUSTER" | "NODEGROUP" | "SUBNETS") && line.contains('\t') {
+    if is_table_of_aws
+        || matches!(
+            first,
+            "CLUSTER" | "NODEGROUP" | "SUBNETS" | "DBINSTANCES" | "DBCLUSTERS" | "REPLICATIONGROUPS" | "CACHECLUSTERS"
+        ) && line.contains('\t')
+    {
         return Some("found a table of the AWS CLI; add --output json to its command".to_owned());
     }
     if is_variable(line) {
@@ -123,7 +128,7 @@ fn is_json(text: &str) -> bool {
 }
 
 /// Answers of the AWS CLI, by their key.
-const ANSWERS: [&str; 15] = [
+const ANSWERS: [&str; 21] = [
     "cluster",
     "nodegroup",
     "fargateProfile",
@@ -135,6 +140,12 @@ const ANSWERS: [&str; 15] = [
     "VpcEndpoints",
     "SecurityGroups",
     "InternetGateways",
+    "DBInstances",
+    "DBClusters",
+    "ReplicationGroups",
+    "CacheClusters",
+    "ServerlessCaches",
+    "CacheSubnetGroups",
     "clusters",
     "nodegroups",
     "fargateProfileNames",
@@ -142,12 +153,18 @@ const ANSWERS: [&str; 15] = [
 ];
 
 /// What `--query` leaves of an AWS CLI response: a field that identifies the item, and the key that the item was under. The items
-/// of EC2 also hold each other's ids, so the order matters.
-const QUERIED: [(&str, &str); 11] = [
+/// of EC2, RDS and ElastiCache also hold each other's ids, so the order matters.
+const QUERIED: [(&str, &str); 17] = [
     ("nodegroupName", "nodegroup"),
     ("fargateProfileName", "fargateProfile"),
     ("addonName", "addon"),
     ("resourcesVpcConfig", "cluster"),
+    ("DBInstanceIdentifier", "DBInstances"),
+    ("DBClusterIdentifier", "DBClusters"),
+    ("CacheClusterId", "CacheClusters"),
+    ("ReplicationGroupId", "ReplicationGroups"),
+    ("ServerlessCacheName", "ServerlessCaches"),
+    ("CacheSubnetGroupName", "CacheSubnetGroups"),
     ("NatGatewayId", "NatGateways"),
     ("VpcEndpointId", "VpcEndpoints"),
     ("RouteTableId", "RouteTables"),

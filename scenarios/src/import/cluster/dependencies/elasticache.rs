@@ -1,0 +1,146 @@
+//! ElastiCache: replication groups, single clusters and serverless caches. Each shard or Memcached node is a candidate.
+//!
+//! Source: the ElastiCache API reference, data types ReplicationGroup, NodeGroup, CacheCluster and ServerlessCache.
+
+use super::{Candidate, Object, distinct, hosts, is_retired, text, zone};
+use crate::import::{Remark, Told};
+use sim_eks::objects::DependencyKind;
+use std::collections::BTreeMap;
+
+/// The resources by their names.
+#[derive(Debug, Default)]
+pub(super) struct ElastiCache {
+    groups: BTreeMap<String, Vec<Candidate>>,
+    clusters: BTreeMap<String, CacheCluster>,
+    serverless: BTreeMap<String, Candidate>,
+    /// The VPC of each subnet group.
+    subnet_groups: BTreeMap<String, String>,
+}
+
+#[derive(Debug)]
+struct CacheCluster {
+    nodes: Vec<Candidate>,
+    replication_group: Option<String>,
+    subnet_group: Option<String>,
+}
+
+/// ElastiCache allows 500 nodes in a cluster.
+const NODES_MAX: u64 = 500;
+
+impl ElastiCache {
+    pub fn take_replication_group(&mut self, item: Object<'_>) -> Option<()> {
+        let name = text(item, &["ReplicationGroupId"])?;
+        let mut whole = Candidate::new(item.line(), &name, DependencyKind::Elasticache);
+        whole.hosts = hosts(item, &[&["ConfigurationEndpoint", "Address"]]);
+        whole.needs_caller = is_retired(item.text(&["Status"]));
+        let fails_over = item.text(&["AutomaticFailover"]) == Some("enabled");
+        let shards: Vec<Object<'_>> = item.items(&["NodeGroups"]).collect();
+        let mut all = Vec::new();
+        for (number, shard) in (1..).zip(&shards) {
+            let id = text(*shard, &["NodeGroupId"]).unwrap_or_else(|| format!("{number:04}"));
+            let name = if shards.len() > 1 { format!("{name}-{id}") } else { name.clone() };
+            all.extend(read_shard(*shard, Candidate { name, ..whole.clone() }, fails_over));
+        }
+        all.extend(shards.is_empty().then_some(whole));
+        self.groups.insert(name, all);
+        Some(())
+    }
+
+    pub fn take_cache_cluster(&mut self, item: Object<'_>) -> Option<()> {
+        let name = text(item, &["CacheClusterId"])?;
+        let mut whole = Candidate::new(item.line(), &name, DependencyKind::Elasticache);
+        whole.zone = zone(item, "PreferredAvailabilityZone");
+        whole.hosts = hosts(item, &[&["ConfigurationEndpoint", "Address"]]);
+        whole.needs_caller = is_retired(item.text(&["CacheClusterStatus"]));
+        // The nodes are listed only with --show-cache-node-info.
+        let listed: Vec<Object<'_>> = item.items(&["CacheNodes"]).collect();
+        let count = (item.count(&["NumCacheNodes"]).unwrap_or(1).clamp(1, NODES_MAX) as usize).max(listed.len());
+        let node = |index: usize| {
+            let mut node = whole.clone();
+            if count > 1 {
+                node.name = format!("{name}-{:04}", index + 1);
+            }
+            if let Some(&listed) = listed.get(index) {
+                node.zone = zone(listed, "CustomerAvailabilityZone").or(node.zone);
+                node.hosts.extend(hosts(listed, &[&["Endpoint", "Address"]]));
+            }
+            node
+        };
+        let cluster = CacheCluster {
+            nodes: (0..count).map(node).collect(),
+            replication_group: text(item, &["ReplicationGroupId"]),
+            subnet_group: text(item, &["CacheSubnetGroupName"]),
+        };
+        self.clusters.insert(name, cluster);
+        Some(())
+    }
+
+    /// No zone fault reaches a serverless cache, so it matters only to its callers.
+    pub fn take_serverless_cache(&mut self, item: Object<'_>) -> Option<()> {
+        let name = text(item, &["ServerlessCacheName"])?;
+        let hosts = hosts(item, &[&["Endpoint", "Address"], &["ReaderEndpoint", "Address"]]);
+        let cache = Candidate::new(item.line(), &name, DependencyKind::Regional);
+        self.serverless.insert(name, Candidate { hosts, needs_caller: true, ..cache });
+        Some(())
+    }
+
+    pub fn take_subnet_group(&mut self, item: Object<'_>) -> Option<()> {
+        let name = text(item, &["CacheSubnetGroupName"])?;
+        self.subnet_groups.extend(text(item, &["VpcId"]).map(|vpc| (name, vpc)));
+        Some(())
+    }
+
+    pub fn candidates(mut self, told: &mut Told) -> Vec<Candidate> {
+        let (mut all, mut undescribed) = (Vec::new(), BTreeMap::<String, Candidate>::new());
+        for CacheCluster { mut nodes, replication_group, subnet_group } in self.clusters.into_values() {
+            let vpc = subnet_group.and_then(|name| self.subnet_groups.get(&name).cloned());
+            nodes.iter_mut().for_each(|node| node.vpc.clone_from(&vpc));
+            let Some(name) = replication_group else {
+                all.extend(nodes);
+                continue;
+            };
+            if let Some(group) = self.groups.get_mut(&name) {
+                group.iter_mut().for_each(|shard| shard.vpc = vpc.clone().or(shard.vpc.take()));
+                continue;
+            }
+            let whole = Candidate { vpc, ..Candidate::new(nodes[0].line, &name, DependencyKind::Elasticache) };
+            let group = undescribed.entry(name).or_insert(whole);
+            group.zones = distinct(group.zones.iter().cloned().map(Some).chain([nodes[0].zone.clone()]));
+            group.hosts.append(&mut nodes[0].hosts);
+        }
+        if let Some(first) = undescribed.values().next() {
+            let text = format!(
+                "no file describes the replication group {}, so it is taken to have no automatic failover; add the output of aws elasticache describe-replication-groups",
+                first.name
+            );
+            told.warnings.push(Remark { line: first.line, about: "CacheClusters".to_owned(), text });
+        }
+        all.extend(self.groups.into_values().flatten());
+        all.into_iter().chain(undescribed.into_values()).chain(self.serverless.into_values()).collect()
+    }
+}
+
+/// A shard, and its nodes with endpoints of their own. In cluster mode the output does not say which node is the primary.
+fn read_shard(item: Object<'_>, mut shard: Candidate, fails_over: bool) -> Vec<Candidate> {
+    shard.hosts.extend(hosts(item, &[&["PrimaryEndpoint", "Address"], &["ReaderEndpoint", "Address"]]));
+    let (mut nodes, mut zones, mut primary) = (Vec::new(), Vec::new(), None);
+    for member in item.items(&["NodeGroupMembers"]) {
+        if member.text(&["CurrentRole"]) == Some("primary") {
+            primary = Some(zones.len());
+        }
+        let own_zone = zone(member, "PreferredAvailabilityZone");
+        let own_hosts = hosts(member, &[&["ReadEndpoint", "Address"]]);
+        nodes.extend(text(member, &["CacheClusterId"]).map(|name| shard.of_node(&name, own_zone.clone(), own_hosts)));
+        zones.push(own_zone);
+    }
+    shard.zones = distinct(zones.clone());
+    match primary {
+        Some(index) => (shard.zone, shard.standbys) = (zones.remove(index), zones),
+        None => shard.standbys = vec![None; zones.len().saturating_sub(1)],
+    }
+    if !fails_over {
+        shard.standbys.clear();
+    }
+    nodes.push(shard);
+    nodes
+}

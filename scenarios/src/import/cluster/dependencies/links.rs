@@ -1,0 +1,202 @@
+//! Links workloads to databases and caches by the host names in their configuration, and writes the tables.
+
+use super::Candidate;
+use crate::import::table::Table;
+use crate::import::{Remark, Told};
+use crate::scenario::tree::{Item, Line};
+use sim_eks::objects::DependencyKind;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The domains of the endpoints, each with the commands that describe them.
+const SERVICES: [(&str, &str); 2] = [
+    (".rds.amazonaws.com", "aws rds describe-db-instances and describe-db-clusters"),
+    (
+        ".cache.amazonaws.com",
+        "aws elasticache describe-replication-groups, describe-cache-clusters --show-cache-node-info or describe-serverless-caches",
+    ),
+];
+/// Names in a message.
+const NAMED: usize = 3;
+/// The most standbys that a scenario allows.
+const STANDBYS_MAX: usize = 15;
+
+/// A host name outside the cluster in the configuration of a workload.
+#[derive(Clone, Debug)]
+pub(crate) struct ExternalHost {
+    /// The workload as `namespace/name`, if it can serve requests.
+    pub caller: Option<String>,
+    /// In lower case, without user, password, port or path.
+    pub host: String,
+    pub line: Line,
+}
+
+/// The databases and caches that the files describe.
+#[derive(Debug, Default)]
+pub(crate) struct Candidates {
+    all: Vec<Candidate>,
+    /// The cluster's VPC.
+    vpc: Option<String>,
+}
+
+impl ExternalHost {
+    /// Whether a host name is that of an RDS or ElastiCache endpoint.
+    pub fn is_of_aws_database(host: &str) -> bool {
+        commands_for(host).is_some()
+    }
+}
+
+impl Candidates {
+    pub(super) fn new(mut all: Vec<Candidate>, vpc: Option<String>) -> Candidates {
+        // The names must not depend on the order of the files.
+        all.sort_by(|one, other| (one.needs_caller, &one.name).cmp(&(other.needs_caller, &other.name)));
+        Candidates { all, vpc }
+    }
+
+    /// The lists `dependencies` and `calls`. `scenario` has the workloads, whose names are taken.
+    pub fn tables(self, hosts: &[ExternalHost], scenario: &Item, told: &mut Told) -> Table {
+        let mut by_host: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+        for (index, candidate) in self.all.iter().enumerate() {
+            candidate.hosts.iter().collect::<BTreeSet<_>>().into_iter().for_each(|host| {
+                by_host.entry(host).or_default().push(index);
+            });
+        }
+        warn_of_unknown_hosts(hosts.iter().filter(|used| !by_host.contains_key(used.host.as_str())), told);
+        let called: BTreeSet<usize> =
+            hosts.iter().filter_map(|used| by_host.get(used.host.as_str())).flatten().copied().collect();
+        let names = self.names(&called, scenario, told);
+        let dependencies: Vec<Table> = names.iter().map(|(index, name)| table(&self.all[*index], name)).collect();
+        let calls = calls(hosts, &by_host, &names, scenario);
+        let uncalled = names.iter().filter(|(index, _)| !called.contains(index));
+        if let Some((first, _)) = uncalled.clone().next() {
+            let text = format!(
+                "no workload's configuration names an endpoint of {}; their outages are reported, and fail no request unless you add [[calls]]",
+                some_of(uncalled.map(|(_, name)| name.as_str()))
+            );
+            told.assumed.push(Remark { line: self.all[*first].line, about: "dependencies".to_owned(), text });
+        }
+        if let Some(first) = calls.first() {
+            let text = "with traffic, each request calls every database and cache in its pod's configuration once, and needs the answer";
+            told.assumed.push(Remark { line: first.line(), about: "calls".to_owned(), text: text.to_owned() });
+        }
+        let mut lists = Table::new(Line { file: 1, number: 1 });
+        for (list, tables) in [("dependencies", dependencies), ("calls", calls)] {
+            lists.tables(list, tables.first().map(Table::line).unwrap_or_default(), tables);
+        }
+        lists
+    }
+
+    /// The candidates that become dependencies, each with a name that nothing else has.
+    fn names(&self, called: &BTreeSet<usize>, scenario: &Item, told: &mut Told) -> BTreeMap<usize, String> {
+        let mut taken = names_in(scenario, &["deployments", "jobs", "services"]);
+        let (mut names, mut elsewhere) = (BTreeMap::new(), Vec::new());
+        for (index, candidate) in self.all.iter().enumerate() {
+            let is_elsewhere = self.vpc.is_some() && candidate.vpc.is_some() && self.vpc != candidate.vpc;
+            if called.contains(&index) || !is_elsewhere && !candidate.needs_caller {
+                let is_cache = matches!(candidate.kind, DependencyKind::Elasticache | DependencyKind::Regional);
+                names.insert(index, unique(&candidate.name, if is_cache { "-cache" } else { "-db" }, &mut taken));
+            } else if !candidate.needs_caller {
+                elsewhere.push(candidate);
+            }
+        }
+        if let Some(first) = elsewhere.first() {
+            let names = some_of(elsewhere.iter().map(|candidate| candidate.name.as_str()));
+            let text = format!("left out, as they are in another VPC and no workload names them: {names}");
+            told.assumed.push(Remark { line: first.line, about: "dependencies".to_owned(), text });
+        }
+        names
+    }
+}
+
+fn table(candidate: &Candidate, name: &str) -> Table {
+    let Candidate { line, kind, zone, .. } = candidate;
+    let mut table = Table::new(*line);
+    table.text("name", *line, name).text("type", *line, kind.name());
+    if let Some(zone) = zone {
+        table.text("zone", *line, zone);
+    }
+    let count = kind.fixed_standbys().unwrap_or(candidate.standbys.len().min(STANDBYS_MAX));
+    let may_share_zone = kind.fixed_standbys().is_none();
+    let known = candidate.standbys.iter().flatten().filter(|own| may_share_zone || Some(*own) != zone.as_ref());
+    let known: Vec<String> = known.take(count).cloned().collect();
+    let are_all_known = known.len() == count;
+    table.texts("standby_zones", *line, known);
+    if !are_all_known && may_share_zone {
+        table.count("standbys", *line, count as u64);
+    }
+    if zone.is_none() || !are_all_known {
+        table.texts("zones", *line, candidate.zones.clone());
+    }
+    table
+}
+
+/// One call for each caller and dependency. Of the shards behind one host name, a request calls one.
+fn calls(
+    hosts: &[ExternalHost],
+    by_host: &BTreeMap<&str, Vec<usize>>,
+    names: &BTreeMap<usize, String>,
+    scenario: &Item,
+) -> Vec<Table> {
+    let (mut tables, mut made, mut taken) = (Vec::new(), BTreeSet::new(), names_in(scenario, &["calls"]));
+    for ExternalHost { caller, host, line } in hosts {
+        let (Some(caller), Some(shards)) = (caller, by_host.get(host.as_str())) else { continue };
+        for shard in shards.iter().filter(|shard| made.insert((caller, **shard))) {
+            let (mut table, to) = (Table::new(*line), &names[shard]);
+            let short = caller.rsplit('/').next().unwrap_or(caller);
+            table.text("name", *line, unique(&format!("{short}-{to}"), "", &mut taken));
+            table.text("from", *line, caller).text("to", *line, to);
+            if shards.len() > 1 {
+                table.text("one_of", *line, &names[&shards[0]]);
+            }
+            table.flag("guessed", *line, true);
+            tables.push(table);
+        }
+    }
+    tables
+}
+
+/// One warning for each AWS service.
+fn warn_of_unknown_hosts<'h>(hosts: impl Iterator<Item = &'h ExternalHost>, told: &mut Told) {
+    let mut by_advice: BTreeMap<String, (Line, BTreeSet<&str>)> = BTreeMap::new();
+    for ExternalHost { host, line, .. } in hosts {
+        let Some(commands) = commands_for(host) else { continue };
+        let is_proxy = host.split('.').any(|label| label.starts_with("proxy-")) && host.contains(".rds.");
+        let advice = match is_proxy && !host.starts_with("proxy-") {
+            true => {
+                "RDS Proxy is not read, so list the database behind it in [[dependencies]] and [[calls]]".to_owned()
+            }
+            false => format!("add the output of {commands}"),
+        };
+        by_advice.entry(advice).or_insert((*line, BTreeSet::new())).1.insert(host);
+    }
+    for (advice, (line, hosts)) in by_advice {
+        let text = format!("no file describes {}, so no fault reaches it; {advice}", some_of(hosts.into_iter()));
+        told.warnings.push(Remark { line, about: "dependencies".to_owned(), text });
+    }
+}
+
+fn commands_for(host: &str) -> Option<&'static str> {
+    let is_name = host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte));
+    let host = host.strip_suffix(".cn").unwrap_or(host);
+    // In China the region follows `rds`.
+    let is_of = |domain: &str| host.ends_with(domain) || domain.starts_with(".rds") && host.contains(".rds.cn-");
+    SERVICES.iter().find(|(domain, _)| is_name && is_of(domain)).map(|(_, commands)| *commands)
+}
+
+fn names_in(scenario: &Item, lists: &[&str]) -> BTreeSet<String> {
+    let tables = lists.iter().filter_map(|list| scenario.list(list)).flatten();
+    tables.filter_map(|table| table.text("name")).map(str::to_owned).collect()
+}
+
+/// The name itself if it is free, else with the suffix, else with a number too.
+fn unique(name: &str, suffix: &str, taken: &mut BTreeSet<String>) -> String {
+    let numbered = (2..).map(|number| format!("{name}{suffix}-{number}"));
+    let mut names = [name.to_owned(), format!("{name}{suffix}")].into_iter().chain(numbered);
+    names.find(|name| taken.insert(name.clone())).expect("there are more numbers than names")
+}
+
+/// `a, b, c and 2 more`.
+fn some_of<'n>(names: impl Iterator<Item = &'n str>) -> String {
+    let names: Vec<&str> = names.collect();
+    let more = if names.len() > NAMED { format!(" and {} more", names.len() - NAMED) } else { String::new() };
+    names[..names.len().min(NAMED)].join(", ") + &more
+}

@@ -1,0 +1,35 @@
+//! Collects RDS and ElastiCache. Their APIs cannot filter by VPC, so the importer leaves out those of other VPCs.
+
+use super::Collector;
+use super::aws::{Aws, write};
+use super::tool::Call;
+use crate::exit::Failure;
+
+/// The name of each list, its command, and its key in the output.
+pub const LISTS: [(&str, &[&str], &str); 6] = [
+    ("RDS instances", &["rds", "describe-db-instances"], "DBInstances"),
+    ("RDS clusters", &["rds", "describe-db-clusters"], "DBClusters"),
+    ("cache replication groups", &["elasticache", "describe-replication-groups"], "ReplicationGroups"),
+    ("cache clusters", &["elasticache", "describe-cache-clusters", "--show-cache-node-info"], "CacheClusters"),
+    ("cache subnet groups", &["elasticache", "describe-cache-subnet-groups"], "CacheSubnetGroups"),
+    ("serverless caches", &["elasticache", "describe-serverless-caches"], "ServerlessCaches"),
+];
+
+pub fn calls(aws: &Aws<'_>) -> [Call; 6] {
+    LISTS.map(|(_, words, _)| aws.call(words))
+}
+
+pub fn collect(aws: &Aws<'_>, collector: &mut Collector) -> Result<(), Failure> {
+    for ((what, _, key), call) in LISTS.into_iter().zip(calls(aws)) {
+        match call.run(collector.timeout) {
+            Ok(output) => {
+                let count = output[key].as_array().map_or(0, Vec::len);
+                if count > 0 {
+                    write(what, vec![output], count, collector)?;
+                }
+            }
+            Err(problem) => collector.failed(what, &call, problem),
+        }
+    }
+    Ok(())
+}

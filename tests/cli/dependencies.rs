@@ -1,0 +1,156 @@
+//! Databases and caches outside the cluster: how they are imported, and what reports say of them.
+
+use crate::support::{Place, data};
+use serde_json::{Value, json};
+
+const RDS: &str = "c9akciq32xyz.eu-west-1.rds.amazonaws.com";
+const ONE_RUN: &str = "--replications 1 --threads 1";
+
+/// A Deployment `name` with a Service, and these values in its environment.
+fn workload(name: &str, values: &[&str]) -> [Value; 2] {
+    let env: Vec<Value> =
+        values.iter().enumerate().map(|(at, value)| json!({"name": format!("V{at}_HOST"), "value": value})).collect();
+    let pod = json!({"metadata": {"labels": {"app": name}}, "spec": {"containers": [{"name": "app", "image": "app:1", "env": env}]}});
+    [
+        json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name},
+            "spec": {"replicas": 3, "selector": {"matchLabels": {"app": name}}, "template": pod}}),
+        json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name},
+            "spec": {"selector": {"app": name}, "ports": [{"port": 80}]}}),
+    ]
+}
+
+fn place_with(objects: &[Value]) -> Place {
+    let place = Place::new();
+    place.write("app.json", &json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string());
+    let cluster = json!({"cluster": {"name": "shop", "version": "1.34", "resourcesVpcConfig": {"vpcId": "vpc-1"},
+        "arn": "arn:aws:eks:eu-west-1:111122223333:cluster/shop"}});
+    place.write("cluster.json", &cluster.to_string());
+    place
+}
+
+/// The tables of a list of the imported scenario, each in one line, and all that was printed.
+fn imported(place: &Place, files: &str, list: &str) -> (Vec<String>, String) {
+    let (code, out, err) = place.run(&format!("import {files}"));
+    assert_eq!(code, 0, "{err}");
+    let tables = out.split("\n[").filter_map(|table| table.strip_prefix(&format!("[{list}]]")));
+    (tables.map(|table| words(&table.replace('"', ""))).collect(), words(&format!("{out}{err}")))
+}
+
+fn words(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn aws_output_gives_primaries_and_standbys_of_the_clusters_vpc() {
+    let place = place_with(&workload("web", &[]));
+    let (tables, told) = imported(&place, &format!("-f . -f {}", data("dependencies")), "dependencies");
+    let expected = [
+        "name = catalog type = aurora zone = eu-west-1b standby_zones = [eu-west-1a]",
+        "name = feed-0001 type = elasticache standbys = 1 zones = [eu-west-1a, eu-west-1b]",
+        "name = feed-0002 type = elasticache standbys = 1 zones = [eu-west-1a, eu-west-1b]",
+        "name = ledger type = rds zone = eu-west-1a",
+        "name = orders type = rds-multi-az zone = eu-west-1a standby_zones = [eu-west-1b]",
+        "name = sessions type = elasticache zone = eu-west-1b",
+    ];
+    assert_eq!(tables, expected);
+    assert!(told.contains("in another VPC and no workload names them: scratch, staging"), "{told}");
+    assert!(!told.contains("PLANTED"), "{told}");
+}
+
+#[test]
+fn cluster_is_inferred_from_its_instances_or_stands_without_them() {
+    let place = place_with(&workload("web", &[&format!("catalog.cluster-{RDS}")]));
+    let catalog = |file: &str| {
+        let files = format!("-f app.json -f {}", data(&format!("dependencies/{file}.json")));
+        assert_eq!(imported(&place, &files, "calls").0.len(), 1);
+        imported(&place, &files, "dependencies").0.remove(0)
+    };
+    let drawn = "name = catalog type = aurora standbys = 1 zones = [eu-west-1a, eu-west-1b";
+    assert_eq!(catalog("describe-db-instances"), format!("{drawn}]"));
+    assert_eq!(catalog("describe-db-clusters"), format!("{drawn}, eu-west-1c]"));
+}
+
+#[test]
+fn host_names_link_workloads_without_leaking_credentials() {
+    let url = format!("postgres://PLANTED:PLANTED@orders.{RDS}:5432/PLANTED?password=PLANTED");
+    let hosts = [&url, "books:5432", "feed.abc123.clustercfg.euw1.cache.amazonaws.com", &format!("staging.{RDS}")];
+    let alias = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "books"},
+        "spec": {"type": "ExternalName", "externalName": format!("ledger.{RDS}.")}});
+    let place = place_with(&[&workload("orders", &hosts)[..], &[alias]].concat());
+    let files = format!("-f . -f {}", data("dependencies"));
+    let (calls, told) = imported(&place, &files, "calls");
+    let called: Vec<&str> = calls.iter().filter_map(|call| call.split("to = ").nth(1)).collect();
+    let shards = ["feed-0001 one_of = feed-0001 guessed = true", "feed-0002 one_of = feed-0001 guessed = true"];
+    let plain = ["orders-db guessed = true", "ledger guessed = true", "staging guessed = true"];
+    assert_eq!(called, [plain[0], plain[1], shards[0], shards[1], plain[2]]);
+    assert!(!told.contains("PLANTED"), "{told}");
+    // The written scenario stands for the files.
+    place.write("imported.toml", &place.run(&format!("import {files}")).1);
+    let (_, shown, err) = place.run("show az-failure -f imported.toml --traffic orders=1/s");
+    assert!(words(&shown).contains("called by orders (guessed)"), "{shown}{err}");
+}
+
+#[test]
+fn endpoint_of_one_instance_does_not_fail_over() {
+    let place = place_with(&workload("web", &[&format!("catalog-2.{RDS}")]));
+    let (tables, _) = imported(&place, &format!("-f . -f {}", data("dependencies")), "dependencies");
+    assert!(tables.contains(&"name = catalog-2 type = aurora zone = eu-west-1b".to_owned()), "{tables:#?}");
+}
+
+#[test]
+fn undescribed_endpoint_gives_a_warning_with_the_command() {
+    let place = place_with(&workload("web", &[&format!("mysql://PLANTED:PLANTED@orders.{RDS}/shop")]));
+    let (_, out, err) = place.run(&format!("run az-failure -f app.json --set duration=11m {ONE_RUN}"));
+    let told = words(&out);
+    assert!(told.contains(&format!("no file describes orders.{RDS}")), "{out}{err}");
+    assert!(told.contains("aws rds describe-db-instances") && !told.contains("PLANTED"), "{out}");
+}
+
+#[test]
+fn az_failure_names_a_dependency_that_no_objective_covers() {
+    let place = Place::new();
+    let summary = |zone: &str| {
+        place.write("db.toml", &format!("[[dependencies]]\nname = \"ledger\"\ntype = \"rds\"\nzone = \"{zone}\"\n"));
+        words(&place.run(&format!("run az-failure -f db.toml {ONE_RUN}")).1)
+    };
+    let struck = summary("a");
+    assert!(struck.contains("but ledger (RDS in a single zone) is down for"), "{struck}");
+    assert!(struck.contains("ledger has no standby outside the failed zone eu-west-1a"), "{struck}");
+    let spared = summary("b");
+    assert!(spared.contains("was spared, and has no standby outside eu-west-1b"), "{spared}");
+}
+
+#[test]
+fn why_names_the_failover_or_the_clients_reconnection() {
+    let place = Place::new();
+    let why = |dead_after: &str| {
+        let sets = "--set variants=null --set dependencies.database.type=rds-multi-az --set duration=8m";
+        let objectives = r#"--set 'objectives={ "traffic.availability" = ">= 99.9%" }'"#;
+        let own = format!("--set dependencies.database.client_dead_after={dead_after}");
+        words(&place.run(&format!("run zone-loss-with-database {sets} {objectives} {own} {ONE_RUN}")).1)
+    };
+    let failover = why("10s");
+    assert!(failover.contains("because database fails over from eu-west-1a to"), "{failover}");
+    let reconnection = why("6m");
+    assert!(reconnection.contains("because the clients of database keep dead connections for"), "{reconnection}");
+}
+
+#[test]
+fn built_in_scenario_separates_the_service_from_its_clients() {
+    let request = scenarios::Request { scenario: "zone-loss-with-database", cluster: None, sets: &[], still: false };
+    let model = scenarios::load_model(&request, scenarios::Extras::default()).expect("it is built in");
+    let burst = |model: sim_eks::Model| {
+        let (model, end) = (std::sync::Arc::new(model.clone()), model.end());
+        let mut run = sim_eks::Run::of_model(&model, 1, 0);
+        sim_study::Subject::run_until(&mut run, end).expect("time advances");
+        let record = run.finish_detailed();
+        let value = |name: &str| record.measures.iter().find(|it| it.name == name).and_then(|it| it.value);
+        (value("dependency.database.downtime").expect("a value"), value("traffic.error_burst").expect("a value"))
+    };
+    let columns: Vec<(f64, f64)> = std::iter::once(model.clone()).chain(model.variant_models()).map(burst).collect();
+    let ranges = [1200.0..=1680.0, 65.0..=125.0, 20.0..=65.0, 924.0..=924.0];
+    for ((downtime, burst), range) in columns.iter().zip(ranges) {
+        assert!(range.contains(downtime) && *burst > 0.95 * downtime, "{columns:?}");
+    }
+    assert!(columns[1].1 < 300.0 && columns[2].1 < 300.0, "{columns:?}");
+}
