@@ -215,7 +215,7 @@ fn retry_conditions(directive: &str) -> Option<Vec<&'static str>> {
             "http_502" => &["502"],
             "http_504" => &["504"],
             "http_503" => &["503"],
-            // Simulated applications send none of these responses, and requests have no method.
+            // Simulated applications send none of these responses. Requests are idempotent unless a scenario says otherwise.
             "invalid_header" | "http_403" | "http_404" | "http_429" | "non_idempotent" => &[],
             _ => return None,
         });

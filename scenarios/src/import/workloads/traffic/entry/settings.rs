@@ -7,7 +7,7 @@ use crate::scenario::tree::{Item, Line, Node, quoted};
 use crate::yaml::{self, Value};
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_kernel::SimDuration;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::path::Path;
 
@@ -97,7 +97,7 @@ impl Keys {
 
     /// Sets `retry_on`. Without any condition, nothing is retried.
     pub fn retry_on<'c>(&mut self, line: Line, conditions: impl IntoIterator<Item = &'c str>) {
-        let unique: std::collections::BTreeSet<&str> = conditions.into_iter().collect();
+        let unique: BTreeSet<&str> = conditions.into_iter().collect();
         let items: Vec<Item> =
             unique.into_iter().map(|word| Item { line, node: Node::Text(word.to_owned()) }).collect();
         if items.is_empty() {

@@ -6,6 +6,7 @@ use super::{Controllers, Name, Owner, TargetGroup};
 use crate::import::workloads::part::Part;
 use crate::import::workloads::remarks::about;
 use crate::scenario::tree::Line;
+use std::collections::BTreeSet;
 
 #[derive(Debug)]
 pub(super) struct Binding {
@@ -61,7 +62,7 @@ impl Controllers<'_> {
     /// Adds the target groups that no Service, Ingress or Gateway of the files accounts for.
     pub fn add_bindings(&self, paths: &mut Paths) {
         let origin_of = |origin| if origin == Origin::InternalService { Origin::Service } else { origin };
-        let mut known: std::collections::BTreeSet<(Origin, Name)> =
+        let mut known: BTreeSet<(Origin, Name)> =
             paths.balancers.iter().map(|balancer| (origin_of(balancer.origin), balancer.service.clone())).collect();
         for ((namespace, name), binding) in &self.objects.bindings {
             let Binding { line, owner, ref service, origin, .. } = *binding;
@@ -79,7 +80,10 @@ impl Controllers<'_> {
                 if binding.has_ip_targets.is_none() { " with ip targets" } else { "" },
             );
             paths.notes.caveat("TargetGroupBinding", line, &text);
-            let (about, name, keys) = (&about("TargetGroupBinding", namespace, name), name.clone(), Keys::default());
+            // AWS creates a load balancer with zonal shift switched off.
+            let mut keys = Keys::default();
+            keys.flag("zonal_shift", line, false);
+            let (about, name) = (&about("TargetGroupBinding", namespace, name), name.clone());
             self.add(TargetGroup { owner, origin, about, line, name, service, kind, has_ip_targets, keys }, paths);
         }
     }

@@ -1,6 +1,6 @@
 //! Istio's timeouts, retries and traffic policies, as keys of a scenario.
 
-use super::super::settings::{HOUR, Keys, RETRIES_MAX};
+use super::super::settings::{HOUR, Keys, RETRIES_MAX, duration};
 use crate::import::workloads::part::Part;
 use sim_kernel::SimDuration;
 use std::ops::RangeInclusive;
@@ -71,7 +71,7 @@ impl TrafficPolicy {
         keys.copy_time("connect_timeout", policy, "connectionPool.tcp.connectTimeout", POSITIVE);
         if let Some(http) = policy.at("connectionPool.http") {
             let day = SimDuration::from_secs(86_400);
-            if let Some((time, line)) = super::super::settings::duration(http, "idleTimeout") {
+            if let Some((time, line)) = duration(http, "idleTimeout") {
                 // For Envoy, 0 means that idle connections are never closed.
                 keys.time("keep_alive", line, if time == SimDuration::ZERO { day } else { time.min(day) });
             }
