@@ -319,6 +319,10 @@ impl Plan {
 
     /// The window over which the Kubernetes service levels take their percentile.
     pub const SLO_WINDOW: SimDuration = SimDuration::from_mins(5);
+    /// The Kubernetes service level of a list (sig-scalability/slos/api_call_latency.md).
+    pub(crate) const SLO_LIST_LATENCY: SimDuration = SimDuration::from_secs(30);
+    /// That of any other API call.
+    pub(crate) const SLO_CALL_LATENCY: SimDuration = SimDuration::from_secs(1);
 
     /// Whether a Deployment is the shape of a trace's pods, which no controller owns.
     pub fn is_bare(&self, deployment: usize) -> bool {

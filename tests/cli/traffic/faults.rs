@@ -59,8 +59,9 @@ fn a_slow_zone_delays_only_the_requests_that_stay_in_it() {
 #[test]
 fn probes_find_a_blackholed_port_and_miss_a_partition() {
     let sets = format!("{NEW_CONNECTIONS}; {PROBED}");
-    // A quarter of the requests: for 120 s, or until the third probe has failed and kube-proxy knows.
-    for (kind, failed) in [("network.partition", 2_830.0..3_170.0), ("network.port_blackhole", 450.0..900.0)] {
+    // A quarter of the requests: until the third probe has failed and kube-proxy knows, or else for 105 s. In the last 15 s of
+    // the partition, the fifth SYN gets through.
+    for (kind, failed) in [("network.partition", 2_470.0..2_780.0), ("network.port_blackhole", 450.0..900.0)] {
         with(&[&format!("{kind} deployment = 'web', count = 1")], &sets)
             .has("traffic.failed", failed)
             .has("traffic.failed.after", ..=0.0);

@@ -1,12 +1,9 @@
 //! API requests that hang when the run ends. Leaving them out would report an API that answers nothing as available.
 
 use crate::aim::{Outcome, Verb, Work};
+use crate::plan::Plan;
 use crate::world::World;
-use sim_kernel::{SimDuration, SimTime};
-
-/// The Kubernetes service levels for a list, and for any other call (sig-scalability/slos/api_call_latency.md).
-const LIST_LATENCY_MAX: SimDuration = SimDuration::from_secs(30);
-const CALL_LATENCY_MAX: SimDuration = SimDuration::from_secs(1);
+use sim_kernel::SimTime;
 
 impl World {
     /// Counts a request as timed out if it has waited for longer than its service level, and longer than any request of
@@ -15,8 +12,8 @@ impl World {
         let hung = self.requests.awaited().filter(|request| {
             let limit = match (request.aim.verb_kind(), request.aim.work()) {
                 (Verb::Watch, _) | (_, Work::Stream) => return false,
-                (Verb::List, _) => LIST_LATENCY_MAX,
-                _ => CALL_LATENCY_MAX,
+                (Verb::List, _) => Plan::SLO_LIST_LATENCY,
+                _ => Plan::SLO_CALL_LATENCY,
             };
             let slowest = self.probes.requests.slowest_success(request.aim.class());
             end.saturating_since(request.begun) > limit.max(slowest) && !self.runs_away(request.caller)
