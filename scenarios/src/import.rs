@@ -212,13 +212,15 @@ impl Reading {
 
     fn finish(mut self, files: Vec<PathBuf>, variables: Option<Variables>) -> Result<Imported, InputErrors> {
         let mut table = Table::new(Line { file: 1, number: 1 });
-        self.nodes.finish(&mut table, &mut self.told);
-        self.workloads.finish(&mut table, &mut self.told);
+        let databases = self.nodes.finish(&mut table, &mut self.told);
+        let hosts = self.workloads.finish(&mut table, &mut self.told);
         if !self.told.refused.is_empty() {
             return Err(refusals(self.told.refused, &files));
         }
         let mut cluster = cluster_file(self.eksctl, &files, variables)?;
         let mut tables = Item::from(table);
+        let dependencies = databases.tables(&hosts, &tables, &mut self.told);
+        tables = given::together(&tables, &dependencies.into());
         for Written { file, text } in self.scenarios {
             let path = &files[file as usize - 1];
             let read = tree::parse_file(&text, file)

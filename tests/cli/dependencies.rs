@@ -82,7 +82,7 @@ fn host_names_link_workloads_without_leaking_credentials() {
     let called: Vec<&str> = calls.iter().filter_map(|call| call.split("to = ").nth(1)).collect();
     let shards = ["feed-0001 one_of = feed-0001 guessed = true", "feed-0002 one_of = feed-0001 guessed = true"];
     let plain = ["orders-db guessed = true", "ledger guessed = true", "staging guessed = true"];
-    assert_eq!(called, [plain[0], plain[1], shards[0], shards[1], plain[2]]);
+    assert_eq!(called, [shards[0], shards[1], plain[1], plain[0], plain[2]]);
     assert!(!told.contains("PLANTED"), "{told}");
     // The written scenario stands for the files.
     place.write("imported.toml", &place.run(&format!("import {files}")).1);

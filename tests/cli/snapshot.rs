@@ -98,6 +98,28 @@ fn snapshot_gives_the_scenario_of_the_untrimmed_output() {
 }
 
 #[test]
+fn snapshot_keeps_databases_and_their_callers_without_secrets() {
+    let url = "postgres://PLANTED:PLANTED@orders.c9akciq32xyz.eu-west-1.rds.amazonaws.com/PLANTED";
+    let mut objects = json_of("objects.json");
+    let items = objects["items"].as_array_mut().expect("a list");
+    let workload = items.iter_mut().find(|object| object["kind"] == "Deployment").expect("a Deployment");
+    workload["spec"]["template"]["spec"]["containers"][0]["env"] = json!([{"name": "DATABASE_URL", "value": url}]);
+    let fakes = Fakes::with_objects(&objects);
+    for file in fs::read_dir(data("dependencies")).expect("test data").map(|file| file.expect("a file").path()) {
+        let (name, text) = (file.file_stem().expect("a name").display(), fs::read_to_string(&file).expect("text"));
+        fakes.0.write(&format!("replies/{name}"), &text);
+        fakes.0.write(&format!("raw/{name}.json"), &text);
+    }
+    fakes.0.write("replies/describe-serverless-caches.error", "An error occurred (AccessDenied)");
+    let (code, out, err) = fakes.run("snapshot -o out");
+    assert!(code == 0 && err.contains("skipped serverless caches: permission denied"), "{out}{err}");
+    assert!(fakes.files().values().all(|text| !text.to_lowercase().contains(PLANTED)));
+    let scenario = fakes.scenario("out");
+    assert_eq!(scenario, fakes.scenario("raw"));
+    assert!(scenario.contains("type = \"rds-multi-az\"") && scenario.contains("to = \"orders\""), "{scenario}");
+}
+
+#[test]
 fn snapshot_of_a_full_dump_gives_its_scenario() {
     let dump = serde_json::from_str(include_str!("../../scenarios/tests/data/dump.json")).expect("JSON");
     let fakes = Fakes::with_objects(&dump);

@@ -40,6 +40,7 @@ mod writing;
 mod tests;
 
 use super::Told;
+use super::cluster::ExternalHost;
 use super::fields::Class;
 use super::table::Table;
 use crate::yaml::Node;
@@ -193,8 +194,9 @@ impl Workloads {
         }
     }
 
-    /// Sets `deployments`, `jobs`, `daemon_sets` and `autoscaler` of a scenario, as far as the files tell of them.
-    pub fn finish(mut self, scenario: &mut Table, told: &mut Told) {
+    /// Sets `deployments`, `jobs`, `daemon_sets` and `autoscaler` of a scenario, as far as the files tell of them. Returns the
+    /// hosts outside the cluster that the workloads name.
+    pub fn finish(mut self, scenario: &mut Table, told: &mut Told) -> Vec<ExternalHost> {
         self.referring_rollouts.finish(&mut self.owners, told);
         self.templates.add_workloads(&mut self.owners);
         self.traffic.entries.take_cluster(scenario);
@@ -215,12 +217,13 @@ impl Workloads {
         node_autoscaler::set(&mut self.owners, &self.templates.namespaces, scenario, told);
         affinity::write(&mut self.owners, &self.templates.namespaces, told);
         self.traffic.write_webhooks(&self.owners, scenario, told);
-        writing::write(self.owners, &self.traffic, scenario, told);
+        let hosts = writing::write(self.owners, &self.traffic, scenario, told);
         for (list, tables) in
             [("volume_claims", claims), ("disruption_budgets", budgets), ("resource_quotas", self.quotas.finish())]
         {
             scenario.tables(list, tables.first().map(Table::line).unwrap_or_default(), tables);
         }
+        hosts
     }
 }
 

@@ -214,5 +214,11 @@ fn note_assumptions(tables: &[Fields], model: &mut Model, errors: &Errors) {
             show_duration(Dependency::CLIENT_DEAD_AFTER)
         ),
     );
+    note(
+        NoteKind::NotModelled,
+        "type",
+        &|_, _| true,
+        "of NAME: limits on connections and throughput, reads from replicas, and rules or gateways on the way",
+    );
     model.plan.notes.extend(notes);
 }

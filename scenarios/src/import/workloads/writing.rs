@@ -1,6 +1,7 @@
 //! Writes the workloads as tables of a scenario.
 
 use super::super::Told;
+use super::super::cluster::ExternalHost;
 use super::super::table::Table;
 use super::owners::{Key, Kind, Owners, Source, Workload};
 use super::selectors::Labels;
@@ -30,12 +31,13 @@ const LISTS: [&str; 10] = [
     "calls",
 ];
 
-/// Writes all workloads, in the order of the files.
-pub(super) fn write(mut owners: Owners, traffic: &Traffic, scenario: &mut Table, told: &mut Told) {
+/// Writes all workloads, in the order of the files. Returns the hosts outside the cluster that they name.
+pub(super) fn write(mut owners: Owners, traffic: &Traffic, scenario: &mut Table, told: &mut Told) -> Vec<ExternalHost> {
     let mut workloads: Vec<(Key, Workload)> = std::mem::take(&mut owners.workloads).into_iter().collect();
     workloads.sort_by_key(|(_, workload)| workload.pod.table.line());
     let names: Vec<String> = workloads.iter().map(|(key, _)| owners.name(key).to_owned()).collect();
     let neighbourhood = Neighbourhood::of(&workloads, &names);
+    let hosts = external_hosts(&workloads, &neighbourhood);
     let Tables { lists, sidecars, proxies } = traffic.tables(&workloads, &neighbourhood, told);
     let mut lists = BTreeMap::from_iter(lists);
     // A proxy ends when it has drained, not at the end of its grace period.
@@ -55,6 +57,18 @@ pub(super) fn write(mut owners: Owners, traffic: &Traffic, scenario: &mut Table,
             scenario.tables(list, line, tables);
         }
     }
+    hosts
+}
+
+fn external_hosts(workloads: &[(Key, Workload)], neighbourhood: &Neighbourhood) -> Vec<ExternalHost> {
+    let mut hosts = Vec::new();
+    for (index, (_, workload)) in workloads.iter().enumerate() {
+        for address in workload.pod.links.addresses.iter().filter(|address| address.service.is_none()) {
+            let caller = neighbourhood.home(index).map(|home| home.name.clone());
+            hosts.push(ExternalHost { caller, host: address.host.clone(), line: address.line });
+        }
+    }
+    hosts
 }
 
 fn table(key: &Key, name: String, workload: &mut Workload) -> Table {

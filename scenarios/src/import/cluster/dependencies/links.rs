@@ -23,9 +23,9 @@ const STANDBYS_MAX: usize = 15;
 /// A host name outside the cluster in the configuration of a workload.
 #[derive(Clone, Debug)]
 pub(crate) struct ExternalHost {
-    /// The workload as `namespace/name`, if it can serve requests.
+    /// The name by which calls refer to the workload, if it can serve requests.
     pub caller: Option<String>,
-    /// In lower case, without user, password, port or path.
+    /// In lower case. It may be any word of the configuration, so it is printed only if it has the domain of an endpoint.
     pub host: String,
     pub line: Line,
 }
@@ -36,13 +36,6 @@ pub(crate) struct Candidates {
     all: Vec<Candidate>,
     /// The cluster's VPC.
     vpc: Option<String>,
-}
-
-impl ExternalHost {
-    /// Whether a host name is that of an RDS or ElastiCache endpoint.
-    pub fn is_of_aws_database(host: &str) -> bool {
-        commands_for(host).is_some()
-    }
 }
 
 impl Candidates {
