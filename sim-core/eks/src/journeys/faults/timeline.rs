@@ -156,8 +156,9 @@ impl World {
             }
             _ => return Some((EventKind::FaultEnds, format!("the fault ends: {summary}"))),
         };
-        // These events say that the target has recovered, so only the last of overlapping faults gets one.
-        if self.faults.active().any(|other| overlap(fault, other)) {
+        // These events say that the target has recovered, so a fault that another outlasts gets none.
+        let outlasts = |other: &ActiveFault| other.until.is_none() || other.until > fault.until;
+        if self.faults.active().any(|other| outlasts(other) && overlap(fault, other)) {
             return Some((EventKind::FaultEnds, format!("the fault ends: {summary}; another one lasts")));
         }
         Some((kind, recovered))
