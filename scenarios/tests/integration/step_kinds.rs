@@ -88,11 +88,13 @@ pub fn any_kind(draw: &mut Draw) -> &'static StepKind {
     &KINDS[draw.below(KINDS.len() as u64) as usize]
 }
 
-/// Keys that the schema calls optional, but without which a step is refused or has no fixed target.
+/// Keys that the schema calls optional, but without which a step is refused, does nothing, or depends on chance.
 fn is_needed(kind: &str, key: &str) -> bool {
     matches!(
         (kind, key),
-        ("pod.stress" | "node.stress", "memory")
+        ("pod.stress", "cpu")
+            | ("node.stress", "memory")
+            | ("zone.cut_off", "internet")
             | ("http.fault", "abort")
             | ("deployment.impair", "errors")
             | ("zone.impair", "latency")
@@ -135,7 +137,7 @@ fn values(kind: &str, key: &str) -> &'static [&'static str] {
         (_, "recommended" | "within" | "grace" | "value") => &["'30s'", "'0s'", "'5m'"],
         (_, "fsync") => &["'200ms'", "'lognormal(median 20ms, p95 2s)'"],
         (_, "slowdown") => &["'2x'", "'1000x'"],
-        (_, "cpu") => &["'500m'", "'64'"],
+        (_, "cpu") => &["'64'", "'500m'"],
         (_, "memory" | "per_minute" | "up_to") => &["'2Gi'", "'300Mi'", "'64Gi'"],
         (_, "priority") => &["'1000'", "'system-cluster-critical'"],
         (_, "times") => &["1000", "2"],

@@ -2,7 +2,7 @@
 
 use super::{fault, model, run, times, value_at};
 use crate::step_kinds::{KINDS, StepKind};
-use sim_eks::Record;
+use sim_eks::{Model, Record};
 use sim_kernel::{SimDuration, SimTime};
 
 const MINUTES: u32 = 7;
@@ -19,9 +19,18 @@ fn background() -> String {
     at(70, 4) + &at(250, 5)
 }
 
+/// The busy cluster with some steps. Nothing repairs the control plane before a fault ends, and kubelets recover quickly.
+fn busy(steps: &str) -> Model {
+    let mut model = model(MINUTES, &(steps.to_owned() + &background()));
+    for (path, value) in [("control_plane.repair", "false"), ("eviction.transition", "30s")] {
+        model.parameters.set(path, value).expect("a parameter");
+    }
+    model
+}
+
 /// A run with a step that begins after a minute.
 fn with(kind: &StepKind, lasts: &str, more: &str) -> Record {
-    run(model(MINUTES, &(kind.typical(&format!("at = '60s'\nlasts = '{lasts}'")) + more + &background())))
+    run(busy(&(kind.typical(&format!("at = '61s'\nlasts = '{lasts}'")) + more)))
 }
 
 /// The kinds that accept `lasts`. Only nodes that are not Ready can be put out of service, which has a test of its own.
@@ -62,18 +71,20 @@ fn every_fault_acts_until_its_own_end_whatever_ends_before() {
         // The same fault twice. The reader refuses some overlaps, so the first is moved afterwards: it then begins a
         // microsecond before the second, and ends a microsecond into it.
         let first = kind.typical("at = '30s'\nlasts = '2us'");
-        let mut twice = model(MINUTES, &(first + &kind.typical("at = '60s'\nlasts = '2m'") + &background()));
-        let just_before = SimTime::ZERO + SimDuration::from_micros(59_999_999);
+        let mut twice = busy(&(first + &kind.typical("at = '61s'\nlasts = '2m'")));
+        let just_before = SimTime::ZERO + SimDuration::from_micros(60_999_999);
         match twice.objects.faults.first_mut() {
             Some(fault) => fault.at = just_before,
             None => twice.steps[0].at = just_before,
         }
         // A step without an effect takes the place of the first, since the position of a step keys its draws.
         let idle =
-            "\n[[changes]]\nkind = 'deployment.priority'\ndeployment = 'worker'\npriority = '0'\nat = '59.999999s'\n";
+            "\n[[changes]]\nkind = 'deployment.priority'\ndeployment = 'worker'\npriority = '0'\nat = '60.999999s'\n";
         let idle = if twice.objects.faults.is_empty() { idle } else { "" };
         let once = with(kind, "2m", idle);
-        if let Some(difference) = difference(&once, &run(twice)) {
+        // A second client that fills etcd has draws of its own, and AWS refuses a second shift of the cluster.
+        let is_comparable = !["etcd.fill", "cluster.zonal_shift"].contains(&kind.name.as_str());
+        if let Some(difference) = is_comparable.then(|| difference(&once, &run(twice))).flatten() {
             wrong.push(format!("{} is changed by a short one: {difference}", kind.name));
         }
         if difference(&once, &with(kind, "1h", idle)).is_none() {

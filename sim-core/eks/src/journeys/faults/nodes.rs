@@ -30,7 +30,7 @@ impl World {
                 state.story = cause;
             }
             match &fault.effect {
-                Effect::Stop => self.kubelet_dies(now, node),
+                Effect::Stop if self.kubelet_runs(node) => self.kubelet_dies(now, node),
                 Effect::Restart => self.instance_reboots(now, node, cause, future),
                 Effect::Terminate { .. } => self.instance_is_taken_away(now, node, cause, future),
                 Effect::Taint(taint) => self.kubectl_taints(now, node, taint, cause, future),
