@@ -16,6 +16,8 @@ const SHOWN: usize = 3;
 const NO_WORKLOADS: &str = "workloads";
 /// The fields of the warning that no file describes the NAT gateways.
 const ASSUMED_NAT: [&str; 2] = ["network.nat", "network"];
+/// The fields of the warnings that a result rests on guessed calls, or on service times without a measured spread.
+const ASSUMED_REQUESTS: [&str; 2] = ["calls", "service_time"];
 
 fn warnings_of(plan: &Plan) -> impl Iterator<Item = &Note> {
     plan.notes.iter().filter(|note| note.kind == NoteKind::Warning)
@@ -37,7 +39,7 @@ struct Warning<'p> {
     plans: usize,
 }
 
-/// The distinct warnings of some plans: first those about the whole cluster, then the most common ones.
+/// The distinct warnings of some plans: first those about the whole cluster or all requests, then the most common ones.
 ///
 /// Plans share a warning if it has the same place and field, since its counts differ between them. The first text is kept.
 fn distinct<'p>(plans: &[&'p Plan]) -> Vec<Warning<'p>> {
@@ -58,7 +60,12 @@ fn distinct<'p>(plans: &[&'p Plan]) -> Vec<Warning<'p>> {
     }
     warnings.sort_by_key(|warning| {
         let field = warning.note.field.as_str();
-        (field != NO_WORKLOADS, !ASSUMED_NAT.contains(&field), Reverse(warning.plans))
+        (
+            field != NO_WORKLOADS,
+            !ASSUMED_NAT.contains(&field),
+            !ASSUMED_REQUESTS.contains(&field),
+            Reverse(warning.plans),
+        )
     });
     warnings
 }

@@ -1,5 +1,6 @@
 //! For any layout and any changes: the shortcuts and extra readings change no fact, and no request goes missing.
 
+mod call_graphs;
 mod upstreams;
 
 use proptest::prelude::*;
@@ -163,7 +164,9 @@ proptest! {
         let mut dice = Dice(RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0));
         let layout = dice.layout();
         let is_open_loop = layout.sources.iter().all(|source| matches!(source.load, Load::Open { .. }));
-        let mut bulk = start(layout, PODS);
+        let mut topology = Topology::from(layout);
+        dice.vary_call_graph(&mut topology);
+        let mut bulk = start_topology(topology, PODS);
         let (mut plain, mut watched) = (bulk.clone().one_by_one(), bulk.clone());
         let mut now = SimTime::ZERO;
         while now < at(12) {

@@ -109,7 +109,7 @@ traffic = [{ name = "web", via = "cluster-ip", rate = "10/s", shape = "spike", p
 fn a_pod_that_fails_its_health_check_leaves_an_nlb_before_its_deregistration() {
     let scenario = r#"duration = "6m"
 deployments = [{ name = "web", replicas = 2, pre_stop = "75s", termination_grace = "90s" }]
-load_balancers = [{ name = "web", type = "nlb", check_protocol = "HTTP", check_interval = "5s", unhealthy_threshold = 2 }]
+load_balancers = [{ name = "web", type = "nlb", cross_zone = true, check_protocol = "HTTP", check_interval = "5s", unhealthy_threshold = 2 }]
 traffic = [{ name = "web", rate = "10/s", connections = "per-request" }]
 changes = [{ kind = "deployment.scale", deployment = "web", replicas = 1, at = "1m" }]"#;
     let failed = |sets: &[&str]| metric(&run(&load(scenario, "", sets)), "traffic.failed");

@@ -1,0 +1,24 @@
+//! Random stages, alternatives, request classes and ages of connections.
+
+use super::*;
+
+impl Dice {
+    /// Half of the topologies get none, so that the plain bulk way keeps its share of the cases.
+    pub(super) fn vary_call_graph(&mut self, topology: &mut Topology) {
+        if self.flip() {
+            return;
+        }
+        for service in &mut topology.services {
+            let time = self.pick(&[Law::constant(0.02), Law::exponential(0.002)]);
+            service.class_costs = self.pick(&[Vec::new(), vec![ClassCost::new(vec![SourceId(1)], time, 0.5)]]);
+            service.connection_age_max = self.pick(&[None, Some(ms(200))]);
+            service.drops_abandoned = self.flip();
+            let has_alternatives = self.flip();
+            for call in &mut service.calls {
+                call.sources = self.pick(&[None, None, Some(vec![SourceId(0)]), Some(vec![SourceId(1)])]);
+                call.alternative = has_alternatives.then(|| Alternative::new(0, self.pick(&[0.0, 1.0, 3.0])));
+                call.with_previous = self.flip();
+            }
+        }
+    }
+}
