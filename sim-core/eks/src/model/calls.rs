@@ -126,11 +126,8 @@ fn source_ids(traffic: &Traffic, call: &CallSettings) -> Option<Vec<SourceId>> {
     Some(sources.filter(|(_, source)| names.contains(&source.name)).map(|(id, _)| id).collect())
 }
 
-/// A cached DNS answer has any age up to its TTL.
 fn from_dns(own: ClientBalancing) -> Balancing {
-    let ttl = own.dns_ttl.as_secs_f64();
-    let lag = if ttl > 0.0 { Law::uniform(0.0, ttl) } else { Law::constant(0.0) };
-    let mut balancing = Balancing::new(Discovery::Dns { min_interval: own.resolve_interval }, lag);
+    let mut balancing = Balancing::new(Discovery::Dns { min_interval: own.resolve_interval }, own.dns_lag());
     balancing.algorithm = own.algorithm;
     balancing
 }

@@ -43,6 +43,12 @@ impl ClientBalancing {
     pub fn new(algorithm: Algorithm) -> Self {
         Self { algorithm, resolve_interval: Self::RESOLVE_INTERVAL, dns_ttl: Self::DNS_TTL }
     }
+
+    /// How old the list of pods in a DNS answer is, in seconds: any age up to the TTL.
+    pub(crate) fn dns_lag(&self) -> Law {
+        let ttl = self.dns_ttl.as_secs_f64();
+        if ttl > 0.0 { Law::uniform(0.0, ttl) } else { Law::constant(0.0) }
+    }
 }
 
 /// What the requests of one class cost a workload. Where a field is `None`, the workload's own value holds.

@@ -1,6 +1,6 @@
 //! The texts that configure a pod's containers: variables, command lines and mounted ConfigMaps.
 //!
-//! They may hold secrets. So no value is refused, which would quote it, and nothing but host names leaves this module.
+//! They may hold secrets. So no error quotes a value, and nothing but host names leaves this module.
 
 use super::super::part::Part;
 use super::scan::{Host, UNKNOWN, hosts};
