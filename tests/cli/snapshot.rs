@@ -274,3 +274,21 @@ fn snapshot_of_nothing_fails_and_keeps_the_earlier_one() {
     );
     assert_eq!((fakes.files(), fakes.calls().len() - calls), (before, 3));
 }
+
+#[test]
+fn snapshot_keeps_the_entry_path_without_its_secrets() {
+    let fakes = Fakes::with_objects(&json_of("entries.json"));
+    let (code, _, err) = fakes.run("snapshot -o out");
+    assert_eq!(code, 0, "{err}");
+    let scenario = fakes.scenario("out");
+    assert_eq!(scenario, fakes.scenario("raw"));
+    for text in ["retries = 4", "shutdown_delay = \"40s\"", "weight = 30", "native = true", "connect_timeout = \"3s\""]
+    {
+        assert!(scenario.contains(text), "{text} is missing in\n{scenario}");
+    }
+    for (name, text) in fakes.files() {
+        assert!(!text.to_lowercase().contains(PLANTED), "{name}:\n{text}");
+    }
+    let calls: Vec<String> = fakes.calls().into_iter().filter(|call| call.contains("configmaps")).collect();
+    assert!(calls.len() == 2 && calls.iter().all(|call| call.contains("=metadata.name=")), "{calls:#?}");
+}

@@ -50,6 +50,14 @@ fn each_controller_serves_its_own_class() {
 }
 
 #[test]
+fn of_two_controllers_of_a_class_the_larger_gets_the_traffic() {
+    let retired = controller("blue", "").replace("replicas: 2", "replicas: 0");
+    let imported = import(&[&app("web"), &retired, &controller("green", ""), &ingress("web", "", CLASS, "web")]);
+    imported.expect("routes", "web", &["proxy = \"default/green\""]);
+    imported.expect("routes", "web-2", &["proxy = \"default/blue\""]);
+}
+
+#[test]
 fn canary_takes_its_weight_of_the_same_location() {
     let canary = ingress("next", &annotations(&["canary: 'true'", "canary-weight: '20'"]), CLASS, "next");
     let others = [app("web"), app("next"), controller("edge", "")].join("\n---\n");

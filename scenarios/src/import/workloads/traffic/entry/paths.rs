@@ -8,6 +8,7 @@ use crate::import::Told;
 use crate::import::table::Table;
 use crate::import::workloads::remarks::about;
 use crate::scenario::tree::Line;
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The largest weight that a scenario takes.
@@ -64,6 +65,16 @@ pub(super) struct Proxy<'a> {
     pub keys: Keys,
 }
 
+/// Identifies a route. Of those with the same name, the first in this order keeps it and so gets the traffic.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct RouteKey {
+    name: Name,
+    /// Whether it has a single Service and no weights.
+    is_plain: bool,
+    proxy_replicas: Reverse<u64>,
+    proxy: Name,
+}
+
 /// All entries so far.
 #[derive(Default)]
 pub(super) struct Paths {
@@ -73,8 +84,7 @@ pub(super) struct Paths {
     pub proxies: BTreeMap<Name, Table>,
     pub mesh_policies: Vec<Table>,
     pub sidecars: BTreeMap<usize, String>,
-    /// By name, whether it has only one backend, and proxy: a route with weights gets its name first.
-    routes: BTreeMap<(Name, bool, Name), Table>,
+    routes: BTreeMap<RouteKey, Table>,
     unknown: BTreeMap<Name, Table>,
     proxy_workloads: BTreeSet<usize>,
 }
@@ -122,18 +132,20 @@ impl Paths {
         if is_split {
             let mut table = rule.policy.to_table(rule.line);
             table.tables("backends", rule.line, backend_tables(&rule.backends, rule.line));
-            self.add_route(if services.len() == 1 { first } else { &rule.name }, false, &name, table);
+            self.add_route(if services.len() == 1 { first } else { &rule.name }, false, proxy.host, table);
         }
         let has_own_route = |service: &&Name| !is_split || services.len() > 1 && **service != rule.name;
         for service in services.iter().copied().filter(has_own_route) {
             let mut table = rule.policy.to_table(rule.line);
             table.text("service", rule.line, reference(service));
-            self.add_route(service, true, &name, table);
+            self.add_route(service, true, proxy.host, table);
         }
     }
 
-    fn add_route(&mut self, name: &Name, is_plain: bool, proxy: &Name, table: Table) {
-        let known = self.routes.entry((name.clone(), is_plain, proxy.clone())).or_insert_with(|| table.clone());
+    fn add_route(&mut self, name: &Name, is_plain: bool, proxy: Host<'_>, table: Table) {
+        let proxy_replicas = Reverse(proxy.workload.replicas.unwrap_or(1));
+        let key = RouteKey { name: name.clone(), is_plain, proxy_replicas, proxy: proxy.name() };
+        let known = self.routes.entry(key).or_insert_with(|| table.clone());
         if !known.says_the_same(&table) {
             let text =
                 "several rules with different timeouts, retries or weights lead to it; all requests follow the first";
@@ -144,7 +156,7 @@ impl Paths {
     pub fn into_tables(mut self, told: &mut Told) -> Tables {
         let balancers = self.balancer_tables();
         let mut taken = BTreeSet::new();
-        let routes = self.routes.into_iter().map(|(((namespace, name), _, proxy), mut table)| {
+        let routes = self.routes.into_iter().map(|(RouteKey { name: (namespace, name), proxy, .. }, mut table)| {
             table.text("proxy", table.line(), reference(&proxy));
             let name = unique(&name, &namespace, &mut taken);
             named(&(namespace, name), table)
