@@ -35,7 +35,7 @@ impl Report {
     pub fn headline(&self) -> Vec<Sentence> {
         let verdict = verdict(self);
         let deciding = verdict.deciding();
-        let warnings = warnings::sentences(&self.plans());
+        let warnings = [crate::cpu::warnings(self), warnings::sentences(&self.plans())].concat();
         let Some(first) = deciding.first() else {
             let mut sentences = effects::without_objectives(self);
             let after_answer = sentences.len().min(1);

@@ -10,6 +10,7 @@ pub mod chart;
 mod choices;
 mod compat;
 mod cost;
+mod cpu;
 mod creation;
 mod document;
 mod figures;

@@ -78,6 +78,10 @@ impl Reason {
 
 /// Why a measure of a run is what it is; `None` if the run does not tell.
 pub(crate) fn reason(plan: &Plan, record: &DetailedRecord, measure: &str) -> Option<Reason> {
+    crate::cpu::explain(plan, record, measure, reason_apart_from_cpu(plan, record, measure))
+}
+
+fn reason_apart_from_cpu(plan: &Plan, record: &DetailedRecord, measure: &str) -> Option<Reason> {
     crate::traffic::reason(plan, record, measure)
         .or_else(|| dependencies::reason(plan, record, measure))
         .or_else(|| unschedulable::availability_lost_before(plan, record, measure))

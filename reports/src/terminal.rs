@@ -56,6 +56,8 @@ const WARNING: usize = 2;
 const DIFFERENCES: usize = 6;
 /// Warnings that are told.
 const WARNINGS: usize = 3;
+/// Nodes, and workloads, whose CPU is listed.
+const CPU_ROWS: usize = 3;
 /// Objectives that are listed.
 const OBJECTIVES: usize = 6;
 
@@ -70,6 +72,7 @@ impl Report {
         screen.warnings(self);
         if self.variants.is_empty() {
             screen.requests(self);
+            screen.cpu(self);
             screen.clients(&self.plan, &self.findings);
             screen.places(self);
             screen.cluster(self);
@@ -267,6 +270,20 @@ impl Screen {
         }
     }
 
+    /// The busiest nodes and pods, where CPU was short.
+    fn cpu(&mut self, report: &Report) {
+        let Some(cpu) = crate::cpu::of_report(report).filter(|cpu| crate::cpu::was_short(cpu)) else { return };
+        let tables =
+            [(crate::cpu::node_rows(cpu, CPU_ROWS), Side::Left), (crate::cpu::pod_rows(cpu, CPU_ROWS), Side::Right)];
+        for ((heads, rows), last) in tables {
+            let mut table = Table::new(&[vec![Side::Left], vec![Side::Right; heads.len() - 2], vec![last]].concat());
+            table.head(heads);
+            rows.into_iter().for_each(|row| table.row(row.into_iter().map(|cell| (Tone::Plain, cell)).collect()));
+            self.table(&table);
+            self.blank();
+        }
+    }
+
     /// Clients by place, of the run that is told below; where there are more than the usual, or a way was closed.
     fn places(&mut self, document: &Report) {
         let Some((record, _)) = deciding_run(document) else { return };
@@ -425,7 +442,7 @@ impl Screen {
         self.blank();
     }
 
-    fn fine_print(&self, document: &Document) -> Vec<String> {
+    fn fine_print(&self, document: &Report) -> Vec<String> {
         let plan = &document.plan;
         let changed = match plan.settings.len() {
             0 => "all default".to_owned(),
@@ -441,7 +458,9 @@ impl Screen {
         };
         let line = format!(
             "{}Assumed: {} parameters, {changed}. Filled in: {}. Not modelled: {not_modelled}. Warnings: {}.",
-            story::busiest(&document.findings),
+            crate::cpu::of_report(document)
+                .and_then(crate::cpu::saturated_node)
+                .map_or_else(|| story::busiest(&document.findings), |node| format!("Closest to its limit: {node}. ")),
             sim_eks::DECLARATIONS.len(),
             story::notes(plan, NoteKind::Filled),
             story::notes(plan, NoteKind::Warning) + story::warnings(document).len(),

@@ -60,7 +60,13 @@ impl Growth {
                 _ => {}
             }
         }
-        self.all.into_iter().for_each(|factor| plan.scale_traffic(factor));
+        if let Some(factor) = self.all {
+            plan.scale_traffic(factor);
+            // The requests cause as much more of the load, which must not count twice.
+            for server in &mut plan.traffic.servers {
+                server.replaces_load_milli = times(server.replaces_load_milli, factor);
+            }
+        }
         match most_pods(plan) {
             pods if pods > PODS_MAX.max(before) => Err(GrowthError::TooLarge(pods)),
             _ => Ok(held_back),

@@ -92,7 +92,7 @@ impl Size {
     /// The candidates, the cheapest first, by the bill of their first run.
     fn by_price<'c>(&'c self, models: &'c [Arc<Model>], runner: &Runner<'_>) -> Result<Vec<Entry<'c>>, StudyError> {
         let tasks: Vec<Task> = models.iter().map(|model| Task::new(model, runner.study).exactly(1)).collect();
-        let prices = runner.all(&tasks, |_, trial| reports::month(&trial.findings).unwrap_or(0.0))?;
+        let prices = runner.all(&tasks, |_, trial| price(&trial.findings).unwrap_or(0.0))?;
         let entry = |((candidate, model), usd_a_month)| Entry { candidate, model, usd_a_month, row: None, runs: 0 };
         let mut entries: Vec<Entry<'_>> = self.candidates.iter().zip(models).zip(prices).map(entry).collect();
         entries.sort_by(|a, b| a.usd_a_month.total_cmp(&b.usd_a_month));
@@ -112,6 +112,12 @@ impl Size {
         }
         Ok(None)
     }
+}
+
+/// The cost of a month, with the surplus credits without which a burstable candidate would not meet its objectives.
+fn price(findings: &sim_study::Findings) -> Option<f64> {
+    let surplus = findings.total.iter().find(|estimate| estimate.name == "cpu.surplus_cost");
+    Some(reports::month(findings)? + surplus.and_then(|estimate| estimate.mean).unwrap_or(0.0))
 }
 
 /// Takes a first look at dearer candidates: the next size up, and the smallest size of each rival that does not miss.
@@ -149,7 +155,7 @@ impl Candidate {
 impl Entry<'_> {
     fn ask(&mut self, task: &Task, runner: &Runner<'_>) -> Result<Option<Judged>, StudyError> {
         let trial = runner.one(task)?;
-        self.usd_a_month = reports::month(&trial.findings).unwrap_or(self.usd_a_month);
+        self.usd_a_month = price(&trial.findings).unwrap_or(self.usd_a_month);
         self.runs = trial.findings.replications;
         self.row = Some(self.candidate.combination.row(&trial));
         Ok(trial.outcome)

@@ -24,6 +24,8 @@ pub struct Summary {
     objectives: Vec<Objective>,
     /// Headings and rows of the table of application requests.
     traffic: (Vec<String>, Vec<Vec<String>>),
+    /// The tables of the CPU of nodes and of pods.
+    cpu: Vec<crate::cpu::Rows>,
     interval_note: String,
     class_heads: Vec<&'static str>,
     classes: Vec<(String, Vec<String>)>,
@@ -74,6 +76,9 @@ pub fn summary(report: &Report) -> Summary {
         month: month(findings).map(|usd| Cell::usd(usd).text),
         objectives: verdict.objectives.iter().map(|judgement| objective(judgement, document)).collect(),
         traffic: crate::traffic::rows(document, SERVICES),
+        cpu: crate::cpu::of_report(report).filter(|cpu| !cpu.nodes.is_empty()).map_or_else(Vec::new, |cpu| {
+            vec![crate::cpu::node_rows(cpu, SERVICES), crate::cpu::pod_rows(cpu, SERVICES)]
+        }),
         interval_note: no_interval(findings.replications)
             .unwrap_or_else(|| "mean over all replications, ± half the 95 % interval".to_owned()),
         class_heads: CLASS_FAMILIES.iter().map(|(_, heading)| *heading).collect(),

@@ -60,6 +60,7 @@ fn node_group(
     let instance = instances::read(group, findings);
     let max_pods = max_pods::read(group, root, &instance, findings);
     note_windows(group, findings);
+    warn_of_standard_credits(group, findings);
     NodeGroup {
         name: group.get("name").and_then(|name| name.node.text()).unwrap_or_default().to_owned(),
         managed: group.managed,
@@ -88,6 +89,14 @@ fn note_windows(group: &Group<'_>, findings: &mut Findings<'_>) {
     if let Some(entry) = group.get("amiFamily").filter(|_| is_windows(group)) {
         let text = "Windows is not modelled: the nodes boot and are billed, and only pods that select kubernetes.io/os=windows run there";
         findings.not_modelled(entry.line, group.path("amiFamily"), text);
+    }
+}
+
+fn warn_of_standard_credits(group: &Group<'_>, findings: &mut Findings<'_>) {
+    if let Some(entry) = group.get("cpuCredits").filter(|entry| entry.node.text() == Some("standard")) {
+        let text = "is not applied: T3, T3a and T4g nodes keep all their vCPUs when their CPU credits are spent; \
+            a node group in a scenario file takes cpu_credits = \"standard\"";
+        findings.warning(entry.line, group.path("cpuCredits"), text);
     }
 }
 

@@ -12,6 +12,7 @@ macro_rules! keys {
 
 mod calls;
 mod controllers;
+mod cpu;
 mod dependencies;
 mod network;
 mod node_autoscaling;
@@ -382,6 +383,8 @@ const NODE_GROUP_KEYS: &[Key] = &[
         Default("AmazonLinux2023"),
         "The image that its nodes boot from.",
     ),
+    cpu::CPU_CREDITS,
+    cpu::NETWORK_MBPS,
     key("volume_gib", Count(1, 65_536), Then("cost.volume_gib"), "The size of a node's root volume in GiB."),
     key("max_unavailable", Count(1, 100), Default("1"), "How many nodes an update of the group replaces at a time."),
     key("private", Flag, Default("false"), "Whether its nodes are in private subnets."),

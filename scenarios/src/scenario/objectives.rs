@@ -19,8 +19,8 @@ pub(crate) fn resolve(
     let of_clients = client_measures(clients, workloads);
     // The last ones are unknown without Fargate, EKS Auto Mode or the policy Balanced, and where pods use what they request.
     let further = FARGATE_MEASURES.iter().chain(&AUTO_MODE_MEASURES).chain(&MEMORY_MEASURES).chain(&BALANCED_MEASURES);
-    let names = MEASURES.iter().chain(further).copied();
-    let measures: Vec<&str> = names.chain(of_clients.iter().map(String::as_str)).collect();
+    let names: Vec<&str> = MEASURES.iter().chain(further).copied().chain(sim_eks::record::cpu_measures()).collect();
+    let measures: Vec<&str> = names.into_iter().chain(of_clients.iter().map(String::as_str)).collect();
     let mut objectives: Vec<Objective> = Vec::with_capacity(leaves.len());
     for leaf in leaves {
         let is_known =

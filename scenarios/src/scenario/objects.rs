@@ -1,6 +1,7 @@
 //! Resolves the keys that a plan cannot hold into the model's Kubernetes objects, one topic after another.
 
 mod controllers;
+mod cpu;
 mod findings;
 mod node_autoscaling;
 mod observed_pods;
@@ -27,7 +28,8 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     volumes::resolve(file, &workloads, model, errors);
     pod_autoscalers::resolve(file, &workloads, model, errors);
     controllers::resolve(file, &workloads, model, errors);
-    probes::resolve(&workloads, model, errors);
+    cpu::resolve(file, &workloads, model, errors);
+    probes::resolve(file, &workloads, model, errors);
     webhooks::resolve(file, model, errors);
     node_autoscaling::resolve(file, &workloads, model, errors);
     observed_pods::resolve(file, &workloads, model, errors);

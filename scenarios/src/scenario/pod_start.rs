@@ -84,6 +84,8 @@ fn readiness(fields: &Fields, errors: &mut Errors) -> Option<Readiness> {
     }
     let keys = ["answers_after", "readiness_initial_delay", "readiness_period"];
     let [answers_after, initial_delay, period] = keys.map(|key| fields.duration(key).copied());
+    // A start that is only known by its CPU time runs on one core.
+    let answers_after = answers_after.or(fields.duration("startup_cpu").copied());
     answers_after.or(initial_delay).or(period)?;
     Some(Readiness {
         answers_after: answers_after.unwrap_or(SimDuration::ZERO),

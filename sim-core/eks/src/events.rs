@@ -162,6 +162,17 @@ pub enum Event {
     StopCondition(u32),
     /// A timer of the dependency with this index is due.
     Dependency(u32),
+    /// Something is due for the CPU of nodes.
+    Cpu(CpuStep),
+}
+
+/// What is due for the CPU of nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum CpuStep {
+    /// Shares are set again, in a run without traffic.
+    Sync,
+    /// metrics-server scrapes.
+    Scrape,
 }
 
 const _: () = assert!(size_of::<Event>() <= 16, "events are stored inline in the calendar");

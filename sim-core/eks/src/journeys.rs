@@ -5,6 +5,7 @@ pub mod autoscaling;
 pub mod bill;
 pub mod control_plane;
 pub mod controllers;
+mod cpu;
 pub mod creation;
 mod dependencies;
 pub mod etcd;

@@ -95,6 +95,7 @@ macro_rules! rows {
     };
 }
 
+pub(crate) mod cpu;
 pub mod dependency;
 pub(crate) mod traffic;
 
@@ -359,6 +360,8 @@ pub const TABLE: &[(Exists, &[&[Declared]])] = &[
     (Exists::EachTraffic, traffic::EACH_SOURCE),
     (Exists::EachCall, traffic::EACH_CALL),
     (Exists::EachService, traffic::EACH_SERVICE),
+    (Exists::Traffic, &[cpu::CLUSTER]),
+    (Exists::EachService, &[cpu::EACH_SERVICE]),
 ];
 
 /// Every row, with when a run has it.

@@ -1,6 +1,7 @@
 //! The model: a plan together with the Kubernetes objects that a [`Plan`] cannot hold.
 
 mod calls;
+mod cpu;
 mod dependencies;
 mod node_labels;
 mod observed_nodes;

@@ -5,6 +5,7 @@
 
 mod calls;
 mod container;
+mod cpu;
 mod dependency;
 mod disruption_budget;
 mod fault;
@@ -22,6 +23,7 @@ mod webhook;
 
 pub use calls::*;
 pub use container::*;
+pub use cpu::*;
 pub use dependency::*;
 pub use disruption_budget::*;
 pub use fault::*;
@@ -65,6 +67,9 @@ pub struct Objects {
     /// The calls that the plan's servers make to them, in the order of the servers and their calls.
     #[serde(skip_serializing_if = "is_default")]
     pub dependency_calls: Vec<DependencyCall>,
+    /// What pods use of the CPU, and the ceilings of instances.
+    #[serde(skip_serializing_if = "is_default")]
+    pub cpu: CpuSettings,
     /// The pods that webhooks intercept, where that is not all.
     #[serde(skip_serializing_if = "is_default")]
     pub webhook_scopes: Vec<WebhookScope>,

@@ -125,8 +125,8 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         concern: Concern::Traffic,
-        what: "in pods that serve: CPU contention between the pods of a node, memory for each request, warm-up, kinds of request, a grace period after a failed liveness probe",
-        effect: "each pod can use its CPU limit or its whole node, so crowded nodes look faster than they are, and overload ends in an out-of-memory kill only under the fault pod.oom",
+        what: "in pods that serve: CPU use that no key states, starvation of the kubelet, memory for each request, warm-up, kinds of request, a grace period after a failed liveness probe",
+        effect: "a pod without traffic, load or cpu_use takes no CPU, so nodes look less busy than they are, and overload ends in an out-of-memory kill only under the fault pod.oom",
     },
     Omission {
         concern: Concern::Traffic,
@@ -160,7 +160,7 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         concern: Concern::Stress,
-        what: "under stress or with a full disk: a slow kubelet, slow CoreDNS, failing writes, the eviction of DaemonSet pods, the CPU limit of a workload without traffic",
+        what: "under stress or with a full disk: a slow kubelet, slow CoreDNS, failing writes, the eviction of DaemonSet pods",
         effect: "the node stays Ready; a server competes with stress in its container as one thread, and on a stressed node gets no more than what is left or what it requests, so it may look slower than it is",
     },
     Omission {

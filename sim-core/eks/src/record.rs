@@ -1,6 +1,7 @@
 //! The record: everything that one run measured, as plain data. Reports are made from it alone.
 
 mod calls;
+mod cpu;
 mod creation;
 mod dependency;
 mod details;
@@ -14,6 +15,7 @@ pub use crate::balance::Balance;
 use crate::measures::{self, names, rows_of};
 use crate::plan::{Client, Deployment, Plan, WorkloadClient};
 pub use calls::CallRecord;
+pub use cpu::{CpuRecord, CpuUser, NodeLoad, PodLoad, WorkloadLoad, cpu_measures};
 pub use creation::{CreationRecord, DaemonSetLine, Listing, NodeLine, PhaseRecord, PodLine, ServiceLine, TaskRecord};
 pub use dependency::{
     DEPENDENCY_DOWNTIME, DependencyOutage, DependencyRecord, OutageCause, dependency_failure_in_words,

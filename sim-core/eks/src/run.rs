@@ -216,6 +216,8 @@ impl Run {
         let open_waits = world.count_open_waits(now, &mut measures);
         let mut last_pods = world.last_pods(now);
         measures.extend(traffic.measures);
+        let (cpu, cpu_measures) = world.cpu_results();
+        measures.extend(cpu_measures);
         series.extend(traffic.series);
         let dependencies = world.dependency_results(now);
         measures.extend(dependencies.measures);
@@ -238,6 +240,7 @@ impl Run {
             closed_by_nat_gateway: world.closed_by_nat_gateway(),
             private_clients: world.private_clients(),
             calls: crate::record::CallRecord::all_of(&world.plan),
+            cpu,
             dependencies: dependencies.records,
         };
         let record = Record {

@@ -1,5 +1,6 @@
 //! Views of a world from outside, which change nothing: its flows, its ways to the API, the cluster that it has created.
 
+mod cpu;
 mod creation;
 mod last_pod;
 mod open_waits;

@@ -20,6 +20,7 @@ use crate::placement::Placement;
 use crate::plan::{Plan, ZoneId};
 use crate::probes::Probes;
 use crate::stations::clients::workload::{Worker, worker_entity};
+use crate::stations::compute::cpu::Cpu;
 use crate::stations::control_plane::Requests;
 use crate::stations::network::{Addresses, Connections, Vpc, Zones};
 use crate::stations::services::bill::{Bill, Standing};
@@ -68,6 +69,8 @@ pub struct World {
     pub(crate) serving: Option<Box<Serving>>,
     /// Databases and other services outside the cluster.
     pub(crate) dependencies: Vec<dependencies::Tracked>,
+    /// The CPU of nodes, where anything uses it.
+    pub(crate) cpu: Option<Box<Cpu>>,
     /// The tasks of its creation, where it is created in the run.
     pub(crate) creation: Option<Creation>,
     /// What the steps of the plan have struck.
@@ -101,6 +104,7 @@ impl World {
             cluster: ClusterState::of_model(&plan, key, |group, zone| vpc.lets_join(&plan, group, zone)),
             controllers: Controllers::new(&plan),
             serving: None,
+            cpu: None,
             dependencies: dependencies::of(&plan, key),
             creation: tasks(&plan),
             faults: Faults::new(&plan),
@@ -154,6 +158,7 @@ impl World {
         self.churn_begins(future);
         self.node_autoscaler_begins(future);
         self.traffic_begins(future);
+        self.cpu_begins(future);
         self.steps_begin(future);
         self.stop_conditions_begin(future);
         self.etcd_storage_begins(future);
@@ -405,6 +410,7 @@ impl World {
             Event::GroupUpdate(update, step) => self.group_update(now, update, step, future),
             Event::Creation(task, step) => self.creation(now, task, step, future),
             Event::Fargate(generation, step) => self.fargate(now, generation, step, future),
+            Event::Cpu(step) => self.cpu_is_due(now, step, future),
             Event::Traffic(step) => self.traffic(now, step, future),
             Event::Dependency(index) => self.advance_dependency(now, index as usize, future),
             Event::FargatePatch(step) => self.fargate_patch(now, step, future),

@@ -189,6 +189,8 @@ pub(super) static NODE_POOL: Shape = Shape {
             Then("as many as its pods need"),
             "The fixed number of nodes of a static pool.",
         ),
+        super::cpu::CPU_CREDITS,
+        super::cpu::NETWORK_MBPS,
         key("cpu_limit", Count(0, 1_000_000), Then("no limit"), "The most virtual CPUs of all its nodes together."),
         key("memory_limit", Memory, Then("no limit"), "The most memory of all its nodes together."),
         key("node_limit", Count(0, 1_000_000), Then("no limit"), "The most nodes."),

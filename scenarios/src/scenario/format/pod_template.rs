@@ -111,6 +111,7 @@ const TEMPLATE: &[Key] = &[
         "Topology spread constraints.",
     ),
     key("timed_tolerations", Tables(&TIMED_TOLERATION), Then("none"), "Tolerations with tolerationSeconds."),
+    super::cpu::CPU_USE,
 ];
 
 static REQUESTS: Shape = Shape {
@@ -131,6 +132,7 @@ static CONTAINER: Shape = Shape {
         key("cpu", Cpu, Then("no request"), "Its CPU request."),
         key("memory", Memory, Then("no request"), "Its memory request."),
         key("cpu_limit", Cpu, Then("no limit"), "Its CPU limit."),
+        super::cpu::CPU_USE,
         key("memory_limit", Memory, Then("no limit"), "Its memory limit."),
         key("startup_probe", Table(&PROBE), Then("none"), "The probe that must pass before the others begin."),
         key("liveness_probe", Table(&PROBE), Then("none"), "The probe whose failure restarts the container."),

@@ -172,6 +172,7 @@ const DEPLOYMENT_KEYS: &[Key] = &[
         Then("as pod.readiness_delay says"),
         "How long its program takes from its start until it would answer a readiness probe.",
     ),
+    super::cpu::STARTUP_CPU,
     key(
         "readiness_initial_delay",
         Duration,
@@ -253,7 +254,7 @@ const DEPLOYMENT_KEYS: &[Key] = &[
         Then("load divided by the first rate, or as server.cpu_per_request says"),
         "With traffic: the mean CPU time of a request, as part of its service time.",
     ),
-    key("cpu_limit", Cpu, Then("the CPU of its node"), "With traffic: the CPU limit of one pod, which throttles it."),
+    key("cpu_limit", Cpu, Then("the CPU of its node"), "The CPU limit of its main container, which throttles it."),
     key(
         "blocking",
         Flag,
@@ -291,7 +292,7 @@ const DEPLOYMENT_KEYS: &[Key] = &[
         Then("none"),
         "With traffic: where a new pod gets the AWS credentials that it needs before it serves.",
     ),
-    key("load", Cpu, Then("no matter"), "CPU that all its pods use together, spread evenly."),
+    key("load", Cpu, Then("no matter"), "CPU that all its pods want together, spread evenly over the ready ones."),
     key(
         "hpa_max",
         Count(1, MANY),

@@ -8,13 +8,15 @@ use sim_eks::Model;
 use sim_eks::objects::{Container, Probe};
 use sim_eks::plan::NoteKind;
 use sim_eks::quantity::show_duration;
+use sim_kernel::SimDuration;
 
 const TOO_SLOW: &str = "a probe kills new pods before they have started (CrashLoopBackOff)";
 const UNKNOWN: &str =
     "no file says how long a container takes to start; assumed to be less than its startup or liveness probe allows";
 
 /// Runs after the containers are resolved.
-pub(super) fn resolve(workloads: &[WorkloadTable<'_>], model: &mut Model, errors: &Errors) {
+pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mut Model, errors: &Errors) {
+    let may_lack_cpu = file.has("traffic") || model.uses_cpu();
     let (mut findings, mut unknown) = (Findings::default(), Vec::new());
     for table in workloads.iter().filter(|table| table.list == "deployments") {
         let Some(index) = table.deployment_index(model) else { continue };
@@ -23,23 +25,24 @@ pub(super) fn resolve(workloads: &[WorkloadTable<'_>], model: &mut Model, errors
         main.liveness_probe = main.liveness_probe.or_else(|| shorthand(table.fields));
         let Some((probe, kind)) = main.probe_at_start() else { continue };
         let (name, allowed) = (model.workload_full_name(index), probe.start_allowance());
-        match table.fields.duration("answers_after") {
-            None => unknown.push((allowed, name, &table.source)),
-            Some(&takes) if takes > allowed => {
-                let (takes, allowed) = (show_duration(takes), show_duration(allowed));
-                let subject = format!("{name} (takes {takes}, its {kind} probe allows {allowed})");
-                let place = errors.place(table.fields.line);
-                findings.add(NoteKind::Warning, "probes", TOO_SLOW, &place, subject);
-                // Only now does the shorthand need an object: without one, a plan says everything.
-                table.update(model, |workload| {
-                    let containers = &mut workload.template.containers;
-                    match containers.iter_mut().find(|container| container.is_main) {
-                        Some(listed) => listed.clone_from(&main),
-                        None => containers.push(main.clone()),
-                    }
-                });
-            }
-            Some(_) => {}
+        let Some(takes) = start_time(table.fields, main.milli_cpu_limit) else {
+            unknown.push((allowed, name, &table.source));
+            continue;
+        };
+        if takes > allowed {
+            let (takes, allowed) = (show_duration(takes), show_duration(allowed));
+            let subject = format!("{name} (takes {takes}, its {kind} probe allows {allowed})");
+            findings.add(NoteKind::Warning, "probes", TOO_SLOW, &errors.place(table.fields.line), subject);
+        }
+        // Only a probe that may kill needs an object: without one, a plan says everything.
+        if takes > allowed || may_lack_cpu || table.fields.has("startup_cpu") {
+            table.update(model, |workload| {
+                let containers = &mut workload.template.containers;
+                match containers.iter_mut().find(|container| container.is_main) {
+                    Some(listed) => listed.clone_from(&main),
+                    None => containers.push(main.clone()),
+                }
+            });
         }
     }
     unknown.sort();
@@ -47,6 +50,13 @@ pub(super) fn resolve(workloads: &[WorkloadTable<'_>], model: &mut Model, errors
         findings.add(NoteKind::Filled, "answers_after", UNKNOWN, place, format!("{name} ({})", show_duration(allowed)));
     }
     findings.add_to(&mut model.notes);
+}
+
+/// How long a workload's program takes to answer on an idle node, if that is known.
+fn start_time(fields: &Fields, cpu_limit: Option<u64>) -> Option<SimDuration> {
+    let work = fields.duration("startup_cpu").map(|work| (*work).min(HOUR));
+    let throttled = work.zip(cpu_limit).map(|(work, limit)| work.scaled(1000.0 / limit.max(1) as f64));
+    fields.duration("answers_after").copied().or(work).max(throttled)
 }
 
 /// The container that a workload's own keys describe.

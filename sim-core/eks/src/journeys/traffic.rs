@@ -41,8 +41,7 @@ impl World {
         let stream = Traffic::of_topology(topology, self.key).expect("a plan's traffic has been checked");
         let mut draw = self.key.draw(PHASE, 0, 0);
         future.schedule(now + draw.part_of(parameters.server.sync_period), Event::Traffic(TrafficStep::Sync));
-        let scrape = now + parameters.server.sync_period + draw.part_of(parameters.hpa.metrics_period);
-        self.serving = Some(Box::new(Serving::new(&self.plan, stream, self.plan.service_members(), scrape)));
+        self.serving = Some(Box::new(Serving::new(&self.plan, stream, self.plan.service_members())));
         self.traffic_follows_nodes(now);
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             self.traffic_follows_pod(now, pod);
@@ -75,8 +74,8 @@ impl World {
         self.note_failed_requests(now);
         self.controller_checks_gates(now, future);
         self.overloaded_containers_are_killed(now, future);
+        self.cpu_syncs(now, future);
         self.kubelets_probe(now, future);
-        self.metrics_server_scrapes(now);
         future.schedule(now + self.plan.parameters.server.sync_period, Event::Traffic(TrafficStep::Sync));
     }
 

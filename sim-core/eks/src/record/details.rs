@@ -41,6 +41,9 @@ pub struct Details {
     /// The indices of the [`Record::places`] that use the private API endpoint when the run ends.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub private_clients: Vec<usize>,
+    /// The CPU that nodes and pods used; `None` in a run without traffic, `load` or stress.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cpu: Option<super::CpuRecord>,
     /// The calls that are guessed, or that reach only some pods.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub calls: Vec<super::CallRecord>,

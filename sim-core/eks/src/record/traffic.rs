@@ -76,5 +76,6 @@ pub fn senders(traffic: &Traffic) -> impl Iterator<Item = String> {
 pub fn traffic_measures(traffic: &Traffic) -> Vec<String> {
     let services = traffic.addressed_servers().map(|(_, server)| format!("service.{}", server.name));
     let whose = std::iter::once("traffic".to_owned()).chain(senders(traffic)).chain(services);
-    whose.flat_map(|whose| request_measures().map(move |what| format!("{whose}.{what}"))).collect()
+    let of_pods = traffic.addressed_servers().map(|(_, server)| format!("service.{}.busiest_pod", server.name));
+    whose.flat_map(|whose| request_measures().map(move |what| format!("{whose}.{what}"))).chain(of_pods).collect()
 }

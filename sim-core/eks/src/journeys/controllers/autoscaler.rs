@@ -25,9 +25,7 @@ impl World {
         for (index, spec) in self.plan.pod_autoscalers().into_iter().enumerate() {
             let Some(spec) = spec else { continue };
             let requests = spec.metrics.iter().map(|metric| self.plan.metric_request(index, metric).ok()).collect();
-            let mut autoscaler = Autoscaler::new(spec, requests);
-            autoscaler.last_readiness_change = self.cluster.autoscalers[index].last_readiness_change;
-            self.cluster.autoscalers[index] = autoscaler;
+            self.cluster.autoscalers[index] = Autoscaler::new(spec, requests);
             let phase = self.key.draw(PHASE, index as u64, u64::from(generation)).uniform();
             future.schedule(now + period.scaled(phase), Event::Work(AUTOSCALERS, index as u32, generation));
         }
@@ -42,6 +40,7 @@ impl World {
         let load = &mut self.cluster.loads[deployment.index()];
         load.changes(now, milli_cpu);
         load.story = cause;
+        self.spread_loads(now);
     }
 
     /// A worker takes an autoscaler: it asks for metrics first.

@@ -26,7 +26,6 @@ impl World {
     pub(crate) fn service_changes(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
         let deployment = self.cluster.pods[pod.index()].deployment;
         self.cluster.services[deployment.index()].changes(pod);
-        self.cluster.autoscalers[deployment.index()].last_readiness_change = Some(now);
         self.controller_hears(now, ENDPOINT_SLICES, deployment.0, future);
     }
 

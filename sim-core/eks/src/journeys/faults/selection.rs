@@ -211,9 +211,8 @@ impl World {
             }
             (Target::Nodes(_), Delay(_) | Loss(_)) => !has_traffic && self.plan.webhooks.is_empty() && dns.is_none(),
             (Target::ClusterDns, _) => !has_traffic && dns.is_none(),
-            (Target::Nodes(_), StressNode { memory: 0.0, .. })
-            | (Target::Zone(_), Delay(_))
-            | (Target::LoadBalancerController | Target::HealthChecks, _) => !has_traffic,
+            (Target::Nodes(_), StressNode { memory: 0.0, .. }) => !self.has_cpu_users(),
+            (Target::Zone(_), Delay(_)) | (Target::LoadBalancerController | Target::HealthChecks, _) => !has_traffic,
             _ => false,
         }
     }

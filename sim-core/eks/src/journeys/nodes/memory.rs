@@ -286,14 +286,19 @@ impl World {
         first + period * from.saturating_since(first).as_nanos().div_ceil(period.as_nanos())
     }
 
-    /// Bytes that the pods of a node may use before its kubelet evicts them, and all that there are for them. A micro-VM of
-    /// Fargate has as much as its pod takes.
+    /// Bytes that the pods of a node may use before its kubelet evicts them, and all that there are for them. On Fargate
+    /// nothing is evicted, and a pod has its size less what Kubernetes keeps.
     fn memory_of(&self, node: NodeId) -> [u64; 2] {
         if self.is_micro_vm(node) {
-            return [u64::MAX; 2];
+            let pod = self.cluster.nodes[node.index()].pods().first();
+            let size = pod.and_then(|pod| self.cluster.fargate.size_of(self.cluster.pods[pod.index()].deployment));
+            let usable =
+                size.map(|size| size.memory_mib.saturating_sub(self.plan.parameters.cost.fargate_overhead_mib));
+            // A pod may use all that it requests; the kill comes a byte later.
+            return [u64::MAX, usable.map_or(u64::MAX, |mib| bytes(mib) + 1)];
         }
         let allocatable = self.plan.cluster.offering(self.cluster.nodes[node.index()].offering).allocatable.memory_mib;
-        let left = allocatable - self.stress_on(node).memory_mib;
+        let left = allocatable - self.memory_stress_on(node);
         [left, left + self.plan.parameters.eviction.memory_mib].map(bytes)
     }
 

@@ -43,6 +43,7 @@ impl World {
             PodStep::FinishSeen => self.finish_is_seen(now, pod, future),
             PodStep::Ungated => self.gate_is_lifted(now, pod, future),
             PodStep::Ready if self.crashes_again(now, pod, future) => {}
+            PodStep::Ready if self.start_lacks_cpu(now, pod, future) => {}
             PodStep::Ready if self.restart_if_probe_fails(now, pod, future) => {}
             PodStep::Ready if self.start_is_held_up(now, pod, future) => {}
             PodStep::Ready if self.waits_for_credentials(now, pod, future) => {}
@@ -155,9 +156,11 @@ impl World {
         if self.is_micro_vm(node) {
             return now;
         }
+        let work = self.plan.parameters.pod.start_cpu;
+        let share = self.runtime_takes_cpu(node, work);
         let state = &mut self.cluster.nodes[node.index()];
-        let milli_cpu = self.plan.cluster.offering(state.offering).allocatable.milli_cpu.max(1);
-        state.starts_pod(now, self.plan.parameters.pod.start_cpu.scaled(1000.0 / milli_cpu as f64))
+        let milli_cpu = share.min(self.plan.cluster.offering(state.offering).allocatable.milli_cpu as f64).max(1.0);
+        state.starts_pod(now, work.scaled(1000.0 / milli_cpu))
     }
 
     /// A pod's own container begins to start at `from`.
@@ -165,8 +168,11 @@ impl World {
         let times = self.start_times(pod);
         let state = &self.cluster.pods[pod.index()];
         let (life, started) = (state.life(), from + times.start);
-        let probe =
-            if state.is_served() { self.time_until_ready_or_killed(pod, times.probe) } else { SimDuration::ZERO };
+        let probe = if state.is_served() {
+            self.time_until_ready_or_killed(pod, times.probe, SimDuration::ZERO)
+        } else {
+            SimDuration::ZERO
+        };
         if probe == SimDuration::ZERO {
             return future.schedule(started, Event::Pod(pod, life, PodStep::Ready));
         }

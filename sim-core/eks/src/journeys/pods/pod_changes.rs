@@ -64,6 +64,7 @@ impl World {
         let before = state.standing();
         change(state);
         self.traffic_follows_pod(now, pod);
+        self.cpu_follows_pod(now, pod);
         let is_disturbed = self.faults.touch_pods();
         let link = if is_disturbed { self.link_of(pod) } else { PodLink::default() };
         let is_unresponsive = is_disturbed && (self.hangs(pod) || link.is_cut());

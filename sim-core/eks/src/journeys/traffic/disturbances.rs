@@ -23,18 +23,19 @@ impl World {
         self.impair_server(now, pod);
     }
 
-    /// Tells the stream what the faults in force do to a pod's link, CPU and answers.
+    /// Tells the stream what the faults in force do to a pod's link and answers.
     pub(super) fn impair_server(&mut self, now: SimTime, pod: PodId) {
-        let Some(node) = self.serving().pods.get(&pod).map(|known| known.node) else { return };
+        if !self.serving().pods.contains_key(&pod) {
+            return;
+        }
         let (late, answered) = self.faults_on(pod).fold((SimDuration::ZERO, 1.0), |sum, fault| match fault.effect {
             Effect::Degrade { errors, delay, .. } => (sum.0 + delay, sum.1 * (1.0 - errors)),
             _ => sum,
         });
-        let (link, cpu, pod) = (self.link_of(pod), self.cpu_for_server(pod, node), sim_traffic::PodId(pod.0));
+        let (link, pod) = (self.link_of(pod), sim_traffic::PodId(pod.0));
         let stream = &mut self.serving().stream;
         stream.change(now, Change::PodLink { pod, delay: link.delay, loss: link.loss });
         stream.change(now, Change::PodDelay(pod, late));
-        stream.change(now, Change::PodCpu(pod, Some(cpu)));
         stream.change(now, Change::PodImpaired(pod, Impairment { errors: 1.0 - answered, ..Impairment::NONE }));
     }
 

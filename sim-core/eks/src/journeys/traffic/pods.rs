@@ -86,10 +86,10 @@ impl World {
             pod: sim_traffic::PodId(pod.0),
             service: ServiceId(server as u16),
             node: sim_traffic::NodeId(node.0),
-            cpu_limit_milli: Some(self.cpu_for_server(pod, node)),
+            cpu_limit_milli: self.plan.traffic.servers[server].cpu_limit_milli,
         };
         self.serving().stream.change(now, added);
-        self.serving().pods.insert(pod, ServingPod::new(now, server, node, gate));
+        self.serving().pods.insert(pod, ServingPod::new(server, node, gate));
     }
 
     /// The servers through which requests reach a server's pods.

@@ -3,7 +3,6 @@
 //! ```text
 //! controller: is the target healthy? -> the readiness gate opens -> the kubelet reports the pod Ready
 //! kubelet: a probe waits too long    -> the pod is not Ready, or its container restarts
-//! metrics-server: CPU time           -> the HorizontalPodAutoscaler
 //! ```
 
 use crate::events::Future;
@@ -18,14 +17,16 @@ use sim_traffic::Endpoint;
 impl World {
     /// Whether a running pod may not be Ready: its gate is closed, or its readiness probe fails.
     pub(crate) fn is_kept_unready(&self, pod: PodId) -> bool {
-        let Some(known) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else { return false };
+        let Some(known) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else {
+            return self.is_starved_unready(pod);
+        };
         known.gate != Gate::Open || known.readiness.fails(self.plan.traffic.servers[known.server].readiness_probe)
     }
 
     /// A kubelet says that a pod's containers are ready. If its gate is closed, the controller registers it all the same.
     pub(crate) fn containers_are_ready(&mut self, now: SimTime, pod: PodId) {
         let asked = now + self.plan.parameters.lb_controller.gate_period;
-        let known = self.serving().pods.get_mut(&pod);
+        let known = self.serving.as_mut().and_then(|serving| serving.pods.get_mut(&pod));
         if let Some(known) = known.filter(|known| known.gate != Gate::Open && known.endpoint == Endpoint::Absent) {
             known.gate = Gate::Asked(asked);
             self.serving().set_endpoint(now, pod, Endpoint::Gated);
@@ -80,22 +81,6 @@ impl World {
             self.cluster.pods[pod.index()].story =
                 self.note_server(now, server, cause, EventKind::TrafficRestarted, what);
             self.container_restarts(now, pod, future);
-        }
-    }
-
-    pub(super) fn metrics_server_scrapes(&mut self, now: SimTime) {
-        let Some(serving) = self.serving.as_deref_mut().filter(|serving| serving.next_scrape <= now) else { return };
-        serving.next_scrape += self.plan.parameters.hpa.metrics_period;
-        let mut readings = Vec::new();
-        for (pod, known) in serving.pods.iter_mut().filter(|(_, known)| known.scraped.0 < now) {
-            let Some(load) = serving.stream.at(now).pod(sim_traffic::PodId(pod.0)) else { continue };
-            let (since, before) = std::mem::replace(&mut known.scraped, (now, load.cpu));
-            let cores = (load.cpu.as_secs_f64() - before.as_secs_f64()) / (now - since).as_secs_f64();
-            readings.push((*pod, (cores * 1000.0).round() as u64));
-        }
-        for (pod, for_requests) in readings {
-            let used = for_requests.saturating_add(self.cpu_of_stress(pod, now, for_requests));
-            self.serving().pods.entry(pod).and_modify(|known| known.cpu_sample = Some((now, used)));
         }
     }
 }

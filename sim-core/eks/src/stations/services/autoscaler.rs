@@ -23,8 +23,6 @@ pub struct Autoscaler {
     history: History,
     /// The replicas before and after the change that it has last asked the API for.
     ordered: Option<(u32, u32)>,
-    /// No pod of its workload has changed its readiness after this time; `None` if none has in the run.
-    pub(crate) last_readiness_change: Option<SimTime>,
 }
 
 /// The controller's settings, which apply where `behavior` says nothing.
@@ -43,12 +41,17 @@ pub(crate) struct Readings {
     pub memory: PodGroups,
     /// The part of each pod's memory that is not its main container's.
     pub sidecar_memory: u64,
+    /// The part of the CPU in `cpu` that is not of main containers.
+    pub sidecar_cpu: u64,
 }
 
 impl Readings {
-    /// The samples of whole pods, or of their main containers. All CPU is used by the main container.
+    /// The samples of whole pods, or of their main containers.
     fn of(self, resource: MetricResource, main_only: bool) -> PodGroups {
         match resource {
+            MetricResource::Cpu if main_only => {
+                PodGroups { usage: self.cpu.usage.saturating_sub(self.sidecar_cpu), ..self.cpu }
+            }
             MetricResource::Cpu => self.cpu,
             MetricResource::Memory if main_only => {
                 let of_sidecars = self.sidecar_memory.saturating_mul(self.memory.measured.into());

@@ -19,6 +19,11 @@ impl Load {
         self.steps.push((now, milli_cpu));
     }
 
+    /// What it is now.
+    pub(crate) fn current(&self) -> u64 {
+        self.steps.last().map_or(0, |(_, milli_cpu)| *milli_cpu)
+    }
+
     /// What the last scrape saw; scrapes come each `period`, `phase` after its beginning. `None` where there was none.
     pub fn known(&self, now: SimTime, period: SimDuration, phase: SimDuration) -> Option<u64> {
         let last = last_scrape(now, period, phase);

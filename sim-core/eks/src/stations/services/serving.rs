@@ -1,5 +1,5 @@
-//! The cluster's side of its traffic: what the stream of requests has been told, and what kubelets, controllers and
-//! metrics-server remember about the pods that serve.
+//! The cluster's side of its traffic: what the stream of requests has been told, and what kubelets and controllers
+//! remember about the pods that serve.
 
 use super::look_ups::LookUps;
 use crate::cause::Cause;
@@ -35,8 +35,6 @@ pub(crate) struct Serving {
     pub look_ups: LookUps,
     /// When a server or a target last changed.
     pub last_change: SimTime,
-    /// When metrics-server scrapes next.
-    pub next_scrape: SimTime,
     /// By server: why a pod of it last stopped serving.
     pub stories: Vec<Cause>,
     /// The Deployment of the AWS Load Balancer Controller, if the plan has it.
@@ -55,10 +53,6 @@ pub(crate) struct ServingPod {
     pub fails_open: bool,
     pub readiness: Prober,
     pub liveness: Prober,
-    /// The last reading of its CPU time.
-    pub scraped: (SimTime, SimDuration),
-    /// The time of its last scrape, and the millicores that it had used since the one before.
-    pub cpu_sample: Option<(SimTime, u64)>,
 }
 
 /// A pod's readiness gate.
@@ -81,7 +75,7 @@ pub(crate) struct Prober {
 
 impl Serving {
     /// A stream that has been told nothing yet. `members` are those of each shared Service.
-    pub fn new(plan: &Plan, stream: Traffic, members: Vec<Vec<usize>>, next_scrape: SimTime) -> Self {
+    pub fn new(plan: &Plan, stream: Traffic, members: Vec<Vec<usize>>) -> Self {
         let (mut backends, mut frontends) = (members, vec![Vec::new(); plan.traffic.servers.len()]);
         for (server, backends) in backends.iter_mut().enumerate() {
             if backends.is_empty() {
@@ -109,7 +103,6 @@ impl Serving {
             lacks_addresses: false,
             look_ups: LookUps::default(),
             last_change: SimTime::ZERO,
-            next_scrape,
             stories: vec![None; plan.traffic.servers.len()],
             controller: controller.map(|index| DeploymentId(index as u32)),
         }
@@ -170,7 +163,7 @@ impl Serving {
 
 impl ServingPod {
     /// A pod that has an address and does not serve yet.
-    pub fn new(now: SimTime, server: usize, node: NodeId, gate: Gate) -> Self {
+    pub fn new(server: usize, node: NodeId, gate: Gate) -> Self {
         ServingPod {
             server,
             node,
@@ -180,8 +173,6 @@ impl ServingPod {
             fails_open: false,
             readiness: Prober::default(),
             liveness: Prober::default(),
-            scraped: (now, SimDuration::ZERO),
-            cpu_sample: None,
         }
     }
 }

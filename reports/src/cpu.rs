@@ -1,0 +1,297 @@
+//! The CPU of nodes and pods: its tables, what held a workload back, and the ceilings that a run went beyond.
+
+use crate::numbers::{NONE, show, significant};
+use crate::reason::Reason;
+use crate::story::counted;
+use crate::text::harmless;
+use crate::{Report, Sentence};
+use sim_eks::Plan;
+use sim_eks::record::{
+    CpuRecord, DetailedRecord, EventKind, FailedRequests, FailureCause, NodeLoad, WorkloadLoad, is_about_requests,
+};
+use sim_study::Unit;
+use std::collections::BTreeMap;
+
+/// The headings and rows of a table.
+pub(crate) type Rows = (Vec<String>, Vec<Vec<String>>);
+
+/// The share of a workload's time from which being held back explains something.
+const TELLING: f64 = 0.01;
+/// A pod with so many times the mean rate of requests shows that they are not balanced.
+const UNBALANCED: f64 = 1.4;
+/// The users of a node that a sentence names.
+const NAMED_USERS: usize = 3;
+
+/// Of the stored runs, the one in which CPU was shortest.
+pub(crate) fn of_report(report: &Report) -> Option<&CpuRecord> {
+    let shortest = |cpu: &&CpuRecord| cpu.nodes.first().map(|node| (node.saturated, node.peak_utilization));
+    runs(report).max_by(|one, other| shortest(one).partial_cmp(&shortest(other)).unwrap_or(std::cmp::Ordering::Equal))
+}
+
+fn runs(report: &Report) -> impl Iterator<Item = &CpuRecord> + Clone {
+    report.records.iter().filter_map(|record| report.details_of(record)?.cpu.as_ref())
+}
+
+/// Whether a node was saturated, or a limit held a workload back.
+pub(crate) fn was_short(cpu: &CpuRecord) -> bool {
+    cpu.saturated_nodes > 0 || cpu.workloads.iter().any(|workload| workload.throttled >= 5.0 * TELLING)
+}
+
+fn milli(amount: f64) -> String {
+    format!("{amount:.0}m")
+}
+
+fn percent(share: f64) -> String {
+    format!("{:.0} %", share * 100.0)
+}
+
+fn short_name(workload: &WorkloadLoad) -> &str {
+    workload.workload.rsplit('/').next().unwrap_or_default()
+}
+
+fn node_name(node: &NodeLoad) -> String {
+    format!("node {} ({}, {})", node.number, node.instance_type.as_deref().unwrap_or("Fargate"), node.zone)
+}
+
+fn users(node: &NodeLoad) -> String {
+    let named = node.users.iter().take(NAMED_USERS);
+    let mut users: Vec<String> = named
+        .map(|user| format!("{} {}", user.workload.as_deref().unwrap_or("stress"), milli(user.milli_cpu)))
+        .collect();
+    users.extend((node.users.len() > NAMED_USERS).then(|| "others".to_owned()));
+    harmless(&users.join(", "))
+}
+
+/// What a node's CPU is doing, as a clause.
+fn state_of(node: &NodeLoad) -> String {
+    let (name, time) = (node_name(node), show(Unit::Seconds, node.saturated.as_secs_f64()));
+    match node.baseline_milli.filter(|_| node.out_of_credits * 2 > node.saturated) {
+        Some(baseline) => {
+            format!("{name} has no CPU credits and is held at its baseline of {baseline}m for {time} ({})", users(node))
+        }
+        None if node.was_saturated() => format!("{name} is saturated for {time}, by {}", users(node)),
+        None => format!("{name} is up to {} busy, with {}", percent(node.peak_utilization), users(node)),
+    }
+}
+
+/// The node that was saturated longest, for the line on what came closest to its limit.
+pub(crate) fn saturated_node(cpu: &CpuRecord) -> Option<String> {
+    let node = cpu.nodes.first().filter(|node| node.was_saturated())?;
+    let others = match cpu.saturated_nodes {
+        ..=1 => String::new(),
+        all => format!(", one of {all}"),
+    };
+    Some(format!(
+        "the CPU of {}{others}, saturated for {}",
+        node_name(node),
+        show(Unit::Seconds, node.saturated.as_secs_f64())
+    ))
+}
+
+/// What kept the pods of a workload from the CPU, and whether a few of them took its requests; `None` if neither.
+fn bottleneck(cpu: &CpuRecord, workload: &WorkloadLoad) -> Option<String> {
+    let clauses: Vec<String> = imbalance(workload).into_iter().chain(shortage(cpu, workload)).collect();
+    (!clauses.is_empty()).then(|| clauses.join(", and "))
+}
+
+fn bottleneck_of_server(plan: &Plan, cpu: &CpuRecord, server: usize) -> Option<String> {
+    let index = Some(plan.traffic.servers.get(server)?.deployment).filter(|index| *index < plan.deployments.len())?;
+    let name = plan.workload_full_name(index);
+    bottleneck(cpu, cpu.workloads.iter().find(|workload| workload.workload == name)?)
+}
+
+fn busiest_pod(workload: &WorkloadLoad) -> Option<String> {
+    let (name, pods, share) = (short_name(workload), workload.pod_count, percent(workload.busiest_pod_share?));
+    Some(format!("one of the {pods} pods of {name} gets {share} of its requests"))
+}
+
+fn imbalance(workload: &WorkloadLoad) -> Option<String> {
+    // A pod that had all the requests before an autoscaler added others has a high rate too, but leaves none idle.
+    let is_uneven = workload.pods.first()?.requests_per_s >= UNBALANCED * workload.requests_per_s;
+    busiest_pod(workload).filter(|_| is_uneven && workload.idle_pods > 0)
+}
+
+fn shortage(cpu: &CpuRecord, workload: &WorkloadLoad) -> Option<String> {
+    let (name, node) = (short_name(workload), workload.worst_node.and_then(|number| cpu.node(number)));
+    // Requests tell by their waits, other work by the time in which it was short.
+    let (by_limit, by_node) = match workload.limit_wait_s + workload.node_wait_s > 0.0 {
+        true => (workload.limit_wait_s, workload.node_wait_s),
+        false => (workload.throttled, workload.starved),
+    };
+    let has_waited = workload.node_wait_s >= TELLING * workload.cpu_seconds;
+    if by_node > by_limit {
+        let node = node.filter(|_| has_waited || workload.starved >= TELLING)?;
+        return Some(format!("{}; {name} requests {}m a pod", state_of(node), workload.request_milli));
+    }
+    if workload.throttled.max(workload.starved) < TELLING {
+        return None;
+    }
+    let size = node.filter(|node| node.instance_type.is_none()).map(|node| node.milli_cpu);
+    match (workload.limit_milli, size) {
+        (limit, Some(size)) if limit.is_none_or(|limit| size < limit) => {
+            Some(format!("{name} is throttled at the {size}m of its Fargate size"))
+        }
+        (limit, _) => Some(format!("{name} is throttled at its CPU limit of {}m", limit?)),
+    }
+}
+
+/// The reason for a metric of the CPU; for another metric, its `own` reason with the lack of CPU behind it, if there is one.
+pub(crate) fn explain(plan: &Plan, record: &DetailedRecord, measure: &str, own: Option<Reason>) -> Option<Reason> {
+    let Some(cpu) = &record.details.cpu else { return own };
+    if let Some(server) = plan.traffic.servers.iter().find(|of| measure == format!("service.{}.busiest_pod", of.name)) {
+        let name = plan.workload_full_name(server.deployment);
+        return busiest_pod(cpu.workloads.iter().find(|workload| workload.workload == name)?).map(Reason::plain);
+    }
+    let Some(own) = own else { return reason(cpu, measure).map(Reason::plain) };
+    let probes =
+        [EventKind::CpuUnready, EventKind::CpuRestarted, EventKind::TrafficUnready, EventKind::TrafficRestarted];
+    let behind = if is_about_requests(measure) {
+        overloaded_server(plan, record, measure).and_then(|server| bottleneck_of_server(plan, cpu, server))
+    } else if crate::reason::is_of_pods(measure) {
+        let was_slowed = cpu.workloads.iter().any(|workload| workload.start_delay_s >= 1.0);
+        worst_shortage(cpu).filter(|_| was_slowed || record.timeline.iter().any(|fact| fact.is_any(&probes)))
+    } else {
+        None
+    };
+    Some(match behind {
+        Some(behind) => Reason { sentence: format!("{behind}; {}", own.sentence), cause: behind, ..own },
+        None => own,
+    })
+}
+
+/// The server at which most of a metric's requests failed for overload, or for a latency the one at which most waited.
+fn overloaded_server(plan: &Plan, record: &DetailedRecord, measure: &str) -> Option<usize> {
+    if [".latency.", ".queued", ".throttled"].iter().any(|part| measure.contains(part)) {
+        let value = |name: String| record.measures.iter().find(|found| found.name == name)?.value;
+        let waited = |name: &str| {
+            ["queued", "throttled"]
+                .into_iter()
+                .filter_map(|what| value(format!("service.{name}.{what}")))
+                .fold(0.0, f64::max)
+        };
+        let waits = plan.traffic.servers.iter().enumerate().map(|(index, server)| (waited(&server.name), index));
+        return waits
+            .filter(|(share, _)| *share >= TELLING)
+            .max_by(|one, other| one.0.total_cmp(&other.0))
+            .map(|most| most.1);
+    }
+    let is_meant = |failed: &&FailedRequests| {
+        let to = plan.traffic.servers.get(failed.to).map_or("", |server| &server.name);
+        let is_of_source =
+            plan.traffic.sources.iter().any(|source| measure.starts_with(&format!("traffic.{}.", source.name)));
+        measure.starts_with(&format!("{}.", failed.sender))
+            || measure.starts_with(&format!("service.{to}."))
+            || !is_of_source && measure.starts_with("traffic.") && failed.sender.starts_with("traffic.")
+    };
+    let (mut all, mut overloads) = (0, BTreeMap::new());
+    for failed in record.failed_requests.iter().filter(is_meant) {
+        all += failed.count;
+        if matches!(failed.cause, FailureCause::QueueFull | FailureCause::Queueing | FailureCause::Throttled) {
+            *overloads.entry(failed.at).or_insert(0) += failed.count;
+        }
+    }
+    let is_main_cause = overloads.values().sum::<u64>() * 4 >= all;
+    overloads.into_iter().max_by_key(|(_, count)| *count).filter(|_| is_main_cause).map(|(server, _)| server)
+}
+
+fn reason(cpu: &CpuRecord, measure: &str) -> Option<String> {
+    let node_by =
+        |value: fn(&NodeLoad) -> f64| cpu.nodes.iter().max_by(|one, other| value(one).total_cmp(&value(other)));
+    let workload_by =
+        |value: fn(&WorkloadLoad) -> f64| cpu.workloads.iter().max_by(|one, other| value(one).total_cmp(&value(other)));
+    match measure {
+        "cpu.node.mean" => node_by(|node| node.utilization).map(state_of),
+        "cpu.node.peak" | "cpu.saturated" => cpu.nodes.first().map(state_of),
+        "cpu.throttled" => bottleneck(cpu, workload_by(|workload| workload.throttled)?),
+        "cpu.starved" => bottleneck(cpu, workload_by(|workload| workload.starved)?),
+        "cpu.surplus_cost" => surplus(cpu),
+        "network.node.peak" => node_by(NodeLoad::network_utilization).map(bandwidth),
+        _ => None,
+    }
+}
+
+/// What held back the workload that was short of CPU for the largest share of its time.
+fn worst_shortage(cpu: &CpuRecord) -> Option<String> {
+    let short = |workload: &&WorkloadLoad| workload.throttled.max(workload.starved);
+    shortage(cpu, cpu.workloads.iter().max_by(|one, other| short(one).total_cmp(&short(other)))?)
+}
+
+fn surplus(cpu: &CpuRecord) -> Option<String> {
+    let node = cpu.nodes.iter().max_by(|one, other| one.surplus_usd.total_cmp(&other.surplus_usd))?;
+    let (used, baseline) = (milli(node.utilization * node.milli_cpu as f64), node.baseline_milli?);
+    (node.surplus_usd > 0.0).then(|| {
+        format!(
+            "{} uses {used} of CPU, above its baseline of {baseline}m: sustained, its surplus credits cost {} a month, \
+             which the cost leaves out",
+            node_name(node),
+            show(Unit::Usd, node.surplus_usd)
+        )
+    })
+}
+
+fn bandwidth(node: &NodeLoad) -> String {
+    let (name, peak) = (node_name(node), node.peak_mbps);
+    format!("{name} carries up to {peak:.0} Mbit/s, and its baseline bandwidth is about {} Mbit/s", node.baseline_mbps)
+}
+
+/// What a run found that could change its verdict or its cost, and that its objectives do not show: one text of each kind.
+pub(crate) fn warnings(report: &Report) -> Vec<Sentence> {
+    let plan = &report.plan;
+    let beyond_bandwidth = |cpu: &CpuRecord| {
+        let node =
+            cpu.nodes.iter().max_by(|one, other| one.network_utilization().total_cmp(&other.network_utilization()))?;
+        (node.network_utilization() > 1.0)
+            .then(|| format!("{}; requests are not slowed for it here, but EC2 would throttle them", bandwidth(node)))
+    };
+    let has_load = |workload: &WorkloadLoad| {
+        let mut loaded = plan.deployments.iter().enumerate().filter(|(_, of)| of.control.load_milli_cpu.is_some());
+        workload.requests_per_s == 0.0 && loaded.any(|(index, _)| plan.workload_full_name(index) == workload.workload)
+    };
+    let unserved_load = |cpu: &CpuRecord| {
+        let is_short = |workload: &&WorkloadLoad| workload.throttled.max(workload.starved) >= 5.0 * TELLING;
+        let workload = cpu.workloads.iter().filter(is_short).find(|workload| has_load(workload))?;
+        let time = percent(workload.throttled + workload.starved);
+        Some(format!(
+            "{} gets less CPU than its load for {time} of the time: {}",
+            short_name(workload),
+            shortage(cpu, workload)?
+        ))
+    };
+    let kinds: [&dyn Fn(&CpuRecord) -> Option<String>; 3] = [&beyond_bandwidth, &surplus, &unserved_load];
+    let texts = kinds.into_iter().filter_map(|kind| runs(report).find_map(kind));
+    texts.map(|text| Sentence { label: Some(crate::warnings::LABEL), text, outcome: None }).collect()
+}
+
+/// The busiest nodes.
+pub(crate) fn node_rows(cpu: &CpuRecord, most: usize) -> Rows {
+    let title =
+        format!("CPU of {} of {} (one run)", cpu.nodes.len().min(most), counted(cpu.busy_nodes.into(), "busy node"));
+    let heads = [title.as_str(), "mean", "peak", "saturated", "used by"];
+    let rows = cpu.nodes.iter().take(most).map(|node| {
+        let saturated = show(Unit::Seconds, node.saturated.as_secs_f64());
+        vec![node_name(node), percent(node.utilization), percent(node.peak_utilization), saturated, users(node)]
+    });
+    (heads.map(str::to_owned).into(), rows.collect())
+}
+
+/// The pods of the workloads that use most.
+pub(crate) fn pod_rows(cpu: &CpuRecord, most: usize) -> Rows {
+    let heads = ["CPU of a pod", "request", "limit", "mean", "busiest", "its requests", "throttled", "starved"];
+    let rows = cpu.workloads.iter().take(most).map(|workload| {
+        let busiest = workload.pods.first();
+        let requests = busiest
+            .zip(workload.busiest_pod_share)
+            .map(|(pod, share)| format!("{}/s, {}", significant(pod.requests_per_s, 3), percent(share)));
+        vec![
+            format!("{}, {}", harmless(short_name(workload)), counted(workload.pod_count.into(), "pod")),
+            format!("{}m", workload.request_milli),
+            workload.limit_milli.map_or(NONE.to_owned(), |limit| format!("{limit}m")),
+            milli(workload.milli_cpu),
+            busiest.map_or(NONE.to_owned(), |pod| milli(pod.milli_cpu)),
+            requests.unwrap_or_else(|| NONE.to_owned()),
+            percent(workload.throttled),
+            percent(workload.starved),
+        ]
+    });
+    (heads.map(str::to_owned).into(), rows.collect())
+}

@@ -1,0 +1,61 @@
+//! The CPU that pods use besides their requests, the probes that wait behind a `load`, and the ceilings of instances.
+
+use super::WorkloadTable;
+use crate::scenario::fields::{Errors, Fields};
+use crate::scenario::traffic::values::{HOUR, SECOND};
+use sim_eks::Model;
+use sim_eks::objects::{CpuUse, InstanceLimits};
+use sim_eks::plan::Change;
+use sim_eks::plan::traffic::Probe;
+
+/// Runs after the containers are resolved.
+pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mut Model, errors: &mut Errors) {
+    for table in workloads {
+        let uses = cpu_use(table, model, errors);
+        if uses != CpuUse::default() {
+            model.objects.cpu.workloads.extend(table.full_names.iter().map(|name| (name.clone(), uses.clone())));
+        }
+    }
+    let groups = file.table("cluster").and_then(|cluster| cluster.tables("node_groups"));
+    for fields in groups.into_iter().chain(file.tables("node_pools")).flatten() {
+        let mut limits = InstanceLimits::default();
+        limits.has_unlimited_credits = fields.text("cpu_credits").map(|mode| mode == "unlimited");
+        limits.network_mbps = fields.count("network_mbps").copied();
+        if let Some(name) = fields.text("name").filter(|_| limits != InstanceLimits::default()) {
+            model.objects.cpu.node_groups.insert(name.clone(), limits);
+        }
+    }
+}
+
+fn cpu_use(table: &WorkloadTable<'_>, model: &Model, errors: &mut Errors) -> CpuUse {
+    let (fields, mut uses) = (table.fields, CpuUse::default());
+    let containers = fields.tables("containers").map_or(&[][..], |all| &all[..]);
+    for container in containers {
+        let (Some(name), Some(&used)) = (container.text("name"), container.count("cpu_use")) else { continue };
+        if containers.len() == 1 || container.flag("main") == Some(&true) {
+            uses.main_milli = used;
+        } else if used > 0 {
+            uses.sidecar_milli.insert(name.clone(), used);
+        }
+    }
+    uses.main_milli = fields.count("cpu_use").copied().unwrap_or(uses.main_milli);
+    let Some(index) = table.deployment_index(model).filter(|_| table.list == "deployments") else { return uses };
+    uses.startup = fields.duration("startup_cpu").copied();
+    if uses.startup.is_some_and(|work| work > HOUR) {
+        errors.add(fields.line_of("startup_cpu"), fields.field("startup_cpu"), "expected at most 1h");
+    }
+    let changes_load =
+        |change: &Change| matches!(change, Change::ChangeLoad { deployment, .. } if *deployment == index);
+    if fields.has("load") || model.steps.iter().any(|step| changes_load(&step.change)) {
+        (uses.readiness_probe, uses.liveness_probe) =
+            (probe(fields, "readiness_probe"), probe(fields, "liveness_probe"));
+    }
+    uses
+}
+
+fn probe(workload: &Fields, key: &str) -> Option<Probe> {
+    let fields = workload.table(key)?;
+    let [period, timeout] =
+        ["period", "timeout"].map(|key| fields.duration(key).map(|time| (*time).clamp(SECOND, HOUR)));
+    Some(Probe { period: period?, timeout: timeout?, failures: *fields.count("failures")? as u32 })
+}

@@ -1,0 +1,184 @@
+//! Where the cluster meets the CPU of its nodes. A run without traffic, `load` or stress has no such state or event.
+//!
+//! ```text
+//! pods, load, stress, starts --at once--> each node's plan --> the shares of requests, the speed of starts
+//! each second: what requests used -> the node's accounts -> a new plan -> probes
+//! each metrics period: what pods get -> metrics-server -> the HorizontalPodAutoscaler
+//! ```
+
+mod probes;
+mod tenants;
+
+use crate::events::{CpuStep, Event, Future};
+use crate::ids::{NodeId, PodId};
+use crate::plan::Change;
+use crate::record::{EventKind, Weight};
+use crate::stations::compute::cpu::Cpu;
+use crate::stations::compute::cpu::node::NodeCpu;
+use crate::stations::compute::cpu::profile::Profile;
+use crate::stations::compute::cpu::usage::WINDOW;
+use crate::world::World;
+use sim_kernel::{Purpose, SimDuration, SimTime};
+use sim_traffic::Traffic;
+
+const SYNC_PHASE: Purpose = Purpose::new("cpu/sync-phase");
+const SCRAPE_PHASE: Purpose = Purpose::new("autoscaler/scrape");
+
+impl World {
+    /// Follows the start of the traffic.
+    pub(crate) fn cpu_begins(&mut self, future: &mut Future) {
+        let plan = &self.plan;
+        if !plan.uses_cpu() {
+            return;
+        }
+        let mut has_load = vec![false; plan.workload_count()];
+        for (has_load, planned) in has_load.iter_mut().zip(&plan.deployments) {
+            *has_load = planned.control.load_milli_cpu.is_some();
+        }
+        for step in &plan.steps {
+            if let Change::ChangeLoad { deployment, .. } = step.change {
+                has_load[deployment] = true;
+            }
+        }
+        let profiles = has_load.into_iter().enumerate().map(|(index, has)| Profile::of(plan, index, has)).collect();
+        self.cpu = Some(Box::new(Cpu { profiles, ..Cpu::default() }));
+        let (now, parameters) = (SimTime::ZERO, &plan.parameters);
+        // With traffic, its own sync calls `cpu_syncs`.
+        if !plan.has_traffic() {
+            let first = self.key.draw(SYNC_PHASE, 0, 0).part_of(parameters.server.sync_period);
+            future.schedule(now + first, Event::Cpu(CpuStep::Sync));
+        }
+        future.schedule(now + self.scrape_phase(), Event::Cpu(CpuStep::Scrape));
+        (0..self.cluster.node_count()).for_each(|node| self.update_tenants(now, NodeId(node)));
+        self.take_cpu_samples(now);
+    }
+
+    /// Whether any pod would notice a lack of CPU.
+    pub(crate) fn has_cpu_users(&self) -> bool {
+        let mut profiles = self.cpu.iter().flat_map(|cpu| &cpu.profiles);
+        profiles.any(|profile| profile.uses_cpu() || profile.startup.is_some())
+    }
+
+    /// How long after the start of each of its periods metrics-server scrapes.
+    pub(crate) fn scrape_phase(&self) -> SimDuration {
+        self.plan.parameters.hpa.metrics_period.scaled(self.key.draw(SCRAPE_PHASE, 0, 0).uniform())
+    }
+
+    #[cold]
+    pub(crate) fn cpu_is_due(&mut self, now: SimTime, step: CpuStep, future: &mut Future) {
+        let period = match step {
+            CpuStep::Sync => {
+                self.cpu_syncs(now, future);
+                self.plan.parameters.server.sync_period
+            }
+            CpuStep::Scrape => {
+                self.take_cpu_samples(now);
+                self.plan.parameters.hpa.metrics_period
+            }
+        };
+        future.schedule(now + period, Event::Cpu(step));
+    }
+
+    pub(crate) fn cpu_syncs(&mut self, now: SimTime, future: &mut Future) {
+        let Some(cpu) = self.cpu.as_deref_mut() else { return };
+        let reader = self.serving.as_deref_mut().map(|serving| serving.stream.at(now));
+        let mut newly_saturated = Vec::new();
+        for (id, node) in &mut cpu.nodes {
+            let (since, was_saturated_for) = (node.accounted, node.usage.saturated_for);
+            if since == now || !self.cluster.nodes[id.index()].lives() {
+                node.accounted = now;
+                continue;
+            }
+            for tenant in &mut node.tenants {
+                if let Some(requests) = &mut tenant.requests
+                    && let Some(reading) = reader.and_then(|reader| reader.pod_cpu(sim_traffic::PodId(tenant.pod.0)))
+                {
+                    requests.read(reading, (now - since).as_secs_f64());
+                }
+            }
+            node.account(now, &cpu.profiles, since >= SimTime::ZERO + self.plan.warm_up);
+            if was_saturated_for < WINDOW && node.usage.saturated_for >= WINDOW {
+                newly_saturated.push((*id, node.capacity < node.machine.cores));
+            }
+        }
+        for (node, is_out_of_credits) in newly_saturated {
+            self.note_saturation(now, node, is_out_of_credits);
+        }
+        self.spread_loads(now);
+        self.kubelets_probe_loaded_pods(now, future);
+    }
+
+    fn note_saturation(&mut self, now: SimTime, node: NodeId, is_out_of_credits: bool) {
+        let (kind, text) = match is_out_of_credits {
+            true => (EventKind::CpuNoCredits, "a burstable node has no CPU credits, and is held at its baseline"),
+            false => (EventKind::CpuSaturated, "the CPU of a node is saturated"),
+        };
+        let zone = self.cluster.zone_of(node);
+        let text = format!("{text}, {}", self.zone_name(zone));
+        self.probes.timeline.record(now, Weight::Step, self.faults.latest, kind, zone, || text);
+    }
+
+    /// Divides each workload's `load` among its ready pods, and plans the nodes on which anything has changed.
+    pub(crate) fn spread_loads(&mut self, now: SimTime) {
+        let Some(cpu) = self.cpu.as_deref_mut() else { return };
+        let mut ready = vec![0_u32; cpu.profiles.len()];
+        cpu.tenants().for_each(|tenant| ready[tenant.workload.index()] += u32::from(tenant.takes_load));
+        let mut stream = self.serving.as_deref_mut().map(|serving| &mut serving.stream);
+        for (id, node) in &mut cpu.nodes {
+            for tenant in &mut node.tenants {
+                let (index, mut load) = (tenant.workload.index(), 0.0);
+                if tenant.takes_load {
+                    let of_requests = cpu.profiles[index].server.map_or(0, |server| server.load_of_requests);
+                    let rest = self.cluster.loads[index].current().saturating_sub(of_requests);
+                    load = rest as f64 / f64::from(ready[index]);
+                }
+                node.is_outdated |= std::mem::replace(&mut tenant.load, load) != load;
+            }
+            plan_node(now, *id, node, &cpu.profiles, stream.as_deref_mut());
+        }
+    }
+
+    fn take_cpu_samples(&mut self, now: SimTime) {
+        self.spread_loads(now);
+        let Some(cpu) = self.cpu.as_deref_mut() else { return };
+        let tenants = cpu.nodes.values_mut().flat_map(|node| &mut node.tenants);
+        let samples = tenants.map(|tenant| (tenant.entity, tenant.sample(&cpu.profiles[tenant.workload.index()], now)));
+        cpu.samples = samples.filter_map(|(entity, sample)| Some((entity, sample?))).collect();
+    }
+
+    /// The container runtime of a node gets `work` to do for the start of a pod. Returns the most millicores that it can use.
+    pub(crate) fn runtime_takes_cpu(&mut self, node: NodeId, work: SimDuration) -> f64 {
+        let Some(cpu) = self.cpu.as_deref_mut() else { return f64::INFINITY };
+        let Some(state) = cpu.nodes.get_mut(&node) else { return f64::INFINITY };
+        state.runtime_work += 1000.0 * work.as_secs_f64();
+        state.is_outdated = true;
+        state.runtime_share(&cpu.profiles)
+    }
+
+    /// When a pod's program began to start, and the time that it has lost since for lack of CPU.
+    pub(crate) fn startup_delay(&self, now: SimTime, pod: PodId) -> Option<(SimTime, SimDuration)> {
+        let tenant = self.cpu.as_ref()?.tenant(pod, self.cluster.pods[pod.index()].node?)?;
+        tenant.startup.map(|startup| (startup.began, startup.delay(now)))
+    }
+}
+
+/// Plans a node, and tells the stream what that changes for requests.
+fn plan_node(now: SimTime, id: NodeId, node: &mut NodeCpu, profiles: &[Profile], stream: Option<&mut Traffic>) {
+    if !node.is_outdated {
+        return;
+    }
+    node.plan(now, profiles);
+    let Some(stream) = stream else { return };
+    if let Some(pool) = node.pool.filter(|pool| node.told_pool.replace(*pool) != Some(*pool)) {
+        stream.set_node_cpu(now, sim_traffic::NodeId(id.0), pool);
+    }
+    for tenant in &mut node.tenants {
+        let Some(requests) = &mut tenant.requests else { continue };
+        let Some(grant) = requests.grant.filter(|grant| requests.told != Some(*grant)) else { continue };
+        let pod = sim_traffic::PodId(tenant.pod.0);
+        if requests.told.replace(grant).is_none_or(|told| told.quota != grant.quota) {
+            stream.change(now, sim_traffic::Change::PodCpu(pod, grant.quota));
+        }
+        stream.set_cpu_share(now, pod, grant.share, grant.borrows);
+    }
+}

@@ -1,0 +1,20 @@
+//! Whether a model needs the CPU of its nodes.
+
+use super::Model;
+use crate::plan::{Change, Disturbance};
+
+impl Model {
+    /// Whether anything says what CPU pods use: traffic, a `load`, `cpu_use`, `startup_cpu` or stress. Only then does a run
+    /// have the metrics of [`crate::record::cpu_measures`].
+    pub fn uses_cpu(&self) -> bool {
+        let takes_cpu = |change: &Change| match change {
+            Change::Disturbance { what: Disturbance::PodStress(_, uses), .. } => uses.milli_cpu > 0,
+            Change::Disturbance { what: Disturbance::NodeStress { cpu, .. }, .. } => *cpu > 0.0,
+            other => matches!(other, Change::ChangeLoad { .. }),
+        };
+        self.has_traffic()
+            || !self.objects.cpu.workloads.is_empty()
+            || self.deployments.iter().any(|planned| planned.control.load_milli_cpu.is_some())
+            || self.steps.iter().any(|step| takes_cpu(&step.change))
+    }
+}

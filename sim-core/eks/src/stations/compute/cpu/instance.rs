@@ -1,0 +1,118 @@
+//! The ceilings of an instance type besides its vCPUs: CPU credits and network bandwidth.
+
+use crate::objects::SURPLUS_USD_PER_VCPU_HOUR;
+
+/// Millicore-seconds of a CPU credit, which is one vCPU for a minute.
+const CREDIT: f64 = 60_000.0;
+/// The use in so many seconds at the start of a run stands for the use in the day before it.
+const JUDGED_AFTER: f64 = 10.0;
+
+/// By size: the credits that a T2 earns in an hour, those that a T3, T3a or T4g does, and the baseline Mbit/s of the latter.
+/// Sources: EC2's user guide, burstable-credits-baseline-concepts; karpenter-provider-aws, zz_generated.bandwidth.go.
+const BURSTABLE: [(&str, f64, f64, u64); 7] = [
+    ("nano", 3.0, 6.0, 32),
+    ("micro", 6.0, 12.0, 64),
+    ("small", 12.0, 24.0, 128),
+    ("medium", 24.0, 24.0, 256),
+    ("large", 36.0, 36.0, 512),
+    ("xlarge", 54.0, 96.0, 1024),
+    ("2xlarge", 81.6, 192.0, 2048),
+];
+
+fn burstable(instance_type: &str) -> Option<(&str, (&'static str, f64, f64, u64))> {
+    let (family, size) = instance_type.split_once('.')?;
+    let row = BURSTABLE.into_iter().find(|row| row.0 == size)?;
+    ["t2", "t3", "t3a", "t4g"].contains(&family).then_some((family, row))
+}
+
+/// The baseline bandwidth in Mbit/s. Except for T instances this is an estimate, from the slower general-purpose families.
+pub fn baseline_mbps(instance_type: &str, vcpu: u64) -> u64 {
+    match (burstable(instance_type), vcpu) {
+        (Some((_, (.., mbps))), _) => mbps,
+        _ if instance_type.contains("-flex.") => 195 * vcpu,
+        (None, ..=2) => 375 * vcpu.max(1),
+        (None, ..=32) => 312 * vcpu,
+        (None, _) => 250 * vcpu,
+    }
+}
+
+/// The CPU credits of a burstable instance.
+#[derive(Clone, Debug)]
+pub struct Credits {
+    /// The millicores at which it neither gains nor loses credits.
+    pub baseline: f64,
+    /// Whether it borrows credits when it has none, at a price. Otherwise it falls to its baseline.
+    pub is_unlimited: bool,
+    /// USD for a vCPU-hour above the baseline.
+    pub surplus_price: f64,
+    /// In millicore-seconds.
+    balance: f64,
+    /// For an instance that ran before the run, while its balance is unknown: the seconds so far, and the work in them.
+    on_trial: Option<(f64, f64)>,
+}
+
+impl Credits {
+    /// `None` for a type that is not burstable. `age` is in seconds, and unknown for an instance that ran before the run.
+    pub fn of(instance_type: &str, vcpu: u64, is_unlimited: Option<bool>, age: Option<f64>) -> Option<Credits> {
+        let (family, (_, of_t2, of_t3, _)) = burstable(instance_type)?;
+        let baseline = if family == "t2" { of_t2 } else { of_t3 } * CREDIT / 3600.0;
+        let is_unlimited = is_unlimited.unwrap_or(family != "t2");
+        // Only T2 in standard mode has launch credits.
+        let at_launch = if family == "t2" && !is_unlimited { 30.0 * vcpu as f64 * CREDIT } else { 0.0 };
+        Some(Credits {
+            baseline,
+            is_unlimited,
+            surplus_price: SURPLUS_USD_PER_VCPU_HOUR[usize::from(family == "t4g")],
+            balance: age.map_or(most(baseline), |age| at_launch + (age * baseline).min(most(baseline))),
+            on_trial: age.is_none().then_some((0.0, 0.0)),
+        })
+    }
+
+    /// The millicores that it can use for the next `seconds`.
+    pub fn ceiling(&self, seconds: f64) -> f64 {
+        if self.is_unlimited { f64::INFINITY } else { self.baseline + self.balance / seconds }
+    }
+
+    /// It has used so many millicores for `seconds`.
+    pub fn spend(&mut self, used: f64, seconds: f64) {
+        let most = most(self.baseline).max(self.balance);
+        self.balance = (self.balance + (self.baseline - used) * seconds).clamp(0.0, most);
+        let Some((passed, work)) = self.on_trial.take() else { return };
+        let (passed, work) = (passed + seconds, work + used * seconds);
+        if passed < JUDGED_AFTER {
+            self.on_trial = Some((passed, work));
+        } else if work > self.baseline * passed {
+            // The run starts in a steady state, and no balance lasts above the baseline.
+            self.balance = 0.0;
+        }
+    }
+}
+
+/// An instance keeps what it earns in a day.
+fn most(baseline: f64) -> f64 {
+    baseline * 86_400.0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn ceiling_after(instance_type: &str, is_unlimited: Option<bool>, used: f64) -> f64 {
+        let mut credits = Credits::of(instance_type, 2, is_unlimited, None).expect("a burstable type");
+        (0..20).for_each(|_| credits.spend(used, 1.0));
+        credits.ceiling(1.0)
+    }
+
+    #[test]
+    fn standard_instance_falls_to_its_baseline_only_under_sustained_load() {
+        assert_eq!(ceiling_after("t3.medium", Some(false), 500.0), 400.0);
+        assert!(ceiling_after("t3.medium", Some(false), 300.0) > 2000.0);
+    }
+
+    #[test]
+    fn only_t2_is_standard_by_default() {
+        assert_eq!(ceiling_after("t2.large", None, 2000.0), 600.0);
+        assert_eq!(ceiling_after("t4g.large", None, 2000.0), f64::INFINITY);
+        assert!(Credits::of("trn1.2xlarge", 8, None, None).is_none());
+    }
+}

@@ -1,0 +1,273 @@
+//! The CPU of one node, divided as the kubelet's cgroups divide it:
+//!
+//! ```text
+//! node -> container runtime | stress | kubepods -> Guaranteed pod | Burstable -> pod | BestEffort -> pod
+//! pod  -> main container -> requests | program | stress
+//!      -> other containers
+//! ```
+//!
+//! Once a sync, [`NodeCpu::account`] books what was used, and [`NodeCpu::plan`] divides the next second by it.
+
+use super::instance::Credits;
+use super::profile::{Profile, Qos};
+use super::sharing::{Hierarchy, cgroup_weight};
+use super::tenant::{Grant, Parts, Tenant};
+use super::usage::{Interval, NodeUsage, SATURATED};
+use sim_kernel::SimTime;
+
+/// The `cpu.weight` of system.slice, 100, as the CPU request that gives a pod the same.
+const RUNTIME_WEIGHT: f64 = 2560.0;
+/// On a contended node, requests may grow so many times between two syncs before they have to wait for the next one.
+const HEADROOM: f64 = 2.0;
+
+/// What a node has.
+#[derive(Clone, Debug)]
+pub struct Machine {
+    /// All its vCPUs: the reserves of the kubelet and the system hold back requests, not use.
+    pub cores: f64,
+    pub allocatable: f64,
+    /// Whether it is a Fargate pod, whose size acts as a limit.
+    pub is_fargate: bool,
+    pub credits: Option<Credits>,
+    pub network_mbps: u64,
+}
+
+#[derive(Clone, Debug)]
+pub struct NodeCpu {
+    pub machine: Machine,
+    /// What it can use now; less than its cores when its credits have run out.
+    pub capacity: f64,
+    pub tenants: Vec<Tenant>,
+    /// The CPU requests of all its Burstable pods, idle ones too.
+    pub burstable_requests: u64,
+    /// What stress outside the pods wants.
+    pub stress: f64,
+    /// The work that the container runtime has to do for starts of pods.
+    pub runtime_work: f64,
+    /// What stress and the runtime get under the present plan.
+    outside: [f64; 2],
+    /// What requests have used beyond the capacity. The next plan withholds it.
+    overdraft: f64,
+    pub accounted: SimTime,
+    /// Whether something has changed since the last plan.
+    pub is_outdated: bool,
+    is_contended: bool,
+    /// The millicores that all requests share: as the stream has been told, and as the plan says.
+    pub told_pool: Option<u64>,
+    pub pool: Option<u64>,
+    pub usage: NodeUsage,
+}
+
+/// A node's cgroups, with the indices of their leaves.
+struct Cgroups {
+    tree: Hierarchy,
+    /// Stress and the runtime.
+    outside: [usize; 2],
+    /// By tenant: requests, program, stress and sidecars.
+    leaves: Vec<[usize; 4]>,
+}
+
+impl Cgroups {
+    fn parts(&self, shares: &[f64], tenant: usize) -> Parts {
+        let [requests, program, stress, sidecars] = self.leaves[tenant].map(|leaf| shares[leaf]);
+        Parts { requests, program, stress, sidecars }
+    }
+}
+
+impl NodeCpu {
+    pub fn new(now: SimTime, machine: Machine) -> NodeCpu {
+        NodeCpu {
+            capacity: machine.cores.min(machine.credits.as_ref().map_or(f64::INFINITY, |credits| credits.ceiling(1.0))),
+            machine,
+            tenants: Vec::new(),
+            burstable_requests: 0,
+            stress: 0.0,
+            runtime_work: 0.0,
+            outside: [0.0; 2],
+            overdraft: 0.0,
+            accounted: now,
+            is_outdated: true,
+            is_contended: false,
+            told_pool: None,
+            pool: None,
+            usage: NodeUsage::default(),
+        }
+    }
+
+    /// Builds the hierarchy, in which the requests of each tenant want what `requests` says. Follows `setCPUCgroupConfig` in
+    /// upstream's pkg/kubelet/cm/qos_container_manager_linux.go.
+    fn cgroups(&self, profiles: &[Profile], requests: impl Fn(&Tenant, &Profile) -> f64) -> Cgroups {
+        let profile_of = |tenant: &Tenant| &profiles[tenant.workload.index()];
+        let mut tree = Hierarchy::new();
+        // Where stress runs is unknown. At worst it leaves the pods what they request, so that is what it is given.
+        let requested = self.tenants.iter().map(|tenant| profile_of(tenant).request as f64).sum::<f64>().max(2.0);
+        let stress = tree.add(Hierarchy::ROOT, (self.machine.allocatable - requested).max(2.0), self.stress);
+        let runtime = tree.add(Hierarchy::ROOT, RUNTIME_WEIGHT, self.runtime_work.min(self.capacity));
+        let weight = if self.stress > 0.0 { requested } else { self.machine.allocatable.max(2.0) };
+        let kubepods = tree.add(Hierarchy::ROOT, weight, 0.0);
+        let burstable = tree.add(kubepods, cgroup_weight(self.burstable_requests), 0.0);
+        let best_effort = tree.add(kubepods, cgroup_weight(0), 0.0);
+        let mut leaves = Vec::with_capacity(self.tenants.len());
+        for tenant in &self.tenants {
+            let profile = profile_of(tenant);
+            let parent = match profile.qos {
+                Qos::Guaranteed => kubepods,
+                Qos::Burstable => burstable,
+                Qos::BestEffort => best_effort,
+            };
+            let pod = tree.add(parent, cgroup_weight(profile.request), 0.0);
+            let main = tree.add(pod, profile.main_request.max(2) as f64, 0.0);
+            let (demand, threads) = (tenant.demand(profile, requests(tenant, profile)), tenant.threads(profile));
+            leaves.push([
+                tree.add(main, threads[0], demand.requests),
+                tree.add(main, threads[1], demand.program),
+                tree.add(main, threads[2], demand.stress),
+                tree.add(pod, profile.sidecar_requests.max(2) as f64, demand.sidecars),
+            ]);
+        }
+        Cgroups { tree, outside: [stress, runtime], leaves }
+    }
+
+    /// The most that the container runtime could get now.
+    pub fn runtime_share(&self, profiles: &[Profile]) -> f64 {
+        let mut cgroups = self.cgroups(profiles, expected_requests);
+        cgroups.tree.set_demand(cgroups.outside[1], f64::INFINITY);
+        cgroups.tree.shares(self.capacity)[cgroups.outside[1]]
+    }
+
+    /// Divides the CPU from `now` on, if anything has changed.
+    pub fn plan(&mut self, now: SimTime, profiles: &[Profile]) {
+        if !std::mem::take(&mut self.is_outdated) {
+            return;
+        }
+        let capacity = (self.capacity - self.overdraft).max(self.capacity / 2.0);
+        let mut cgroups = self.cgroups(profiles, expected_requests);
+        let shares = cgroups.tree.shares(capacity);
+        self.is_contended = shares[Hierarchy::ROOT] >= SATURATED * capacity;
+        self.outside = cgroups.outside.map(|leaf| shares[leaf]);
+        for (index, tenant) in self.tenants.iter_mut().enumerate() {
+            tenant.gets = cgroups.parts(&shares, index);
+            let wanted = tenant.program_rate(&profiles[tenant.workload.index()]);
+            if let Some(startup) = &mut tenant.startup {
+                startup.set_speed(now, if wanted > 0.0 { tenant.gets.program / wanted } else { 1.0 });
+            }
+        }
+        self.plan_requests(profiles, &mut cgroups, capacity);
+    }
+
+    /// Gives each server its grant, and sizes the pool of cores that they all share.
+    fn plan_requests(&mut self, profiles: &[Profile], cgroups: &mut Cgroups, capacity: f64) {
+        let servers: Vec<usize> = (0..self.tenants.len()).filter(|at| self.tenants[*at].requests.is_some()).collect();
+        if servers.is_empty() {
+            return;
+        }
+        let leaves: Vec<usize> = servers.iter().map(|server| cgroups.leaves[*server][0]).collect();
+        let has_background = self.outside != [0.0; 2] || self.tenants.iter().any(|each| each.gets.background() > 0.0);
+        // What each would get with a backlog while the others go on as they are. The pool is what the weakest of them
+        // could win from the other work, so that none takes more than its weight allows by borrowing.
+        let (mut alone, mut pool) = (vec![capacity; servers.len()], capacity);
+        if self.is_contended || has_background {
+            for (leaf, alone) in leaves.iter().zip(&mut alone) {
+                let expected = cgroups.tree.set_demand(*leaf, f64::INFINITY);
+                let shares = cgroups.tree.shares(capacity);
+                cgroups.tree.set_demand(*leaf, expected);
+                *alone = shares[*leaf];
+                pool = pool.min(leaves.iter().map(|leaf| shares[*leaf]).sum());
+            }
+        }
+        leaves.iter().for_each(|leaf| _ = cgroups.tree.set_demand(*leaf, f64::INFINITY));
+        let together = cgroups.tree.shares(capacity);
+        self.pool = (!self.machine.is_fargate).then_some(pool.round() as u64);
+        for ((server, leaf), alone) in servers.into_iter().zip(leaves).zip(alone) {
+            let tenant = &mut self.tenants[server];
+            let profile = &profiles[tenant.workload.index()];
+            let within_limit = profile.limit.map(|_| tenant.demand(profile, f64::INFINITY).requests);
+            let quota = match self.machine.is_fargate {
+                true => Some(within_limit.unwrap_or(f64::INFINITY).min(together[leaf])),
+                false => within_limit,
+            };
+            let Some(requests) = &mut tenant.requests else { continue };
+            // A backlog would crowd others out of the pool, whatever its weight.
+            let (share, borrows) = match (self.is_contended, requests.has_backlog) {
+                (true, true) => (alone, false),
+                (true, false) => ((HEADROOM * requests.used).min(alone).max(together[leaf]), true),
+                (false, _) => (together[leaf], true),
+            };
+            let quota = quota.map(|quota| quota.round() as u64);
+            requests.grant = Some(Grant { quota, share: share.round() as u64, borrows });
+        }
+    }
+
+    /// Books the time since the last call, in which the requests of each server have been read. `counts` is false during
+    /// the warm-up.
+    pub fn account(&mut self, now: SimTime, profiles: &[Profile], counts: bool) {
+        let seconds = now.saturating_since(std::mem::replace(&mut self.accounted, now)).as_secs_f64();
+        if seconds == 0.0 {
+            return;
+        }
+        let by_requests: f64 = self.tenants.iter().map(used_by_requests).sum();
+        let owed = by_requests + self.overdraft / seconds;
+        let left = (self.capacity - owed).max(0.0);
+        let had_overdraft = std::mem::replace(&mut self.overdraft, (owed - self.capacity).max(0.0) * seconds) > 0.0;
+        let (mut got, mut outside) = self.background_beside_requests(profiles, by_requests);
+        let background = got.iter().map(Parts::background).sum::<f64>() + outside[0] + outside[1];
+        if background > left * (1.0 + 1e-9) {
+            let scale = |milli: &mut f64| *milli *= left / background;
+            outside.iter_mut().for_each(scale);
+            got.iter_mut().flat_map(|got| [&mut got.program, &mut got.stress, &mut got.sidecars]).for_each(scale);
+        }
+        let used = owed.min(self.capacity) + background.min(left);
+        let mut interval = Interval::new(now, seconds, used, self.capacity, outside[0]);
+        for (tenant, got) in self.tenants.iter_mut().zip(got) {
+            let profile = &profiles[tenant.workload.index()];
+            let got = Parts { requests: used_by_requests(tenant), ..got };
+            if counts {
+                self.usage.add_tenant(&mut interval, tenant, profile, got);
+            }
+            self.is_outdated |= tenant.work_off_load(profile, got.program, seconds);
+            self.is_outdated |= tenant.startup.is_some_and(|startup| startup.demand() > 0.0);
+            if let Some(startup) = &mut tenant.startup {
+                startup.advance(now);
+            }
+            if let Some(requests) = &mut tenant.requests {
+                requests.judge_backlog(interval.is_saturated() || self.is_contended);
+                self.is_outdated |= self.is_contended || interval.is_saturated() || requests.has_backlog;
+                // What the other work leaves of the limit depends on the requests.
+                self.is_outdated |= profile.limit.is_some() && tenant.gets.background() > 0.0;
+            }
+        }
+        self.usage.add(&interval, self.machine.cores, counts);
+        self.is_outdated |= had_overdraft || self.runtime_work > 0.0;
+        self.runtime_work = Some(self.runtime_work - outside[1] * seconds).filter(|work| *work > 1.0).unwrap_or(0.0);
+        if let Some(credits) = &mut self.machine.credits {
+            credits.spend(used, seconds);
+            let capacity = self.machine.cores.min(credits.ceiling(seconds.max(1.0)));
+            self.is_outdated |= std::mem::replace(&mut self.capacity, capacity) != capacity;
+        }
+    }
+
+    /// What the other work of each tenant, stress and the runtime get beside what the requests have really used.
+    fn background_beside_requests(&self, profiles: &[Profile], by_requests: f64) -> (Vec<Parts>, [f64; 2]) {
+        let planned = self.tenants.iter().map(|tenant| tenant.gets);
+        let background = planned.clone().map(|gets| gets.background()).sum::<f64>() + self.outside[0] + self.outside[1];
+        if background == 0.0 || by_requests == 0.0 && self.tenants.iter().all(|tenant| tenant.requests.is_none()) {
+            return (planned.collect(), self.outside);
+        }
+        let cgroups = self.cgroups(profiles, |tenant, _| used_by_requests(tenant));
+        let shares = cgroups.tree.shares(self.capacity);
+        let parts = (0..self.tenants.len()).map(|tenant| cgroups.parts(&shares, tenant));
+        (parts.collect(), cgroups.outside.map(|leaf| shares[leaf]))
+    }
+}
+
+fn used_by_requests(tenant: &Tenant) -> f64 {
+    tenant.requests.as_ref().map_or(0.0, |requests| requests.used)
+}
+
+/// Requests go on as they have, or with a backlog take all that their workers can.
+fn expected_requests(tenant: &Tenant, profile: &Profile) -> f64 {
+    match (&tenant.requests, profile.server) {
+        (Some(requests), Some(server)) if requests.has_backlog => server.most,
+        _ => used_by_requests(tenant),
+    }
+}

@@ -1,0 +1,122 @@
+//! What the pods of a workload have in common for the CPU.
+
+use crate::ids::DeploymentId;
+use crate::model::Model;
+use crate::objects::{Container, CpuUse, STARTUP_MILLI_CPU};
+use crate::plan::traffic::Probe;
+use crate::quantity::Resources;
+use sim_kernel::SimDuration;
+
+/// A pod's quality of service class, which decides where its cgroup is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Qos {
+    Guaranteed,
+    Burstable,
+    BestEffort,
+}
+
+#[derive(Clone, Debug)]
+pub struct Profile {
+    pub qos: Qos,
+    /// The CPU request of the whole pod, and of its main container.
+    pub request: u64,
+    pub main_request: u64,
+    /// The CPU limit of the main container.
+    pub limit: Option<u64>,
+    /// What the main container uses all the time.
+    pub steady: f64,
+    /// What the other containers use together, each within its limit, and the requests of those that use any.
+    pub sidecars: f64,
+    pub sidecar_requests: u64,
+    pub server: Option<ServerProfile>,
+    pub has_load: bool,
+    /// How long the program takes to answer if it gets the millicores that it wants, and those.
+    pub startup: Option<(SimDuration, f64)>,
+    /// Of a workload without traffic.
+    pub readiness_probe: Option<Probe>,
+    pub liveness_probe: Option<Probe>,
+}
+
+/// Of a workload that serves requests.
+#[derive(Clone, Copy, Debug)]
+pub struct ServerProfile {
+    /// One core for each worker.
+    pub most: f64,
+    /// Of a request and its response.
+    pub bytes: f64,
+    /// The part of the workload's `load` that its requests already cause.
+    pub load_of_requests: u64,
+}
+
+impl Profile {
+    pub fn of(model: &Model, workload: usize, has_load: bool) -> Profile {
+        let requests = match model.deployments.get(workload) {
+            Some(planned) => planned.requests,
+            None => model.cluster.daemon_sets[workload - model.deployments.len()].requests,
+        };
+        let (containers, unset) = (model.containers_of(workload), CpuUse::default());
+        let uses = model.objects.cpu.workloads.get(&model.workload_full_name(workload)).unwrap_or(&unset);
+        let main = containers.iter().find(|container| container.is_main);
+        let server = model.traffic.servers.iter().rfind(|server| server.deployment == workload);
+        let limit = server.and_then(|server| server.cpu_limit_milli).or(main.and_then(|main| main.milli_cpu_limit));
+        let limit = limit.filter(|limit| *limit > 0);
+        let (mut sidecars, mut sidecar_requests) = (0.0, 0);
+        for container in containers.iter().filter(|container| !container.is_main) {
+            let Some(used) = uses.sidecar_milli.get(&container.name) else { continue };
+            sidecars += container.milli_cpu_limit.map_or(*used, |limit| limit.min(*used)) as f64;
+            sidecar_requests += container.milli_cpu.unwrap_or(0);
+        }
+        let usual = &model.parameters.server;
+        let readiness = model.pod_start(DeploymentId(workload as u32)).readiness;
+        let answers_after = readiness.map(|own| own.answers_after).filter(|time| *time > SimDuration::ZERO);
+        // Without `startup_cpu`, `answers_after` is what was seen under the container's limit.
+        let startup_rate = |takes: SimDuration| match uses.startup {
+            Some(work) => 1000.0 * work.as_secs_f64() / takes.as_secs_f64(),
+            None => STARTUP_MILLI_CPU.min(limit.unwrap_or(u64::MAX)) as f64,
+        };
+        Profile {
+            qos: qos(containers, requests),
+            request: requests.milli_cpu,
+            main_request: main.map_or(requests.milli_cpu, |main| main.milli_cpu.unwrap_or(0)),
+            limit,
+            steady: uses.main_milli as f64,
+            sidecars,
+            sidecar_requests,
+            server: server.map(|server| ServerProfile {
+                most: 1000.0 * server.workers.map_or(usual.workers as f64, f64::from),
+                bytes: server.bytes.map_or(usual.request_bytes as f64, f64::from),
+                load_of_requests: server.replaces_load_milli,
+            }),
+            has_load,
+            startup: answers_after.map(|takes| (takes, startup_rate(takes))).filter(|(_, rate)| *rate > 0.0),
+            readiness_probe: uses.readiness_probe.filter(|_| server.is_none()),
+            liveness_probe: uses.liveness_probe.filter(|_| server.is_none()),
+        }
+    }
+
+    /// Whether anything says what its running pods use.
+    pub fn uses_cpu(&self) -> bool {
+        self.server.is_some() || self.has_load || self.steady > 0.0 || self.sidecars > 0.0
+    }
+
+    pub fn limit_or_infinity(&self) -> f64 {
+        self.limit.map_or(f64::INFINITY, |limit| limit as f64)
+    }
+}
+
+/// Follows `ComputePodQOS` in upstream's pkg/apis/core/v1/helper/qos. A request that is left out equals its limit.
+fn qos(containers: &[Container], requests: Resources) -> Qos {
+    let is_exact = |request: Option<u64>, limit: Option<u64>| limit.is_some() && request.or(limit) == limit;
+    let is_guaranteed = |container: &Container| {
+        is_exact(container.milli_cpu, container.milli_cpu_limit)
+            && is_exact(container.memory_mib, container.memory_limit_mib)
+    };
+    let has_limit = |container: &Container| container.milli_cpu_limit.or(container.memory_limit_mib).is_some();
+    if !containers.is_empty() && containers.iter().all(is_guaranteed) {
+        Qos::Guaranteed
+    } else if requests == Resources::default() && !containers.iter().any(has_limit) {
+        Qos::BestEffort
+    } else {
+        Qos::Burstable
+    }
+}

@@ -1,0 +1,122 @@
+//! How Linux divides CPU among cgroups: weighted max-min fairness at each level of their hierarchy.
+//!
+//! Every function here is pure. A limit, or a number of threads, is a cap on a demand.
+
+/// Divides `capacity` among siblings, given as `(weight, demand)`. Each gets its demand or its part by weight, whichever
+/// is less, and what one leaves goes to the others. Weights are above zero, and a demand may be infinite.
+///
+/// ```
+/// use sim_eks::stations::compute::cpu::sharing::fair_shares;
+///
+/// assert_eq!(fair_shares(2.0, &[(3.0, f64::INFINITY), (1.0, f64::INFINITY)]), [1.5, 0.5]);
+/// assert_eq!(fair_shares(2.0, &[(3.0, 0.5), (1.0, f64::INFINITY)]), [0.5, 1.5]);
+/// ```
+pub fn fair_shares(capacity: f64, claims: &[(f64, f64)]) -> Vec<f64> {
+    let mut shares: Vec<f64> = claims.iter().map(|(_, demand)| *demand).collect();
+    if shares.iter().sum::<f64>() <= capacity {
+        return shares;
+    }
+    // Those that need least for their weight are satisfied first, which raises the part of the rest.
+    let need = |index: &usize| claims[*index].1 / claims[*index].0;
+    let mut order: Vec<usize> = (0..claims.len()).collect();
+    order.sort_by(|one, other| need(one).total_cmp(&need(other)));
+    let (mut left, mut weights) = (capacity.max(0.0), claims.iter().map(|(weight, _)| weight).sum::<f64>());
+    for index in order {
+        let (weight, demand) = claims[index];
+        shares[index] = demand.min(left * weight / weights.max(weight));
+        left = (left - shares[index]).max(0.0);
+        weights -= weight;
+    }
+    shares
+}
+
+/// The `cpu.weight` that the kubelet gives a pod or a QoS class with these CPU requests, on cgroup v2. Follows
+/// `MilliCPUToShares` and `getCPUWeight` in upstream's pkg/kubelet/cm.
+pub fn cgroup_weight(milli_cpu: u64) -> f64 {
+    let shares = (milli_cpu.saturating_mul(1024) / 1000).clamp(2, 262_144);
+    (1 + (shares - 2) * 9999 / 262_142) as f64
+}
+
+/// A tree of cgroups, whose leaves have demands.
+#[derive(Clone, Debug)]
+pub(crate) struct Hierarchy {
+    /// A parent comes before its children.
+    groups: Vec<Group>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Group {
+    weight: f64,
+    demand: f64,
+    children: Vec<usize>,
+}
+
+impl Hierarchy {
+    pub const ROOT: usize = 0;
+
+    pub fn new() -> Self {
+        Hierarchy { groups: vec![Group::default()] }
+    }
+
+    /// Adds a cgroup, and returns its index. One that gets children has their demand, not its own.
+    pub fn add(&mut self, parent: usize, weight: f64, demand: f64) -> usize {
+        let index = self.groups.len();
+        self.groups[parent].children.push(index);
+        self.groups.push(Group { weight, demand, children: Vec::new() });
+        index
+    }
+
+    /// Returns the demand before.
+    pub fn set_demand(&mut self, leaf: usize, demand: f64) -> f64 {
+        std::mem::replace(&mut self.groups[leaf].demand, demand)
+    }
+
+    /// What each cgroup gets, by its index.
+    pub fn shares(&self, capacity: f64) -> Vec<f64> {
+        let mut amounts: Vec<f64> = self.groups.iter().map(|group| group.demand).collect();
+        for (index, group) in self.groups.iter().enumerate().rev().filter(|(_, group)| !group.children.is_empty()) {
+            amounts[index] = group.children.iter().map(|child| amounts[*child]).sum();
+        }
+        if amounts[Self::ROOT] <= capacity {
+            return amounts;
+        }
+        amounts[Self::ROOT] = capacity;
+        let mut claims = Vec::new();
+        for (index, group) in self.groups.iter().enumerate().filter(|(_, group)| !group.children.is_empty()) {
+            claims.clear();
+            claims.extend(group.children.iter().map(|child| (self.groups[*child].weight, amounts[*child])));
+            for (child, share) in group.children.iter().zip(fair_shares(amounts[index], &claims)) {
+                amounts[*child] = share;
+            }
+        }
+        amounts
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const BUSY: f64 = f64::INFINITY;
+
+    #[test]
+    fn weights_follow_the_kubelet() {
+        assert_eq!([0, 28, 100, 250, 1000].map(cgroup_weight), [1.0, 1.0, 4.0, 10.0, 39.0]);
+    }
+
+    #[test]
+    fn busy_pods_share_by_their_requests() {
+        let shares = fair_shares(2000.0, &[(cgroup_weight(1000), BUSY), (cgroup_weight(250), BUSY)]);
+        assert_eq!(shares.iter().map(|share| share.round()).collect::<Vec<_>>(), [1592.0, 408.0]);
+    }
+
+    #[test]
+    fn idle_share_stays_in_its_group_first() {
+        let mut tree = Hierarchy::new();
+        let guaranteed = tree.add(Hierarchy::ROOT, 1.0, BUSY);
+        let burstable = tree.add(Hierarchy::ROOT, 3.0, 0.0);
+        let (busy, quiet) = (tree.add(burstable, 1.0, BUSY), tree.add(burstable, 2.0, 100.0));
+        let shares = tree.shares(2000.0);
+        assert_eq!([shares[guaranteed], shares[busy], shares[quiet]], [500.0, 1400.0, 100.0]);
+    }
+}

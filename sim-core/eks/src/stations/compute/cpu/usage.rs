@@ -1,0 +1,188 @@
+//! The totals of nodes and pods after the warm-up.
+
+use super::profile::Profile;
+use super::tenant::{Parts, Tenant};
+use crate::ids::{DeploymentId, NodeId};
+use sim_kernel::SimTime;
+use std::collections::BTreeMap;
+
+/// The utilization from which a node counts as saturated.
+pub const SATURATED: f64 = 0.95;
+/// Peaks are the means of so many seconds.
+pub const WINDOW: f64 = 10.0;
+
+/// What a node did between two syncs.
+#[derive(Clone, Copy, Debug)]
+pub struct Interval {
+    end: SimTime,
+    seconds: f64,
+    used: f64,
+    capacity: f64,
+    /// Of stress outside the pods.
+    stress: f64,
+    bytes: f64,
+}
+
+impl Interval {
+    pub fn new(end: SimTime, seconds: f64, used: f64, capacity: f64, stress: f64) -> Interval {
+        Interval { end, seconds, used, capacity, stress, bytes: 0.0 }
+    }
+
+    pub fn is_saturated(&self) -> bool {
+        self.used >= SATURATED * self.capacity
+    }
+}
+
+/// Sums over some time.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Totals {
+    pub seconds: f64,
+    pub work: f64,
+    /// The work that there was capacity for.
+    pub possible: f64,
+    pub bytes: f64,
+}
+
+impl Totals {
+    fn add(&mut self, interval: &Interval) {
+        self.seconds += interval.seconds;
+        self.work += interval.used * interval.seconds;
+        self.possible += interval.capacity * interval.seconds;
+        self.bytes += interval.bytes;
+    }
+
+    pub fn utilization(&self) -> f64 {
+        if self.possible > 0.0 { (self.work / self.possible).min(1.0) } else { 0.0 }
+    }
+
+    pub fn mbps(&self) -> f64 {
+        if self.seconds > 0.0 { self.bytes * 8e-6 / self.seconds } else { 0.0 }
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct NodeUsage {
+    pub all: Totals,
+    window: Totals,
+    /// The highest utilization and Mbit/s of a whole window.
+    peaks: Option<(f64, f64)>,
+    /// The seconds in which it was saturated, and those in which it had too few credits for all its cores.
+    pub saturated: f64,
+    pub out_of_credits: f64,
+    /// For how many seconds it has been saturated without a break, the warm-up included.
+    pub saturated_for: f64,
+    pub first_saturated: Option<SimTime>,
+    /// The work of each workload, and as `None` of stress outside the pods: in all, and while the node was saturated.
+    pub users: BTreeMap<Option<DeploymentId>, [f64; 2]>,
+}
+
+impl NodeUsage {
+    pub fn add(&mut self, interval: &Interval, cores: f64, counts: bool) {
+        self.saturated_for = if interval.is_saturated() { self.saturated_for + interval.seconds } else { 0.0 };
+        if !counts {
+            return;
+        }
+        self.all.add(interval);
+        self.window.add(interval);
+        if self.window.seconds > WINDOW - 1e-6 {
+            let (window, (utilization, mbps)) = (std::mem::take(&mut self.window), self.peaks.unwrap_or_default());
+            self.peaks = Some((utilization.max(window.utilization()), mbps.max(window.mbps())));
+        }
+        if interval.is_saturated() {
+            self.saturated += interval.seconds;
+            self.out_of_credits += if interval.capacity < cores { interval.seconds } else { 0.0 };
+            self.first_saturated.get_or_insert(interval.end);
+        }
+        self.add_user(interval, None, interval.stress);
+    }
+
+    fn add_user(&mut self, interval: &Interval, user: Option<DeploymentId>, used: f64) {
+        if used > 0.0 {
+            let [all, while_saturated] = self.users.entry(user).or_default();
+            *all += used * interval.seconds;
+            *while_saturated += if interval.is_saturated() { used * interval.seconds } else { 0.0 };
+        }
+    }
+
+    /// Books what a tenant `got`, with the node and with the tenant itself.
+    pub fn add_tenant(&mut self, interval: &mut Interval, tenant: &mut Tenant, profile: &Profile, got: Parts) {
+        let (seconds, used) = (interval.seconds, got.requests + got.background());
+        self.add_user(interval, Some(tenant.workload), used);
+        let wanted = tenant.program_rate(profile) + tenant.stress;
+        let is_short = got.program + got.stress < 0.99 * wanted;
+        let is_at_limit = used - got.sidecars >= SATURATED * profile.limit_or_infinity();
+        let (mut is_throttled, mut is_starved) = (is_short && is_at_limit, is_short && !is_at_limit);
+        let usage = &mut tenant.usage;
+        if let (Some(requests), Some(server)) = (&tenant.requests, profile.server) {
+            let (for_limit, for_node) = requests.waits();
+            let count = requests.reading.requests - requests.before.requests;
+            usage.requests += count;
+            interval.bytes += count as f64 * server.bytes;
+            usage.limit_wait += for_limit;
+            usage.node_wait += for_node;
+            is_throttled |= for_limit > 0.0;
+            is_starved |= for_node > 0.0 && interval.is_saturated();
+        }
+        if tenant.startup.is_some_and(|startup| startup.demand() > 0.0) && is_short {
+            usage.start_delay += seconds * (1.0 - (got.program + got.stress) / wanted);
+        }
+        usage.seconds += seconds;
+        usage.work += used * seconds;
+        usage.throttled += if is_throttled { seconds } else { 0.0 };
+        usage.starved += if is_starved && interval.is_saturated() { seconds } else { 0.0 };
+    }
+
+    /// The highest utilization and Mbit/s of a window, or of the whole time if that is shorter.
+    pub fn peaks(&self) -> (f64, f64) {
+        self.peaks.unwrap_or((self.all.utilization(), self.all.mbps()))
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct PodUsage {
+    pub workload: DeploymentId,
+    /// Which of the workload's pods it is.
+    pub number: u32,
+    pub node: NodeId,
+    pub seconds: f64,
+    pub work: f64,
+    pub requests: u64,
+    /// The seconds in which its limit held it back, and those in which its saturated node did.
+    pub throttled: f64,
+    pub starved: f64,
+    /// The seconds that its requests waited for its limit, and for a core.
+    pub limit_wait: f64,
+    pub node_wait: f64,
+    /// The seconds that its starts lost.
+    pub start_delay: f64,
+}
+
+impl PodUsage {
+    pub fn new(workload: DeploymentId, number: u32, node: NodeId) -> PodUsage {
+        let [seconds, work, throttled, starved, limit_wait, node_wait, start_delay] = [0.0; 7];
+        PodUsage {
+            workload,
+            number,
+            node,
+            seconds,
+            work,
+            requests: 0,
+            throttled,
+            starved,
+            limit_wait,
+            node_wait,
+            start_delay,
+        }
+    }
+
+    pub fn add(&mut self, other: &PodUsage) {
+        self.seconds += other.seconds;
+        self.work += other.work;
+        self.requests += other.requests;
+        self.throttled += other.throttled;
+        self.starved += other.starved;
+        self.limit_wait += other.limit_wait;
+        self.node_wait += other.node_wait;
+        self.start_delay += other.start_delay;
+    }
+}

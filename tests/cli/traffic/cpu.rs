@@ -1,0 +1,285 @@
+//! Nodes have finite CPU, which requests, `load`, stress and starting containers share.
+
+use super::{Place, Seen};
+use scenarios::{Extras, Request};
+use sim_eks::Run;
+use sim_eks::record::{CpuRecord, WorkloadLoad};
+use sim_kernel::{Purpose, RunKey};
+use sim_study::Subject;
+use std::sync::Arc;
+
+const ONE_NODE: &str = "cluster.node_groups = [{ name = 'general', instance_type = 'm5.large', desired = 1 }]";
+/// Ten pods whose requests need eight cores.
+const CROWDED: &str =
+    "deployments = [{ name = 'web', replicas = 10, cpu = '100m', service_time = '20ms', cpu_per_request = '20ms' }]
+    traffic = [{ name = 'web', rate = '400/s' }]";
+
+fn scenario(minutes: u32, cluster: &str, tables: &str) -> Place {
+    let place = Place::new();
+    place.write("own.toml", &format!("duration = '{minutes}m'\nwarm_up = '20s'\n{cluster}\n{tables}\n"));
+    place
+}
+
+fn simulate(minutes: u32, cluster: &str, tables: &str) -> (Seen, CpuRecord) {
+    let place = scenario(minutes, cluster, tables);
+    let path = place.path().join("own.toml");
+    let request = Request { scenario: &path.to_string_lossy(), cluster: None, sets: &[], still: false };
+    let model = scenarios::load_model(&request, Extras::default()).unwrap_or_else(|errors| panic!("{errors}"));
+    let model = Arc::new(model);
+    let mut run = Run::of_model(&model, 1, 0);
+    run.run_until(model.end()).expect("it comes to its end");
+    let record = run.finish_detailed();
+    (Seen(record.record), record.details.cpu.unwrap_or_default())
+}
+
+/// The summary of a run, on one line.
+fn summary(minutes: u32, cluster: &str, tables: &str) -> String {
+    let (_, out, errors) = scenario(minutes, cluster, tables).run("run own.toml --replications 1");
+    format!("{out} {errors}").split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+fn workload<'c>(cpu: &'c CpuRecord, name: &str) -> &'c WorkloadLoad {
+    cpu.workloads.iter().find(|workload| workload.workload.rsplit('/').next() == Some(name)).expect("it used CPU")
+}
+
+#[track_caller]
+fn assert_uses(cpu: &CpuRecord, name: &str, milli: f64) {
+    let found = workload(cpu, name).milli_cpu;
+    assert!((found - milli).abs() <= 0.03 * milli, "{name} uses {found:.0}m, not {milli}m");
+}
+
+#[track_caller]
+fn assert_says(text: &str, words: &str) {
+    assert!(text.contains(words), "{words:?} is not in: {text}");
+}
+
+#[test]
+fn overloaded_node_serves_what_its_cores_allow() {
+    let (seen, cpu) = simulate(1, ONE_NODE, CROWDED);
+    seen.has("traffic.availability", ..=0.25).has("cpu.node.mean", 0.97..=1.0).has("cpu.saturated", 35.0..);
+    assert_uses(&cpu, "web", 200.0);
+}
+
+#[test]
+fn summary_names_the_saturated_node_and_its_users() {
+    let text = summary(1, ONE_NODE, CROWDED);
+    assert_says(&text, "is saturated for");
+    assert_says(&text, "by web ");
+    assert_says(&text, "Closest to its limit: the CPU of node 0 (m5.large");
+}
+
+#[test]
+fn size_needs_nodes_for_the_cpu_of_requests() {
+    let (_, out, _) = scenario(1, ONE_NODE, CROWDED).run("size own.toml --nodes 1..2 --replications 2");
+    assert_says(&out, "none of 2 candidates");
+}
+
+#[test]
+fn lightly_loaded_node_adds_no_latency() {
+    let tables = CROWDED.replace("400/s", "2/s");
+    let one = simulate(2, ONE_NODE, &tables).0.value("traffic.latency.p95");
+    assert!(one < 0.03, "{one}");
+}
+
+#[test]
+fn busy_pods_share_a_node_by_their_requests_with_load_or_traffic() {
+    let loads = "deployments = [{ name = 'big', replicas = 1, cpu = '1', load = '8' }, { name = 'small', replicas = 1, cpu = '250m', load = '8' }]";
+    let served = loads.replace("load = '8'", "service_time = '10ms', cpu_per_request = '10ms'");
+    let traffic = "traffic = [{ name = 'big', rate = '300/s' }, { name = 'small', rate = '300/s' }]";
+    let mixed = loads.replacen("load = '8'", "service_time = '10ms', cpu_per_request = '10ms'", 1);
+    let only_big = "traffic = [{ name = 'big', rate = '300/s' }]";
+    for tables in [loads.to_owned(), format!("{served}\n{traffic}"), format!("{mixed}\n{only_big}")] {
+        // cpu.weight is 39 and 10.
+        let (_, cpu) = simulate(1, ONE_NODE, &tables);
+        assert_uses(&cpu, "big", 1592.0);
+        assert_uses(&cpu, "small", 408.0);
+    }
+}
+
+#[test]
+fn idle_share_goes_to_others_up_to_their_limits() {
+    let tables = "deployments = [
+        { name = 'quiet', replicas = 1, cpu = '1', load = '300m' },
+        { name = 'limited', replicas = 1, cpu = '250m', cpu_limit = '500m', load = '8' },
+        { name = 'best-effort', replicas = 1, cpu = '0', memory = '0', load = '8' }]";
+    let (seen, cpu) = simulate(1, ONE_NODE, tables);
+    [("quiet", 300.0), ("limited", 500.0), ("best-effort", 1200.0)]
+        .iter()
+        .for_each(|(name, milli)| assert_uses(&cpu, name, *milli));
+    seen.has("cpu.throttled", 0.99..).has("cpu.starved", 0.99..);
+}
+
+#[test]
+fn daemon_sets_and_sidecars_take_their_part() {
+    let tables = "daemon_sets = [{ name = 'logs', cpu = '500m', cpu_use = '400m' }]
+        [[deployments]]
+        name = 'web'
+        replicas = 1
+        load = '8'
+        containers = [
+            { name = 'app', main = true, cpu = '100m', cpu_limit = '1' },
+            { name = 'proxy', cpu = '100m', cpu_limit = '200m', cpu_use = '300m' }]";
+    let (seen, cpu) = simulate(1, ONE_NODE, tables);
+    assert_uses(&cpu, "logs", 400.0);
+    assert_uses(&cpu, "web", 1200.0);
+    seen.has("cpu.node.mean", 0.79..0.81);
+}
+
+#[test]
+fn autoscaler_sees_the_cpu_that_pods_get() {
+    // The limit holds each pod at 100 % of its request, which is the target.
+    let scales = |limit: &str| {
+        let web = "name = 'web', replicas = 2, cpu = '200m', load = '1', hpa_max = 9, hpa_target = '100%'";
+        let (seen, _) = simulate(3, ONE_NODE, &format!("deployments = [{{ {web}{limit} }}]"));
+        seen.0.timeline.iter().any(|fact| fact.kind == "deployment/autoscaled")
+    };
+    assert!(scales("") && !scales(", cpu_limit = '200m'"));
+}
+
+#[test]
+fn probes_fail_behind_load_that_gets_no_cpu() {
+    let probed = |probe: &str, load: &str| {
+        let web = format!("name = 'web', replicas = 1, cpu = '100m', load = '{load}', {probe} = {{ timeout = '1s' }}");
+        simulate(3, ONE_NODE, &format!("deployments = [{{ {web} }}]")).0
+    };
+    assert!(probed("readiness_probe", "3").first("cpu/unready") < 45.0);
+    assert!(probed("liveness_probe", "3").first("cpu/restarted") < 45.0);
+    probed("readiness_probe", "1900m").has("workload.availability", 1.0..);
+}
+
+#[test]
+fn start_is_slower_under_a_limit_and_on_a_saturated_node() {
+    let recovery = |web: &str, neighbour: &str| {
+        let tables = format!(
+            "deployments = [{{ name = 'web', replicas = 1, cpu = '250m', startup_cpu = '20s', readiness_period = '1s'{web} }},
+                {{ name = 'batch', replicas = 1, cpu = '1'{neighbour} }}]
+            faults = [{{ kind = 'container.kill', deployment = 'web', at = '30s' }}]"
+        );
+        simulate(3, ONE_NODE, &tables).0
+    };
+    recovery("", "").has("workload.recovery", 20.0..26.0);
+    recovery(", cpu_limit = '250m'", "").has("workload.recovery", 80.0..86.0);
+    // 20 s of CPU at 408m.
+    recovery("", ", load = '8'").has("workload.recovery", 49.0..55.0);
+    let killed = recovery(", cpu_limit = '250m', liveness_probe = { period = '10s', failures = 4 }", "");
+    assert!(killed.0.timeline.iter().any(|fact| fact.is(sim_eks::record::EventKind::PodProbeFailed)));
+}
+
+#[test]
+fn reason_tells_a_limit_from_requests_that_are_not_balanced() {
+    let limited =
+        "deployments = [{ name = 'web', replicas = 2, cpu = '100m', cpu_limit = '130m', cpu_per_request = '10ms' }]
+        traffic = [{ name = 'web', rate = '60/s' }]";
+    let text = summary(1, ONE_NODE, limited);
+    assert_says(&text, "web is throttled at its CPU limit of 130m");
+    assert!(!text.contains("saturated") && !text.contains("of its requests"), "{text}");
+
+    let pinned = "deployments = [{ name = 'front', replicas = 1 },
+            { name = 'back', replicas = 6, cpu = '100m', cpu_limit = '500m', cpu_per_request = '10ms' }]
+        calls = [{ from = 'front', to = 'back', connections = 'multiplexed' }]
+        traffic = [{ name = 'front', rate = '70/s' }]";
+    assert_says(&summary(1, ONE_NODE, pinned), "one of the 6 pods of back gets 100 % of its requests");
+    simulate(1, ONE_NODE, pinned).0.has("service.back.busiest_pod", 1.0..);
+}
+
+#[test]
+fn fargate_pod_has_the_cpu_and_memory_of_its_size() {
+    let fargate = "cluster.fargate_profiles = [{ name = 'all', selectors = [{ namespace = 'default' }] }]";
+    let web = "name = 'web', namespace = 'default', replicas = 1, cpu = '400m', memory = '512Mi'";
+    assert_uses(&simulate(1, fargate, &format!("deployments = [{{ {web}, load = '2' }}]")).1, "web", 500.0);
+    let served = format!(
+        "deployments = [{{ {web}, cpu_per_request = '10ms' }}]\ntraffic = [{{ name = 'web', rate = '100/s' }}]"
+    );
+    assert_says(&summary(1, fargate, &served), "web is throttled at the 500m of its Fargate size");
+    // Of its 1 GiB, Kubernetes keeps 256 MiB.
+    let using = |memory| simulate(1, fargate, &format!("deployments = [{{ {web}, memory_used = '{memory}' }}]")).0;
+    using("768Mi").has("memory.killed", ..=0.0);
+    using("800Mi").has("memory.killed", 1.0..);
+}
+
+#[test]
+fn burstable_node_falls_to_its_baseline_or_pays_for_credits() {
+    let node = |more: &str| {
+        format!("cluster.node_groups = [{{ name = 'general', instance_type = 't3.medium', desired = 1{more} }}]")
+    };
+    let web = "deployments = [{ name = 'web', replicas = 1, load = '1400m' }]";
+    assert_uses(&simulate(1, &node(", cpu_credits = 'standard'"), web).1, "web", 400.0);
+    // One vCPU above the baseline, for 730 hours at 5 cents.
+    simulate(1, &node(""), web).0.has("cpu.surplus_cost", 35.0..37.0);
+    assert_says(&summary(1, &node(""), web), "above its baseline of 400m");
+
+    let spike = "deployments = [{ name = 'web', replicas = 1, load = '100m' }]
+        changes = [{ kind = 'workload.load', deployment = 'web', cpu = '1400m', at = '20s' }]";
+    assert_uses(&simulate(1, &node(", cpu_credits = 'standard'"), spike).1, "web", 1400.0);
+}
+
+#[test]
+fn traffic_beyond_the_bandwidth_of_a_node_gets_a_warning() {
+    let tables = "deployments = [{ name = 'web', replicas = 2, request_bytes = 2000000 }]
+        traffic = [{ name = 'web', rate = '100/s', arrivals = 'even' }]";
+    simulate(1, ONE_NODE, tables).0.has("network.node.peak", 2.1..2.2);
+    assert_says(&summary(1, ONE_NODE, tables), "its baseline bandwidth is about 750 Mbit/s");
+}
+
+#[test]
+fn run_without_a_use_of_cpu_has_no_such_metrics() {
+    let (seen, cpu) = simulate(1, ONE_NODE, "deployments = [{ name = 'web' }]");
+    assert!(cpu == CpuRecord::default() && seen.0.measures.iter().all(|measure| !measure.name.starts_with("cpu.")));
+}
+
+#[test]
+fn requests_or_a_limit_protect_from_a_noisy_neighbour() {
+    let (code, out, _) = Place::new().run("run noisy-neighbour --replications 2 --set duration=2m --format json");
+    assert_eq!(code, 1, "{out}");
+    assert_says(&out, "by batch ");
+    for sets in ["deployments.web.cpu=700m", "deployments.batch.cpu_limit=1"] {
+        let request = Request { scenario: "noisy-neighbour", cluster: None, sets: &[sets.to_owned()], still: false };
+        let model = Arc::new(scenarios::load_model(&request, Extras::default()).expect("a scenario"));
+        let mut run = Run::of_model(&model, 1, 0);
+        run.run_until(model.end()).expect("it comes to its end");
+        Seen(run.finish()).has("traffic.failed", ..=0.0).has("traffic.latency.p99", ..0.25);
+    }
+}
+
+/// The CPU time of requests is counted by the traffic, apart from the accounts of the node.
+#[test]
+fn cpu_consumed_never_exceeds_capacity() {
+    for seed in 0..24 {
+        let mut draw = RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0);
+        let (mut deployments, mut traffic, mut faults) = (Vec::new(), Vec::new(), Vec::new());
+        for name in ["a", "b", "c", "d"].into_iter().take(1 + draw.below(4) as usize) {
+            let (replicas, request) = (1 + draw.below(2), [0, 10, 100, 200][draw.below(4) as usize]);
+            let mut keys =
+                format!("name = '{name}', replicas = {replicas}, cpu = '{request}m', workers = {}", 1 + draw.below(32));
+            if draw.chance(0.4) {
+                keys += &format!(", cpu_limit = '{}m'", 200 + draw.below(1500));
+            }
+            if draw.chance(0.7) {
+                keys += &format!(", service_time = '30ms', cpu_per_request = '{}ms'", 1 + draw.below(30));
+                let spike = format!("shape = 'spike', peak = '8x', at = '{}s', lasts = '2s'", 25 + draw.below(20));
+                traffic.push(format!("{{ name = '{name}', rate = '{}/s', {spike} }}", 1 + draw.below(80)));
+            } else {
+                keys += &format!(", load = '{}m'", 1 + draw.below(3000));
+            }
+            if draw.chance(0.3) {
+                faults.push(format!(
+                    "{{ kind = 'pod.stress', deployment = '{name}', cpu = 2, at = '30s', lasts = '10s' }}"
+                ));
+            }
+            deployments.push(format!("{{ {keys} }}"));
+        }
+        if draw.chance(0.3) {
+            faults.push("{ kind = 'node.stress', cpu = '80%', at = '35s', lasts = '10s' }".to_owned());
+        }
+        let [deployments, traffic, faults] = [deployments, traffic, faults].map(|list| list.join(", "));
+        let tables = format!("deployments = [{deployments}]\ntraffic = [{traffic}]\nfaults = [{faults}]");
+        let (seen, cpu) = simulate(1, ONE_NODE, &tables);
+        let used: f64 = cpu.workloads.iter().map(|workload| workload.cpu_seconds).sum();
+        assert!(used <= 2.0 * 40.0, "seed {seed}: {used} s of CPU in 40 s\n{tables}");
+        for workload in &cpu.workloads {
+            let limit = workload.limit_milli.map_or(f64::INFINITY, |limit| limit as f64 * 1.02);
+            assert!(workload.pods.iter().all(|pod| pod.milli_cpu <= limit), "seed {seed}: {workload:?}");
+        }
+        seen.has("cpu.node.peak", ..=1.0);
+    }
+}
