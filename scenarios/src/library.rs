@@ -285,6 +285,11 @@ static LIBRARY: &[BuiltIn] = &[
         "The zone with the database's primary goes down. How long do requests fail with a single zone, Multi-AZ or Aurora, and with a client that keeps dead connections?"
     ),
     built_in!(
+        "noisy-neighbour",
+        "A noisy neighbour takes the CPU",
+        "A batch workload shares its nodes with a web service, and suddenly wants more CPU than they have. Does the service notice?"
+    ),
+    built_in!(
         "node-update-with-traffic",
         "Nodes are replaced under traffic",
         "EKS updates a managed node group while its pods serve requests. Is a disruption budget enough to lose none?"
