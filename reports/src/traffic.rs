@@ -5,7 +5,7 @@ mod faults;
 
 use crate::Document;
 use crate::numbers::{NONE, show};
-use crate::reason::Reason;
+use crate::reason::{Reason, dependencies};
 use crate::story::{self, clock};
 use crate::table::{Side, Table, Tone};
 use crate::text::harmless;
@@ -56,6 +56,9 @@ pub(crate) fn rows(document: &Document, most: usize) -> (Vec<String>, Vec<Vec<St
         .map(|phase| row(format!("all traffic, {phase}"), "traffic", &format!(".{phase}")));
     let called = traffic.servers.iter().enumerate().filter(|(index, _)| traffic.calls().any(|call| call.to == *index));
     let mut called: Vec<&str> = called.map(|(_, server)| server.name.as_str()).collect();
+    let downtimes = document.findings.total.iter().filter_map(|of| of.name.strip_prefix("dependency."));
+    let dependencies = downtimes.filter_map(|name| name.strip_suffix(".downtime"));
+    called.extend(dependencies.filter(|name| mean(format!("service.{name}.failed")).is_some()));
     called.sort_by_cached_key(|name| Reverse(mean(format!("service.{name}.failed")).map(|(_, failed)| failed as u64)));
     let called = called
         .iter()
@@ -82,26 +85,30 @@ pub(crate) fn reason(plan: &Plan, record: &DetailedRecord, measure: &str) -> Opt
         return Some(why_slow(plan, record, !what.ends_with(".before") && !what.ends_with(".after")));
     }
     let is_meant = |failed: &&FailedRequests| match whose.strip_prefix("service.") {
-        Some(name) => name == name_of(plan, failed.to),
+        Some(name) => {
+            name == dependencies::of_server(record, failed.to).map_or(name_of(plan, failed.to), |of| &of.name)
+        }
         None => failed.sender == whose || whose == "traffic" && failed.sender.starts_with("traffic."),
     };
-    let causes = by_cause(record.failed_requests.iter().filter(is_meant));
+    let causes = by_cause(dependencies::by_outage(plan, record, record.failed_requests.iter().filter(is_meant)).iter());
     let (main, all) = (causes.first()?, causes.iter().map(|failed| failed.count).sum::<u64>());
     let told = || causes.iter().take(CAUSES).filter(|failed| failed.count * 20 >= main.count);
     let why = |failed: &FailedRequests| failure_in_words(failed.cause, name_of(plan, failed.at));
+    let of_dependency = |failed: &FailedRequests| dependencies::of_failures(plan, record, failed);
     let clause = |failed: &FailedRequests| {
         let part =
             if failed.count == all { String::new() } else { format!("{} ", show(Unit::Count, failed.count as f64)) };
         format!(
             "{part}because {} ({}, {} to {})",
-            why(failed),
+            of_dependency(failed).map_or_else(|| why(failed), |reason| reason.sentence),
             seen(failed.symptom),
             clock(failed.first),
             clock(failed.last)
         )
     };
     let context = |failed| kept_connections(plan, failed) + &calls::on_the_way(plan, record, failed);
-    let clauses = told().map(|failed| clause(failed) + &context(failed)).collect::<Vec<_>>().join("; ");
+    let clauses = told().map(|failed| clause(failed) + &context(failed)).collect::<Vec<_>>().join("; ")
+        + &dependencies::behind_overload(plan, record, main);
     let faults = faults::behind(plan, record, main, root(record, main));
     let sentence = format!(
         "{}in one run, {} failed{} {clauses}",
@@ -112,7 +119,8 @@ pub(crate) fn reason(plan: &Plan, record: &DetailedRecord, measure: &str) -> Opt
     let facts = told().flat_map(|failed| {
         root(record, failed).into_iter().chain(failed.fact).chain(turning_facts(plan, record, failed))
     });
-    Some(Reason::new(why(main), sentence).resting_on(facts))
+    let reason = of_dependency(main).unwrap_or_else(|| Reason::plain(why(main)));
+    Some(Reason { sentence, ..reason }.resting_on(facts))
 }
 
 /// Says so if failures lasted about as long as a connection to a silent peer does.

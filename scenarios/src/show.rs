@@ -1,6 +1,7 @@
 //! The resolved plan, for people: `ekssim show`.
 
 mod calls;
+mod dependencies;
 mod traffic;
 
 use crate::explain::{in_words, origin};
@@ -44,6 +45,7 @@ pub fn show_model(model: &Model) -> String {
     show_objects(&mut page, model);
     traffic::show_traffic(&mut page, plan);
     calls::show_calls(&mut page, model);
+    dependencies::show_dependencies(&mut page, model);
     page.section("Clients outside the cluster");
     page.rows(
         &plan
@@ -207,11 +209,14 @@ fn subnet(index: usize, cluster: &Cluster) -> Vec<String> {
 
 /// The objects that the plan has no shorthand for, with their fields as JSON.
 fn show_objects(page: &mut Page, model: &Model) {
-    if model.objects.is_empty() {
+    let mut objects = model.named_objects();
+    // Dependencies have a section of their own.
+    objects.retain(|(name, _)| !name.starts_with("dependencies "));
+    if objects.is_empty() {
         return;
     }
     page.section("Kubernetes objects");
-    let rows = model.named_objects().into_iter().map(|(name, fields)| vec![name, fields.to_string()]);
+    let rows = objects.into_iter().map(|(name, fields)| vec![name, fields.to_string()]);
     page.rows(&rows.collect::<Vec<_>>());
 }
 

@@ -37,7 +37,7 @@ pub(crate) fn of_server(record: &DetailedRecord, server: usize) -> Option<&Depen
 }
 
 /// The longest outage of the dependency at which some requests failed, of those in the time of these failures.
-pub(crate) fn outage_behind(plan: &Plan, record: &DetailedRecord, failed: &FailedRequests) -> Option<Reason> {
+fn outage_behind(plan: &Plan, record: &DetailedRecord, failed: &FailedRequests) -> Option<Reason> {
     let of = of_server(record, failed.at).filter(|_| is_unavailability(failed.cause))?;
     // A request that was sent just before an outage can fail by it.
     let last = failed.last + plan.parameters.app_client.timeout;
@@ -52,6 +52,30 @@ pub(crate) fn of_failures(plan: &Plan, record: &DetailedRecord, failed: &FailedR
     let of = of_server(record, failed.at)?;
     let plain = || Reason::plain(dependency_failure_in_words(failed.cause, &of.name));
     Some(outage_behind(plan, record, failed).unwrap_or_else(plain))
+}
+
+/// Gives one cause to all failures in the outages of a dependency, which first drops packets and then refuses connections.
+pub(crate) fn by_outage<'r>(
+    plan: &Plan,
+    record: &DetailedRecord,
+    failures: impl Iterator<Item = &'r FailedRequests>,
+) -> Vec<FailedRequests> {
+    let merged = |failed: &FailedRequests| match outage_behind(plan, record, failed) {
+        Some(_) => FailedRequests { cause: FailureCause::Network, ..failed.clone() },
+        None => failed.clone(),
+    };
+    failures.map(merged).collect()
+}
+
+/// A clause on the outage for which workers waited while requests queued behind them; empty if there is none.
+pub(crate) fn behind_overload(plan: &Plan, record: &DetailedRecord, failed: &FailedRequests) -> String {
+    let is_overload = matches!(failed.cause, FailureCause::QueueFull | FailureCause::Queueing);
+    let is_blocking = plan.traffic.servers.get(failed.at).is_some_and(|server| server.blocking);
+    let calls =
+        record.failed_requests.iter().filter(|other| is_overload && is_blocking && other.sender.starts_with("call."));
+    let mut meanwhile = calls.filter(|other| other.first <= failed.last && other.last >= failed.first);
+    let outage = meanwhile.find_map(|other| outage_behind(plan, record, other));
+    outage.map_or_else(String::new, |outage| format!("; workers wait for calls while {}", outage.sentence))
 }
 
 fn is_unavailability(cause: FailureCause) -> bool {

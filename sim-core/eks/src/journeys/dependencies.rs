@@ -9,12 +9,11 @@ use crate::events::{Event, Future};
 use crate::objects::InstanceZone;
 use crate::plan::ZoneId;
 use crate::probes::dependencies::DependencyResults;
-use crate::quantity::show_duration;
 use crate::record::{DependencyOutage, DependencyRecord, EventKind, OutageCause, Weight};
 use crate::stations::network::Zones;
 use crate::stations::services::dependency::{ClientWait, Transition, ZoneState};
 use crate::world::World;
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::SimTime;
 
 impl World {
     /// A fault has begun or ended: each dependency takes the state that the zones and its own faults add up to.
@@ -116,8 +115,7 @@ impl World {
             }
             Transition::Usable(wait) => {
                 (outage.until, outage.kept_dead_connections) = (Some(now), wait == Some(ClientWait::DeadConnections));
-                let length = show_duration(SimDuration::from_secs(outage.length(now).as_secs_f64().round() as u64));
-                (EventKind::DependencyUsable, Weight::Outcome, format!("clients use {name} again, after {length}"))
+                (EventKind::DependencyUsable, Weight::Outcome, format!("clients use {name} again"))
             }
         };
         tracked.latest = self.probes.timeline.record(now, weight, tracked.latest, kind, index as u64, || text);
