@@ -2,8 +2,8 @@
 //! the model gives over time. Series are grouped by their names' families; an unknown one gets a chart of its own.
 
 use crate::chart::{Band, Chart, Figure, Line, Mark, MarkKind};
-use crate::{Document, story, variants};
-use sim_eks::{Plan, Record};
+use crate::{Report, story, variants};
+use sim_eks::Record;
 use sim_study::{Findings, Unit};
 
 /// A series of one run, or its band over replications.
@@ -15,7 +15,7 @@ struct Curve<'a> {
 }
 
 /// The figures over all replications: bands, or plain lines where there is only one replication.
-pub fn of_all(plan: &Plan, findings: &Findings) -> Vec<Figure> {
+pub fn of_all(report: &Report, findings: &Findings) -> Vec<Figure> {
     let told = findings.bands.iter().filter(|band| band.mean.iter().any(Option::is_some));
     let curves = told.map(|band| Curve {
         name: &band.name,
@@ -28,11 +28,11 @@ pub fn of_all(plan: &Plan, findings: &Findings) -> Vec<Figure> {
             band: (findings.replications > 1).then(|| Band { low: band.low.clone(), high: band.high.clone() }),
         },
     });
-    figures(plan, curves.collect())
+    figures(report, curves.collect())
 }
 
 /// The figures of one run.
-pub fn of_run(plan: &Plan, record: &Record) -> Vec<Figure> {
+pub fn of_run(report: &Report, record: &Record) -> Vec<Figure> {
     let told = record.series.iter().filter(|series| series.values.iter().any(Option::is_some));
     let curves = told.map(|series| Curve {
         name: &series.name,
@@ -40,11 +40,11 @@ pub fn of_run(plan: &Plan, record: &Record) -> Vec<Figure> {
         definition: &series.definition,
         line: Line { label: String::new(), window_s: series.window_s, values: series.values.clone(), band: None },
     });
-    figures(plan, curves.collect())
+    figures(report, curves.collect())
 }
 
 /// The figures of a plan and its variants: for each series a chart with a line for each of them.
-pub fn side_by_side(document: &Document) -> Vec<Figure> {
+pub fn side_by_side(document: &Report) -> Vec<Figure> {
     let mut figure = Figure::named("variants", "Side by side: the scenario and its variants");
     let names = variants::names(document);
     let all = || std::iter::once(&document.findings).chain(document.variants.iter().map(|variant| &variant.findings));
@@ -59,7 +59,7 @@ pub fn side_by_side(document: &Document) -> Vec<Figure> {
             log,
             end_s: document.plan.duration.as_secs_f64(),
             lines: Vec::new(),
-            marks: marks(&document.plan),
+            marks: marks(document),
         };
         for (name, findings) in names.iter().zip(all()) {
             let Some(own) = findings.bands.iter().find(|own| own.name == band.name) else { continue };
@@ -101,8 +101,8 @@ fn is_latency(series: &str) -> bool {
     series.starts_with(LATENCY) || series.starts_with("traffic.latency.")
 }
 
-fn figures(plan: &Plan, curves: Vec<Curve<'_>>) -> Vec<Figure> {
-    let marks = marks(plan);
+fn figures(report: &Report, curves: Vec<Curve<'_>>) -> Vec<Figure> {
+    let (plan, marks) = (&report.plan, marks(report));
     let chart = |title: String, unit: Unit, log: bool, lines: Vec<Line>| Chart {
         title,
         unit,
@@ -203,7 +203,8 @@ impl Figure {
 }
 
 /// The warm-up and the plan's steps, as marks.
-fn marks(plan: &Plan) -> Vec<Mark> {
+fn marks(report: &Report) -> Vec<Mark> {
+    let plan = &report.plan;
     let end = plan.duration.as_secs_f64();
     let warm_up = plan.warm_up.as_secs_f64();
     let mut marks = Vec::new();
@@ -211,14 +212,14 @@ fn marks(plan: &Plan) -> Vec<Mark> {
         let label = "warm-up".to_owned();
         marks.push(Mark { from_s: 0.0, to_s: warm_up.min(end), label, kind: MarkKind::WarmUp });
     }
-    for step in &plan.steps {
+    for step in report.schedule() {
         let from_s = step.at.as_secs_f64();
-        let to_s = match step.change.lasts() {
+        let to_s = match step.lasts {
             Some(span) => (from_s + span.as_secs_f64()).min(end),
-            None if step.change.is_fault() => end,
+            None if step.is_fault => end,
             None => from_s,
         };
-        marks.push(Mark { from_s, to_s, label: plan.describe(&step.change), kind: MarkKind::Fault });
+        marks.push(Mark { from_s, to_s, label: step.description, kind: MarkKind::Fault });
     }
     marks
 }

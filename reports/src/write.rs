@@ -3,7 +3,7 @@
 mod place;
 
 use crate::chart::{Figure, PngError, png, svg};
-use crate::{Answer, Document, Report, Style, figures, story};
+use crate::{Answer, Report, Style, figures, story};
 pub use place::check_place;
 use place::replace_directory;
 use std::fs;
@@ -200,16 +200,16 @@ fn paint(plots: &[(String, Figure)], stop: Option<&AtomicBool>) -> Vec<Option<Re
 
 /// The plots by file name: those over all replications, and where there are several cases those of the most telling
 /// one.
-fn plots(document: &Document) -> Vec<(String, Figure)> {
+fn plots(document: &Report) -> Vec<(String, Figure)> {
     let side_by_side = if document.variants.is_empty() { Vec::new() } else { figures::side_by_side(document) };
-    let mut plots: Vec<_> = figures::of_all(&document.plan, &document.findings)
+    let mut plots: Vec<_> = figures::of_all(document, &document.findings)
         .into_iter()
         .chain(side_by_side)
         .map(|figure| (figure.name.clone(), figure))
         .collect();
     let telling = story::telling_case(&document.findings);
     let record = document.records.get(telling).filter(|_| document.findings.cases.len() > 1);
-    for figure in record.map(|record| figures::of_run(&document.plan, record)).unwrap_or_default() {
+    for figure in record.map(|record| figures::of_run(document, record)).unwrap_or_default() {
         let case = telling + 1;
         let title = format!("{}, case {case}", figure.title);
         plots.push((format!("case-{case}-{}", figure.name), Figure { title, ..figure }));

@@ -5,7 +5,7 @@ use super::case_name;
 use crate::chart::{Chart, Figure, inline_svg};
 use crate::numbers::significant;
 use crate::text::harmless;
-use crate::{Document, figures};
+use crate::{Report, figures};
 use serde::Serialize;
 use sim_study::{Band, Findings};
 
@@ -56,7 +56,7 @@ struct LineValues {
 }
 
 /// The charts of a document.
-pub fn pictures(document: &Document) -> Pictures {
+pub fn pictures(document: &Report) -> Pictures {
     let mut values = Vec::new();
     let findings = &document.findings;
     let all = match findings.replications {
@@ -74,12 +74,12 @@ pub fn pictures(document: &Document) -> Pictures {
         let label = ("Side by side".to_owned(), note.to_owned());
         tabs.push(tab(label, figures::side_by_side(document), &mut values));
     }
-    tabs.push(tab(all, figures::of_all(&document.plan, findings), &mut values));
+    tabs.push(tab(all, figures::of_all(document, findings), &mut values));
     if findings.replications > 1 {
         for (at, record) in document.records.iter().enumerate() {
             let note = format!("One run: replication {}, {}.", record.replication, case_name(document, at));
             let label = format!("Case {}", at + 1);
-            tabs.push(tab((label, note), figures::of_run(&document.plan, record), &mut values));
+            tabs.push(tab((label, note), figures::of_run(document, record), &mut values));
         }
     }
     let first = telling(document).iter().map(|chart| drawn(chart, &mut values)).collect();
@@ -89,7 +89,7 @@ pub fn pictures(document: &Document) -> Pictures {
 }
 
 /// The charts of the series that show most: those that vary, and of these the nearest by name to an objective's measure.
-fn telling(document: &Document) -> Vec<Chart> {
+fn telling(document: &Report) -> Vec<Chart> {
     let nearness = |band: &Band| {
         let shared = |measure: &str| measure.split('.').zip(band.name.split('.')).take_while(|(a, b)| a == b).count();
         let objectives = document.plan.objectives.iter();
@@ -102,7 +102,7 @@ fn telling(document: &Document) -> Vec<Chart> {
     let mut bands: Vec<Band> = document.findings.bands.iter().filter(varies).cloned().collect();
     bands.sort_by_key(|band| std::cmp::Reverse(nearness(band)));
     bands.truncate(FIRST + 1);
-    let figures = figures::of_all(&document.plan, &Findings { bands, ..document.findings.clone() });
+    let figures = figures::of_all(document, &Findings { bands, ..document.findings.clone() });
     figures.into_iter().flat_map(|figure| figure.charts).take(FIRST).collect()
 }
 

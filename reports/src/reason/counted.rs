@@ -167,7 +167,7 @@ pub(super) fn reason(plan: &Plan, record: &DetailedRecord, measure: &str) -> Opt
     };
     // The facts of release 0.1.0 have no kinds.
     let has_kinds = record.timeline.iter().all(|fact| !fact.kind.is_empty());
-    kinds.find_map(of_kind).or_else(|| has_kinds.then(|| untraced(plan)))
+    kinds.find_map(of_kind).or_else(|| has_kinds.then(|| untraced(plan, record)))
 }
 
 /// The rule by which a kind of fact does harm, where its text does not say so.
@@ -215,8 +215,10 @@ pub(super) fn lasting(plan: &Plan, record: &DetailedRecord, facts: &[&Fact]) -> 
 }
 
 /// What can be said where the timeline has no fact on a measure.
-fn untraced(plan: &Plan) -> Reason {
-    Reason::plain(match plan.steps.is_empty() {
+fn untraced(plan: &Plan, record: &DetailedRecord) -> Reason {
+    // The faults of dependencies are no steps of the plan.
+    let has_fault = record.timeline.iter().any(|event| event.is(EventKind::FaultBegins));
+    Reason::plain(match plan.steps.is_empty() && !has_fault {
         true => "this is the cluster's steady state: the run has no fault and no change",
         false => "the timeline traces it to no fault or change; a run without them shows the steady state",
     })

@@ -161,7 +161,7 @@ fn a_fault_without_a_target_says_so() {
         ("http.fault deployment = 'coredns', abort = '5%'", ""),
         ("network.latency deployment = 'web', latency = '1s'", "traffic=[]"),
         ("network.partition deployment = 'web'", "deployments.web.replicas=0"),
-        ("spot.reclaim zone = 'a'", ""),
+        ("node.stop zone = 'b'", "cluster.node_groups=[{ name = 'general', desired = 2, zones = ['a'] }]"),
     ] {
         assert_eq!(with(&[fault], sets).first("fault/no-target").round(), 60.0, "{fault}");
     }

@@ -57,6 +57,9 @@ impl World {
     fn beginning(&self, fault: &ActiveFault) -> Option<Message> {
         let step = self.faults.step(fault.step);
         Some(match (&fault.target, &fault.effect) {
+            (_, Reclaim) if fault.nodes.is_empty() => {
+                (EventKind::SpotNotice, "EC2 takes back 0 of 0 Spot instances".to_owned())
+            }
             (_, Reclaim | Leak { .. } | ShiftEndpoint | ShiftCluster | OutOfService) => return None,
             (Target::ApiServer(_) | Target::EtcdMembers(_), _) => self.beginning_in_control_plane(fault)?,
             (&Target::Zone(zone), Stop) => (EventKind::ZoneDark, format!("zone {} loses power", self.zone_name(zone))),
