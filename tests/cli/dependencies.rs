@@ -114,7 +114,7 @@ fn az_failure_names_a_dependency_that_no_objective_covers() {
         words(&place.run(&format!("run az-failure -f db.toml {ONE_RUN}")).1)
     };
     let struck = summary("a");
-    assert!(struck.contains("but ledger (RDS in a single zone) is down for"), "{struck}");
+    assert!(struck.contains("but: ledger (RDS in a single zone) is down for"), "{struck}");
     assert!(struck.contains("ledger has no standby outside the failed zone eu-west-1a"), "{struck}");
     let spared = summary("b");
     assert!(spared.contains("was spared, and has no standby outside eu-west-1b"), "{spared}");

@@ -5,7 +5,7 @@ use crate::reason::reason;
 use crate::{Judged, Report, Sentence, VariantFindings, Verdict, story};
 use sim_eks::Plan;
 use sim_eks::plan::{Change, Disturbance as Fault, StorageChange};
-use sim_eks::record::EventKind;
+use sim_eks::record::{DEPENDENCY_DOWNTIME, EventKind, is_about_dependencies};
 use sim_study::{Better, Estimate, Unit};
 
 /// Figures in the sentence on effects, and in that on a variant.
@@ -208,8 +208,11 @@ fn variant(report: &Report, variant: &VariantFindings, told: &[&str]) -> Sentenc
     let missed =
         verdict.objectives.iter().filter(|of| of.outcome == Judged::Missed).map(|of| of.objective.measure.clone());
     let bounded = objectives.iter().map(|objective| objective.measure.clone());
+    let downtime = (!report.objects().dependencies.is_empty()).then(|| DEPENDENCY_DOWNTIME.to_owned());
+    let is_new = told.iter().all(|name| !is_about_dependencies(name));
+    let shown = downtime.filter(|_| is_new).into_iter().chain(measures(&report.plan));
     let mut figures: Vec<String> = Vec::new();
-    for name in told.iter().map(|name| (*name).to_owned()).chain(missed).chain(measures(&report.plan)).chain(bounded) {
+    for name in told.iter().map(|name| (*name).to_owned()).chain(missed).chain(shown).chain(bounded) {
         let alike =
             || Some(format!("{} (no difference found)", named(story::measure(&variant.findings.total, &name)?)));
         // The first figure decides the verdict, and is told in any case.

@@ -218,7 +218,7 @@ fn note_assumptions(tables: &[Fields], model: &mut Model, errors: &Errors) {
         NoteKind::NotModelled,
         "type",
         &|_, _| true,
-        "of NAME: limits on connections and throughput, reads from replicas, and rules or gateways on the way",
+        "of NAME: limits on connections and throughput, reads from replicas, and rules, gateways or the VPC resolver on the way",
     );
     model.plan.notes.extend(notes);
 }

@@ -140,9 +140,11 @@ fn failed_calls_agree_with_the_downtime() {
     let dependencies = [r#"type = "rds", zone = "a""#, MULTI_AZ, &format!(r#"{MULTI_AZ}, client_dead_after = "3m""#)];
     for (fault, dependency) in faults.iter().flat_map(|fault| dependencies.map(|dependency| (fault, dependency))) {
         let record = with_traffic(dependency, fault, "");
-        let (failed, answered) = (metric(&record, "call.web-db.failed"), metric(&record, "call.web-db.answered"));
-        let (lost, downtime) = (590.0 * failed / (failed + answered), metric(&record, "dependency.db.downtime"));
-        assert!((lost - downtime).abs() < 0.1 * downtime, "{fault}, {dependency}: {lost} s against {downtime} s");
+        let failures = || record.failed_requests.iter().filter(|failed| failed.sender == "call.web-db");
+        let (first, last) = (failures().map(|it| it.first).min(), failures().map(|it| it.last).max());
+        let lost = (last.expect("calls fail") - first.expect("calls fail")).as_secs_f64();
+        let downtime = metric(&record, "dependency.db.downtime");
+        assert!((lost - downtime).abs() < 3.0, "{fault}, {dependency}: {lost} s against {downtime} s");
     }
 }
 

@@ -50,7 +50,7 @@ impl Dependencies {
     pub fn take_output(&mut self, output: Object<'_>, told: &mut Told) -> bool {
         let Some(list) = LISTS.into_iter().find(|list| output.get(&[list]).is_some()) else { return false };
         let mut warn = |line, text: &str| told.warnings.push(Remark { line, about: list.into(), text: text.into() });
-        if ["Marker", "NextToken"].iter().any(|key| output.text(&[key]).is_some()) {
+        if ["Marker", "NextToken"].iter().any(|key| text(output, &[key]).is_some()) {
             warn(output.line(), "this is only one page of the list; run the command without --max-items");
         }
         for item in output.items(&[list]) {
