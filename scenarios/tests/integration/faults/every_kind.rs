@@ -38,7 +38,7 @@ fn lasting_kinds() -> impl Iterator<Item = &'static StepKind> {
     KINDS.iter().filter(|kind| kind.accepts_lasts && kind.name != "nodes.out_of_service")
 }
 
-/// The first metric or series that differs by more than rounding and a shift of microseconds.
+/// The first metric or series that differs by more than rounding.
 fn difference(one: &Record, other: &Record) -> Option<String> {
     let differ = |one: Option<f64>, other: Option<f64>| match (one, other) {
         (Some(one), Some(other)) => (one - other).abs() > 1e-4 * one.abs().max(1.0),
@@ -68,18 +68,17 @@ fn every_fault_finds_its_target_and_is_the_first_fault() {
 fn every_fault_acts_until_its_own_end_whatever_ends_before() {
     let mut wrong = Vec::new();
     for kind in lasting_kinds() {
-        // The same fault twice. The reader refuses some overlaps, so the first is moved afterwards: it then begins a
-        // microsecond before the second, and ends a microsecond into it.
+        // The same fault twice. The reader refuses some overlaps, so the first is moved afterwards: it then begins
+        // with the second, and ends two microseconds into it.
         let first = kind.typical("at = '30s'\nlasts = '2us'");
         let mut twice = busy(&(first + &kind.typical("at = '61s'\nlasts = '2m'")));
-        let just_before = SimTime::ZERO + SimDuration::from_micros(60_999_999);
+        let together = SimTime::ZERO + SimDuration::from_secs(61);
         match twice.objects.faults.first_mut() {
-            Some(fault) => fault.at = just_before,
-            None => twice.steps[0].at = just_before,
+            Some(fault) => fault.at = together,
+            None => twice.steps[0].at = together,
         }
         // A step without an effect takes the place of the first, since the position of a step keys its draws.
-        let idle =
-            "\n[[changes]]\nkind = 'deployment.priority'\ndeployment = 'worker'\npriority = '0'\nat = '60.999999s'\n";
+        let idle = "\n[[changes]]\nkind = 'deployment.priority'\ndeployment = 'worker'\npriority = '0'\nat = '60s'\n";
         let idle = if twice.objects.faults.is_empty() { idle } else { "" };
         let once = with(kind, "2m", idle);
         // A second client that fills etcd has draws of its own, and AWS refuses a second shift of the cluster.
