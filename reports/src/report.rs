@@ -55,6 +55,11 @@ impl Report {
         self.objects.schedule(&self.plan)
     }
 
+    /// The settings of traffic that the plan does not hold.
+    pub(crate) fn traffic_settings(&self) -> &sim_eks::objects::TrafficSettings {
+        &self.objects.traffic
+    }
+
     /// A copy of the model that was run.
     pub fn model(&self) -> Model {
         let mut model = Model::new(self.plan.clone(), self.objects.clone());

@@ -263,9 +263,12 @@ impl Screen {
         self.blank();
     }
 
-    fn requests(&mut self, document: &Document) {
+    fn requests(&mut self, document: &Report) {
         if let Some(table) = crate::traffic::table(document) {
             self.table(&table);
+            for path in crate::traffic::proxies::paths(document, crate::traffic::ROWS) {
+                wrap(&path, self.style.width).iter().for_each(|line| self.line(Tone::Plain, line));
+            }
             self.blank();
         }
     }

@@ -2,6 +2,7 @@
 
 mod calls;
 mod faults;
+pub(crate) mod proxies;
 
 use crate::Document;
 use crate::numbers::{NONE, show};
@@ -28,7 +29,7 @@ const COLUMNS: [(&str, &str); 6] = [
     ("latency.p99", "p99"),
 ];
 /// The most sources, and the most called services, in the summary.
-const ROWS: usize = 3;
+pub(crate) const ROWS: usize = 3;
 /// The most causes in a reason.
 const CAUSES: usize = 2;
 /// The share of requests that have to wait for it to show in the 99th percentile.
@@ -93,8 +94,10 @@ pub(crate) fn reason(plan: &Plan, record: &DetailedRecord, measure: &str) -> Opt
     let causes = by_cause(dependencies::by_outage(plan, record, record.failed_requests.iter().filter(is_meant)).iter());
     let (main, all) = (causes.first()?, causes.iter().map(|failed| failed.count).sum::<u64>());
     let told = || causes.iter().take(CAUSES).filter(|failed| failed.count * 20 >= main.count);
-    let why = |failed: &FailedRequests| failure_in_words(failed.cause, name_of(plan, failed.at));
     let of_dependency = |failed: &FailedRequests| dependencies::of_failures(plan, record, failed);
+    let why = |failed: &FailedRequests| {
+        failure_in_words(failed.cause, &proxies::title(record, failed.at, name_of(plan, failed.at)))
+    };
     let clause = |failed: &FailedRequests| {
         let part =
             if failed.count == all { String::new() } else { format!("{} ", show(Unit::Count, failed.count as f64)) };
@@ -107,8 +110,9 @@ pub(crate) fn reason(plan: &Plan, record: &DetailedRecord, measure: &str) -> Opt
         )
     };
     let context = |failed| kept_connections(plan, failed) + &calls::on_the_way(plan, record, failed);
-    let clauses = told().map(|failed| clause(failed) + &context(failed)).collect::<Vec<_>>().join("; ")
+    let mut clauses = told().map(|failed| clause(failed) + &context(failed)).collect::<Vec<_>>().join("; ")
         + &dependencies::behind_overload(plan, record, main);
+    clauses.extend(proxies::explanation(record, main).map(|fact| format!("; {}", fact.text)));
     let faults = faults::behind(plan, record, main, root(record, main));
     let sentence = format!(
         "{}in one run, {} failed{} {clauses}",

@@ -275,6 +275,11 @@ static LIBRARY: &[BuiltIn] = &[
         "The same rolling update with longer and longer preStop hooks, behind an ALB and an NLB. Which one loses no request?"
     ),
     built_in!(
+        "rollout-behind-nginx",
+        "A rolling update behind ingress-nginx",
+        "The same rolling update behind ingress-nginx and behind an ALB alone. Which one loses requests?"
+    ),
+    built_in!(
         "zone-loss-behind-alb",
         "A zone loses power behind a load balancer",
         "One of three zones goes dark under a service that has room for the loss. How many requests fail behind an ALB or an NLB, and for how long?"

@@ -247,9 +247,7 @@ fn load_source(source: &Source, request: &Request<'_>, extras: Extras<'_>, depth
     let mut errors = Errors::new(&files);
     let mut own = tree::parse(&source.text)
         .map_err(|error| InputError::new(&source.file, error.line, "", format!("is not TOML: {}", error.why)))?;
-    if source.is_built_in() {
-        traffic::stand_in::retarget(&mut own, extras.imported.map(Imported::tables), &asked.keys);
-    }
+    traffic::stand_in::retarget(&mut own, extras.imported.map(Imported::tables), &asked.keys);
     let mut tree = extras.imported.map_or_else(|| own.clone(), |imported| given::under(&own, imported.tables()));
     asked.sort_keys(&tree);
     for (set, problem) in sets::apply(&mut tree, &asked.keys, of_sets) {

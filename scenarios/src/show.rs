@@ -2,6 +2,7 @@
 
 mod calls;
 mod dependencies;
+mod proxies;
 mod traffic;
 
 use crate::explain::{in_words, origin};
@@ -44,6 +45,7 @@ pub fn show_model(model: &Model) -> String {
     }
     show_objects(&mut page, model);
     traffic::show_traffic(&mut page, plan);
+    proxies::show_proxies(&mut page, model);
     calls::show_calls(&mut page, model);
     dependencies::show_dependencies(&mut page, model);
     page.section("Clients outside the cluster");

@@ -7,6 +7,7 @@ mod interruptions;
 mod library;
 mod manifests;
 mod pods;
+mod proxies;
 mod serving;
 mod warm_up;
 mod zone_metrics;

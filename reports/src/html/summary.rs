@@ -26,6 +26,8 @@ pub struct Summary {
     traffic: (Vec<String>, Vec<Vec<String>>),
     /// The tables of the CPU of nodes and of pods.
     cpu: Vec<crate::cpu::Rows>,
+    /// The paths of requests through proxies.
+    paths: Vec<String>,
     interval_note: String,
     class_heads: Vec<&'static str>,
     classes: Vec<(String, Vec<String>)>,
@@ -79,6 +81,7 @@ pub fn summary(report: &Report) -> Summary {
         cpu: crate::cpu::of_report(report).filter(|cpu| !cpu.nodes.is_empty()).map_or_else(Vec::new, |cpu| {
             vec![crate::cpu::node_rows(cpu, SERVICES), crate::cpu::pod_rows(cpu, SERVICES)]
         }),
+        paths: crate::traffic::proxies::paths(report, SERVICES),
         interval_note: no_interval(findings.replications)
             .unwrap_or_else(|| "mean over all replications, ± half the 95 % interval".to_owned()),
         class_heads: CLASS_FAMILIES.iter().map(|(_, heading)| *heading).collect(),

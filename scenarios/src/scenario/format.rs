@@ -209,6 +209,12 @@ const SCENARIO_KEYS: &[Key] = &[
         "Room that Karpenter keeps ready for more pods, its feature CapacityBuffer.",
     ),
     key("webhooks", Tables(&WEBHOOK), Then("none"), "Admission webhooks, in the order in which they are asked."),
+    key(
+        "target",
+        Text,
+        Then("none"),
+        "The name of the workload and the traffic that it is about. The workload that --traffic names takes its place.",
+    ),
     key("traffic", Tables(&TRAFFIC), Then("none"), "The requests that applications get."),
     key("services", Tables(&SERVICE), Then("none"), "Services, as far as traffic needs them."),
     key("load_balancers", Tables(&LOAD_BALANCER), Then("none"), "The load balancers that traffic goes through."),

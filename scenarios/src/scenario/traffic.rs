@@ -6,6 +6,7 @@ mod demand;
 pub(super) mod faults;
 mod load_balancers;
 mod names;
+mod proxies;
 mod rates_file;
 mod servers;
 pub(super) mod stand_in;
@@ -15,8 +16,9 @@ pub(super) mod values;
 use super::fields::{Errors, Fields, Leaf};
 use super::tree::{quoted, shortened};
 use crate::problem::did_you_mean;
-use names::{Directory, Names};
-use sim_eks::plan::traffic::{Demand, LoadBalancer, Source};
+use names::Directory;
+use proxies::{Paths, Proxies};
+use sim_eks::plan::traffic::{Demand, Source};
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::record::{is_about_requests, request_measures, traffic_measures};
 use sim_eks::{Model, Plan};
@@ -63,22 +65,25 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     let directory = Directory::of(file, plan, errors);
     let (names, listed) = load_balancers::read(file, &directory, errors);
     let mut calls = calls::read(file, &directory, errors);
+    let proxies = Proxies::read(file, &directory, plan, errors);
+    let mut paths = Paths::new(file, &proxies, &directory, (&names, &listed), errors);
     for fields in tables(file, "traffic") {
         let demand = demand::read(fields, folder, plan.duration, errors);
         let client = values::client(fields, errors);
-        let target = target(fields, &directory, (&names, &listed), errors);
-        let (Some(name), Some((demand, surge)), Some((server, listed))) = (fields.text("name"), demand, target) else {
+        let entry = paths.add(fields, plan, errors);
+        let (Some(name), Some((demand, surge)), Some((server, load_balancer))) = (fields.text("name"), demand, entry)
+        else {
             continue;
         };
         if plan.traffic.sources.iter().any(|other| other.name == *name) {
             values::refuse(fields, "name", format!("there is other traffic named {}", quoted(name)), errors);
         }
-        let is_outside = fields.text("via").is_some_and(|via| via == "load-balancer");
-        let load_balancer = is_outside.then(|| use_load_balancer(listed, server, &directory, plan));
         plan.traffic.sources.push(Source { name: name.clone(), server, load_balancer, demand, surge, client });
     }
     load_balancers::apply_zonal_shift(file, &listed, plan);
+    paths.add_routes(&mut calls);
     calls::guesses::settle(&mut calls, &directory, plan, errors);
+    paths.add_sidecars(&mut calls);
     let entries = plan.traffic.sources.iter().map(|source| source.server);
     let Some(mut reached) = calls::reached(entries, &calls, &directory, errors) else { return };
     reached.retain(|target| directory.dependency(*target).is_none());
@@ -99,39 +104,12 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     }
     plan.separate_dependency_calls();
     calls::store_settings(calls.iter().filter(|listed| reached.contains(&listed.from)), plan);
+    paths.configure_servers(plan);
     let first_rates = rates(plan, |[first, _]| first);
     servers::complete(plan, &first_rates);
     servers::complete_shared_services(plan);
     classes::read(file, plan, errors);
-}
-
-/// The target that traffic goes to, and the listed load balancer in front of it.
-fn target<'l>(
-    fields: &Fields,
-    directory: &Directory,
-    (names, listed): (&Names, &'l [LoadBalancer]),
-    errors: &mut Errors,
-) -> Option<(usize, Option<&'l LoadBalancer>)> {
-    let key = if fields.has("to") { "to" } else { "name" };
-    if let [index] = names.find(fields.text(key)?, None)[..] {
-        return Some((listed[index].server, Some(&listed[index])));
-    }
-    let deployment = directory.service(fields, key, errors)?;
-    Some((deployment, listed.iter().find(|balancer| balancer.server == deployment)))
-}
-
-/// The index of a load balancer in the plan. A workload without one gets an ALB.
-fn use_load_balancer(listed: Option<&LoadBalancer>, server: usize, directory: &Directory, plan: &mut Plan) -> usize {
-    let assumed = LoadBalancer { name: directory.name(server), server, ..LoadBalancer::default() };
-    let (wanted, used) = (listed.unwrap_or(&assumed), &mut plan.traffic.load_balancers);
-    used.iter().position(|known| known == wanted).unwrap_or_else(|| {
-        if listed.is_none() {
-            let text = format!("an ALB with ip targets in front of {}, which has no load balancer", assumed.name);
-            assume(&mut plan.notes, "load_balancers", text);
-        }
-        used.push(wanted.clone());
-        used.len() - 1
-    })
+    paths.store_proxies(plan, errors);
 }
 
 /// Requests a second at each server, by one of the [`Demand::rates`] of the sources.

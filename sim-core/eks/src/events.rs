@@ -156,6 +156,8 @@ pub enum Event {
     Memory(NodeId, u32),
     /// Something between the cluster and the requests of applications.
     Traffic(TrafficStep),
+    /// A classic sidecar has drained: its pod, the life of its containers.
+    SidecarExits(PodId, u32),
     /// A kubelet looks at a disk that a fault has filled: which alarm.
     Disk(NodeId, u32),
     /// The stop condition with this index in the plan gets a data point.

@@ -359,6 +359,7 @@ pub const TABLE: &[(Exists, &[&[Declared]])] = &[
     (Exists::Traffic, traffic::TOTAL),
     (Exists::EachTraffic, traffic::EACH_SOURCE),
     (Exists::EachCall, traffic::EACH_CALL),
+    (Exists::EachCall, &[traffic::EJECTIONS]),
     (Exists::EachService, traffic::EACH_SERVICE),
     (Exists::Traffic, &[cpu::CLUSTER]),
     (Exists::EachService, &[cpu::EACH_SERVICE]),

@@ -5,6 +5,7 @@ mod cpu;
 mod dependencies;
 mod node_labels;
 mod observed_nodes;
+mod proxies;
 mod services;
 mod topology;
 

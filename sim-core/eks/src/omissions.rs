@@ -130,8 +130,8 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         concern: Concern::Traffic,
-        what: "service meshes, ingress controllers in pods, the Gateway API, TLS, sticky sessions, headless Services, pods of DaemonSets and Jobs as endpoints, security groups and network policies on the way of requests",
-        effect: "requests go straight through an AWS load balancer or a ClusterIP to the pods of Deployments and StatefulSets, and no rule blocks them",
+        what: "in proxies: matching of hosts and paths, circuit breakers, rate limits, reloads, a sidecar's own CPU limit; TLS, sticky sessions, headless Services, pods of DaemonSets and Jobs as endpoints, security groups and network policies on the way of requests",
+        effect: "the requests of one source take one route to the pods of Deployments and StatefulSets, and no rule or limit blocks them",
     },
     Omission {
         concern: Concern::Traffic,

@@ -12,6 +12,7 @@ pub mod gauge;
 pub mod images;
 mod inner;
 pub mod limits;
+pub(crate) mod proxies;
 pub mod requests;
 pub mod slo;
 pub mod struck_zone;

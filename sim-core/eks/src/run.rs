@@ -239,6 +239,7 @@ impl Run {
             unreachable_tolerations: tolerations_of_last_pods(&world.plan, &last_pods),
             closed_by_nat_gateway: world.closed_by_nat_gateway(),
             private_clients: world.private_clients(),
+            gateways: world.plan.gateways(),
             calls: crate::record::CallRecord::all_of(&world.plan),
             cpu,
             dependencies: dependencies.records,
@@ -395,7 +396,10 @@ impl World {
         digest.handled(end, &stream.flows());
         cost.add_traffic(&self.plan, stream.flows(), self.standing.as_ref().map(|standing| standing.end), end);
         balances.push(traffic::balance(stream.flows(), stream.in_flight()));
-        TrafficResults::of(&self.plan, &mut serving.stream, &self.probes.bursts, serving.last_change, end)
+        let mut results =
+            TrafficResults::of(&self.plan, &mut serving.stream, &self.probes.bursts, serving.last_change, end);
+        crate::probes::proxies::add_measures(&self.plan, serving.stream.at(end), end, &mut results.measures);
+        results
     }
 
     fn control_plane_measures(&self, end: SimTime) -> Vec<Measure> {

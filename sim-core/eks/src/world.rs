@@ -411,6 +411,7 @@ impl World {
             Event::Creation(task, step) => self.creation(now, task, step, future),
             Event::Fargate(generation, step) => self.fargate(now, generation, step, future),
             Event::Cpu(step) => self.cpu_is_due(now, step, future),
+            Event::SidecarExits(pod, life) => self.on_sidecar_exit(now, pod, life),
             Event::Traffic(step) => self.traffic(now, step, future),
             Event::Dependency(index) => self.advance_dependency(now, index as usize, future),
             Event::FargatePatch(step) => self.fargate_patch(now, step, future),

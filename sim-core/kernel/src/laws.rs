@@ -17,6 +17,7 @@
 
 mod check;
 mod error;
+mod scale;
 mod text;
 
 pub use error::LawError;

@@ -29,12 +29,12 @@ pub(super) static TRAFFIC: Shape = Shape {
 
 const TRAFFIC_KEYS: &[Key] = &[
     key("name", Text, Refused, "Its name in measures and reports."),
-    key("to", Text, Then("its name"), "The load balancer, Service or Deployment that gets the requests."),
+    key("to", Text, Then("its name"), "The load balancer, Service, Deployment or route that gets the requests."),
     key(
         "via",
-        OneOf(&["load-balancer", "cluster-ip"]),
+        OneOf(&["load-balancer", "proxy", "direct", "cluster-ip"]),
         Default("load-balancer"),
-        "From outside through the workload's load balancer (an ALB is assumed if it has none), or from within the cluster.",
+        "From outside through the workload's load balancer, else its route, else an assumed ALB; through its route in any case; past any route; or from within the cluster.",
     ),
     key(
         "rate",

@@ -143,6 +143,19 @@ impl Directory {
         self.look_up(&[&self.services, &self.deployments], fields, key, errors)
     }
 
+    /// Whether any Service or Deployment has this name.
+    pub fn has(&self, name: &str) -> bool {
+        [&self.services, &self.deployments].iter().any(|names| !names.find(name, None).is_empty())
+    }
+
+    /// The target of a weighted backend. One in the namespace `near` hides the others.
+    pub fn backend(&self, fields: &Fields, near: Option<&str>, errors: &mut Errors) -> Option<usize> {
+        match fields.has("deployment") {
+            true => self.look_up_near(&[&self.deployments], fields, "deployment", near, errors),
+            false => self.look_up_near(&[&self.services, &self.deployments], fields, "service", near, errors),
+        }
+    }
+
     /// The target of a call: a Service, a Deployment, or else a dependency.
     pub fn callee(&self, fields: &Fields, key: &str, errors: &mut Errors) -> Option<usize> {
         self.look_up(&[&self.services, &self.deployments, &self.dependencies], fields, key, errors)
@@ -161,8 +174,19 @@ impl Directory {
     }
 
     fn look_up(&self, among: &[&Names], fields: &Fields, key: &str, errors: &mut Errors) -> Option<usize> {
+        self.look_up_near(among, fields, key, word(fields, "namespace"), errors)
+    }
+
+    fn look_up_near(
+        &self,
+        among: &[&Names],
+        fields: &Fields,
+        key: &str,
+        near: Option<&str>,
+        errors: &mut Errors,
+    ) -> Option<usize> {
         let wanted = fields.text(key)?;
-        let mut found = among.iter().map(|names| names.find(wanted, word(fields, "namespace")));
+        let mut found = among.iter().map(|names| names.find(wanted, near));
         let problem = match found.find(|found| !found.is_empty()).as_deref() {
             Some([only]) => return Some(*only),
             Some(several) => {

@@ -152,7 +152,8 @@ pub(super) fn check_unreached(file: &Fields, plan: &Plan, errors: &mut Errors) {
         if follows(fields, MetricResource::Cpu) && !fields.has("load") {
             refuse(fields, "hpa_max", "an autoscaler on CPU needs the load of its pods: give the key load", errors);
         }
-        if fields.duration("pre_stop").is_some() && !fields.has("ends_after") {
+        if fields.duration("pre_stop").is_some() && !fields.has("ends_after") && !super::proxies::runs_in(file, fields)
+        {
             refuse(fields, "pre_stop", "has no effect without ends_after: the pod takes its whole grace", errors);
         }
     }

@@ -1,5 +1,5 @@
-//! Makes `--traffic NAME=RATE` enough for any built-in scenario. One that has traffic is then about the workload that the user
-//! names. One that has none, and no such workload, gets a small Deployment of that name.
+//! Makes `--traffic NAME=RATE` enough for any built-in scenario. One with a `target` is then about the workload that the user
+//! names. One that has no traffic, and no such workload, gets a small Deployment of that name.
 
 use super::{assume, tables};
 use crate::scenario::fields::Fields;
@@ -8,6 +8,7 @@ use crate::scenario::tree::{Item, Node};
 use crate::scenario::workload;
 use sim_eks::plan::{Deployment, Note};
 use sim_eks::quantity::Resources;
+use std::cmp::Reverse;
 
 /// One pod for each zone, with the default requests of the scenario format.
 const REPLICAS: u32 = 3;
@@ -17,9 +18,10 @@ const REQUESTS: Resources = Resources { milli_cpu: 100, memory_mib: 128 };
 pub(crate) fn add_deployments(file: &Fields, deployments: &mut Vec<Deployment>, notes: &mut Vec<Note>) {
     let unaddressed = tables(file, "traffic").iter().filter(|fields| !fields.has("to"));
     for name in unaddressed.filter_map(|fields| fields.text("name")) {
-        let mut others = tables(file, "services").iter().chain(tables(file, "load_balancers"));
+        let mut others = ["services", "load_balancers", "routes"].into_iter().flat_map(|list| tables(file, list));
         let is_alias = others.any(|it| {
-            it.text("name") == Some(name) && ["deployment", "service", "selector"].iter().any(|key| it.has(key))
+            it.text("name") == Some(name)
+                && ["deployment", "service", "selector", "backends"].iter().any(|key| it.has(key))
         });
         if !is_alias && !name.contains('/') && deployments.iter().all(|known| known.name != *name) {
             deployments.push(Deployment { name: name.clone(), ..workload::service(0, REPLICAS, REQUESTS) });
@@ -28,7 +30,14 @@ pub(crate) fn add_deployments(file: &Fields, deployments: &mut Vec<Deployment>, 
     }
 }
 
-/// The names that take the place of a scenario's own.
+/// The lists whose entries are named after the traffic that they carry.
+const NAMED_AFTER_TRAFFIC: [&str; 3] = ["traffic", "load_balancers", "routes"];
+/// The lists whose entries are named after their workload.
+const NAMED_AFTER_WORKLOAD: [&str; 3] = ["deployments", "services", "mesh_policies"];
+/// The keys that refer to a workload.
+const REFERENCES: [&str; 4] = ["deployment", "service", "from", "to"];
+
+/// The names that take the place of a scenario's target.
 struct Renaming<'a> {
     old: String,
     traffic: &'a str,
@@ -37,9 +46,9 @@ struct Renaming<'a> {
     reference: String,
 }
 
-/// Points a scenario's traffic, and its steps and variants with it, at the first workload that the user sends traffic to.
+/// Replaces a scenario's `target`, in its steps and variants too, by the first workload that the user sends traffic to.
 pub(crate) fn retarget(scenario: &mut Item, given: Option<&Item>, sets: &[Set]) {
-    let Some(old) = scenario.list("traffic").and_then(|list| list.first()?.text("name")) else { return };
+    let Some(old) = scenario.text("target") else { return };
     let of_files = given.and_then(|given| given.list("traffic")).unwrap_or_default();
     let of_sets = sets.iter().filter(|set| set.segments.len() > 2 && set.segments[0] == "traffic");
     let of_sets = of_sets.map(|set| set.segments[1].as_str()).filter(|name| name.parse::<usize>().is_err());
@@ -56,20 +65,48 @@ pub(crate) fn retarget(scenario: &mut Item, given: Option<&Item>, sets: &[Set]) 
     };
     let renaming = Renaming { old: old.to_owned(), traffic, deployment, reference };
     rename(scenario, "", &renaming);
+    if given.and_then(|given| given.list("routes")).is_some_and(|all| all.iter().any(|it| is_named(it, traffic))) {
+        remove_route(scenario, traffic);
+    }
 }
 
-/// Follows a name from traffic through a load balancer and a Service to a Deployment: of several, the largest.
+/// Removes a route of the scenario, so that its variants change the user's route of that name.
+fn remove_route(scenario: &mut Item, name: &str) {
+    let Node::Table(entries) = &mut scenario.node else { return };
+    for entry in entries.iter_mut().filter(|entry| entry.key == "routes") {
+        if let Node::List(routes) = &mut entry.item.node {
+            routes.retain(|route| !is_named(route, name));
+        }
+    }
+}
+
+/// Follows a name from traffic through a load balancer or a route, and a Service, to a Deployment: of several, the largest.
 fn deployment_behind<'i>(tables: &'i Item, name: &str) -> Option<&'i Item> {
     let named = |list: &str, name: &str| tables.list(list)?.iter().find(|item| is_named(item, name));
     let mut name = name;
-    for (list, key) in [("traffic", "to"), ("load_balancers", "service"), ("services", "deployment")] {
-        let found = named(list, name);
-        if let Some(service) = found.filter(|found| found.get("selector").is_some()) {
-            return largest_selected(service, tables.list("deployments")?);
+    name = named("traffic", name).and_then(|traffic| traffic.text("to")).unwrap_or(name);
+    if let Some(balancer) = named("load_balancers", name) {
+        name = balancer.text("service").unwrap_or(name);
+    } else if let Some(route) = named("routes", name).filter(|_| named("services", name).is_none()) {
+        let backends = route.list("backends").unwrap_or_default().iter();
+        let backend = backends.min_by_key(|backend| Reverse(number(backend, "weight"))).unwrap_or(route);
+        if let Some(deployment) = backend.text("deployment") {
+            return named("deployments", deployment);
         }
-        name = found.and_then(|found| found.text(key)).unwrap_or(name);
+        name = backend.text("service").unwrap_or(name);
     }
-    named("deployments", name)
+    match named("services", name) {
+        Some(service) if service.get("selector").is_some() => largest_selected(service, tables.list("deployments")?),
+        service => named("deployments", service.and_then(|service| service.text("deployment")).unwrap_or(name)),
+    }
+}
+
+/// A count whose default is 1.
+fn number(table: &Item, key: &str) -> u64 {
+    match table.get(key).map(|item| &item.node) {
+        Some(Node::Integer(count)) => count.parse().unwrap_or(1),
+        _ => 1,
+    }
 }
 
 fn largest_selected<'i>(service: &Item, deployments: &'i [Item]) -> Option<&'i Item> {
@@ -80,13 +117,10 @@ fn largest_selected<'i>(service: &Item, deployments: &'i [Item]) -> Option<&'i I
         deployment.text("namespace").unwrap_or("default") == namespace
             && selector.entries().iter().all(|entry| label(&entry.key) == selector.text(&entry.key))
     };
-    let replicas = |deployment: &Item| match deployment.get("replicas").map(|item| &item.node) {
-        Some(Node::Integer(count)) => count.parse().unwrap_or(1),
-        _ => 1_u64,
-    };
-    deployments.iter().filter(is_selected).min_by_key(|each| (std::cmp::Reverse(replicas(each)), each.text("name")))
+    deployments.iter().filter(is_selected).min_by_key(|each| (Reverse(number(each, "replicas")), each.text("name")))
 }
 
+/// Renames the target in the tables below a key. Other texts that equal its name, such as labels, stay.
 fn rename(item: &mut Item, list: &str, names: &Renaming<'_>) {
     let entries = match &mut item.node {
         Node::Table(entries) => entries,
@@ -94,13 +128,14 @@ fn rename(item: &mut Item, list: &str, names: &Renaming<'_>) {
         _ => return,
     };
     for entry in entries {
-        let new = match (list, entry.key.as_str()) {
-            ("traffic" | "load_balancers", "name") => names.traffic,
-            (_, "name") => names.deployment,
-            _ => &names.reference,
+        let new = match entry.key.as_str() {
+            "name" if NAMED_AFTER_TRAFFIC.contains(&list) => Some(names.traffic),
+            "name" if NAMED_AFTER_WORKLOAD.contains(&list) => Some(names.deployment),
+            key if REFERENCES.contains(&key) => Some(names.reference.as_str()),
+            _ => None,
         };
-        match &mut entry.item.node {
-            Node::Text(text) if *text == names.old => new.clone_into(text),
+        match (&mut entry.item.node, new) {
+            (Node::Text(text), Some(new)) if *text == names.old => new.clone_into(text),
             _ => rename(&mut entry.item, &entry.key, names),
         }
     }

@@ -13,6 +13,7 @@ mod fail_open;
 mod faults;
 mod look_ups;
 mod pods;
+mod proxies;
 mod readings;
 mod surroundings;
 mod timeline;
@@ -69,6 +70,7 @@ impl World {
         self.coredns_follows_traffic(now, future);
         self.balancers_look_for_addresses(now);
         self.traffic_follows_surroundings(now);
+        self.update_proxy_watches(now);
         self.pod_targets_fail_open(now);
         self.note_load_balancers(now);
         self.note_failed_requests(now);

@@ -49,6 +49,11 @@ macro_rules! requests {
     };
 }
 
+/// What the proxies that make a call have besides.
+pub(super) const EJECTIONS: &[Declared] = rows! {
+    "call.*.ejections" => Count, Down, List, "pods ejected as outliers", "Times that a proxy making this call ejected a pod as an outlier, the warm-up included. Every call through a proxy has it, and its retries.";
+};
+
 /// Of all sources together.
 pub(crate) const TOTAL: &[&[Declared]] = requests!("traffic." "of all traffic" Summary);
 pub(super) const EACH_SOURCE: &[&[Declared]] = requests!("traffic.*." "of this traffic" List);

@@ -60,6 +60,7 @@ impl Model {
         let settings = &self.objects.traffic;
         let server = self.traffic.servers.get(call.to).and_then(|server| settings.servers.get(&server.name));
         call.client.connections == crate::plan::traffic::Reuse::Multiplexed
+            && self.proxy_policy(&call.name).is_none_or(|policy| policy.uses_cluster_ip)
             && server.is_none_or(|server| server.max_connection_age.is_none())
             && (settings.calls.get(&call.name))
                 .is_none_or(|own| own.balancing.is_none() && own.max_connection_age.is_none())

@@ -22,6 +22,7 @@ impl Model {
             service.members = members.into_iter().map(|server| ServiceId(server as u16)).collect();
         }
         self.add_call_graph(&traffic, &mut topology);
+        self.add_proxies(&traffic, &mut topology);
         self.connect_to_dependencies(&mut topology);
         self.follow_check_intervals(&mut topology);
         let parameters = &self.parameters;

@@ -1,6 +1,8 @@
 //! The settings of traffic that [`crate::plan::Traffic`] cannot hold, by the names of its entries.
 
 use super::{Alternative, ClassCost, ClientBalancing, TerminationStep, is_default};
+use super::{Proxy, ProxyPolicy};
+use crate::plan::traffic::{Source, Traffic};
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
 use std::collections::BTreeMap;
@@ -24,11 +26,23 @@ pub struct TrafficSettings {
     pub load_balancers: BTreeMap<String, LoadBalancerSettings>,
 }
 
+impl TrafficSettings {
+    /// The path of a source's requests, such as `NLB -> ingress-nginx -> web`; `None` if they pass no proxy.
+    pub fn path_of(&self, traffic: &Traffic, source: &Source) -> Option<String> {
+        let hops = self.sources.get(&source.name).map(|settings| &settings.path).filter(|hops| !hops.is_empty())?;
+        let balancer = source.load_balancer.and_then(|index| traffic.load_balancers.get(index));
+        Some(format!("{} -> {}", balancer.map_or("ClusterIP", |it| it.kind.name()), hops.join(" -> ")))
+    }
+}
+
 /// Further settings of a population of clients.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct SourceSettings {
+    /// The proxies that its requests pass, and then their backends. Empty if they pass none.
+    #[serde(skip_serializing_if = "is_default")]
+    pub path: Vec<String>,
     /// The class of its requests; `None` for its name.
     #[serde(skip_serializing_if = "is_default")]
     pub class: Option<String>,
@@ -42,6 +56,9 @@ pub struct SourceSettings {
 #[serde(default)]
 #[non_exhaustive]
 pub struct ServerSettings {
+    /// The proxy in its pods: the workload itself, or a sidecar.
+    #[serde(skip_serializing_if = "is_default")]
+    pub proxy: Option<Proxy>,
     /// The request classes that have a cost of their own, by name.
     #[serde(skip_serializing_if = "is_default")]
     pub classes: BTreeMap<String, ClassCost>,
@@ -61,6 +78,9 @@ pub struct ServerSettings {
 #[serde(default)]
 #[non_exhaustive]
 pub struct CallSettings {
+    /// How the proxy in the calling pod forwards it; `None` if the application makes it itself.
+    #[serde(skip_serializing_if = "is_default")]
+    pub proxy: Option<ProxyPolicy>,
     /// The sources whose requests make it, by name; `None` for all.
     #[serde(skip_serializing_if = "is_default")]
     pub sources: Option<Vec<String>>,
@@ -93,4 +113,8 @@ impl CallSettings {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
-pub struct LoadBalancerSettings {}
+pub struct LoadBalancerSettings {
+    /// Whether it is assumed in place of an entry that is not modelled, so that its settings cannot be changed in reality.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_stand_in: bool,
+}

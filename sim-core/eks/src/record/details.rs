@@ -44,6 +44,9 @@ pub struct Details {
     /// The CPU that nodes and pods used; `None` in a run without traffic, `load` or stress.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cpu: Option<super::CpuRecord>,
+    /// The indices of the plan's servers that are ingress controllers or gateways.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub gateways: Vec<usize>,
     /// The calls that are guessed, or that reach only some pods.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub calls: Vec<super::CallRecord>,

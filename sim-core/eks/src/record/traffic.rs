@@ -77,5 +77,7 @@ pub fn traffic_measures(traffic: &Traffic) -> Vec<String> {
     let services = traffic.addressed_servers().map(|(_, server)| format!("service.{}", server.name));
     let whose = std::iter::once("traffic".to_owned()).chain(senders(traffic)).chain(services);
     let of_pods = traffic.addressed_servers().map(|(_, server)| format!("service.{}.busiest_pod", server.name));
-    whose.flat_map(|whose| request_measures().map(move |what| format!("{whose}.{what}"))).chain(of_pods).collect()
+    let of_proxies = traffic.calls().map(|call| format!("call.{}.ejections", call.name));
+    let of_requests = whose.flat_map(|whose| request_measures().map(move |what| format!("{whose}.{what}")));
+    of_requests.chain(of_pods).chain(of_proxies).collect()
 }

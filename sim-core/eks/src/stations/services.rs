@@ -19,6 +19,7 @@ pub(crate) mod look_ups;
 pub mod pod;
 pub mod pods;
 pub(crate) mod progressive;
+pub(crate) mod proxies;
 pub(crate) mod quotas;
 pub mod registry;
 pub mod replica_set;

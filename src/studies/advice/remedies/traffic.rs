@@ -13,23 +13,51 @@ const NEARLY_ALL: f64 = 0.999;
 pub(super) fn pre_stop_and_gate(plan: &Model) -> Option<Remedy> {
     let with_pods =
         plan.traffic.servers.iter().enumerate().filter(|(index, _)| !plan.traffic.is_shared_service(*index));
-    let hooks = with_pods.flat_map(|(index, server)| {
+    // The hook and the load balancer of a proxy matter only if its own pods leave.
+    let is_bystander =
+        |server: usize| plan.proxy_of(server).is_some_and(|it| !it.is_sidecar()) && !pods_leave(plan, server);
+    let hooks = with_pods.filter(|(index, _)| !is_bystander(*index)).flat_map(|(index, server)| {
         let (of, needed) = (&plan.deployments[server.deployment], seconds_until_traffic_ends(plan, index));
         let stop = of.control.start.stop;
         let grace = stop.grace.unwrap_or(plan.parameters.pod.termination_grace).as_secs_f64();
         let keys = [format!("pre_stop={needed}s"), format!("termination_grace={}s", needed + grace)];
-        keys.into_iter().filter(move |_| stop.pre_stop.as_secs_f64().min(grace) < needed).map(|key| set(of, &key))
+        let keys = keys.into_iter().filter(move |_| stop.pre_stop.as_secs_f64().min(grace) < needed);
+        keys.map(|key| set(of, &key)).chain(native_sidecar(plan, index, needed))
     });
-    let hooks: Vec<String> = hooks.collect();
-    let ungated = plan.traffic.load_balancers.iter().filter(|it| it.targets() == TargetType::Ip && !it.readiness_gate);
+    let mut hooks: Vec<String> = hooks.collect();
+    let mut seen = std::collections::BTreeSet::new();
+    hooks.retain(|hook| seen.insert(hook.clone()));
+    let ungated = real_balancers(plan).filter(|it| it.targets() == TargetType::Ip && !it.readiness_gate);
+    let ungated = ungated.filter(|it| pods_leave(plan, it.server));
     let gates: Vec<String> = ungated.map(|it| of_balancer(it, "readiness_gate=true")).collect();
     let name = match (hooks.is_empty(), gates.is_empty()) {
         (false, false) => "a preStop sleep and a readiness gate",
         (false, true) => "a longer preStop sleep",
         (true, _) => "a readiness gate",
     };
-    let pods_leave = drains(plan) || happens(plan, |change| matches!(change, Change::UpdateDeployment { .. }));
-    remedy(name, hooks.into_iter().chain(gates)).filter(|_| pods_leave)
+    let any_leave = drains(plan) || happens(plan, |change| matches!(change, Change::UpdateDeployment { .. }));
+    remedy(name, hooks.into_iter().chain(gates)).filter(|_| any_leave)
+}
+
+/// Whether a drain or a rollout replaces pods of a server.
+fn pods_leave(plan: &Model, server: usize) -> bool {
+    let members = plan.service_members().swap_remove(server);
+    let is_own =
+        |workload: usize| members.iter().chain([&server]).any(|it| plan.traffic.servers[*it].deployment == workload);
+    drains(plan)
+        || happens(plan, |change| matches!(change, Change::UpdateDeployment { deployment } if is_own(*deployment)))
+}
+
+/// The load balancers, without those that stand in for an entry that is not modelled.
+fn real_balancers(plan: &Model) -> impl Iterator<Item = &LoadBalancer> {
+    let settings = &plan.objects.traffic.load_balancers;
+    plan.traffic.load_balancers.iter().filter(|it| !settings.get(&it.name).is_some_and(|own| own.is_stand_in))
+}
+
+/// Makes a sidecar native if it would exit before the traffic ends, whatever the application's preStop hook does.
+fn native_sidecar(plan: &Model, server: usize, needed_s: f64) -> Option<String> {
+    let sidecar = plan.proxy_of(server).filter(|it| it.is_sidecar() && !it.native)?;
+    (sidecar.exits_after().as_secs_f64() < needed_s).then(|| format!("proxies.{}.native=true", quoted(&sidecar.name)))
 }
 
 /// From a pod's deletion to its last new request, rounded up to 5 s.
@@ -41,7 +69,10 @@ fn seconds_until_traffic_ends(plan: &Model, server: usize) -> f64 {
     let reconcile = layout.controller.reconcile.quantile(NEARLY_ALL);
     let times =
         direct.map(|group| reconcile + layout.balancers[group.balancer.index()].deregistration.quantile(NEARLY_ALL));
-    ((times.fold(layout.network.proxy_delay.quantile(NEARLY_ALL), f64::max) + 1.0) / 5.0).ceil() * 5.0
+    let callers = plan.traffic.servers.iter().enumerate();
+    let callers = callers.filter(|(_, caller)| caller.calls.iter().any(|call| may_select(call.to)));
+    let lags = callers.filter_map(|(index, _)| Some(plan.proxy_of(index)?.endpoint_lag.quantile(NEARLY_ALL)));
+    ((times.chain(lags).fold(layout.network.proxy_delay.quantile(NEARLY_ALL), f64::max) + 1.0) / 5.0).ceil() * 5.0
 }
 
 pub(super) fn retry_budget(plan: &Model) -> Option<Remedy> {
@@ -59,7 +90,7 @@ pub(super) fn client_retries(plan: &Model) -> Option<Remedy> {
 
 pub(super) fn faster_checks(plan: &Model) -> Option<Remedy> {
     let keys = ["check_interval=5s", "check_timeout=2s", "unhealthy_threshold=2"];
-    let usual = plan.traffic.load_balancers.iter().filter(|it| strikes_a_zone(plan) && it.check_interval.is_none());
+    let usual = real_balancers(plan).filter(|it| strikes_a_zone(plan) && it.check_interval.is_none());
     remedy("health checks every 5 s", usual.flat_map(|it| keys.map(|key| of_balancer(it, key))))
 }
 

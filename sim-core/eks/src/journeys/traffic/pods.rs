@@ -56,6 +56,7 @@ impl World {
         let [was_up, is_up] = [before, process].map(|process| matches!(process, Process::Serving | Process::Frozen));
         if is_up && !was_up {
             self.probes_start(now, pod, server);
+            self.start_sidecar(now, pod);
         }
         let runs = (object, containers) == (Object::Bound, Containers::Running);
         if was_up && !runs {
@@ -143,10 +144,11 @@ impl World {
 
     /// A kubelet starts a pod's preStop hook at `from`, and sends SIGTERM after it.
     pub(crate) fn pre_stop_begins(&mut self, from: SimTime, pod: PodId, future: &mut Future) {
+        let delay = self.stop_proxy(from, pod, future);
         let Some(known) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else { return };
         let state = &self.cluster.pods[pod.index()];
         let sigterm = from + self.plan.pod_start(state.deployment).stop.pre_stop;
-        future.schedule(sigterm, Event::Traffic(TrafficStep::Sigterm(pod, state.life())));
+        future.schedule(sigterm + delay, Event::Traffic(TrafficStep::Sigterm(pod, state.life())));
         let settings = self.plan.objects.traffic.servers.get(&self.plan.traffic.servers[known.server].name);
         if let Some(step) = settings.and_then(|settings| settings.fails_health_check) {
             let start = if step == TerminationStep::Sigterm { sigterm } else { from };

@@ -2,9 +2,10 @@
 //! remember about the pods that serve.
 
 use super::look_ups::LookUps;
+use super::proxies::PodProxy;
 use crate::cause::Cause;
 use crate::ids::{DeploymentId, NodeId, PodId};
-use crate::plan::Plan;
+use crate::model::Model;
 use crate::plan::traffic::Probe;
 use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::{Change, Endpoint, Process, Traffic};
@@ -28,6 +29,8 @@ pub(crate) struct Serving {
     pub backends: Vec<Vec<usize>>,
     /// By server: the servers through which requests reach its pods.
     pub frontends: Vec<Vec<usize>>,
+    /// By server: the proxy in its pods.
+    pub proxies: Vec<Option<PodProxy>>,
     /// Whether nodes of unknown state stay instance targets.
     pub keeps_unknown_nodes: bool,
     /// Whether the subnets are too full for load balancers to grow.
@@ -51,6 +54,8 @@ pub(crate) struct ServingPod {
     pub gate: Gate,
     /// Whether it stays a target although it is not ready, for want of others.
     pub fails_open: bool,
+    /// Whether its proxy gets no updates of endpoints.
+    pub endpoints_frozen: bool,
     pub readiness: Prober,
     pub liveness: Prober,
 }
@@ -75,7 +80,7 @@ pub(crate) struct Prober {
 
 impl Serving {
     /// A stream that has been told nothing yet. `members` are those of each shared Service.
-    pub fn new(plan: &Plan, stream: Traffic, members: Vec<Vec<usize>>) -> Self {
+    pub fn new(plan: &Model, stream: Traffic, members: Vec<Vec<usize>>) -> Self {
         let (mut backends, mut frontends) = (members, vec![Vec::new(); plan.traffic.servers.len()]);
         for (server, backends) in backends.iter_mut().enumerate() {
             if backends.is_empty() {
@@ -99,6 +104,7 @@ impl Serving {
             servers,
             backends,
             frontends,
+            proxies: PodProxy::of_servers(plan),
             keeps_unknown_nodes: false,
             lacks_addresses: false,
             look_ups: LookUps::default(),
@@ -171,6 +177,7 @@ impl ServingPod {
             endpoint: Endpoint::Absent,
             gate,
             fails_open: false,
+            endpoints_frozen: false,
             readiness: Prober::default(),
             liveness: Prober::default(),
         }

@@ -1,0 +1,214 @@
+//! Proxies in pods, their routes, and the policies of a mesh.
+//!
+//! A gateway is a server whose calls are its routes. A sidecar makes the calls of its workload.
+
+mod calls;
+mod paths;
+mod policy;
+mod servers;
+
+use super::names::{Directory, Names};
+use super::tables;
+use super::values::{HOUR, SECOND, ZERO, law, refuse, refuse_any, time, word};
+use crate::scenario::fields::{Errors, Fields, not_one_of};
+use crate::scenario::tree::quoted;
+pub(super) use paths::Paths;
+use policy::PolicyKeys;
+use sim_eks::Model;
+use sim_eks::objects::{Proxy, ProxyPreset};
+use std::collections::BTreeMap;
+
+const SIDECAR_PRESET: &str = "istio-sidecar";
+
+/// What a scenario lists. Workloads and backends are targets of the [`Directory`].
+#[derive(Default)]
+pub(super) struct Proxies<'f> {
+    listed: Vec<ListedProxy<'f>>,
+    names: Names,
+    routes: Vec<Route<'f>>,
+    route_names: Names,
+    /// By target.
+    mesh_policies: BTreeMap<usize, MeshPolicy>,
+    /// By workload: the index of its sidecar in `listed`.
+    sidecars: BTreeMap<usize, usize>,
+}
+
+struct ListedProxy<'f> {
+    proxy: Proxy,
+    /// `None` for a sidecar.
+    workload: Option<usize>,
+    keys: PolicyKeys,
+    fields: &'f Fields,
+}
+
+struct Route<'f> {
+    /// Index in [`Proxies::listed`].
+    proxy: usize,
+    /// The workload of that proxy.
+    workload: usize,
+    /// The largest first; never empty.
+    backends: Vec<Backend>,
+    keys: PolicyKeys,
+    fields: &'f Fields,
+}
+
+struct MeshPolicy {
+    /// Empty if requests go to the Service itself.
+    backends: Vec<Backend>,
+    keys: PolicyKeys,
+}
+
+#[derive(Clone, Copy)]
+struct Backend {
+    target: usize,
+    /// Its fraction of the requests, above zero.
+    share: f64,
+}
+
+impl<'f> Proxies<'f> {
+    /// Reads `proxies`, `routes`, `mesh_policies` and the `sidecar` of each workload.
+    pub fn read(file: &'f Fields, directory: &Directory, model: &Model, errors: &mut Errors) -> Self {
+        let mut all = Proxies::default();
+        for fields in tables(file, "proxies") {
+            all.names.add(fields, all.listed.len(), errors);
+            all.listed.push(proxy(fields, directory, model, errors));
+        }
+        for fields in tables(file, "routes") {
+            if let Some(route) = all.route(fields, directory, errors) {
+                all.route_names.add(fields, all.routes.len(), errors);
+                all.routes.push(route);
+            }
+        }
+        let mut policy_names = Names::default();
+        for fields in tables(file, "mesh_policies") {
+            let policy =
+                MeshPolicy { backends: backends(fields, directory, errors), keys: policy::read(fields, errors) };
+            if let Some(target) = directory.service(fields, "name", errors) {
+                policy_names.add(fields, target, errors);
+                all.mesh_policies.entry(target).or_insert(policy);
+            }
+        }
+        for fields in tables(file, "deployments").iter().filter(|fields| fields.has("sidecar")) {
+            let workload = model.deployments.iter().position(|planned| super::servers::describes(fields, planned));
+            if let (Some(workload), Some(sidecar)) = (workload, all.sidecar(fields, errors)) {
+                all.sidecars.insert(workload, sidecar);
+            }
+        }
+        all
+    }
+
+    fn route(&self, fields: &'f Fields, directory: &Directory, errors: &mut Errors) -> Option<Route<'f>> {
+        let (keys, mut backends) = (policy::read(fields, errors), backends(fields, directory, errors));
+        if fields.has("backends") {
+            refuse_any(fields, &["service"], "conflicts with backends; give one of them", errors);
+        } else {
+            let target = directory.service(fields, if fields.has("service") { "service" } else { "name" }, errors);
+            backends.extend(target.map(|target| Backend { target, share: 1.0 }));
+        }
+        let proxy = self.find(fields, "proxy", errors)?;
+        if self.listed[proxy].proxy.is_sidecar() {
+            refuse(fields, "proxy", "is a sidecar, which has no routes; use mesh_policies", errors);
+        }
+        let workload = self.listed[proxy].workload?;
+        (!backends.is_empty()).then_some(Route { proxy, workload, backends, keys, fields })
+    }
+
+    /// The sidecar that a workload names. The preset's name needs no entry.
+    fn sidecar(&mut self, fields: &'f Fields, errors: &mut Errors) -> Option<usize> {
+        if word(fields, "sidecar")? == SIDECAR_PRESET && self.names.find(SIDECAR_PRESET, None).is_empty() {
+            let proxy = ProxyPreset::IstioSidecar.proxy(SIDECAR_PRESET.to_owned());
+            self.listed.push(ListedProxy { proxy, workload: None, keys: PolicyKeys::default(), fields });
+            return Some(self.listed.len() - 1);
+        }
+        let index = self.find(fields, "sidecar", errors)?;
+        if !self.listed[index].proxy.is_sidecar() {
+            refuse(fields, "sidecar", format!("names a proxy whose preset is not \"{SIDECAR_PRESET}\""), errors);
+            return None;
+        }
+        Some(index)
+    }
+
+    /// The proxy that a key names.
+    fn find(&self, fields: &Fields, key: &str, errors: &mut Errors) -> Option<usize> {
+        let wanted = fields.text(key)?;
+        let problem = match self.names.find(wanted, word(fields, "namespace"))[..] {
+            [only] => return Some(only),
+            [] if self.listed.is_empty() => format!("found {}, but there is no entry of [[proxies]]", quoted(wanted)),
+            [] => not_one_of(wanted, self.listed.iter().map(|listed| listed.proxy.name.as_str())),
+            _ => format!("found {}, which is in several namespaces; write NAMESPACE/NAME", quoted(wanted)),
+        };
+        refuse(fields, key, problem, errors);
+        None
+    }
+
+    /// The index of the proxy that a workload runs as a gateway.
+    fn gateway_in(&self, workload: usize) -> Option<usize> {
+        self.listed.iter().position(|listed| listed.workload == Some(workload))
+    }
+}
+
+/// Whether a table of `deployments` is the workload of a proxy, whose program decides when it ends.
+pub(super) fn runs_in(file: &Fields, workload: &Fields) -> bool {
+    let mut references = tables(file, "proxies").iter().filter_map(|it| word(it, "deployment").or(word(it, "name")));
+    references.any(|reference| reference.rsplit('/').next() == word(workload, "name"))
+}
+
+fn proxy<'f>(fields: &'f Fields, directory: &Directory, model: &Model, errors: &mut Errors) -> ListedProxy<'f> {
+    let name = word(fields, "name").unwrap_or_default();
+    let preset = match word(fields, "preset").unwrap_or(name) {
+        "ingress-nginx" => ProxyPreset::IngressNginx,
+        "istio-gateway" => ProxyPreset::IstioGateway,
+        SIDECAR_PRESET => ProxyPreset::IstioSidecar,
+        _ => ProxyPreset::Generic,
+    };
+    let mut proxy = preset.proxy(name.to_owned());
+    proxy.control_plane = directory.deployment(fields, "control_plane", errors).map(|it| model.workload_full_name(it));
+    proxy.endpoint_lag = law(fields, "endpoint_lag", errors).unwrap_or(proxy.endpoint_lag);
+    proxy.shutdown_delay = time(fields, "shutdown_delay", ZERO..=HOUR, errors).unwrap_or(proxy.shutdown_delay);
+    proxy.drain_time = time(fields, "drain_time", ZERO..=HOUR, errors).unwrap_or(proxy.drain_time);
+    proxy.native = fields.flag("native") == Some(&true);
+    proxy.latency = time(fields, "latency", ZERO..=SECOND, errors).unwrap_or(proxy.latency);
+    proxy.cpu_per_request = time(fields, "cpu_per_request", ZERO..=SECOND, errors).unwrap_or(proxy.cpu_per_request);
+    let workload = if proxy.is_sidecar() {
+        refuse_any(fields, &["deployment"], "is no key of a sidecar; give the workload the key sidecar", errors);
+        None
+    } else {
+        refuse_any(fields, &["native"], "is a setting of a sidecar only", errors);
+        directory.deployment(fields, if fields.has("deployment") { "deployment" } else { "name" }, errors)
+    };
+    ListedProxy { proxy, workload, keys: policy::read(fields, errors), fields }
+}
+
+/// The `backends` that get requests, the largest first. Their names are looked up in the namespace of their table.
+fn backends(parent: &Fields, directory: &Directory, errors: &mut Errors) -> Vec<Backend> {
+    let (listed, near) = (tables(parent, "backends"), word(parent, "namespace"));
+    let weight = |fields: &Fields| fields.count("weight").map_or(1.0, |weight| *weight as f64);
+    let total: f64 = listed.iter().map(weight).sum();
+    if parent.tables("backends").is_some() && total == 0.0 {
+        refuse(parent, "backends", "needs a backend with a weight above 0", errors);
+    }
+    let mut backends = Vec::new();
+    for fields in listed {
+        if fields.has("service") == fields.has("deployment") {
+            refuse(fields, "service", "give either service or deployment", errors);
+        } else if let Some(target) = directory.backend(fields, near, errors).filter(|_| weight(fields) > 0.0) {
+            backends.push(Backend { target, share: weight(fields) / total });
+        }
+    }
+    backends.sort_by(|one, other| other.share.total_cmp(&one.share));
+    backends
+}
+
+/// The workloads whose pods answer for a target.
+fn workloads_of(target: usize, directory: &Directory) -> Vec<usize> {
+    match directory.members(target) {
+        [] => vec![target],
+        members => members.to_vec(),
+    }
+}
+
+/// Whether two targets have a workload in common.
+fn overlap(one: usize, other: usize, directory: &Directory) -> bool {
+    let others = workloads_of(other, directory);
+    workloads_of(one, directory).iter().any(|workload| others.contains(workload))
+}

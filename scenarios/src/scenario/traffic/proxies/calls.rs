@@ -1,0 +1,118 @@
+//! The calls that proxies make: the routes of gateways, and the calls of workloads with a sidecar.
+
+use super::{Backend, ListedProxy, MeshPolicy, Paths, workloads_of};
+use crate::scenario::traffic::calls::Listed;
+use sim_eks::objects::{Alternative, CallSettings, ProxyPolicy};
+use sim_eks::plan::traffic::{Call, ClientPolicy, Reuse};
+use std::collections::BTreeSet;
+
+/// All routes of a proxy are alternatives, of which those of a request's source apply.
+const ROUTES: &str = "routes of the proxy";
+
+impl<'f> Paths<'_, 'f> {
+    /// Hands the calls of workloads to their sidecars.
+    pub(in crate::scenario::traffic) fn add_sidecars(&self, calls: &mut Vec<Listed<'f>>) {
+        let mut names: BTreeSet<String> = calls.iter().map(|listed| listed.call.name.clone()).collect();
+        for listed in std::mem::take(calls) {
+            let sidecar =
+                self.proxies.sidecars.get(&listed.from).filter(|_| self.directory.dependency(listed.call.to).is_none());
+            match sidecar.filter(|_| self.proxies.gateway_in(listed.from).is_none()) {
+                Some(sidecar) => {
+                    calls.extend(self.through_sidecar(&listed, &self.proxies.listed[*sidecar], &mut names))
+                }
+                None => calls.push(listed),
+            }
+        }
+    }
+
+    /// Adds a call for each backend of the routes that are taken.
+    pub(in crate::scenario::traffic) fn add_routes(&self, calls: &mut Vec<Listed<'f>>) {
+        // An address in a proxy's configuration is that of its control plane or of its default backend.
+        calls.retain(|listed| !(listed.settings.guessed && self.involves_gateway(listed)));
+        let mut names: BTreeSet<String> = calls.iter().map(|listed| listed.call.name.clone()).collect();
+        for (&(from, route), sources) in &self.taken {
+            let route = &self.proxies.routes[route];
+            let proxy = &self.proxies.listed[route.proxy];
+            for &Backend { target, share } in &route.backends {
+                let mut policy = self.policy(proxy, target, false);
+                if let Some(mesh) = self.mesh_policy(target).filter(|_| proxy.proxy.preset.is_istio()) {
+                    mesh.keys.apply_to_destination(&mut policy);
+                }
+                route.keys.apply(&mut policy);
+                let mut settings = CallSettings::default();
+                (settings.sources, settings.proxy) = (Some(sources.clone()), Some(policy));
+                settings.alternative = Some(Alternative::new(ROUTES, share));
+                let name =
+                    unique(&format!("{}-{}", self.directory.name(from), self.directory.name(target)), &mut names);
+                let call = Call { name, to: target, fan_out: 1.0, required: true, client: ClientPolicy::default() };
+                calls.push(Listed { from, call, settings, fields: route.fields });
+            }
+        }
+    }
+
+    fn involves_gateway(&self, listed: &Listed<'_>) -> bool {
+        let mut workloads = workloads_of(listed.call.to, self.directory).into_iter().chain([listed.from]);
+        workloads.any(|workload| self.proxies.gateway_in(workload).is_some())
+    }
+
+    /// A call as a sidecar makes it: one alternative for each backend of the called Service's VirtualService.
+    fn through_sidecar(
+        &self,
+        listed: &Listed<'f>,
+        sidecar: &ListedProxy<'_>,
+        names: &mut BTreeSet<String>,
+    ) -> Vec<Listed<'f>> {
+        let host = listed.call.to;
+        let mesh = self.proxies.mesh_policies.get(&host);
+        let itself = [Backend { target: host, share: 1.0 }];
+        let backends = mesh.map(|mesh| &mesh.backends[..]).filter(|all| !all.is_empty()).unwrap_or(&itself);
+        let mut calls = Vec::new();
+        for &Backend { target, share } in backends {
+            let mut policy = self.policy(sidecar, host, listed.call.client.connections == Reuse::Multiplexed);
+            mesh.into_iter().for_each(|mesh| mesh.keys.apply(&mut policy));
+            self.mesh_policy(target).into_iter().for_each(|own| own.keys.apply_to_destination(&mut policy));
+            let (mut call, mut settings) = (Call { to: target, ..listed.call.clone() }, listed.settings.clone());
+            (settings.proxy, settings.balancing) = (Some(policy), None);
+            if backends.len() > 1 {
+                call.name = unique(&format!("{}-{}", listed.call.name, self.directory.name(target)), names);
+                let own_group = || Alternative::new(format!("backends of {}", listed.call.name), 1.0);
+                settings.alternative.get_or_insert_with(own_group).weight *= share;
+            }
+            calls.push(Listed { from: listed.from, call, settings, fields: listed.fields });
+        }
+        calls
+    }
+
+    /// A proxy's own policy for a target. Istio turns a Service's `trafficDistribution` into locality.
+    fn policy(&self, listed: &ListedProxy<'_>, target: usize, is_grpc: bool) -> ProxyPolicy {
+        let preset = listed.proxy.preset;
+        let mut policy = preset.policy(is_grpc);
+        policy.locality = preset.is_istio() && self.directory.distributions.contains_key(&target);
+        listed.keys.apply(&mut policy);
+        policy
+    }
+
+    /// The policy of a target, or else that of a Service of which it is a subset.
+    fn mesh_policy(&self, target: usize) -> Option<&MeshPolicy> {
+        let (policies, subset) = (&self.proxies.mesh_policies, workloads_of(target, self.directory));
+        let contains_it = |host: usize| subset.iter().all(|workload| self.directory.members(host).contains(workload));
+        policies
+            .get(&target)
+            .or_else(|| policies.iter().find(|(host, _)| contains_it(**host)).map(|(_, policy)| policy))
+    }
+}
+
+/// A name for a call that no other has.
+fn unique(name: &str, names: &mut BTreeSet<String>) -> String {
+    let (mut free, mut number) = (name.to_owned(), 1);
+    while !names.insert(free.clone()) {
+        number += 1;
+        free = format!("{name}-{number}");
+    }
+    free
+}
+
+/// Whether a call is a route of a gateway.
+pub(super) fn is_route(settings: &CallSettings) -> bool {
+    settings.alternative.as_ref().is_some_and(|alternative| alternative.group == ROUTES)
+}

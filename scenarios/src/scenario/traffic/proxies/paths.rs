@@ -1,0 +1,234 @@
+//! The path of each source's requests: its load balancer, and the routes from there to its workload.
+
+use super::{Proxies, overlap, workloads_of};
+use crate::scenario::fields::{Errors, Fields};
+use crate::scenario::traffic::names::{Directory, Names};
+use crate::scenario::traffic::values::{refuse, word};
+use crate::scenario::traffic::{assume, tables};
+use sim_eks::Model;
+use sim_eks::plan::traffic::LoadBalancer;
+use sim_eks::plan::{Note, NoteKind};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The most backends that a path names.
+const NAMED_MAX: usize = 3;
+
+/// Finds the paths of sources, and remembers which routes they take.
+pub(in crate::scenario::traffic) struct Paths<'a, 'f> {
+    file: &'f Fields,
+    pub(super) proxies: &'a Proxies<'f>,
+    pub(super) directory: &'a Directory,
+    balancer_names: &'a Names,
+    balancers: &'a [LoadBalancer],
+    /// The targets behind entries that are not modelled.
+    unknown_entries: Vec<(usize, &'f Fields)>,
+    /// By the workload that forwards and its route: the names of the sources.
+    pub(super) taken: BTreeMap<(usize, usize), Vec<String>>,
+    /// The kinds of doubt about an entry that have their warning.
+    warned: BTreeSet<Doubt>,
+}
+
+/// Why the entry of a path may not be the real one.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Doubt {
+    NotModelled,
+    NotDescribed,
+    Several,
+}
+
+/// A path, which grows from the workload outwards.
+struct Path<'a> {
+    /// The target that the requests are for.
+    target: usize,
+    /// The target that the clients or the load balancer connect to.
+    front: usize,
+    balancer: Option<&'a LoadBalancer>,
+    /// The routes from the front to the target.
+    routes: Vec<usize>,
+}
+
+impl<'a, 'f> Paths<'a, 'f> {
+    /// Reads `unknown_entries`. The `server` of each load balancer is a target.
+    pub fn new(
+        file: &'f Fields,
+        proxies: &'a Proxies<'f>,
+        directory: &'a Directory,
+        (balancer_names, balancers): (&'a Names, &'a [LoadBalancer]),
+        errors: &mut Errors,
+    ) -> Self {
+        let entries = tables(file, "unknown_entries").iter();
+        let unknown_entries = entries.filter_map(|it| Some((directory.service(it, "name", errors)?, it))).collect();
+        let (taken, warned) = Default::default();
+        Paths { file, proxies, directory, balancer_names, balancers, unknown_entries, taken, warned }
+    }
+
+    /// Adds the path of a source. Returns the target that its requests reach first, and its load balancer in the plan.
+    pub fn add(&mut self, source: &Fields, model: &mut Model, errors: &mut Errors) -> Option<(usize, Option<usize>)> {
+        let key = if source.has("to") { "to" } else { "name" };
+        let (name, wanted, via) = (source.text("name")?, source.text(key)?, word(source, "via")?);
+        let mut path = self.direct_path(source, key, errors)?;
+        let route = self.route_to(path.target, Some(wanted), &[]);
+        match (via, route) {
+            ("proxy", None) => {
+                refuse(source, "via", format!("found \"proxy\", but no route leads to {wanted}"), errors)
+            }
+            ("proxy", Some(route)) => self.extend_outwards(&mut path, route),
+            ("load-balancer", Some(route)) if path.balancer.is_none() => self.extend_outwards(&mut path, route),
+            _ => {}
+        }
+        self.take_routes(name, &path, model);
+        if via == "cluster-ip" {
+            return Some((path.front, None));
+        }
+        let index = self.use_load_balancer(&path, model);
+        if via != "direct" {
+            self.warn_of_entry(name, &path, route, model, errors);
+        }
+        Some((path.front, Some(index)))
+    }
+
+    /// The path without proxies to what a key names: a load balancer, a Service, a Deployment, or else a route.
+    fn direct_path(&self, source: &Fields, key: &str, errors: &mut Errors) -> Option<Path<'a>> {
+        let wanted = source.text(key)?;
+        let (balancers, routes) = (self.balancer_names.find(wanted, None), self.proxies.route_names.find(wanted, None));
+        let (target, named) = match (&balancers[..], &routes[..]) {
+            ([index], _) => (self.balancers[*index].server, Some(&self.balancers[*index])),
+            (_, [route]) if !self.directory.has(wanted) => (self.proxies.routes[*route].backends[0].target, None),
+            _ => (self.directory.service(source, key, errors)?, None),
+        };
+        let balancer = named.or_else(|| self.balancers.iter().find(|balancer| balancer.server == target));
+        Some(Path { target, front: target, balancer, routes: Vec::new() })
+    }
+
+    /// A route to a target's pods, from a proxy that is none of `behind`: the one with this name, else one to the
+    /// target itself, else the first.
+    fn route_to(&self, target: usize, name: Option<&str>, behind: &[usize]) -> Option<usize> {
+        let routes = &self.proxies.routes;
+        let named = name.map(|name| self.proxies.route_names.find(name, None)).unwrap_or_default();
+        let leads_there = |index: &usize| {
+            let route = &routes[*index];
+            !behind.contains(&route.workload)
+                && route.backends.iter().any(|it| overlap(it.target, target, self.directory))
+        };
+        let is_indirect = |index: &usize| routes[*index].backends.iter().all(|backend| backend.target != target);
+        (0..routes.len()).filter(leads_there).min_by_key(|index| (!named.contains(index), is_indirect(index)))
+    }
+
+    /// Puts a route in front of a path, and further ones until a proxy has a load balancer.
+    fn extend_outwards(&self, path: &mut Path<'a>, route: usize) {
+        let (mut next, mut behind) = (Some(route), Vec::new());
+        while let Some(route) = next {
+            let workload = self.proxies.routes[route].workload;
+            let in_front = self.balancers.iter().filter(|it| overlap(it.server, workload, self.directory));
+            path.balancer = in_front.min_by_key(|balancer| balancer.server != workload);
+            path.front = path.balancer.map_or(workload, |balancer| balancer.server);
+            path.routes.insert(0, route);
+            behind.push(workload);
+            next = self.route_to(workload, None, &behind).filter(|_| path.balancer.is_none());
+        }
+    }
+
+    /// Registers a source with the routes of its path, and describes the path. A proxy that requests reach without a
+    /// route of their own spreads them evenly over all its routes.
+    fn take_routes(&mut self, source: &str, path: &Path<'_>, model: &mut Model) {
+        let (proxies, directory) = (self.proxies, self.directory);
+        let (mut hops, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut targets = vec![path.front];
+        loop {
+            let (mut next, mut title) = (Vec::new(), None);
+            for &target in &targets {
+                let workloads = workloads_of(target, directory);
+                let is_here = |route: &usize| workloads.contains(&proxies.routes[*route].workload);
+                let mut routes: Vec<usize> = path.routes.iter().copied().filter(is_here).collect();
+                if routes.is_empty() {
+                    routes.extend((0..proxies.routes.len()).filter(is_here));
+                }
+                let forwarding: Vec<usize> = workloads.iter().copied().filter(|it| seen.insert(*it)).collect();
+                for index in routes.into_iter().filter(|_| !forwarding.is_empty()) {
+                    let route = &proxies.routes[index];
+                    for &workload in &forwarding {
+                        self.taken.entry((workload, index)).or_default().push(source.to_owned());
+                    }
+                    next.extend(route.backends.iter().map(|backend| backend.target));
+                    title.get_or_insert(proxies.listed[route.proxy].proxy.title());
+                }
+            }
+            let Some(title) = title else { break };
+            hops.push(title.to_owned());
+            targets = next;
+        }
+        let sidecar = workloads_of(targets[0], directory).iter().find_map(|it| proxies.sidecars.get(it).copied());
+        hops.extend(sidecar.map(|index| proxies.listed[index].proxy.title().to_owned()));
+        if !hops.is_empty() {
+            hops.push(self.names_of(&targets));
+            model.objects.traffic.sources.entry(source.to_owned()).or_default().path = hops;
+        }
+    }
+
+    fn names_of(&self, targets: &[usize]) -> String {
+        let names: BTreeSet<String> = targets.iter().map(|target| self.directory.name(*target)).collect();
+        match names.len() {
+            count if count > NAMED_MAX => format!("{count} backends"),
+            _ => Vec::from_iter(names).join(", "),
+        }
+    }
+
+    /// The index of a path's load balancer in the plan. A path without one gets an ALB.
+    fn use_load_balancer(&self, path: &Path<'_>, model: &mut Model) -> usize {
+        let assumed = LoadBalancer { name: self.directory.name(path.front), server: path.front, ..Default::default() };
+        let (wanted, used) = (path.balancer.unwrap_or(&assumed), &mut model.plan.traffic.load_balancers);
+        used.iter().position(|known| known == wanted).unwrap_or_else(|| {
+            if path.balancer.is_none() {
+                let text = format!("an ALB with ip targets in front of {}, which has no load balancer", assumed.name);
+                assume(&mut model.plan.notes, "load_balancers", text);
+            }
+            used.push(wanted.clone());
+            used.len() - 1
+        })
+    }
+
+    /// Warns where the run's entry may not be the real one. `route` leads to the path's target, taken or not.
+    fn warn_of_entry(
+        &mut self,
+        source: &str,
+        path: &Path<'_>,
+        route: Option<usize>,
+        model: &mut Model,
+        errors: &Errors,
+    ) {
+        let front = self.directory.name(path.front);
+        let taken = path.balancer.map_or("an assumed ALB".to_owned(), LoadBalancer::title);
+        let unknown = self.unknown_entries.iter().find(|(target, _)| overlap(*target, path.front, self.directory));
+        let (doubt, place, text) = if let Some((_, fields)) = unknown {
+            if path.balancer.is_none() {
+                model.objects.traffic.load_balancers.entry(front.clone()).or_default().is_stand_in = true;
+            }
+            let entry = word(fields, "entry").unwrap_or_default();
+            let place = fields.text("place").cloned().unwrap_or_else(|| errors.place(fields.line));
+            let text = format!("{front} is behind {entry}, which is not modelled; the result is that of {taken}");
+            (Doubt::NotModelled, place, text)
+        } else if path.balancer.is_none() && self.is_from_files(path.front, model) {
+            let text = format!(
+                "no file says how requests reach {front}; the result is that of {taken} (add its Ingress or Service, or set traffic.{source}.via)"
+            );
+            (Doubt::NotDescribed, String::new(), text)
+        } else if let Some(route) = route.filter(|_| path.routes.is_empty()).map(|it| &self.proxies.routes[it]) {
+            let proxy = self.proxies.listed[route.proxy].proxy.title();
+            let text = format!(
+                "{front} is also behind {proxy}; the result is that of {taken} (set traffic.{source}.via=proxy for the other)"
+            );
+            (Doubt::Several, errors.place(route.fields.line), text)
+        } else {
+            return;
+        };
+        let kind = if self.warned.insert(doubt) { NoteKind::Warning } else { NoteKind::NotModelled };
+        model.notes.push(Note { kind, place, field: "entry".to_owned(), text });
+    }
+
+    /// Whether a target's workloads come from the user's files, and not from the scenario itself.
+    fn is_from_files(&self, target: usize, model: &Model) -> bool {
+        let Some(workload) = model.deployments.get(workloads_of(target, self.directory)[0]) else { return false };
+        let describes = |fields: &&Fields| crate::scenario::traffic::servers::describes(fields, workload);
+        tables(self.file, "deployments").iter().find(describes).is_some_and(|fields| fields.line.file != 0)
+    }
+}

@@ -1,0 +1,118 @@
+//! The keys with which proxies, routes and mesh policies override a preset.
+
+use crate::scenario::fields::{Errors, Fields, not_one_of};
+use crate::scenario::traffic::values::{HOUR, MILLISECOND, ZERO, count, share, time, word};
+use sim_eks::objects::{OutlierDetection, ProxyPolicy, RetryOn};
+use sim_eks::plan::traffic::Algorithm;
+use sim_kernel::SimDuration;
+
+/// The words of `retry_on`.
+const CONDITIONS: [(&str, &[RetryOn]); 8] = [
+    ("connect-failure", &[RetryOn::Refused, RetryOn::ConnectTimeout]),
+    ("reset", &[RetryOn::Reset]),
+    ("timeout", &[RetryOn::Timeout]),
+    ("500", &[RetryOn::Http500]),
+    ("502", &[RetryOn::Http502]),
+    ("503", &[RetryOn::Http503]),
+    ("504", &[RetryOn::Http504]),
+    ("5xx", &[RetryOn::Http500, RetryOn::Http502, RetryOn::Http503, RetryOn::Http504]),
+];
+
+/// The keys that one table gives.
+#[derive(Default)]
+pub(super) struct PolicyKeys {
+    timeout: Option<SimDuration>,
+    try_timeout: Option<SimDuration>,
+    retries: Option<u32>,
+    retry_on: Option<Vec<RetryOn>>,
+    retry_within: Option<SimDuration>,
+    non_idempotent: Option<f64>,
+    backoff: Option<SimDuration>,
+    connect_timeout: Option<SimDuration>,
+    uses_cluster_ip: Option<bool>,
+    algorithm: Option<Algorithm>,
+    locality: Option<bool>,
+    outlier_detection: Option<OutlierDetection>,
+    keep_alive: Option<SimDuration>,
+}
+
+pub(super) fn read(fields: &Fields, errors: &mut Errors) -> PolicyKeys {
+    PolicyKeys {
+        timeout: time(fields, "timeout", ZERO..=HOUR, errors),
+        try_timeout: time(fields, "try_timeout", ZERO..=HOUR, errors),
+        retries: count(fields, "retries"),
+        retry_on: retry_on(fields, errors),
+        retry_within: time(fields, "retry_within", ZERO..=HOUR, errors),
+        non_idempotent: share(fields, "non_idempotent", errors),
+        backoff: time(fields, "backoff", ZERO..=HOUR, errors),
+        connect_timeout: time(fields, "connect_timeout", MILLISECOND..=HOUR, errors),
+        uses_cluster_ip: word(fields, "upstream").map(|word| word == "cluster-ip"),
+        algorithm: word(fields, "balancing").map(|word| match word {
+            "round-robin" => Algorithm::RoundRobin,
+            "least-request" => Algorithm::LeastOutstanding,
+            _ => Algorithm::Random,
+        }),
+        locality: fields.flag("locality").copied(),
+        outlier_detection: fields.table("outlier_detection").and_then(|fields| outlier_detection(fields, errors)),
+        keep_alive: time(fields, "keep_alive", ZERO..=HOUR * 24, errors),
+    }
+}
+
+fn retry_on(fields: &Fields, errors: &mut Errors) -> Option<Vec<RetryOn>> {
+    let mut all = Vec::new();
+    for given in fields.texts("retry_on")? {
+        match CONDITIONS.iter().find(|(word, _)| *word == given.text) {
+            Some((_, conditions)) => all.extend_from_slice(conditions),
+            None => {
+                let problem = not_one_of(&given.text, CONDITIONS.iter().map(|(word, _)| *word));
+                errors.add(given.line, fields.field("retry_on"), problem);
+            }
+        }
+    }
+    all.sort_unstable();
+    all.dedup();
+    Some(all)
+}
+
+fn outlier_detection(fields: &Fields, errors: &mut Errors) -> Option<OutlierDetection> {
+    let [interval, base] = ["interval", "base_ejection_time"].map(|key| time(fields, key, MILLISECOND..=HOUR, errors));
+    let mut detection = OutlierDetection::default();
+    (detection.interval, detection.base_ejection_time) = (interval?, base?);
+    detection.consecutive_errors = count(fields, "consecutive_errors")?;
+    detection.max_ejection_percent = count(fields, "max_ejection_percent")?;
+    detection.min_health_percent = count(fields, "min_health_percent")?;
+    Some(detection)
+}
+
+/// Overrides a limit, for which zero means none.
+fn set_limit(limit: &mut Option<SimDuration>, given: Option<SimDuration>) {
+    if let Some(given) = given {
+        *limit = (given > ZERO).then_some(given);
+    }
+}
+
+impl PolicyKeys {
+    /// Overrides a policy with all keys.
+    pub fn apply(&self, policy: &mut ProxyPolicy) {
+        set_limit(&mut policy.timeout, self.timeout);
+        set_limit(&mut policy.try_timeout, self.try_timeout);
+        set_limit(&mut policy.retry_within, self.retry_within);
+        policy.retries = self.retries.unwrap_or(policy.retries);
+        if let Some(retry_on) = &self.retry_on {
+            policy.retry_on.clone_from(retry_on);
+        }
+        policy.non_idempotent = self.non_idempotent.unwrap_or(policy.non_idempotent);
+        policy.backoff = self.backoff.unwrap_or(policy.backoff);
+        self.apply_to_destination(policy);
+    }
+
+    /// Overrides a policy with the keys of a DestinationRule.
+    pub fn apply_to_destination(&self, policy: &mut ProxyPolicy) {
+        policy.connect_timeout = self.connect_timeout.unwrap_or(policy.connect_timeout);
+        policy.uses_cluster_ip = self.uses_cluster_ip.unwrap_or(policy.uses_cluster_ip);
+        policy.algorithm = self.algorithm.unwrap_or(policy.algorithm);
+        policy.locality = self.locality.unwrap_or(policy.locality);
+        policy.outlier_detection = self.outlier_detection.or(policy.outlier_detection);
+        set_limit(&mut policy.keep_alive, self.keep_alive);
+    }
+}

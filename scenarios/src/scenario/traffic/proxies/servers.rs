@@ -1,0 +1,83 @@
+//! What proxies change about the servers that run them.
+
+use super::{ListedProxy, Paths};
+use crate::scenario::fields::Errors;
+use sim_eks::Model;
+use sim_eks::objects::{PROXY_WORKERS, Proxy};
+use sim_eks::plan::traffic::{OnSigterm, Server};
+use sim_eks::plan::{Note, NoteKind, PodStop};
+use sim_kernel::Law;
+
+impl<'f> Paths<'_, 'f> {
+    /// The proxy that a workload runs as its server.
+    fn gateway(&self, workload: usize) -> Option<&ListedProxy<'f>> {
+        let route = self.taken.range((workload, 0)..(workload + 1, 0)).next().map(|((_, route), _)| *route);
+        let index = route.map(|route| self.proxies.routes[route].proxy).or_else(|| self.proxies.gateway_in(workload));
+        index.map(|index| &self.proxies.listed[index])
+    }
+
+    fn sidecar(&self, workload: usize) -> Option<&ListedProxy<'f>> {
+        self.proxies.sidecars.get(&workload).map(|index| &self.proxies.listed[*index])
+    }
+
+    /// Gives gateways the costs and the shutdown of their program, where their workload does not state its own.
+    pub(in crate::scenario::traffic) fn configure_servers(&self, model: &mut Model) {
+        let plan = &mut model.plan;
+        for index in (0..plan.traffic.servers.len()).rev() {
+            if plan.traffic.is_shared_service(index) {
+                continue;
+            }
+            let servers = &mut plan.traffic.servers;
+            let backend_bytes = servers[index].calls.iter().filter_map(|call| servers.get(call.to)?.bytes).max();
+            let server = &mut servers[index];
+            let stop = &mut plan.deployments[server.deployment].control.start.stop;
+            if let Some(gateway) = self.gateway(server.deployment) {
+                configure_gateway(server, stop, &gateway.proxy);
+                server.bytes = server.bytes.or(backend_bytes);
+            } else if let Some(sidecar) = self.sidecar(server.deployment).filter(|it| !it.proxy.native) {
+                // The pod keeps its address until its last container has exited.
+                let after_hook = sidecar.proxy.exits_after().max(stop.pre_stop) - stop.pre_stop;
+                stop.ends_after = stop.ends_after.map(|own| own.max(after_hook));
+            }
+        }
+    }
+
+    /// Stores the proxy of each server, once the servers have their final names, and notes what is left out.
+    pub(in crate::scenario::traffic) fn store_proxies(&self, model: &mut Model, errors: &Errors) {
+        for index in
+            (0..model.traffic.servers.len()).filter(|it| !model.traffic.is_shared_service(*it)).collect::<Vec<_>>()
+        {
+            let Server { name, deployment, .. } = model.traffic.servers[index].clone();
+            let (gateway, sidecar) = (self.gateway(deployment), self.sidecar(deployment));
+            let Some(listed) = gateway.or(sidecar) else { continue };
+            model.objects.traffic.servers.entry(name.clone()).or_default().proxy = Some(listed.proxy.clone());
+            let note =
+                |kind, text| Note { kind, place: errors.place(listed.fields.line), field: "proxies".to_owned(), text };
+            if gateway.is_some() && sidecar.is_some() {
+                model
+                    .notes
+                    .push(note(NoteKind::NotModelled, format!("the sidecar of {name}, which is a proxy itself")));
+            }
+            if let Some(call) = gateway.and_then(|_| call_without_route(model, index)) {
+                let text = format!("the call {call} ends at the proxy {name}; call the workload behind it instead");
+                model.notes.push(note(NoteKind::Warning, text));
+            }
+        }
+    }
+}
+
+/// The name of an application's call to a gateway, whose routes apply to the requests of sources only.
+fn call_without_route(model: &Model, gateway: usize) -> Option<String> {
+    let is_route = |name: &str| model.objects.traffic.calls.get(name).is_some_and(super::calls::is_route);
+    model.traffic.calls().find(|call| call.to == gateway && !is_route(&call.name)).map(|call| call.name.clone())
+}
+
+fn configure_gateway(server: &mut Server, stop: &mut PodStop, proxy: &Proxy) {
+    server.workers.get_or_insert(PROXY_WORKERS);
+    let cpu = *server.cpu_per_request.get_or_insert(proxy.cpu_per_request);
+    server.service_time.get_or_insert_with(|| Law::constant(proxy.latency.max(cpu).as_secs_f64()));
+    if proxy.preset.accepts_while_draining() && server.on_sigterm == OnSigterm::Drain {
+        server.on_sigterm = OnSigterm::Ignore;
+    }
+    stop.ends_after.get_or_insert(proxy.exits_after());
+}

@@ -1,0 +1,124 @@
+//! A model's proxies as `sim-traffic` takes them.
+
+use super::Model;
+use crate::objects::{OutlierDetection, Proxy, ProxyPolicy, ProxyPreset};
+use crate::plan::traffic::Traffic;
+use sim_kernel::{Law, SimDuration};
+use sim_traffic::{
+    Balancing, Call, CallOptions, Client, Connections, Discovery, ProxyRole, Service, ServiceOptions, StatusCodes,
+    Topology,
+};
+
+impl Model {
+    /// The proxy in the pods of one of the plan's servers: the workload itself, or its sidecar.
+    pub fn proxy_of(&self, server: usize) -> Option<&Proxy> {
+        self.objects.traffic.servers.get(&self.traffic.servers.get(server)?.name)?.proxy.as_ref()
+    }
+
+    /// How a proxy forwards the call of this name; `None` if the application makes it itself.
+    pub fn proxy_policy(&self, call: &str) -> Option<&ProxyPolicy> {
+        self.objects.traffic.calls.get(call)?.proxy.as_ref()
+    }
+
+    /// The servers that are ingress controllers or gateways.
+    pub(crate) fn gateways(&self) -> Vec<usize> {
+        let is_gateway = |server: &usize| self.proxy_of(*server).is_some_and(|proxy| !proxy.is_sidecar());
+        (0..self.traffic.servers.len()).filter(is_gateway).collect()
+    }
+
+    /// Hands the calls of proxies, and of pods with a sidecar, to those proxies.
+    pub(super) fn add_proxies(&self, traffic: &Traffic, topology: &mut Topology) {
+        let tcp_timeout = self.parameters.app_client.dead_after;
+        let services = topology.layout.services.iter_mut().zip(&mut topology.services);
+        for (index, (service, options)) in services.enumerate() {
+            let Some(proxy) = self.proxy_of(index) else { continue };
+            let calls = service.calls.iter_mut().zip(&mut options.calls);
+            for ((call, options), planned) in calls.zip(&traffic.servers[index].calls) {
+                if let Some(policy) = self.proxy_policy(&planned.name) {
+                    forward(call, options, proxy, policy, tcp_timeout);
+                }
+            }
+            if proxy.is_sidecar() {
+                add_sidecar(service, options, proxy);
+            }
+        }
+    }
+}
+
+/// Lets a proxy make a call. An attempt without a timeout ends when TCP gives up.
+fn forward(call: &mut Call, options: &mut CallOptions, proxy: &Proxy, policy: &ProxyPolicy, tcp_timeout: SimDuration) {
+    let role = if proxy.is_sidecar() { ProxyRole::Sidecar(call.client) } else { ProxyRole::Gateway };
+    let codes = if proxy.preset == ProxyPreset::IngressNginx { StatusCodes::NGINX } else { StatusCodes::ENVOY };
+    let mut hop = sim_traffic::Proxy::new(role, codes);
+    hop.retry_on.clone_from(&policy.retry_on);
+    (hop.timeout, hop.retry_within, hop.non_idempotent) = (policy.timeout, policy.retry_within, policy.non_idempotent);
+    options.proxy = Some(hop);
+    options.balancing = (!policy.uses_cluster_ip).then(|| balancing(proxy, policy));
+    let connections = match (call.client.connections, policy.keep_alive) {
+        (_, None) => Connections::PerRequest,
+        (multiplexed @ Connections::Multiplexed { .. }, _) => multiplexed,
+        (_, Some(idle_timeout)) => Connections::Pooled { idle_max: proxy.preset.idle_connections(), idle_timeout },
+    };
+    call.client = Client {
+        timeout: policy.try_timeout.unwrap_or(tcp_timeout),
+        connect_timeout: policy.connect_timeout,
+        connections,
+        connection_age_max: None,
+        retries: policy.retries,
+        backoff: policy.backoff,
+        backoff_max: policy.backoff * ProxyPreset::BACKOFF_CAP,
+        jitter: 1.0,
+        budget: None,
+    };
+}
+
+fn balancing(proxy: &Proxy, policy: &ProxyPolicy) -> Balancing {
+    let mut balancing = Balancing::new(Discovery::Watch, proxy.endpoint_lag.clone());
+    balancing.algorithm = policy.algorithm;
+    balancing.reselections = proxy.preset.reselections();
+    balancing.locality = policy.locality.then_some(ProxyPreset::OVERPROVISIONING);
+    balancing.outlier_detection = policy.outlier_detection.map(|rule| {
+        let mut detection =
+            sim_traffic::OutlierDetection::new(rule.consecutive_errors, rule.interval, rule.base_ejection_time);
+        detection.max_ejection_time = OutlierDetection::MAX_EJECTION_TIME;
+        detection.max_ejection_percent = rule.max_ejection_percent.into();
+        detection.panic_threshold_percent = rule.min_health_percent.into();
+        detection
+    });
+    balancing
+}
+
+/// Adds a sidecar's work to each request: one pass on the way in, and one for each call.
+fn add_sidecar(service: &mut Service, options: &mut ServiceOptions, sidecar: &Proxy) {
+    let passes = 1.0 + mean_calls(service, options);
+    add_passes(&mut service.service_time, &mut service.cpu_share, sidecar, passes);
+    for cost in &mut options.class_costs {
+        add_passes(&mut cost.service_time, &mut cost.cpu_share, sidecar, passes);
+    }
+    // The sidecar holds the connections of clients, and retries a request that meets one closed by the application.
+    service.keep_alive = None;
+}
+
+/// The mean number of calls that a request makes through the sidecar, if all apply to it.
+fn mean_calls(service: &Service, options: &ServiceOptions) -> f64 {
+    let weight_of_group = |group: u32| -> f64 {
+        let alternatives = options.calls.iter().filter_map(|call| call.alternative);
+        alternatives.filter(|other| other.group == group).map(|other| other.weight).sum()
+    };
+    let chance = |call: &CallOptions| match call.alternative {
+        Some(own) if own.weight > 0.0 => own.weight / weight_of_group(own.group),
+        Some(_) => 0.0,
+        None => 1.0,
+    };
+    let proxied = service.calls.iter().zip(&options.calls).filter(|(_, options)| options.proxy.is_some());
+    proxied.map(|(call, options)| call.fan_out * chance(options)).sum()
+}
+
+fn add_passes(service_time: &mut Law, cpu_share: &mut f64, sidecar: &Proxy, passes: f64) {
+    let own = service_time.mean();
+    let mean = own + passes * sidecar.latency.max(sidecar.cpu_per_request).as_secs_f64();
+    if mean > own {
+        *cpu_share = ((own * *cpu_share + passes * sidecar.cpu_per_request.as_secs_f64()) / mean).min(1.0);
+        *service_time = service_time.scaled(mean / own).unwrap_or_else(|| Law::constant(mean));
+    }
+}

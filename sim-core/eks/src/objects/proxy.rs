@@ -1,0 +1,230 @@
+//! Proxies that run in pods: ingress controllers, gateways and sidecars, and the defaults of each program.
+
+use serde::{Deserialize, Serialize};
+use sim_kernel::{Law, SimDuration};
+use sim_traffic::Algorithm;
+pub use sim_traffic::RetryOn;
+
+/// The requests that a proxy pod handles at once. Source: ingress-nginx's `max-worker-connections`, with two
+/// connections for each request.
+pub const PROXY_WORKERS: u32 = 16_384 / 2;
+/// Source: Istio's performance page (1.24): 0.20 vCPU at 1,000 requests a second. Assumed for nginx too.
+const CPU_PER_REQUEST: SimDuration = SimDuration::from_micros(200);
+/// Assumed: the CPU time, and about as much for the kernel and for scheduling.
+const LATENCY: SimDuration = SimDuration::from_micros(500);
+
+/// A program whose defaults are known.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum ProxyPreset {
+    /// kubernetes/ingress-nginx.
+    IngressNginx,
+    /// Envoy as Istio configures a gateway.
+    IstioGateway,
+    /// Envoy as Istio configures a sidecar.
+    IstioSidecar,
+    /// Envoy without configuration.
+    #[default]
+    Generic,
+}
+
+/// The proxy in each pod of a workload.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Proxy {
+    /// Its name in the scenario.
+    pub name: String,
+    /// The program.
+    pub preset: ProxyPreset,
+    /// The full name of the workload that sends it endpoints; `None` if it watches the API server itself.
+    pub control_plane: Option<String>,
+    /// From a write of an EndpointSlice until a proxy pod uses it, in seconds.
+    pub endpoint_lag: Law,
+    /// How long it goes on as usual after SIGTERM.
+    pub shutdown_delay: SimDuration,
+    /// How long it then drains, until it exits.
+    pub drain_time: SimDuration,
+    /// Whether it is a native sidecar, which gets SIGTERM only after the application has exited.
+    pub native: bool,
+    /// The time that it adds to a request.
+    pub latency: SimDuration,
+    /// The CPU time that it uses for a request.
+    pub cpu_per_request: SimDuration,
+}
+
+/// How a proxy forwards the requests of one call.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ProxyPolicy {
+    /// The timeout of all attempts together, above zero.
+    pub timeout: Option<SimDuration>,
+    /// The timeout of each attempt, above zero.
+    pub try_timeout: Option<SimDuration>,
+    /// Attempts after the first, at most 100.
+    pub retries: u32,
+    /// The failures that are retried.
+    pub retry_on: Vec<RetryOn>,
+    /// No retry starts later than this after the first attempt.
+    pub retry_within: Option<SimDuration>,
+    /// The fraction of requests that are not retried once they have been sent, 0 to 1.
+    pub non_idempotent: f64,
+    /// The delay before the first retry.
+    pub backoff: SimDuration,
+    /// The timeout for opening a connection, above zero.
+    pub connect_timeout: SimDuration,
+    /// Whether it sends to the ClusterIP, so that kube-proxy picks a pod for each connection.
+    pub uses_cluster_ip: bool,
+    /// How it picks a pod otherwise.
+    pub algorithm: Algorithm,
+    /// Whether it prefers the pods in its own zone.
+    pub locality: bool,
+    /// The ejection of pods that fail repeatedly.
+    pub outlier_detection: Option<OutlierDetection>,
+    /// How long it keeps an idle connection; `None` if it opens one for each attempt.
+    pub keep_alive: Option<SimDuration>,
+}
+
+/// A DestinationRule's `outlierDetection`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct OutlierDetection {
+    /// Errors in a row that eject a pod; 0 for never.
+    pub consecutive_errors: u32,
+    /// The time between two sweeps, above zero.
+    pub interval: SimDuration,
+    /// The length of a pod's first ejection.
+    pub base_ejection_time: SimDuration,
+    /// The most pods that may be ejected, 0 to 100.
+    pub max_ejection_percent: u32,
+    /// Ejections are ignored if fewer pods than this remain, 0 to 100.
+    pub min_health_percent: u32,
+}
+
+impl OutlierDetection {
+    /// Source: envoyproxy/envoy, `max_ejection_time` in api/envoy/config/cluster/v3/outlier_detection.proto.
+    pub(crate) const MAX_EJECTION_TIME: SimDuration = SimDuration::from_secs(300);
+}
+
+impl ProxyPreset {
+    /// Envoy's default `overprovisioning_factor`, which decides when requests leave their zone.
+    pub(crate) const OVERPROVISIONING: f64 = 1.4;
+    /// Envoy caps the back-off at ten times its base (`RetryPolicy.RetryBackOff.max_interval`).
+    pub(crate) const BACKOFF_CAP: u64 = 10;
+
+    /// Whether Istio configures it, so that it follows DestinationRules.
+    pub fn is_istio(self) -> bool {
+        matches!(self, Self::IstioGateway | Self::IstioSidecar)
+    }
+
+    /// Whether it accepts connections until it exits. Istio's agent drains Envoy's listeners with `graceful`, which
+    /// leaves them open; nginx closes them on SIGQUIT.
+    pub fn accepts_while_draining(self) -> bool {
+        self != Self::IngressNginx
+    }
+
+    /// How often a retry picks again to avoid a pod that has been tried. Source: istio/istio,
+    /// `HostSelectionRetryMaxAttempts` in retry.go. nginx and plain Envoy take the next pod in turn.
+    pub(crate) fn reselections(self) -> u32 {
+        if self.is_istio() { 5 } else { 0 }
+    }
+
+    /// The idle connections that it keeps. Source: ingress-nginx's `upstream-keepalive-connections`; Envoy's
+    /// `max_connections`.
+    pub(crate) fn idle_connections(self) -> u32 {
+        if self == Self::IngressNginx { 320 } else { 1_024 }
+    }
+
+    /// A proxy with the program's defaults.
+    pub fn proxy(self, name: String) -> Proxy {
+        let (endpoint_lag, drain_s) = match self {
+            // kubernetes/ingress-nginx: at most 0.3 syncs a second (flags.go), workers poll every second (balancer.lua),
+            // `worker-shutdown-timeout` (config.go).
+            Self::IngressNginx => (Law::uniform(0.1, 4.3), 240),
+            // istio/istio: pushes are debounced by 100 ms, and are assumed to arrive within a second;
+            // `terminationDrainDuration` (mesh.go).
+            Self::IstioGateway | Self::IstioSidecar => (Law::uniform(0.1, 1.0), 5),
+            // The same lag is assumed. Envoy exits on SIGTERM.
+            Self::Generic => (Law::uniform(0.1, 1.0), 0),
+        };
+        Proxy {
+            name,
+            preset: self,
+            control_plane: None,
+            endpoint_lag,
+            shutdown_delay: SimDuration::ZERO,
+            drain_time: SimDuration::from_secs(drain_s),
+            native: false,
+            latency: LATENCY,
+            cpu_per_request: CPU_PER_REQUEST,
+        }
+    }
+
+    /// The program's default policy, for HTTP/1.1 or for gRPC.
+    pub fn policy(self, is_grpc: bool) -> ProxyPolicy {
+        let seconds = SimDuration::from_secs;
+        // Envoy's v3 API: the route's `timeout`, the cluster's `connect_timeout`, `idle_timeout`, `base_interval`.
+        let envoy = ProxyPolicy {
+            timeout: Some(seconds(15)),
+            try_timeout: None,
+            retries: 0,
+            retry_on: vec![RetryOn::Refused, RetryOn::ConnectTimeout],
+            retry_within: None,
+            non_idempotent: 0.0,
+            backoff: SimDuration::from_millis(25),
+            connect_timeout: seconds(5),
+            uses_cluster_ip: false,
+            algorithm: Algorithm::RoundRobin,
+            locality: false,
+            outlier_detection: None,
+            keep_alive: Some(seconds(3_600)),
+        };
+        match self {
+            Self::Generic => envoy,
+            // kubernetes/ingress-nginx, `NewDefault` in config.go: `proxy-next-upstream: error timeout`, 3 tries in all.
+            Self::IngressNginx => ProxyPolicy {
+                timeout: None,
+                try_timeout: Some(seconds(60)),
+                retries: 2,
+                retry_on: vec![RetryOn::Refused, RetryOn::ConnectTimeout, RetryOn::Reset, RetryOn::Timeout],
+                backoff: SimDuration::ZERO,
+                keep_alive: Some(seconds(60)),
+                ..envoy
+            },
+            // istio/istio, `DefaultPolicy` in retry.go: connect-failure, refused-stream, and gRPC's unavailable.
+            Self::IstioGateway | Self::IstioSidecar => {
+                let of_grpc = [RetryOn::ResetBeforeRequest, RetryOn::Http503].into_iter().filter(|_| is_grpc);
+                ProxyPolicy {
+                    timeout: None,
+                    retries: 2,
+                    retry_on: envoy.retry_on.iter().copied().chain(of_grpc).collect(),
+                    connect_timeout: seconds(10),
+                    algorithm: Algorithm::LeastOutstanding,
+                    ..envoy
+                }
+            }
+        }
+    }
+}
+
+impl Proxy {
+    /// Whether it runs beside an application, and not as the workload itself.
+    pub fn is_sidecar(&self) -> bool {
+        self.preset == ProxyPreset::IstioSidecar
+    }
+
+    /// The time from its SIGTERM to its exit.
+    pub fn exits_after(&self) -> SimDuration {
+        self.shutdown_delay + self.drain_time
+    }
+
+    /// Its program's name, or its own if it is generic.
+    pub fn title(&self) -> &str {
+        match self.preset {
+            ProxyPreset::IngressNginx => "ingress-nginx",
+            ProxyPreset::IstioGateway => "Istio gateway",
+            ProxyPreset::IstioSidecar => "sidecar",
+            ProxyPreset::Generic => &self.name,
+        }
+    }
+}

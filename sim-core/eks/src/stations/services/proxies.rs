@@ -1,0 +1,42 @@
+//! What a run needs to know about the proxy in the pods of a server.
+
+use crate::ids::DeploymentId;
+use crate::model::Model;
+use sim_kernel::SimDuration;
+
+/// The proxy in each pod of a server, with its names resolved.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PodProxy {
+    /// The workload that sends it endpoints; `None` if it watches the API server itself.
+    pub control_plane: Option<DeploymentId>,
+    pub role: Role,
+}
+
+/// Where a proxy runs, which decides how it shuts down.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    /// It is the pod's server, and reacts to SIGTERM after this delay.
+    Gateway { shutdown_delay: SimDuration },
+    /// An ordinary container, which gets SIGTERM as soon as the pod is deleted.
+    ClassicSidecar { exits_after: SimDuration },
+    /// It runs for as long as the application does.
+    NativeSidecar,
+}
+
+impl PodProxy {
+    /// The proxy of each of the plan's servers.
+    pub fn of_servers(model: &Model) -> Vec<Option<PodProxy>> {
+        let workload = |name: &String| (0..model.deployments.len()).find(|it| model.workload_full_name(*it) == *name);
+        let of_server = |server: usize| {
+            let proxy = model.proxy_of(server)?;
+            let role = match (proxy.is_sidecar(), proxy.native) {
+                (false, _) => Role::Gateway { shutdown_delay: proxy.shutdown_delay },
+                (true, false) => Role::ClassicSidecar { exits_after: proxy.exits_after() },
+                (true, true) => Role::NativeSidecar,
+            };
+            let control_plane = proxy.control_plane.as_ref().and_then(workload).map(|index| DeploymentId(index as u32));
+            Some(PodProxy { control_plane, role })
+        };
+        (0..model.traffic.servers.len()).map(of_server).collect()
+    }
+}

@@ -1,0 +1,253 @@
+//! Requests take their path through ingress controllers, gateways and sidecars.
+
+use super::{Place, Seen};
+use scenarios::{Extras, Filenames, Request};
+use sim_eks::plan::{Change, NoteKind};
+use sim_eks::{Model, Run};
+use sim_study::Subject;
+use std::sync::Arc;
+
+const HEAD: &str = r#"
+duration = "4m"
+warm_up = "10s"
+cluster.node_groups = [{ name = "general", desired = 6 }]
+"#;
+
+/// web in zone b, behind a proxy in zone a.
+const EDGE: &str = r#"
+deployments = [
+  { name = "web", replicas = 4, node_selector = { "topology.kubernetes.io/zone" = "eu-west-1b" } },
+  { name = "edge", replicas = 2, node_selector = { "topology.kubernetes.io/zone" = "eu-west-1a" } },
+  { name = "api", replicas = 3 },
+  { name = "istiod", node_selector = { "topology.kubernetes.io/zone" = "eu-west-1c" } },
+]
+load_balancers = [{ name = "edge", type = "nlb", cross_zone = true }]
+proxies = [{ name = "edge", preset = "ingress-nginx" }]
+routes = [{ name = "web", proxy = "edge" }, { name = "api", proxy = "edge" }]
+"#;
+const TRAFFIC: &str = "traffic = [{ name = 'web', rate = '20/s' }]\n";
+const ROLL_WEB: &str = "changes = [{ kind = 'deployment.update', deployment = 'web', at = '1m' }]\n";
+
+fn load(scenario: &str, given: Option<&str>, sets: &str) -> Result<Model, String> {
+    let place = Place::new();
+    place.write("given.toml", given.unwrap_or_default());
+    let paths = [place.path().join("given.toml")];
+    let imported = given.map(|_| scenarios::import(&Filenames { paths: &paths, ..Filenames::default() }).unwrap());
+    let sets: Vec<String> = sets.split_whitespace().map(str::to_owned).collect();
+    let request = Request { scenario, cluster: None, sets: &sets, still: false };
+    scenarios::load_model(&request, Extras { imported: imported.as_ref(), ..Extras::default() })
+        .map_err(|errors| errors.to_string())
+}
+
+fn try_model(tables: &[&str], sets: &str) -> Result<Model, String> {
+    let place = Place::new();
+    place.write("own.toml", &format!("{HEAD}{}", tables.concat()));
+    load(&place.path().join("own.toml").to_string_lossy(), None, sets)
+}
+
+fn model(tables: &[&str], sets: &str) -> Model {
+    try_model(tables, sets).unwrap_or_else(|errors| panic!("{errors}"))
+}
+
+fn run(model: &Model) -> Seen {
+    let mut run = Run::of_model(&Arc::new(model.clone()), 1, 0);
+    run.run_until(model.end()).expect("it comes to its end");
+    let record = run.finish();
+    assert_eq!(record.contradiction(), None);
+    Seen(record)
+}
+
+fn path(model: &Model) -> Option<String> {
+    model.objects.traffic.path_of(&model.traffic, &model.traffic.sources[0])
+}
+
+fn warnings(model: &Model) -> Vec<String> {
+    let about_entry = model.notes.iter().filter(|note| note.kind == NoteKind::Warning && note.field == "entry");
+    about_entry.map(|note| format!("{} {}", note.place, note.text)).collect()
+}
+
+#[test]
+fn traffic_takes_its_route_unless_via_says_otherwise() {
+    assert_eq!(path(&model(&[EDGE, TRAFFIC], "")).unwrap(), "NLB -> ingress-nginx -> web");
+    for via in ["direct", "cluster-ip"] {
+        let bypassed = model(&[EDGE, TRAFFIC], &format!("traffic.web.via={via}"));
+        assert_eq!((path(&bypassed), bypassed.traffic.servers.len()), (None, 1));
+    }
+    let both = model(&[EDGE, TRAFFIC], "load_balancers.web.type=alb");
+    assert!(path(&both).is_none() && warnings(&both)[0].contains("web is also behind ingress-nginx"));
+    let chosen = model(&[EDGE, TRAFFIC], "load_balancers.web.type=alb traffic.web.via=proxy");
+    assert!(path(&chosen).is_some() && warnings(&chosen).is_empty());
+}
+
+#[test]
+fn proxies_form_chains() {
+    let sets = "proxies.api.preset=istio-gateway routes.web.proxy=api deployments.web.sidecar=istio-sidecar";
+    let chain = model(&[EDGE, TRAFFIC], sets);
+    assert_eq!(path(&chain).unwrap(), "NLB -> ingress-nginx -> Istio gateway -> sidecar -> web");
+    let seen = run(&chain);
+    let sent = seen.has("traffic.failed", ..=0.0).value("traffic.answered");
+    seen.has("call.edge-api.answered", sent - 3.0..=sent + 3.0).has("call.api-web.answered", sent - 3.0..=sent + 3.0);
+}
+
+#[test]
+fn sources_share_a_proxy_and_keep_their_own_routes() {
+    let seen = run(&model(&[EDGE, TRAFFIC], "traffic.api.rate=5/s"));
+    for name in ["web", "api"] {
+        let sent = seen.value(&format!("traffic.{name}.answered"));
+        seen.has(&format!("service.{name}.answered"), sent - 3.0..=sent + 3.0);
+    }
+    let spread = run(&model(&[EDGE], "traffic.edge.rate=20/s"));
+    spread.has("service.web.answered", 2_100.0..2_500.0).has("service.api.answered", 2_100.0..2_500.0);
+}
+
+#[test]
+fn weights_split_routes_and_mesh_calls() {
+    let backends = "backends = [{ service = 'web', weight = 9 }, { deployment = 'istiod' }]";
+    let weighted =
+        EDGE.replace(r#"{ name = "web", proxy = "edge" }"#, &format!("{{ name = 'web', proxy = 'edge', {backends} }}"));
+    run(&model(&[&weighted, TRAFFIC], "")).has("service.istiod.answered", 390.0..530.0);
+
+    let mesh = format!("calls = [{{ from = 'api', to = 'web' }}]\nmesh_policies = [{{ name = 'web', {backends} }}]\n");
+    let meshed = model(&[EDGE, &mesh], "traffic.api.rate=20/s deployments.api.sidecar=istio-sidecar");
+    run(&meshed).has("service.istiod.answered", 390.0..530.0).has("service.web.answered", 3_900.0..4_400.0);
+    assert_eq!(model(&[EDGE, &mesh], "traffic.api.rate=20/s").traffic.calls().count(), 2, "no sidecar, no split");
+}
+
+#[test]
+fn a_route_overrides_the_mesh_policy_and_the_proxy() {
+    let sets = "proxies.edge.retries=5 proxies.edge.connect_timeout=4s proxies.edge.timeout=9s routes.web.timeout=0s \
+        mesh_policies.web.connect_timeout=2s mesh_policies.web.retries=7";
+    for (preset, connect_s) in [("ingress-nginx", 4.0), ("istio-gateway", 2.0)] {
+        let model = model(&[EDGE, TRAFFIC], &format!("{sets} proxies.edge.preset={preset}"));
+        let policy = model.proxy_policy("edge-web").unwrap();
+        assert_eq!((policy.retries, policy.timeout, policy.connect_timeout.as_secs_f64()), (5, None, connect_s));
+    }
+}
+
+#[test]
+fn losing_the_zone_of_the_proxy_fails_every_request_and_names_it() {
+    let place = Place::new();
+    let fault = "faults = [{ kind = 'zone.power_loss', zone = 'a', at = '125s' }]\n";
+    place.write("own.toml", &format!("{HEAD}{EDGE}{TRAFFIC}{fault}"));
+    let (code, out, _) = place.run("run own.toml --replications 1");
+    let out = out.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(code == 1 && out.contains("Path of web: NLB -> ingress-nginx -> web"), "{out}");
+    assert!(out.contains("the proxy edge"), "{out}");
+    run(&model(&[EDGE, TRAFFIC, fault], "")).has("traffic.availability", 0.45..0.55);
+}
+
+#[test]
+fn nginx_hides_the_errors_of_a_rollout_that_an_alb_shows() {
+    let model = load("rollout-behind-nginx", None, "").unwrap();
+    let variants: Vec<f64> = model.variant_models().map(|variant| run(&variant).value("traffic.failed")).collect();
+    let nginx = run(&model);
+    let failed = nginx.has("call.nginx-web.retries", 20.0..).value("traffic.failed");
+    assert!(variants.iter().all(|other| *other > 3.0 * failed + 10.0), "{failed} {variants:?}");
+}
+
+#[test]
+fn a_gateway_accepts_until_it_exits_and_a_pre_stop_hook_outlasts_its_load_balancer() {
+    let roll = ROLL_WEB.replace("'web'", "'edge'");
+    let alb = EDGE.replace(r#"type = "nlb""#, "readiness_gate = true");
+    let failed = |sets: &str| run(&model(&[&alb, TRAFFIC, &roll], sets)).value("traffic.failed");
+    assert!(failed("") > 0.0);
+    assert_eq!(failed("proxies.edge.shutdown_delay=20s"), 0.0);
+    assert!(failed("proxies.edge.preset=istio-gateway proxies.edge.drain_time=0s") > 0.0);
+    assert_eq!(failed("proxies.edge.preset=istio-gateway proxies.edge.drain_time=20s"), 0.0);
+    assert_eq!(failed("proxies.edge.preset=istio-gateway deployments.edge.pre_stop=20s"), 0.0);
+}
+
+#[test]
+fn a_classic_sidecar_exits_during_the_pre_stop_hook_and_a_native_one_does_not() {
+    let sets = "traffic.web.via=direct load_balancers.web.readiness_gate=true deployments.web.pre_stop=20s \
+        deployments.web.sidecar=istio-sidecar proxies.istio-sidecar.drain_time=1s";
+    let classic = run(&model(&[EDGE, TRAFFIC, ROLL_WEB], sets));
+    assert!(classic.has("traffic.failed", 1.0..).first("traffic/sidecar-exited") < classic.first("traffic/sigterm"));
+    let native = model(&[EDGE, TRAFFIC, ROLL_WEB], &format!("{sets} proxies.istio-sidecar.native=true"));
+    run(&native).has("traffic.failed", ..=0.0);
+}
+
+#[test]
+fn a_sidecar_adds_its_latency() {
+    let sets = "traffic.web.via=cluster-ip deployments.web.service_time=10ms";
+    let p50 = |more: &str| run(&model(&[EDGE, TRAFFIC], &format!("{sets} {more}"))).value("traffic.latency.p50");
+    let added = p50("deployments.web.sidecar=istio-sidecar proxies.istio-sidecar.latency=5ms") - p50("");
+    assert!((0.0045..0.0055).contains(&added), "{added}");
+}
+
+#[test]
+fn endpoints_freeze_without_the_control_plane() {
+    let steps = "changes = [{ kind = 'deployment.scale', deployment = 'istiod', replicas = 0, at = '15s' }, \
+        { kind = 'deployment.update', deployment = 'web', at = '1m' }]\n";
+    let sets = "proxies.edge.preset=istio-gateway deployments.web.pre_stop=5s";
+    run(&model(&[EDGE, TRAFFIC, steps], sets)).has("traffic.failed", ..=0.0);
+    let frozen = run(&model(&[EDGE, TRAFFIC, steps], &format!("{sets} proxies.edge.control_plane=istiod")));
+    assert!(frozen.has("traffic.availability", ..0.5).first("traffic/endpoints-frozen") < 60.0);
+}
+
+#[test]
+fn outlier_detection_ejects_pods_and_is_counted() {
+    let fault = "faults = [{ kind = 'zone.power_loss', zone = 'c', at = '1m' }]\n";
+    let sets = "traffic.api.rate=20/s proxies.edge.preset=istio-gateway routes.api.timeout=1s deployments.api.spread_zones=true";
+    let plain = run(&model(&[EDGE, fault], sets));
+    let ejecting = format!("{sets} mesh_policies.api.outlier_detection.max_ejection_percent=50");
+    let ejecting = run(&model(&[EDGE, fault], &ejecting));
+    plain.has("call.edge-api.ejections", ..=0.0);
+    ejecting
+        .has("call.edge-api.ejections", 2.0..)
+        .has("call.edge-api.failed", ..plain.value("call.edge-api.failed") / 2.0);
+}
+
+#[test]
+fn a_built_in_rollout_rolls_the_workload_behind_the_proxy() {
+    let given =
+        EDGE.replace(r#"{ name = "api", proxy = "edge" }"#, r#"{ name = "front", proxy = "edge", service = "api" }"#);
+    for (traffic, rolled) in [("api", "api"), ("front", "api"), ("edge", "edge")] {
+        let model = load("rollout", Some(&given), &format!("traffic.{traffic}.rate=5/s")).unwrap();
+        let Change::UpdateDeployment { deployment } = model.steps[0].change else { panic!("no rollout") };
+        assert_eq!(model.deployments[deployment].name, rolled);
+        assert!(path(&model).unwrap().starts_with("NLB -> ingress-nginx -> api") && warnings(&model).is_empty());
+    }
+}
+
+#[test]
+fn an_unknown_or_undescribed_entry_is_a_warning() {
+    let given = "deployments = [{ name = 'shop' }]\n";
+    let undescribed = load("rollout", Some(given), "traffic.shop.rate=5/s").unwrap();
+    assert!(warnings(&undescribed)[0].contains("no file says how requests reach shop"));
+    assert!(warnings(&load("rollout", Some(given), "traffic.shop.via=direct").unwrap()).is_empty());
+    assert!(warnings(&load("rollout", None, "").unwrap()).is_empty());
+
+    let given =
+        format!("{given}unknown_entries = [{{ name = 'shop', entry = 'Ingress class traefik', place = 'a.yaml:3' }}]");
+    let unknown = warnings(&load("rollout", Some(&given), "traffic.shop.rate=5/s").unwrap());
+    assert!(
+        unknown.len() == 1 && unknown[0].starts_with("a.yaml:3 shop is behind Ingress class traefik"),
+        "{unknown:?}"
+    );
+}
+
+#[test]
+fn advice_has_no_readiness_gate_for_the_load_balancer_of_a_proxy() {
+    let place = Place::new();
+    place.write("own.toml", &format!("{HEAD}{EDGE}{TRAFFIC}{ROLL_WEB}objectives = {{ 'traffic.failed' = '<= 0' }}\n"));
+    let (_, out, _) = place.run("advise own.toml --set routes.web.retries=0 --replications 2");
+    assert!(out.contains("web.pre_stop=10s") && !out.contains("readiness") && !out.contains("edge.pre_stop"), "{out}");
+}
+
+#[test]
+fn wrong_proxies_are_refused_with_their_key() {
+    for (sets, expected) in [
+        ("routes.web.proxy=egde", "did you mean edge"),
+        ("routes.web.retry_on=conect-failure", "did you mean connect-failure"),
+        ("proxies.edge.native=true", "is a setting of a sidecar only"),
+        ("proxies.edge.preset=istio-sidecar", "is a sidecar, which has no routes"),
+        ("proxies.edge.control_plane=pilot", "control_plane"),
+        ("deployments.web.sidecar=edge", "whose preset is not"),
+        ("traffic.istiod.rate=1/s traffic.istiod.via=proxy", "no route leads to istiod"),
+        ("proxies.web.preset=generic routes.edge.proxy=web", "closes a cycle"),
+    ] {
+        let errors = try_model(&[EDGE, TRAFFIC], sets).expect_err(sets);
+        assert!(errors.contains(expected), "{sets}: {errors}");
+    }
+}
