@@ -18,6 +18,7 @@ mod rollout;
 mod scheduling;
 mod selector;
 mod service;
+pub(crate) mod target_group;
 mod traffic;
 mod volume;
 mod webhook;

@@ -1,8 +1,8 @@
 //! A model's traffic as `sim-traffic` takes it.
 
 use super::Model;
+use crate::objects::target_group::first_check_delay;
 use crate::parameters::{AlbParameters, ClassicLbParameters};
-use sim_kernel::Law;
 use sim_traffic::{BalancerKind, LayoutError, ServiceId, Topology};
 
 impl Model {
@@ -44,8 +44,7 @@ impl Model {
                 BalancerKind::Network => continue,
             };
             if balancer.registration == *default {
-                let interval = group.check.interval.as_secs_f64();
-                options.registration = Some(Law::uniform(default.quantile(0.0).min(interval / 2.0), interval));
+                options.registration = Some(first_check_delay(group.check.interval));
             }
         }
     }
