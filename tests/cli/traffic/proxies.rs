@@ -4,7 +4,7 @@ use super::{Place, Seen};
 use scenarios::{Extras, Filenames, Request};
 use sim_eks::plan::{Change, NoteKind};
 use sim_eks::{Model, Run};
-use sim_study::Subject;
+use sim_study::{Outcome, Subject};
 use std::sync::Arc;
 
 const HEAD: &str = r#"
