@@ -75,7 +75,7 @@ pub(crate) fn behind_overload(plan: &Plan, record: &DetailedRecord, failed: &Fai
         record.failed_requests.iter().filter(|other| is_overload && is_blocking && other.sender.starts_with("call."));
     let mut meanwhile = calls.filter(|other| other.first <= failed.last && other.last >= failed.first);
     let outage = meanwhile.find_map(|other| outage_behind(plan, record, other));
-    outage.map_or_else(String::new, |outage| format!("; workers wait for calls while {}", outage.sentence))
+    outage.map_or_else(String::new, |outage| format!("; workers wait for calls while {}", outage.cause))
 }
 
 fn is_unavailability(cause: FailureCause) -> bool {
