@@ -78,7 +78,8 @@ fn every_fault_acts_until_its_own_end_whatever_ends_before() {
             None => twice.steps[0].at = together,
         }
         // A step without an effect takes the place of the first, since the position of a step keys its draws.
-        let idle = "\n[[changes]]\nkind = 'deployment.priority'\ndeployment = 'worker'\npriority = '0'\nat = '60s'\n";
+        let idle =
+            "\n[[changes]]\nkind = 'deployment.priority'\ndeployment = 'worker'\npriority = '0'\nat = '60.999999s'\n";
         let idle = if twice.objects.faults.is_empty() { idle } else { "" };
         let once = with(kind, "2m", idle);
         // A second client that fills etcd has draws of its own, and AWS refuses a second shift of the cluster.
