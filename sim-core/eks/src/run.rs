@@ -1,6 +1,7 @@
 //! One run of a plan: a value that can be run on, forked, and asked for its record.
 
 mod baseline;
+mod calls;
 mod hung_requests;
 
 use crate::aim::Level;
@@ -240,7 +241,7 @@ impl Run {
             closed_by_nat_gateway: world.closed_by_nat_gateway(),
             private_clients: world.private_clients(),
             gateways: world.plan.gateways(),
-            calls: crate::record::CallRecord::all_of(&world.plan),
+            calls: calls::notable_calls(&world.plan),
             cpu,
             dependencies: dependencies.records,
         };

@@ -1,0 +1,18 @@
+//! The calls that a report may have to explain.
+
+use crate::model::Model;
+use crate::record::CallRecord;
+
+/// The calls that are guessed, or that reach only some pods.
+pub(super) fn notable_calls(model: &Model) -> Vec<CallRecord> {
+    let mut records = Vec::new();
+    for server in &model.full_traffic().servers {
+        for call in &server.calls {
+            let (guessed, pinned_pods) = (model.is_guessed(call), model.pinned_pods(server, call));
+            if guessed || pinned_pods.is_some() {
+                records.push(CallRecord { name: call.name.clone(), guessed, pinned_pods });
+            }
+        }
+    }
+    records
+}
