@@ -39,7 +39,7 @@ fn main() {
         ("a zone lost, CPU s an hour", Some(zone_lost), 25.0),
         ("with a proxy hop, CPU s an hour", Some(proxied), 25.0),
         ("calm, as a share of one by one", Some(calm / plain), 0.6),
-        ("peak memory of all four, MB", memory, 13.0),
+        ("peak memory of all four, MB", memory, 10.0),
     ];
     for (name, found, target) in figures {
         let Some(found) = found else { continue };

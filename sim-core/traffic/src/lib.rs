@@ -17,7 +17,8 @@
 //!
 //! - A request reaches its pod at the instant it is sent; the time on the network is added to the answer. TLS
 //!   handshakes and bandwidth take no time.
-//! - Clients other than proxies retry every kind of failure, do not cancel work that has timed out, and try one address for each try.
+//! - Clients other than proxies retry every kind of failure, do not cancel work that has timed out, and try one
+//!   address for each try.
 //! - TCP has no fast retransmit and no congestion control, and the requests on one HTTP/2 connection retransmit
 //!   separately. A pod's own packet loss does not affect its DNS queries.
 //! - A pause does not lengthen work in flight, which ends at its own time or when the process resumes. A pod on a node

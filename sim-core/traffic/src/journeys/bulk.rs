@@ -149,20 +149,42 @@ impl Traffic {
         let Some(end) = self.send_first::<true>(now, key, request) else { return };
         if !is_last {
             self.steps.schedule(end + TICK, Step::Call(id));
-        } else if !self.book_answer(end, id) {
-            self.last_call_ended(end, id);
+        } else {
+            self.book_answers(end, id);
         }
     }
 
-    /// Books the answer to an open-loop request whose last call ends at `end`, if it is certain and in time.
+    /// A try's last call ends at `end`. Books its answer, and those of the callers that wait for nothing else.
     #[inline(always)]
-    fn book_answer(&mut self, end: SimTime, id: TryId) -> bool {
+    fn book_answers(&mut self, mut end: SimTime, mut id: TryId) {
+        while let Some(due) = self.book_answer(end, id) {
+            let request = &self.tries[id].request;
+            if !self.senders[request.flow.index()].is_call {
+                return;
+            }
+            let parent = request.parent;
+            self.upstream_answered(due, id);
+            (end, id) = (due, parent);
+            let this = &self.tries[id];
+            let sender = &self.senders[this.request.flow.index()];
+            let is_last = this.pending == 1 && this.next_call == sender.handler.calls && this.calls_end <= end;
+            if !is_last || !sender.books_ahead || this.error.is_some() || this.request.sent < self.changed {
+                break;
+            }
+        }
+        self.last_call_ended(end, id);
+    }
+
+    /// Books the answer to a call or an open-loop request if it is certain and in time, and returns when it arrives.
+    /// The try's slot is free afterwards, and unchanged until the next try is added.
+    #[inline(always)]
+    fn book_answer(&mut self, end: SimTime, id: TryId) -> Option<SimTime> {
         let this = &self.tries[id];
         let (flow, due) = (this.request.flow.index(), end + this.travel);
         let sender = &mut self.senders[flow];
         let is_in_time = this.phase == Phase::Waiting && due < this.deadline.min(self.horizon);
-        if !is_in_time || !sender.is_open_loop || sender.handler.holds_worker {
-            return false;
+        if !is_in_time || !(sender.is_open_loop || sender.is_call) || sender.handler.holds_worker {
+            return None;
         }
         self.servers[this.route.server.index()].in_flight -= 1;
         self.flows[flow].windows[this.request.window as usize].latencies.record(due - this.request.sent);
@@ -175,7 +197,7 @@ impl Traffic {
         }
         self.tries.let_go(id);
         self.tries.end(id);
-        true
+        Some(due)
     }
 
     /// Puts a try that has reached its pod into the table.

@@ -65,9 +65,8 @@ impl Peer {
     /// Errors are counted only after this, so each answer that it finds is later than the last error.
     #[inline(always)]
     fn take_answers(&mut self, now: SimTime) {
-        let booked = self.answers.len();
-        self.answers.retain(|&at| at > now);
-        if self.answers.len() < booked {
+        while let Some(index) = self.answers.iter().position(|&at| at <= now) {
+            self.answers.swap_remove(index);
             (self.consecutive_5xx, self.consecutive_gateway_errors) = (0, 0);
         }
     }

@@ -83,8 +83,8 @@ impl Rotation {
             Algorithm::Random => first,
             // Envoy's `LeastRequestLoadBalancer::unweightedHostPickNChoices`: both picks may be the same host.
             Algorithm::LeastOutstanding => {
-                let in_flight = |index: usize| hosts.get(index).map(|host| peers[host.pool].in_flight(now));
-                if in_flight(second) < in_flight(first) { second } else { first }
+                let (one, other) = (hosts.get(first)?, hosts.get(second)?);
+                if peers[other.pool].in_flight(now) < peers[one.pool].in_flight(now) { second } else { first }
             }
         };
         self.choice(level, index)
