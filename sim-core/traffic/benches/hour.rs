@@ -68,7 +68,7 @@ fn behind_proxy() -> Traffic {
     let route = Call { to: ServiceId(0), fan_out: 1.0, required: true, client: NGINX_CLIENT };
     let service_time = Law::exponential(0.0002);
     layout.services.push(Service { service_time, calls: vec![route], ..layout.services[0].clone() });
-    layout.groups[0].service = ServiceId(2);
+    (layout.groups[0].service, layout.balancers[0].idle_timeout) = (ServiceId(2), secs(350));
     let mut topology = Topology::from(layout);
     let route = &mut topology.services[2].calls[0];
     route.balancing = Some(Balancing::new(Discovery::Watch, Law::uniform(0.0, 4.3)));
