@@ -56,7 +56,7 @@ fn node_name(node: &NodeLoad) -> String {
 fn users(node: &NodeLoad) -> String {
     let named = node.users.iter().take(NAMED_USERS);
     let mut users: Vec<String> = named
-        .map(|user| format!("{} {}", user.workload.as_deref().unwrap_or("stress"), milli(user.milli_cpu)))
+        .map(|user| format!("{} ({})", user.workload.as_deref().unwrap_or("stress"), milli(user.milli_cpu)))
         .collect();
     users.extend((node.users.len() > NAMED_USERS).then(|| "others".to_owned()));
     harmless(&users.join(", "))
@@ -67,25 +67,39 @@ fn state_of(node: &NodeLoad) -> String {
     let (name, time) = (node_name(node), show(Unit::Seconds, node.saturated.as_secs_f64()));
     match node.baseline_milli.filter(|_| node.out_of_credits * 2 > node.saturated) {
         Some(baseline) => {
-            format!("{name} has no CPU credits and is held at its baseline of {baseline}m for {time} ({})", users(node))
+            format!(
+                "{name} has no CPU credits and is held at its baseline of {baseline}m for {time}, shared by {}",
+                users(node)
+            )
         }
         None if node.was_saturated() => format!("{name} is saturated for {time}, by {}", users(node)),
         None => format!("{name} is up to {} busy, with {}", percent(node.peak_utilization), users(node)),
     }
 }
 
-/// The node that was saturated longest, for the line on what came closest to its limit.
-pub(crate) fn saturated_node(cpu: &CpuRecord) -> Option<String> {
-    let node = cpu.nodes.first().filter(|node| node.was_saturated())?;
-    let others = match cpu.saturated_nodes {
-        ..=1 => String::new(),
-        all => format!(", one of {all}"),
+/// The node or the CPU limit that came closest to its capacity, as a sentence with a space after it; `None` if a resource
+/// of the control plane came closer.
+pub(crate) fn closest_to_limit(report: &Report) -> Option<String> {
+    let cpu = of_report(report)?;
+    let node = cpu.nodes.first()?;
+    let limits = report.findings.total.iter().filter(|estimate| estimate.name.starts_with("limit."));
+    let of_control_plane = limits.filter_map(|estimate| estimate.mean).fold(0.0, f64::max);
+    let throttled = cpu.workloads.iter().filter(|of| of.limit_milli.is_some() && of.throttled >= 5.0 * TELLING);
+    let what = match throttled.max_by(|one, other| one.throttled.total_cmp(&other.throttled)) {
+        _ if node.was_saturated() => {
+            let others =
+                if cpu.saturated_nodes > 1 { format!(", one of {}", cpu.saturated_nodes) } else { String::new() };
+            format!("{}{others}, saturated for {}", node_name(node), show(Unit::Seconds, node.saturated.as_secs_f64()))
+        }
+        Some(workload) if of_control_plane < 1.0 => {
+            format!("{}, throttled for {} of the time", harmless(short_name(workload)), percent(workload.throttled))
+        }
+        _ if node.peak_utilization > of_control_plane => {
+            format!("{}; peak use {}", node_name(node), show(Unit::Share, node.peak_utilization))
+        }
+        _ => return None,
     };
-    Some(format!(
-        "the CPU of {}{others}, saturated for {}",
-        node_name(node),
-        show(Unit::Seconds, node.saturated.as_secs_f64())
-    ))
+    Some(format!("Closest to its limit: the CPU of {what}. "))
 }
 
 /// What kept the pods of a workload from the CPU, and whether a few of them took its requests; `None` if neither.

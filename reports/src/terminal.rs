@@ -461,9 +461,7 @@ impl Screen {
         };
         let line = format!(
             "{}Assumed: {} parameters, {changed}. Filled in: {}. Not modelled: {not_modelled}. Warnings: {}.",
-            crate::cpu::of_report(document)
-                .and_then(crate::cpu::saturated_node)
-                .map_or_else(|| story::busiest(&document.findings), |node| format!("Closest to its limit: {node}. ")),
+            crate::cpu::closest_to_limit(document).unwrap_or_else(|| story::busiest(&document.findings)),
             sim_eks::DECLARATIONS.len(),
             story::notes(plan, NoteKind::Filled),
             story::notes(plan, NoteKind::Warning) + story::warnings(document).len(),

@@ -1,6 +1,7 @@
 //! The resolved plan, for people: `ekssim show`.
 
 mod calls;
+mod cpu;
 mod dependencies;
 mod proxies;
 mod traffic;
@@ -44,6 +45,7 @@ pub fn show_model(model: &Model) -> String {
         page.rows(&buffers.map(|each| vec![each.name.clone(), plan.describe_buffer(each)]).collect::<Vec<_>>());
     }
     show_objects(&mut page, model);
+    cpu::show_cpu_use(&mut page, model);
     traffic::show_traffic(&mut page, plan);
     proxies::show_proxies(&mut page, model);
     calls::show_calls(&mut page, model);

@@ -76,7 +76,7 @@ fn size_needs_nodes_for_the_cpu_of_requests() {
 
 #[test]
 fn lightly_loaded_node_adds_no_latency() {
-    let tables = CROWDED.replace("400/s", "2/s");
+    let tables = CROWDED.replace("400/s", "2/s").replace("service_time = '20ms'", "service_time = 'constant(20ms)'");
     let one = simulate(2, ONE_NODE, &tables).0.value("traffic.latency.p95");
     assert!(one < 0.03, "{one}");
 }
@@ -172,7 +172,7 @@ fn reason_tells_a_limit_from_requests_that_are_not_balanced() {
         traffic = [{ name = 'web', rate = '60/s' }]";
     let text = summary(1, ONE_NODE, limited);
     assert_says(&text, "web is throttled at its CPU limit of 130m");
-    assert!(!text.contains("saturated") && !text.contains("of its requests"), "{text}");
+    assert!(!text.contains("is saturated") && !text.contains("of its requests"), "{text}");
 
     let pinned = "deployments = [{ name = 'front', replicas = 1 },
             { name = 'back', replicas = 6, cpu = '100m', cpu_limit = '500m', cpu_per_request = '10ms' }]
@@ -229,8 +229,9 @@ fn run_without_a_use_of_cpu_has_no_such_metrics() {
 
 #[test]
 fn requests_or_a_limit_protect_from_a_noisy_neighbour() {
-    let (code, out, _) = Place::new().run("run noisy-neighbour --replications 2 --set duration=2m --format json");
-    assert_eq!(code, 1, "{out}");
+    let (code, out, _) = Place::new().run("run noisy-neighbour --replications 2 --set duration=2m");
+    let out = out.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert_eq!(code, 99, "{out}");
     assert_says(&out, "by batch ");
     for sets in ["deployments.web.cpu=700m", "deployments.batch.cpu_limit=1"] {
         let request = Request { scenario: "noisy-neighbour", cluster: None, sets: &[sets.to_owned()], still: false };

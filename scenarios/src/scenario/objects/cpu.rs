@@ -3,8 +3,9 @@
 use super::WorkloadTable;
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::traffic::values::{HOUR, SECOND};
+use crate::scenario::workload::containers::limited_container;
 use sim_eks::Model;
-use sim_eks::objects::{CpuUse, InstanceLimits};
+use sim_eks::objects::{Container, CpuUse, InstanceLimits};
 use sim_eks::plan::Change;
 use sim_eks::plan::traffic::Probe;
 
@@ -16,6 +17,9 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
             model.objects.cpu.workloads.extend(table.full_names.iter().map(|name| (name.clone(), uses.clone())));
         }
     }
+    if file.has("traffic") || model.uses_cpu() {
+        workloads.iter().for_each(|table| keep_cpu_limit(table, model));
+    }
     let groups = file.table("cluster").and_then(|cluster| cluster.tables("node_groups"));
     for fields in groups.into_iter().chain(file.tables("node_pools")).flatten() {
         let mut limits = InstanceLimits::default();
@@ -25,6 +29,17 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
             model.objects.cpu.node_groups.insert(name.clone(), limits);
         }
     }
+}
+
+/// A plan has no CPU limit without traffic, and no QoS class, so a workload with a limit needs its container.
+fn keep_cpu_limit(table: &WorkloadTable<'_>, model: &mut Model) {
+    let has_limit = |container: &Container| container.milli_cpu_limit.is_some_and(|limit| limit > 0);
+    let Some(container) = limited_container(table.fields).filter(has_limit) else { return };
+    table.update(model, |workload| {
+        if workload.template.containers.is_empty() {
+            workload.template.containers.push(container.clone());
+        }
+    });
 }
 
 fn cpu_use(table: &WorkloadTable<'_>, model: &Model, errors: &mut Errors) -> CpuUse {

@@ -111,7 +111,7 @@ impl World {
     fn note_saturation(&mut self, now: SimTime, node: NodeId, is_out_of_credits: bool) {
         let (kind, text) = match is_out_of_credits {
             true => (EventKind::CpuNoCredits, "a burstable node has no CPU credits, and is held at its baseline"),
-            false => (EventKind::CpuSaturated, "the CPU of a node is saturated"),
+            false => (EventKind::CpuSaturated, "the CPU of a node has been saturated for 10 s"),
         };
         let zone = self.cluster.zone_of(node);
         let text = format!("{text}, {}", self.zone_name(zone));

@@ -28,7 +28,7 @@ macro_rules! requests {
                 concat!($of, "latency.p95") => Seconds, Down, List, "request latency p95", concat!("95th percentile of the latency of the answered requests ", $whose, ".");
                 concat!($of, "latency.p99") => Seconds, Down, $told, "request latency p99", concat!("99th percentile of the latency of the answered requests ", $whose, ".");
                 concat!($of, "queued") => Share, Down, List, "tries that waited for a worker", concat!("Share of the tries ", $whose, " that waited for a worker.");
-                concat!($of, "throttled") => Share, Down, List, "tries that waited for CPU", concat!("Share of the tries ", $whose, " that a pod's CPU limit delayed.");
+                concat!($of, "throttled") => Share, Down, List, "tries that waited for CPU", concat!("Share of the tries ", $whose, " that a pod's CPU limit or a busy node delayed.");
             },
             rows! {
                 concat!($of, "error_burst") => Seconds, Down, $told, "longest burst of failed requests", concat!("Longest time from the sending of one failed request ", $whose, " to that of another, with no pause of app_client.quiet_time between failures.");

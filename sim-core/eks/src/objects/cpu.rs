@@ -10,6 +10,9 @@ use std::collections::BTreeMap;
 /// mostly waiting, so that a guess alone does not slow the pods that start together on an idle node.
 pub const STARTUP_MILLI_CPU: u64 = 250;
 
+/// Requests that wait so long for a core are a backlog, whatever else is known of the node: a whole CFS period.
+pub(crate) const CLEAR_BACKLOG: SimDuration = SimDuration::from_millis(100);
+
 /// USD for a vCPU-hour of surplus credits of a T2, T3 or T3a instance in unlimited mode, and of a T4g instance.
 /// Source: EC2's On-Demand pricing page, Linux.
 pub const SURPLUS_USD_PER_VCPU_HOUR: [f64; 2] = [0.05, 0.04];

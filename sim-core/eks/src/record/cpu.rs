@@ -128,7 +128,7 @@ impl CpuRecord {
 impl NodeLoad {
     /// Whether it was saturated for longer than a burst or the start of some pods takes.
     pub fn was_saturated(&self) -> bool {
-        self.saturated >= SimDuration::from_secs(10)
+        self.saturated.as_secs_f64() >= 10.0
     }
 
     /// Its peak traffic as a share of its baseline bandwidth.

@@ -3,6 +3,10 @@
 //! A request reserves its CPU time when it gets a worker, so its end is known at once. It takes the earlier of two slots:
 //! on the node's next free core, or in its pod's own share, which stands for the preemption of others by the pod's
 //! cgroup weight. Either way the work is charged to both, so a pod that preempts delays those that come after it.
+//!
+//! Slots are first come, first served, whereas the kernel shares time. Two corrections bring the delays close to those of
+//! weighted processor sharing without an event for each arrival: what a preempting request gains is added to the waits of
+//! later ones, and a wait is longer for a long request than for a short one.
 
 use std::collections::VecDeque;
 
@@ -14,6 +18,16 @@ const GRANULARITY: SimDuration = SimDuration::from_millis(1);
 const END_MAX_NS: u64 = 100 * 365 * 86_400 * 1_000_000_000;
 /// No instance has more cores.
 const CORES_MAX: u64 = 4096;
+
+/// The next three were fitted to an exact simulation of weighted processor sharing.
+/// A request makes up for the preemptions of others by at most so many times its own wait.
+const REPAID_MAX: f64 = 2.0;
+/// The part of what is still to make up that outlasts a request that finds a free core.
+const DEBT_KEPT: f64 = 0.9;
+/// The part of a wait that is proportional to the request's CPU time.
+const PROPORTIONAL: f64 = 0.7;
+/// The weight of the latest request in a pod's mean CPU time.
+const MEAN_WEIGHT: f64 = 1.0 / 64.0;
 
 /// The time in which some work runs.
 #[derive(Clone, Copy, Debug)]
@@ -39,6 +53,8 @@ pub struct Cores {
     count: usize,
     /// The last core may be a part of one, which takes so many times as long.
     last_stretch: f64,
+    /// What preempting requests have gained and others not yet lost: the sum of CPU time times delay, in ns².
+    debt: f64,
 }
 
 impl Cores {
@@ -72,6 +88,7 @@ pub struct Slot {
     core: usize,
     core_free_at: SimTime,
     share_free_at: SimTime,
+    debt: f64,
     span: Span,
     /// How much later it ends than on an idle node.
     pub wait: SimDuration,
@@ -84,6 +101,8 @@ pub struct Share {
     stretch: f64,
     /// Whether it may also use cores that are free.
     borrows: bool,
+    /// The recent mean CPU time of its requests, in ns.
+    mean_cpu: f64,
     /// When its share has done all work so far.
     free_at: SimTime,
     /// When the latest work that had to wait gets a core.
@@ -104,21 +123,55 @@ impl Share {
         let drained = Span::new(start, cpu, self.stretch).until;
         // One thread uses one core at most, however large the share.
         let in_share = Span { from: start, until: drained.max(Span::new(start, cpu, 1.0).until) };
-        let span = if self.borrows && on_core.until <= in_share.until { on_core } else { in_share };
-        let wait = span.until.saturating_since(now + cpu);
-        Slot {
+        let is_on_core = self.borrows && on_core.until <= in_share.until;
+        let span = if is_on_core { on_core } else { in_share };
+        let mut slot = Slot {
             core,
             core_free_at: on_core.until,
             // Work on a borrowed core is not held against the pod once it is done.
             share_free_at: drained.min(span.until).max(self.free_at),
+            // Small amounts would become subnormal numbers, which are slow.
+            debt: if on_core.from > now || cores.debt < 1.0 { cores.debt } else { cores.debt * DEBT_KEPT },
             span,
-            wait: if wait < GRANULARITY { SimDuration::ZERO } else { wait },
+            wait: SimDuration::ZERO,
+        };
+        if on_core.until.max(span.until) >= now + cpu + GRANULARITY {
+            self.share_time(&mut slot, now, cpu, on_core, in_share);
         }
+        slot
+    }
+
+    /// Gives a slot on a busy node its wait, with the two corrections.
+    #[inline(never)]
+    fn share_time(&self, slot: &mut Slot, now: SimTime, cpu: SimDuration, on_core: Span, in_share: Span) {
+        let wait_until = |end: SimTime| end.saturating_since(now + cpu).as_nanos() as f64;
+        let (size, mut wait) = (cpu.as_nanos().max(1) as f64, wait_until(in_share.until));
+        if self.borrows {
+            let (in_turn, queued) = (wait_until(on_core.until), (on_core.from - now).as_nanos() as f64);
+            if in_turn <= wait {
+                wait = in_turn + (slot.debt / size).min(REPAID_MAX * queued);
+            }
+            slot.debt = (slot.debt + size * (in_turn - wait)).max(0.0);
+        }
+        // Only the time behind other work depends on the size; that on a slow core already does.
+        let behind = (wait - (slot.span.until - slot.span.from).as_nanos() as f64 + size).clamp(0.0, wait);
+        let relative_size = size / self.mean_with(cpu).max(1.0);
+        let wait = wait + behind * PROPORTIONAL * (relative_size - 1.0);
+        slot.wait = Some(SimDuration::from_nanos((wait as u64).min(END_MAX_NS)))
+            .filter(|wait| *wait >= GRANULARITY)
+            .unwrap_or(SimDuration::ZERO);
+    }
+
+    #[inline(always)]
+    fn mean_with(&self, cpu: SimDuration) -> f64 {
+        let size = cpu.as_nanos() as f64;
+        if self.mean_cpu < 1.0 { size } else { self.mean_cpu + (size - self.mean_cpu) * MEAN_WEIGHT }
     }
 
     #[inline(always)]
     pub fn reserve(&mut self, cores: &mut Cores, now: SimTime, cpu: SimDuration, slot: Slot) {
-        cores.free_at[slot.core] = slot.core_free_at;
+        (cores.free_at[slot.core], cores.debt) = (slot.core_free_at, slot.debt);
+        self.mean_cpu = self.mean_with(cpu);
         self.free_at = slot.share_free_at;
         self.last_start = if slot.wait > SimDuration::ZERO { slot.span.from } else { now };
         if slot.span.until >= now + GRANULARITY {

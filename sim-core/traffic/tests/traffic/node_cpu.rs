@@ -38,6 +38,13 @@ fn cores_are_a_queue_with_as_many_servers() {
 }
 
 #[test]
+fn pods_on_a_busy_core_have_the_latency_of_processor_sharing() {
+    // M/M/1 at 80 %: whatever the order of service, the mean response time is 10 ms / (1 - 0.8).
+    let mut traffic = on_one_node(1000, Law::exponential(0.01), &[(40.0, 500), (40.0, 500)]);
+    assert_within(total(&mut traffic, 2000).latencies.mean().unwrap(), ms(42)..=ms(56));
+}
+
+#[test]
 fn idle_cores_add_no_latency_however_small_the_share() {
     let mut traffic = on_one_node(8000, Law::constant(0.01), &[(20.0, 10), (20.0, 10)]);
     assert_eq!(total(&mut traffic, 60).throttled, 0);

@@ -4,14 +4,13 @@ use super::profile::Profile;
 use super::sharing::fair_shares;
 use super::usage::PodUsage;
 use crate::ids::{DeploymentId, PodId};
+use crate::objects::CLEAR_BACKLOG;
 use crate::stations::services::serving::Prober;
 use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::PodCpu;
 
 /// A pod keeps so many seconds of the `load` that it could not do, and drops the rest, as a full queue does.
 const LOAD_BACKLOG_MAX: f64 = 10.0;
-/// Requests that wait so long for a core are a backlog, whatever else is known of the node.
-const CLEAR_BACKLOG: SimDuration = SimDuration::from_millis(100);
 /// A pod that has used this part of its share would have used more.
 const SHARE_USED_UP: f64 = 0.9;
 

@@ -1,0 +1,29 @@
+//! What pods use of the CPU besides requests and load, and the ceilings that node groups set.
+
+use super::Page;
+use crate::scenario::quantity::show_cpu;
+use sim_eks::Model;
+use sim_eks::quantity::show_duration;
+
+pub(super) fn show_cpu_use(page: &mut Page, model: &Model) {
+    let workloads = model.objects.cpu.workloads.iter().map(|(name, uses)| {
+        let mut parts = Vec::new();
+        parts.extend((uses.main_milli > 0).then(|| format!("uses {}", show_cpu(uses.main_milli))));
+        parts.extend(uses.sidecar_milli.iter().map(|(name, used)| format!("{name} uses {}", show_cpu(*used))));
+        parts.extend(uses.startup.map(|work| format!("{} of CPU time to start", show_duration(work))));
+        parts.extend(uses.readiness_probe.or(uses.liveness_probe).map(|_| "probes wait behind its load".to_owned()));
+        vec![name.clone(), parts.join(", ")]
+    });
+    let groups = model.objects.cpu.node_groups.iter().map(|(name, limits)| {
+        let mode = limits.has_unlimited_credits.map(|is_unlimited| if is_unlimited { "unlimited" } else { "standard" });
+        let credits = mode.map(|mode| format!("CPU credits {mode}"));
+        let parts: Vec<String> =
+            credits.into_iter().chain(limits.network_mbps.map(|mbps| format!("{mbps} Mbit/s"))).collect();
+        vec![format!("nodes of {name}"), parts.join(", ")]
+    });
+    let rows: Vec<Vec<String>> = workloads.chain(groups).collect();
+    if !rows.is_empty() {
+        page.section("CPU use and ceilings");
+        page.rows(&rows);
+    }
+}
