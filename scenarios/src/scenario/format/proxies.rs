@@ -120,7 +120,7 @@ static PROXY: Shape = Shape {
 const ROUTE_KEYS: &[Key] = &[
     NAME,
     NAMESPACE,
-    key("proxy", Text, Refused, "The proxy that has this route."),
+    key("proxy", Text, Then("the only one that is no sidecar"), "The proxy that has this route."),
     key("service", Text, Then("its name"), "The Service or Deployment behind it, which may be another proxy's."),
     BACKENDS,
 ];

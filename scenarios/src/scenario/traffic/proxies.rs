@@ -105,12 +105,22 @@ impl<'f> Proxies<'f> {
             let target = directory.service(fields, if fields.has("service") { "service" } else { "name" }, errors);
             backends.extend(target.map(|target| Backend { target, share: 1.0 }));
         }
-        let proxy = self.find(fields, "proxy", errors)?;
+        let proxy = if fields.has("proxy") { self.find(fields, "proxy", errors)? } else { self.only_gateway(fields, errors)? };
         if self.listed[proxy].proxy.is_sidecar() {
             refuse(fields, "proxy", "is a sidecar, which has no routes; use mesh_policies", errors);
         }
         let workload = self.listed[proxy].workload?;
         (!backends.is_empty()).then_some(Route { proxy, workload, backends, keys, fields })
+    }
+
+    /// The proxy of a route that names none.
+    fn only_gateway(&self, route: &Fields, errors: &mut Errors) -> Option<usize> {
+        let gateways: Vec<usize> = (0..self.listed.len()).filter(|it| !self.listed[*it].proxy.is_sidecar()).collect();
+        if let [only] = gateways[..] {
+            return Some(only);
+        }
+        refuse(route, "proxy", format!("is missing, and {} proxies could have this route", gateways.len()), errors);
+        None
     }
 
     /// The sidecar that a workload names. The preset's name needs no entry.
