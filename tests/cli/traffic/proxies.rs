@@ -131,7 +131,7 @@ fn losing_the_zone_of_the_proxy_fails_every_request_and_names_it() {
     place.write("own.toml", &format!("{HEAD}{EDGE}{TRAFFIC}{fault}"));
     let (code, out, _) = place.run("run own.toml --replications 1");
     let out = out.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(code == 1 && out.contains("Path of web: NLB -> ingress-nginx -> web"), "{out}");
+    assert!(code == 99 && out.contains("Path of web: NLB -> ingress-nginx -> web"), "{out}");
     assert!(out.contains("the proxy edge"), "{out}");
     run(&model(&[EDGE, TRAFFIC, fault], "")).has("traffic.availability", 0.45..0.55);
 }
@@ -208,6 +208,14 @@ fn a_built_in_rollout_rolls_the_workload_behind_the_proxy() {
         assert_eq!(model.deployments[deployment].name, rolled);
         assert!(path(&model).unwrap().starts_with("NLB -> ingress-nginx -> api") && warnings(&model).is_empty());
     }
+}
+
+#[test]
+fn the_variants_of_a_built_in_scenario_change_the_users_route() {
+    let model = load("rollout-behind-nginx", Some(EDGE), "traffic.api.rate=5/s").unwrap();
+    let retries = |model: &Model| model.proxy_policy("edge-api").map(|policy| policy.retries);
+    let of_variants: Vec<Option<u32>> = model.variant_models().map(|variant| retries(&variant)).collect();
+    assert_eq!((retries(&model), of_variants), (Some(2), vec![Some(0), None]));
 }
 
 #[test]

@@ -105,7 +105,8 @@ impl<'f> Proxies<'f> {
             let target = directory.service(fields, if fields.has("service") { "service" } else { "name" }, errors);
             backends.extend(target.map(|target| Backend { target, share: 1.0 }));
         }
-        let proxy = if fields.has("proxy") { self.find(fields, "proxy", errors)? } else { self.only_gateway(fields, errors)? };
+        let proxy =
+            if fields.has("proxy") { self.find(fields, "proxy", errors)? } else { self.only_gateway(fields, errors)? };
         if self.listed[proxy].proxy.is_sidecar() {
             refuse(fields, "proxy", "is a sidecar, which has no routes; use mesh_policies", errors);
         }

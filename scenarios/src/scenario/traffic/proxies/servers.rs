@@ -2,8 +2,9 @@
 
 use super::{ListedProxy, Paths};
 use crate::scenario::fields::Errors;
+use crate::scenario::traffic::assume;
 use sim_eks::Model;
-use sim_eks::objects::{PROXY_WORKERS, Proxy};
+use sim_eks::objects::{PROXY_WORKERS, Proxy, RetryOn};
 use sim_eks::plan::traffic::{OnSigterm, Server};
 use sim_eks::plan::{Note, NoteKind, PodStop};
 use sim_kernel::Law;
@@ -58,12 +59,23 @@ impl<'f> Paths<'_, 'f> {
                     .notes
                     .push(note(NoteKind::NotModelled, format!("the sidecar of {name}, which is a proxy itself")));
             }
+            if gateway.is_some() && retries_every_sent_request(model, index) {
+                let text =
+                    format!("0% for {name}: it may retry every request that it has sent, as if none were a POST");
+                assume(&mut model.notes, "non_idempotent", text);
+            }
             if let Some(call) = gateway.and_then(|_| call_without_route(model, index)) {
                 let text = format!("the call {call} ends at the proxy {name}; call the workload behind it instead");
                 model.notes.push(note(NoteKind::Warning, text));
             }
         }
     }
+}
+
+fn retries_every_sent_request(model: &Model, gateway: usize) -> bool {
+    let mut policies = model.traffic.servers[gateway].calls.iter().filter_map(|call| model.proxy_policy(&call.name));
+    policies
+        .any(|policy| policy.retries > 0 && policy.non_idempotent == 0.0 && policy.retry_on.contains(&RetryOn::Reset))
 }
 
 /// The name of an application's call to a gateway, whose routes apply to the requests of sources only.

@@ -10,7 +10,7 @@ use crate::event::TrafficStep;
 use crate::events::{Event, Future};
 use crate::ids::{DeploymentId, NodeId, PodId};
 use crate::objects::TerminationStep;
-use crate::plan::traffic::OnSigterm;
+use crate::plan::traffic::{OnSigterm, Reuse};
 use crate::probes::timeline::Involved;
 use crate::quantity::show_duration;
 use crate::record::{EventKind, Weight};
@@ -134,7 +134,13 @@ impl World {
 
     /// Removing an endpoint steers new connections only, and a dead node closes none of the old ones.
     fn note_stuck_connections(&mut self, now: SimTime, server: usize, node: NodeId, cause: Cause) {
-        let is_multiplexed = |frontend: &usize| self.plan.traffic.has_multiplexed_callers(*frontend);
+        // A sidecar drops the connection together with the endpoint.
+        let is_multiplexed = |frontend: &usize| {
+            self.plan.traffic.calls().any(|call| {
+                let is_balanced = self.plan.proxy_policy(&call.name).is_some_and(|policy| !policy.uses_cluster_ip);
+                call.to == *frontend && call.client.connections == Reuse::Multiplexed && !is_balanced
+            })
+        };
         if !self.cluster.nodes[node.index()].lives() && self.frontends_of(server).iter().any(is_multiplexed) {
             let limit = show_duration(self.plan.parameters.app_client.dead_after);
             let what = format!("is dead, but gRPC callers keep an open connection to it for {limit}");
