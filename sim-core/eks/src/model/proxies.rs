@@ -3,7 +3,7 @@
 use super::Model;
 use crate::objects::{OutlierDetection, Proxy, ProxyPolicy, ProxyPreset};
 use crate::plan::traffic::Traffic;
-use sim_kernel::{Law, SimDuration};
+use sim_kernel::SimDuration;
 use sim_traffic::{
     Balancing, Call, CallOptions, Client, Connections, Discovery, ProxyRole, Service, ServiceOptions, StatusCodes,
     Topology,
@@ -91,9 +91,9 @@ fn balancing(proxy: &Proxy, policy: &ProxyPolicy) -> Balancing {
 /// Adds a sidecar's work to each request: one pass on the way in, and one for each call.
 fn add_sidecar(service: &mut Service, options: &mut ServiceOptions, sidecar: &Proxy) {
     let passes = 1.0 + mean_calls(service, options);
-    add_passes(&mut service.service_time, &mut service.cpu_share, sidecar, passes);
+    sidecar.add_passes(&mut service.service_time, &mut service.cpu_share, passes);
     for cost in &mut options.class_costs {
-        add_passes(&mut cost.service_time, &mut cost.cpu_share, sidecar, passes);
+        sidecar.add_passes(&mut cost.service_time, &mut cost.cpu_share, passes);
     }
     // The sidecar holds the connections of clients, and retries a request that meets one closed by the application.
     service.keep_alive = None;
@@ -112,13 +112,4 @@ fn mean_calls(service: &Service, options: &ServiceOptions) -> f64 {
     };
     let proxied = service.calls.iter().zip(&options.calls).filter(|(_, options)| options.proxy.is_some());
     proxied.map(|(call, options)| call.fan_out * chance(options)).sum()
-}
-
-fn add_passes(service_time: &mut Law, cpu_share: &mut f64, sidecar: &Proxy, passes: f64) {
-    let own = service_time.mean();
-    let mean = own + passes * sidecar.latency.max(sidecar.cpu_per_request).as_secs_f64();
-    if mean > own {
-        *cpu_share = ((own * *cpu_share + passes * sidecar.cpu_per_request.as_secs_f64()) / mean).min(1.0);
-        *service_time = service_time.scaled(mean / own).unwrap_or_else(|| Law::constant(mean));
-    }
 }

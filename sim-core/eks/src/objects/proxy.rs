@@ -218,6 +218,16 @@ impl Proxy {
         self.shutdown_delay + self.drain_time
     }
 
+    /// Adds passes through it to a service time, and to the share of that time that is CPU.
+    pub(crate) fn add_passes(&self, service_time: &mut Law, cpu_share: &mut f64, passes: f64) {
+        let own = service_time.mean();
+        let mean = own + passes * self.latency.max(self.cpu_per_request).as_secs_f64();
+        if mean > own {
+            *cpu_share = ((own * *cpu_share + passes * self.cpu_per_request.as_secs_f64()) / mean).min(1.0);
+            *service_time = service_time.scaled(mean / own).unwrap_or_else(|| Law::constant(mean));
+        }
+    }
+
     /// Its program's name, or its own if it is generic.
     pub fn title(&self) -> &str {
         match self.preset {
