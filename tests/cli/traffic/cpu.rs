@@ -76,9 +76,8 @@ fn size_needs_nodes_for_the_cpu_of_requests() {
 
 #[test]
 fn lightly_loaded_node_adds_no_latency() {
-    let tables = CROWDED.replace("400/s", "2/s").replace("service_time = '20ms'", "service_time = 'constant(20ms)'");
-    let one = simulate(2, ONE_NODE, &tables).0.value("traffic.latency.p95");
-    assert!(one < 0.03, "{one}");
+    let p95 = |tables: &str| simulate(2, ONE_NODE, &tables.replace("400/s", "2/s")).0.value("traffic.latency.p95");
+    assert_eq!(p95(CROWDED), p95(&CROWDED.replace("cpu_per_request = '20ms'", "cpu_per_request = '0s'")));
 }
 
 #[test]

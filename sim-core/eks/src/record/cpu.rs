@@ -37,7 +37,9 @@ pub struct NodeLoad {
     pub peak_utilization: f64,
     /// The time in which it used 95 % or more.
     pub saturated: SimDuration,
-    /// When that began.
+    /// The longest such time without a break.
+    pub longest_saturation: SimDuration,
+    /// When it was first saturated.
     pub first_saturated: Option<SimTime>,
     /// Its largest users, the largest first: while it was saturated, if it was for ten seconds or more.
     pub users: Vec<CpuUser>,
@@ -128,7 +130,7 @@ impl CpuRecord {
 impl NodeLoad {
     /// Whether it was saturated for longer than a burst or the start of some pods takes.
     pub fn was_saturated(&self) -> bool {
-        self.saturated.as_secs_f64() >= 10.0
+        self.longest_saturation.as_secs_f64() >= 10.0
     }
 
     /// Its peak traffic as a share of its baseline bandwidth.

@@ -46,7 +46,7 @@ impl World {
 
     fn node_load(&self, id: NodeId, node: &NodeCpu) -> NodeLoad {
         let (usage, machine, state) = (&node.usage, &node.machine, &self.cluster.nodes[id.index()]);
-        let was_saturated = usage.saturated >= WINDOW;
+        let was_saturated = usage.longest_saturation >= WINDOW;
         let seconds = if was_saturated { usage.saturated } else { usage.all.seconds };
         let user = |(workload, work): (&Option<DeploymentId>, &[f64; 2])| CpuUser {
             workload: workload.map(|workload| self.plan.workload_name(workload.index()).to_owned()),
@@ -71,6 +71,7 @@ impl World {
             utilization: usage.all.utilization(),
             peak_utilization,
             saturated: SimDuration::from_secs_f64(usage.saturated),
+            longest_saturation: SimDuration::from_secs_f64(usage.longest_saturation),
             first_saturated: usage.first_saturated,
             users,
             baseline_milli: machine.credits.as_ref().map(|credits| credits.baseline.round() as u64),

@@ -71,6 +71,8 @@ pub struct NodeUsage {
     pub out_of_credits: f64,
     /// For how many seconds it has been saturated without a break, the warm-up included.
     pub saturated_for: f64,
+    /// The longest such time that ended after the warm-up.
+    pub longest_saturation: f64,
     pub first_saturated: Option<SimTime>,
     /// The work of each workload, and as `None` of stress outside the pods: in all, and while the node was saturated.
     pub users: BTreeMap<Option<DeploymentId>, [f64; 2]>,
@@ -82,6 +84,7 @@ impl NodeUsage {
         if !counts {
             return;
         }
+        self.longest_saturation = self.longest_saturation.max(self.saturated_for);
         self.all.add(interval);
         self.window.add(interval);
         if self.window.seconds > WINDOW - 1e-6 {
