@@ -70,9 +70,12 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     for fields in tables(file, "traffic") {
         let demand = demand::read(fields, folder, plan.duration, errors);
         let client = values::client(fields, errors);
+        let balancers_before = plan.traffic.load_balancers.len();
         let entry = paths.add(fields, plan, errors);
         let (Some(name), Some((demand, surge)), Some((server, load_balancer))) = (fields.text("name"), demand, entry)
         else {
+            // The load balancer of a source that is refused leads to nothing that is reached.
+            plan.traffic.load_balancers.truncate(balancers_before);
             continue;
         };
         if plan.traffic.sources.iter().any(|other| other.name == *name) {

@@ -78,12 +78,8 @@ fn a_rate_is_enough_for_every_built_in_scenario() {
     for scenario in scenarios::library() {
         let plan = plan(scenario.name, "traffic.api.rate=200/s");
         for plan in plan.variants.iter().map(|variant| &variant.plan).chain([&plan]) {
-            assert_eq!(
-                (plan.traffic.sources.len(), plan.traffic.servers[0].name.as_str()),
-                (1, "api"),
-                "{}",
-                scenario.name
-            );
+            let behind_proxy = plan.traffic.servers.iter().find(|server| server.name != "nginx").unwrap();
+            assert_eq!((plan.traffic.sources.len(), behind_proxy.name.as_str()), (1, "api"), "{}", scenario.name);
             assert!(plan.objectives.iter().any(|objective| objective.measure.starts_with("traffic.")));
         }
     }
