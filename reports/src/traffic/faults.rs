@@ -1,7 +1,7 @@
 //! The faults of pods, nodes and DNS that a reason about requests names.
 
 use super::CAUSES;
-use sim_eks::plan::{Change, Disturbance, NodeChoice};
+use sim_eks::plan::{Change, Disturbance};
 use sim_eks::record::{EventKind, Fact, FailedRequests};
 use sim_eks::{Plan, Record};
 
@@ -36,13 +36,8 @@ fn begun_by(plan: &Plan, record: &Record, fact: &Fact) -> Option<Disturbance> {
     let simultaneous =
         record.timeline.iter().filter(|other| other.first == fact.first && other.is(EventKind::FaultBegins));
     let position = simultaneous.take_while(|other| other.id < fact.id).count();
-    // In the records of earlier releases, a loss of nodes begins with an event of its own kind.
-    let has_own_event = record.timeline.iter().any(|other| other.is(EventKind::NodeLoss));
     let mut faults = plan.steps.iter().filter_map(|step| match step.change {
         Change::Disturbance { what, .. } if step.at == fact.first => Some(what),
-        Change::NodeLoss { zone, share, .. } if step.at == fact.first && !has_own_event => {
-            Some(Disturbance::Stop(NodeChoice { zone: Some(zone), node_group: None, share, count: None }))
-        }
         _ => None,
     });
     faults.nth(position)

@@ -149,6 +149,11 @@ fn change(fields: &Fields, stage: &Stage<'_>, notes: &mut Vec<Note>, errors: &mu
             Some(Change::EtcdStorage { what: storage(fields, stage.cluster, errors)?, lasts })
         }
         "node.taint" => chaos::taint(fields, stage, lasts, errors),
+        // Only the stored form differs, which released programs read: the engine compiles both to one fault.
+        "node.stop" if fields.has("zone") && !fields.has("node_group") && !fields.has("count") => {
+            let zone = zone(fields, stage.cluster, stage.cluster.zones.len(), errors)?;
+            Some(Change::NodeLoss { zone, share: share(fields, errors)?, lasts })
+        }
         "deployment.scale" => {
             let deployment = deployment(fields, stage.deployments, errors)?;
             Some(Change::ScaleDeployment { deployment, replicas: *fields.count("replicas")? as u32 })

@@ -15,7 +15,9 @@ fn at(seconds: u64) -> SimTime {
 
 #[track_caller]
 fn assert_same(one: &Record, other: &Record, what: &str) {
-    let events = |record: &Record| -> Vec<_> { record.timeline.iter().map(|it| (it.first, it.kind.clone())).collect() };
+    // The released names of the same two events, for a share of one zone.
+    let kind = |kind: &str| kind.replace("node/loss", "fault/begins").replace("node/return", "fault/ends");
+    let events = |record: &Record| -> Vec<_> { record.timeline.iter().map(|it| (it.first, kind(&it.kind))).collect() };
     assert_eq!(events(one), events(other), "{what}");
     assert_eq!((one.digest, &one.measures), (other.digest, &other.measures), "{what}");
 }
@@ -41,12 +43,11 @@ fn two_spellings_of_a_fault_give_the_same_run() {
 }
 
 #[test]
-fn the_stored_loss_of_nodes_is_a_stop_of_nodes() {
-    let written = model(3, &fault(&format!("node.stop zone = 'a', share = '50%', {TIMING}")));
-    let mut stored = written.clone();
-    stored.steps[0].change = Change::NodeLoss { zone: ZoneId(0), share: 0.5, lasts: written.steps[0].change.lasts() };
-    assert_eq!(stored.elsewhere().len(), written.elsewhere().len());
-    assert_same(&run(stored), &run(written), "node.stop");
+fn a_stop_of_a_share_of_a_zone_keeps_its_stored_form_and_events() {
+    let model = model(3, &fault(&format!("node.stop zone = 'a', share = '50%', {TIMING}")));
+    assert!(matches!(model.steps[0].change, Change::NodeLoss { zone: ZoneId(0), .. }));
+    let record = run(model);
+    assert_eq!((times(&record, "node/loss").len(), times(&record, "node/return").len()), (1, 1));
 }
 
 /// The cluster with six nodes in the group `general`, none of which is replaced.

@@ -4,7 +4,7 @@ use crate::cause::Cause;
 use crate::event::Part;
 use crate::fault::Effect::*;
 use crate::fault::{Effect, Launches, Target};
-use crate::plan::ZoneId;
+use crate::plan::{NodeChoice, ZoneId};
 use crate::quantity::show_duration;
 use crate::record::{EventKind, Weight};
 use crate::world::{ActiveFault, World};
@@ -82,6 +82,7 @@ impl World {
                 (EventKind::VpcChange, step.description.clone())
             }
             (Target::Launches(launches), Stop) => (EventKind::CapacityShort, self.shortage(launches)),
+            (Target::Nodes(choice), Stop) if is_share_of_a_zone(choice) => (EventKind::NodeLoss, step.summary.clone()),
             (_, Taint(_)) => (EventKind::TaintSet, step.summary.clone()),
             _ if is_of_traffic(fault) => (EventKind::TrafficFault, step.summary.clone()),
             _ => (EventKind::FaultBegins, step.summary.clone()),
@@ -141,6 +142,9 @@ impl World {
                 let name = self.zone_name(self.zone_of_part(*fault.parts.first()?));
                 (EventKind::EtcdDiskWell, format!("disk of the etcd member in {name} is well again"))
             }
+            (Target::Nodes(choice), Stop) if is_share_of_a_zone(choice) => {
+                (EventKind::NodeReturn, "the stopped nodes start again".to_owned())
+            }
             (Target::Sts, _) => (EventKind::StsWell, "STS answers again".to_owned()),
             (&Target::Webhook(webhook), Stop | Errors(_)) => {
                 (EventKind::WebhookWell, format!("webhook {} answers again", self.plan.webhooks[webhook].name))
@@ -198,4 +202,9 @@ fn overlap(ended: &ActiveFault, other: &ActiveFault) -> bool {
         (Target::Webhook(_), _) => !matches!(other.effect, Delay(_)),
         _ => true,
     }
+}
+
+/// A stop of such nodes keeps the kinds of event that released programs look for.
+fn is_share_of_a_zone(choice: &NodeChoice) -> bool {
+    choice.zone.is_some() && choice.node_group.is_none() && choice.count.is_none()
 }
