@@ -5,6 +5,7 @@ use crate::explain::in_words;
 use crate::scenario::format::{Absent, Key, Kind, SCENARIO, STEP, Shape};
 use crate::scenario::settings::{group_of, groups};
 use serde_json::{Map, Value, json};
+use sim_eks::measures;
 use sim_eks::quantity::Tier;
 use sim_eks::record::{
     AUTO_MODE_MEASURES, BALANCED_MEASURES, CLIENT_MEASURES, FARGATE_MEASURES, MEASURES, MEMORY_MEASURES,
@@ -93,6 +94,12 @@ fn one_of(variants: &[(&str, &Shape)]) -> Value {
     json!({ "anyOf": variants.iter().map(variant).collect::<Vec<_>>() })
 }
 
+/// Whether a metric is in none of the lists from which [`objectives`] builds its other rules.
+fn needs_own_pattern(name: &str) -> bool {
+    let of_pods_or_proxies = ["service.*.busiest_pod", "call.*.ejections"].contains(&name);
+    of_pods_or_proxies || ["cpu.", "network.", "dependency."].iter().any(|family| name.starts_with(family))
+}
+
 /// The measures that `prefix` begins, by the rest of their names: as quoted names, and as dotted keys, which nest.
 fn objectives(prefix: &str) -> Value {
     let further =
@@ -123,7 +130,12 @@ fn objectives(prefix: &str) -> Value {
             (format!("^(traffic|(traffic|service|call)\\..+)\\.({})$", of_requests.join("|"))): threshold,
             (quoted("workload", &WORKLOAD_MEASURES)): threshold,
         });
-        for family in ["client", "traffic", "service", "call"] {
+        let rows = measures::all().map(|(_, row)| row).chain(measures::dependency::rows());
+        for name in rows.map(|row| row.name).filter(|name| needs_own_pattern(name)) {
+            let pattern = format!("^{}$", name.replace('.', "\\.").replace('*', ".+"));
+            schema["patternProperties"][pattern] = threshold.clone();
+        }
+        for family in ["client", "traffic", "service", "call", "cpu", "network", "dependency"] {
             schema["properties"][family] = json!({ "type": "object" });
         }
     }

@@ -69,7 +69,7 @@ fn objections(schema: &Value, root: &Value, value: &Value, at: &str) -> Vec<Stri
     for (key, item) in value.as_object().into_iter().flatten() {
         let at = format!("{at}.{key}");
         let has_pattern = schema["patternProperties"].is_object()
-            && ["client.", "workload.", "traffic."].iter().any(|family| key.starts_with(family));
+            && ["client.", "workload.", "traffic.", "dependency."].iter().any(|family| key.starts_with(family));
         match (&schema["properties"][key], &schema["additionalProperties"]) {
             (Value::Null, _) if has_pattern => {}
             (Value::Null, Value::Bool(false)) => found.push(format!("{at}: unknown")),
@@ -144,5 +144,14 @@ fn the_schema_describes_every_parameter_with_its_default() {
             declared.path
         );
         assert!(!parameter["default"].is_null(), "{}", declared.path);
+    }
+}
+
+#[test]
+fn the_schema_knows_the_metrics_of_cpu_proxies_and_dependencies() {
+    let schema = schema();
+    let patterns = &schema["properties"]["objectives"]["patternProperties"];
+    for pattern in [r"^cpu\.node\.peak$", r"^dependency\..+\.downtime$", r"^call\..+\.ejections$"] {
+        assert!(patterns[pattern].is_object(), "{pattern}");
     }
 }
