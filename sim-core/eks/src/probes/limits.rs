@@ -123,8 +123,9 @@ impl LimitProbe {
             if before.len() == seen[index] {
                 before.push(0.0);
             }
-            let share = (total - std::mem::replace(&mut before[seen[index]], total))
-                / (per_second.max(f64::MIN_POSITIVE) * passed);
+            // Rounded to nanoseconds, so that earlier windows do not move the last bits of this one.
+            let added = ((total - std::mem::replace(&mut before[seen[index]], total)) * 1e9).round() / 1e9;
+            let share = added / (per_second.max(f64::MIN_POSITIVE) * passed);
             seen[index] += 1;
             self.sees(ends, resource, share, counts, timeline);
         }
