@@ -83,14 +83,14 @@ fn nodes_that_trickle_in_behind_a_slow_webhook_all_get_their_daemons() {
     assert_eq!(ready, Some(100.0));
 }
 
-/// Each size is a shape of its own.
+/// Each size is a shape with an image of its own. Their pulls build up a backlog, which outlasts the 50 minutes of arrivals.
 #[test]
 fn the_pods_of_a_trace_of_twenty_thousand_sizes_all_run() {
     let pod = |i: u32| format!("{:.2},{},{},5\n", f64::from(i) * 0.15, 1 + i % 1000, 1 + i / 1000);
     let pods: String = (0..20_000).map(pod).collect();
     let path = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("many-sizes.csv");
     std::fs::write(path, format!("arrival_s,cpu_milli,memory_mib,duration_s\n{pods}")).expect("a trace is written");
-    let scenario = cluster("55m", "[workload]\npods = \"many-sizes.csv\"\n").replace("desired = 3", "desired = 20");
+    let scenario = cluster("60m", "[workload]\npods = \"many-sizes.csv\"\n").replace("desired = 3", "desired = 20");
     assert_eq!(last("sizes", &scenario, "pods.pending"), Some(0.0));
 }
 

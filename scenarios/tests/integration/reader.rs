@@ -155,10 +155,10 @@ fn only_kinds_that_can_change_a_verdict_are_warnings() {
 
 #[test]
 fn routing_objects_are_warnings_only_with_traffic() {
-    let text = format!("{WEB}{}", object("networking.istio.io/v1", "VirtualService"));
+    let text = format!("{WEB}{}", object("networking.istio.io/v1", "EnvoyFilter"));
     let kind_of_note = |sets: &[String]| {
         let notes = notes_of_run(&text, sets).expect("valid");
-        notes.iter().find(|note| note.field == "VirtualService").map(|note| note.kind)
+        notes.iter().find(|note| note.field == "EnvoyFilter").map(|note| note.kind)
     };
     assert_eq!(kind_of_note(&[]), Some(NoteKind::NotModelled));
     assert_eq!(kind_of_note(&["traffic.web.rate=5/s".to_owned()]), Some(NoteKind::Warning));
