@@ -82,7 +82,10 @@ registry-throttle variants-2 pods that serve
 memory-leak variants-2 service connections that fail
 rollout traffic Requests a second
 rollout-by-preStop variants failed requests a second
+rollout-behind-nginx variants failed requests a second
 zone-loss-behind-alb variants failed requests a second
+zone-loss-with-database variants failed requests a second
+noisy-neighbour variants failed requests a second
 node-update-with-traffic variants failed requests a second
 retry-storm variants failed requests a second
 cold-scale-out variants failed requests a second
