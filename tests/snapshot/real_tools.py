@@ -172,7 +172,9 @@ def check(sandbox: Sandbox, ekssim: str) -> None:
     index = json.loads((sandbox.work / "out/snapshot.json").read_text())
     expect({"what": "runtimeclasses", "reason": "permission denied"} in index["missing"], index)
     # moto does not implement add-ons and serverless caches.
-    expect({missing["what"] for missing in index["missing"]} <= {"runtimeclasses", "add-ons", "serverless caches"}, index)
+    expect(
+        {missing["what"] for missing in index["missing"]} <= {"runtimeclasses", "add-ons", "serverless caches"}, index
+    )
     expect("nodepools" in index["notInstalled"] and "k8s-scaledobjects.json" in index["files"], index)
 
     texts = {path.name: path.read_text() for path in (sandbox.work / "out").iterdir()}

@@ -21,6 +21,7 @@ mod pod_templates;
 mod pod_trace;
 mod price_file;
 mod reader;
+mod real_cpu;
 mod reference;
 mod release_day;
 mod scenario;

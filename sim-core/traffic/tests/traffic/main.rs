@@ -10,5 +10,6 @@ mod interruptions;
 mod limits;
 mod node_cpu;
 mod proxies;
+mod real_nginx;
 mod rig;
 mod servers;
