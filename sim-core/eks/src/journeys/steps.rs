@@ -110,7 +110,7 @@ impl World {
                 self.update_node_group(now, index, group(node_group), (max_unavailable, force), future);
             }
             Change::DrainNodes { node_group, nodes } => self.drain_nodes(now, index, group(node_group), nodes, future),
-            Change::NewAmi { node_pool } => _ = self.ami_is_found(now, node_pool.map(group), None),
+            Change::NewAmi { node_pool } => self.ami_is_found(now, node_pool.map(group), None),
             Change::PatchFargate => self.patch_fargate(now, index, future),
             _ => unreachable!("every other change is compiled into a fault"),
         }
