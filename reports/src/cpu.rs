@@ -9,7 +9,7 @@ use sim_eks::Plan;
 use sim_eks::record::{
     CpuRecord, DetailedRecord, EventKind, FailedRequests, FailureCause, NodeLoad, WorkloadLoad, is_about_requests,
 };
-use sim_study::Unit;
+use sim_study::{Judged, Unit};
 use std::collections::BTreeMap;
 
 /// The headings and rows of a table.
@@ -19,6 +19,8 @@ pub(crate) type Rows = (Vec<String>, Vec<Vec<String>>);
 const TELLING: f64 = 0.01;
 /// A pod with so many times the mean rate of requests shows that they are not balanced.
 const UNBALANCED: f64 = 1.4;
+/// The mean share of a node or a limit from which no CPU is left to work off a backlog.
+const EXHAUSTED: f64 = 0.95;
 /// The users of a node that a sentence names.
 const NAMED_USERS: usize = 3;
 
@@ -156,7 +158,10 @@ pub(crate) fn explain(plan: &Plan, record: &DetailedRecord, measure: &str, own: 
         let name = plan.workload_full_name(server.deployment);
         return busiest_pod(cpu.workloads.iter().find(|workload| workload.workload == name)?).map(Reason::plain);
     }
-    let Some(own) = own else { return reason(cpu, measure).map(Reason::plain) };
+    if let Some(of_cpu) = reason(cpu, measure) {
+        return Some(Reason::plain(of_cpu));
+    }
+    let own = own?;
     let probes =
         [EventKind::CpuUnready, EventKind::CpuRestarted, EventKind::TrafficUnready, EventKind::TrafficRestarted];
     let behind = if is_about_requests(measure) {
@@ -248,6 +253,20 @@ fn bandwidth(node: &NodeLoad) -> String {
     format!("{name} carries up to {peak:.0} Mbit/s, and its baseline bandwidth is about {} Mbit/s", node.baseline_mbps)
 }
 
+/// A workload whose requests use all the CPU that it can get. A slight overload fails requests only once queues are full,
+/// which may be after the end of the run.
+fn overload(cpu: &CpuRecord) -> Option<String> {
+    let is_exhausted = |workload: &&WorkloadLoad| {
+        let node = workload.worst_node.and_then(|number| cpu.node(number));
+        let is_at_limit = workload.limit_milli.is_some_and(|limit| workload.milli_cpu >= EXHAUSTED * limit as f64);
+        let has_waited = workload.limit_wait_s + workload.node_wait_s > workload.cpu_seconds;
+        has_waited && (is_at_limit || node.is_some_and(|node| node.utilization >= EXHAUSTED))
+    };
+    let workload = cpu.workloads.iter().find(is_exhausted)?;
+    let (name, why) = (short_name(workload), shortage(cpu, workload)?);
+    Some(format!("{name} has no CPU to spare, so its requests queue and a longer run may fail them: {why}"))
+}
+
 /// What a run found that could change its verdict or its cost, and that its objectives do not show: one text of each kind.
 pub(crate) fn warnings(report: &Report) -> Vec<Sentence> {
     let plan = &report.plan;
@@ -271,7 +290,11 @@ pub(crate) fn warnings(report: &Report) -> Vec<Sentence> {
             shortage(cpu, workload)?
         ))
     };
-    let kinds: [&dyn Fn(&CpuRecord) -> Option<String>; 3] = [&beyond_bandwidth, &surplus, &unserved_load];
+    // The reason for a missed objective names the shortage already.
+    let is_missed = crate::verdict(report).outcome() == Some(Judged::Missed);
+    let hidden_overload = |cpu: &CpuRecord| overload(cpu).filter(|_| !is_missed);
+    let kinds: [&dyn Fn(&CpuRecord) -> Option<String>; 4] =
+        [&hidden_overload, &beyond_bandwidth, &surplus, &unserved_load];
     let texts = kinds.into_iter().filter_map(|kind| runs(report).find_map(kind));
     texts.map(|text| Sentence { label: Some(crate::warnings::LABEL), text, outcome: None }).collect()
 }

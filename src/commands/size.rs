@@ -7,9 +7,10 @@ use crate::arguments::Size;
 use crate::exit::{Ended, Failure};
 use ekssim::studies::{self, Candidate, Combination, Growth};
 use scenarios::Written;
-use sim_eks::Plan;
 use sim_eks::objects::Objects;
 use sim_eks::plan::NodeGroup;
+use sim_eks::{Model, Plan};
+use sim_study::{Bound, Objective};
 use std::sync::Arc;
 
 /// Node counts that are tried without `--nodes`, at most.
@@ -33,8 +34,8 @@ pub fn size(arguments: &Size) -> Result<Ended, Failure> {
     }
     let group = group(&base, arguments.group.as_deref())?;
     let growth = Growth { all: arguments.traffic_grows, single: arguments.load.clone() };
-    let sizing =
-        Sizing { written: asker.source().size_of_group(&arguments.scenario, &group.name), asker, group, growth };
+    let written = asker.source().size_of_group(&arguments.scenario, &group.name);
+    let sizing = Sizing { written, asker, group, growth, cpu_objective: cpu_objective(&base) };
     let notes = sizing.notes(&base)?;
     let candidates = combinations(&sizing.axes(arguments)?)?.into_iter().map(|settings| sizing.candidate(settings));
     let (candidates, objects): (Vec<_>, Vec<_>) = candidates.collect::<Result<_, _>>()?;
@@ -57,11 +58,34 @@ fn group<'p>(plan: &'p Plan, name: Option<&str>) -> Result<&'p NodeGroup, Failur
     }))
 }
 
+/// That the CPU suffices, if the scenario states what its pods use and has no objective on it. Other objectives miss an
+/// overload: `load` fails no request, and a slight excess of requests only fills queues until the run ends.
+fn cpu_objective(model: &Model) -> Option<Objective> {
+    let is_stated = model.traffic.servers.iter().any(|server| server.cpu_per_request.is_some())
+        || model.deployments.iter().any(|workload| workload.control.load_milli_cpu.is_some())
+        || model.objects.cpu.workloads.values().any(|uses| uses.main_milli > 0);
+    if !is_stated || !model.uses_cpu() || model.objectives.iter().any(|of| of.measure.starts_with("cpu.")) {
+        return None;
+    }
+    // Requests come in bursts, so some wait for a core on any busy node.
+    let (measure, percent) = if model.has_traffic() { ("cpu.node.mean", 95.0) } else { ("cpu.starved", 5.0) };
+    Some(Objective {
+        measure: measure.to_owned(),
+        bound: Bound::AtMost,
+        threshold: percent / 100.0,
+        text: format!("<= {percent}%"),
+        share_of_runs: None,
+        variant: None,
+    })
+}
+
 /// What candidates are made of.
 struct Sizing<'a> {
     asker: Asker<'a>,
     group: &'a NodeGroup,
     growth: Growth,
+    /// What each candidate must meet beside the objectives of the scenario.
+    cpu_objective: Option<Objective>,
     /// Where the user's files describe the group.
     written: Vec<Written>,
 }
@@ -101,6 +125,7 @@ impl Sizing<'_> {
         let sets = [keys.iter().map(|key| self.set(key)).collect(), others.clone()].concat();
         let mut model = self.asker.variation(&sets)?;
         self.grow(&mut model)?;
+        model.plan.objectives.extend(self.cpu_objective.clone());
         let name = others.iter().fold(format!("{nodes} × {instance_type}"), |name, set| format!("{name}, {set}"));
         let combination = Combination { name, settings, plan: Arc::new(model.plan) };
         let changes = self.changes(&keys, others);
@@ -160,6 +185,9 @@ impl Sizing<'_> {
                 .then(|| "The number of nodes is that at the start; the autoscaler may change it.".to_owned()),
             (!base.objectives.iter().any(|of| is_of_pods(&of.measure)))
                 .then(|| "No objective is about pods, so a size may meet them all with pods Pending.".to_owned()),
+            self.cpu_objective.as_ref().map(|added| {
+                format!("A size must also keep {} {}; an objective on cpu.* replaces that.", added.measure, added.text)
+            }),
         ];
         Ok(notes.into_iter().flatten().collect())
     }
