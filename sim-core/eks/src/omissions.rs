@@ -125,13 +125,18 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         concern: Concern::Traffic,
-        what: "in pods that serve: CPU use that no key states, starvation of the kubelet, memory for each request, warm-up, kinds of request, a grace period after a failed liveness probe",
+        what: "in pods that serve: CPU use that no key states, starvation of the kubelet, memory for each request, warm-up, a grace period after a failed liveness probe",
         effect: "a pod without traffic, load or cpu_use takes no CPU, so nodes look less busy than they are, and overload ends in an out-of-memory kill only under the fault pod.oom",
     },
     Omission {
         concern: Concern::Traffic,
-        what: "in proxies: matching of hosts and paths, circuit breakers, rate limits, reloads, a sidecar's own CPU limit; TLS, sticky sessions, headless Services, pods of DaemonSets and Jobs as endpoints, security groups and network policies on the way of requests",
+        what: "in proxies: matching of hosts and paths, circuit breakers, rate limits, reloads, a sidecar's own CPU limit; TLS, sticky sessions, pods of DaemonSets and Jobs as endpoints, security groups and network policies on the way of requests",
         effect: "the requests of one source take one route to the pods of Deployments and StatefulSets, and no rule or limit blocks them",
+    },
+    Omission {
+        concern: Concern::Traffic,
+        what: "in calls: deadlines that are passed down, jitter of the maximum connection age, health checks of a target that is being deregistered; of databases and caches: limits on connections and throughput, reader endpoints",
+        effect: "calls go on after their client has left, and a dependency is never overloaded and fails for readers and writers alike",
     },
     Omission {
         concern: Concern::Traffic,

@@ -116,6 +116,16 @@ impl ScalingProbe {
         self.ready.count()
     }
 
+    /// Nodes that were launched in the run and have become Ready.
+    pub(crate) fn nodes_ready(&self) -> u64 {
+        self.arrivals[Arrival::Ready as usize].count()
+    }
+
+    /// Whether nodes were ordered for any pod.
+    pub(crate) fn has_ordered(&self) -> bool {
+        self.ordered.count() > 0
+    }
+
     /// The results.
     pub fn measures(&mut self, end: SimTime) -> Vec<Measure> {
         self.autoscaler_acts(end, false, true);

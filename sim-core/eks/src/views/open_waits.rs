@@ -1,6 +1,7 @@
 //! Waits for a leader, a node, an image or a start that are not over when the run ends: their measures are "never", not the time of those that ended.
 
 use crate::ids::{Component, PodId};
+use crate::stations::compute::node::Instance;
 use crate::stations::services::pod::Object;
 use crate::world::World;
 use sim_kernel::SimTime;
@@ -25,7 +26,7 @@ impl World {
             measures.iter_mut().find(|measure| measure.name == name && measure.value <= lasted)?.value = lasted;
             Some(name.to_owned())
         };
-        waits.into_iter().chain(self.open_pod_waits()).filter_map(count).collect()
+        waits.into_iter().chain(self.open_pod_waits()).chain(self.open_node_waits()).filter_map(count).collect()
     }
 
     /// For each percentile of scheduling, image and startup latency: the start of the open wait that decides it, if any.
@@ -57,6 +58,27 @@ impl World {
         // The worst window is at least as bad as the whole run.
         waits.extend(waits.last().map(|&(_, since)| ("pods.start.p99.worst", since)));
         waits
+    }
+
+    /// The same for the launch of nodes and the wait for an autoscaler. A metric without a finished sample stays empty.
+    fn open_node_waits(&self) -> [(&'static str, Option<SimTime>); 3] {
+        let is_counted = |since: &SimTime| *since >= SimTime::ZERO + self.plan.warm_up;
+        let nodes = self.cluster.nodes.iter();
+        let coming = nodes.filter(|node| !node.has_been_ready() && node.instance() != Instance::Terminated);
+        let mut launched: Vec<SimTime> = coming.filter_map(|node| node.launched).filter(is_counted).collect();
+        launched.sort_unstable();
+        let ready = self.cluster.scaling.nodes_ready();
+        let start = |rank| beyond_percentile(rank, &launched, ready).filter(|_| ready > 0);
+        let unordered = self.cluster.autoscaler.unschedulable.iter().filter(|(_, pod, is_ordered)| {
+            let pod = &self.cluster.pods[pod.index()];
+            !is_ordered && pod.is_unschedulable && pod.object() == Object::Pending
+        });
+        let oldest = unordered.map(|(since, _, _)| *since).filter(is_counted).min();
+        [
+            ("nodes.start.p50", start(50)),
+            ("nodes.start.p99", start(99)),
+            ("autoscaler.latency.max", oldest.filter(|_| self.cluster.scaling.has_ordered())),
+        ]
     }
 
     /// When the pods were created that wait for Fargate, or for a node of the autoscaler; the oldest first.
