@@ -20,7 +20,9 @@ pub fn show(unit: Unit, value: f64) -> String {
 /// A measure with its 95 % interval where it has one: `99.93 % ±0.02`, `8m12s ±31s`; `> 7m` where a wait was not over in
 /// some runs, `never` where it was over in none.
 pub fn show_estimate(estimate: &Estimate) -> String {
-    if estimate.unfinished > 0 && estimate.unfinished >= estimate.n {
+    // "Never" would read as if no request had failed.
+    let is_burst = estimate.name.ends_with(".error_burst");
+    if estimate.unfinished > 0 && estimate.unfinished >= estimate.n && !is_burst {
         return "never".to_owned();
     }
     let at_least = if estimate.unfinished > 0 { "> " } else { "" };

@@ -93,10 +93,10 @@ pub fn clock(time: SimTime) -> String {
     shown.split_once('.').map_or(shown.clone(), |(seconds, _)| seconds.to_owned())
 }
 
-/// When a fact happened, from the plan's first step on, or from the start where there is none: `+51.2s`, or the first
+/// When a fact happened, from the first fault or change on, or from the start where there is none: `+51.2s`, or the first
 /// and the last of many, `+5m55s to +6m45s`.
-pub fn since_the_first_step(plan: &Plan, fact: &Fact) -> String {
-    let zero = plan.steps.first().map_or(SimTime::ZERO, |step| step.at);
+pub fn since_the_first_step(plan: &Plan, objects: &Objects, fact: &Fact) -> String {
+    let zero = objects.first_step(plan).unwrap_or(SimTime::ZERO);
     let since = |time: SimTime| match time.as_nanos() >= zero.as_nanos() {
         true => format!("+{}", span(time.saturating_since(zero).as_secs_f64())),
         false => format!("-{}", span(zero.saturating_since(time).as_secs_f64())),

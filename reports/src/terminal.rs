@@ -479,7 +479,7 @@ impl Screen {
 }
 
 /// Turning points of a run, each with its cause if that is among them; `None` if there is none.
-fn turning_point_table(document: &Document, record: &Record, points: &[Fact]) -> Option<Table> {
+fn turning_point_table(document: &Report, record: &Record, points: &[Fact]) -> Option<Table> {
     let mut table = Table::new(&[Side::Right, Side::Left, Side::Right, Side::Left, Side::Right, Side::Left]);
     table.wrap(5);
     for (at, fact) in points.iter().enumerate() {
@@ -490,7 +490,7 @@ fn turning_point_table(document: &Document, record: &Record, points: &[Fact]) ->
             (Tone::Strong, (at + 1).to_string()),
             (Tone::Quiet, cause.map_or_else(String::new, |cause| format!("<- {}", cause + 1))),
             (Tone::Quiet, story::clock(fact.first)),
-            (Tone::Plain, story::since_the_first_step(&document.plan, fact)),
+            (Tone::Plain, story::since_the_first_step(&document.plan, document.objects(), fact)),
             (Tone::Plain, if fact.count > 1 { format!("{}×", fact.count) } else { String::new() }),
             (if fact.weight >= Weight::Turn { Tone::Strong } else { Tone::Plain }, cut(&harmless(&fact.text), FACT)),
         ]);

@@ -12,12 +12,15 @@ use std::collections::BTreeMap;
 pub(crate) const LABEL: &str = "Warning";
 /// Warnings that are shown in full; the others are counted.
 const SHOWN: usize = 3;
+/// The same if all are about what the run assumes of the cluster and its requests.
+const SHOWN_ASSUMPTIONS: usize = 8;
 /// The field of the warning that the user's files held no workload.
 const NO_WORKLOADS: &str = "workloads";
 /// The fields of the warning that no file describes the NAT gateways.
 const ASSUMED_NAT: [&str; 2] = ["network.nat", "network"];
-/// The fields of the warnings that a result rests on guessed calls, or on service times without a measured spread.
-const ASSUMED_REQUESTS: [&str; 2] = ["calls", "service_time"];
+/// The fields of the warnings that the path of requests is not the real one, the most serious first: an unknown entry,
+/// guessed calls, an undescribed database, service times without a measured spread.
+const ASSUMED_REQUESTS: [&str; 4] = ["entry", "calls", "dependencies", "service_time"];
 
 fn warnings_of(plan: &Plan) -> impl Iterator<Item = &Note> {
     plan.notes.iter().filter(|note| note.kind == NoteKind::Warning)
@@ -63,7 +66,7 @@ fn distinct<'p>(plans: &[&'p Plan]) -> Vec<Warning<'p>> {
         (
             field != NO_WORKLOADS,
             !ASSUMED_NAT.contains(&field),
-            !ASSUMED_REQUESTS.contains(&field),
+            ASSUMED_REQUESTS.iter().position(|assumed| *assumed == field).unwrap_or(usize::MAX),
             Reverse(warning.plans),
         )
     });
@@ -75,9 +78,10 @@ pub(crate) fn sentences(plans: &[&Plan]) -> Vec<Sentence> {
     let mut groups: Vec<(Warning<'_>, usize)> = Vec::new();
     let mut not_shown = 0;
     for warning in distinct(plans) {
+        let room = if ASSUMED_REQUESTS.contains(&warning.note.field.as_str()) { SHOWN_ASSUMPTIONS } else { SHOWN };
         match groups.iter().position(|(first, _)| first.note.text == warning.note.text) {
             Some(index) => groups[index].1 += 1,
-            None if groups.len() < SHOWN => groups.push((warning, 0)),
+            None if groups.len() < room => groups.push((warning, 0)),
             None => not_shown += 1,
         }
     }

@@ -214,8 +214,9 @@ fn subnet(index: usize, cluster: &Cluster) -> Vec<String> {
 /// The objects that the plan has no shorthand for, with their fields as JSON.
 fn show_objects(page: &mut Page, model: &Model) {
     let mut objects = model.named_objects();
-    // Dependencies have a section of their own.
-    objects.retain(|(name, _)| !name.starts_with("dependencies "));
+    // These have sections of their own.
+    let is_shown = |kind: &str| ["dependencies", "dependency_calls", "faults", "traffic"].contains(&kind);
+    objects.retain(|(name, _)| !name.split(' ').next().is_some_and(is_shown));
     if objects.is_empty() {
         return;
     }

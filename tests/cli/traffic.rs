@@ -1,5 +1,6 @@
 //! The requests of applications, from a scenario's file to its measures.
 
+mod caveats;
 mod cpu;
 mod faults;
 mod inputs;

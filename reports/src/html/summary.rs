@@ -72,7 +72,7 @@ pub fn summary(report: &Report) -> Summary {
             .iter()
             .map(|step| harmless(&format!("At {} {}.", story::clock(step.at), step.description)))
             .collect(),
-        since: if plan.steps.is_empty() { "Since the start" } else { "Since the first step" },
+        since: if report.schedule().is_empty() { "Since the start" } else { "Since the first step" },
         verdict: verdict.outcome().map_or("none", |outcome| outcome.word()),
         sentences: report.headline().iter().map(|sentence| harmless(&sentence.told())).collect(),
         month: month(findings).map(|usd| Cell::usd(usd).text),

@@ -3,7 +3,7 @@
 use super::case_name;
 use crate::numbers::show;
 use crate::text::harmless;
-use crate::{Document, story};
+use crate::{Report, story};
 use serde::Serialize;
 use sim_eks::record::{Fact, Record, Weight};
 use sim_study::Unit;
@@ -45,14 +45,14 @@ struct Cause {
 }
 
 /// The timelines of a document, one per record; that of the most telling case is open.
-pub fn timelines(document: &Document) -> Vec<Timeline> {
+pub fn timelines(document: &Report) -> Vec<Timeline> {
     let telling = story::telling_case(&document.findings);
     let rooms = rooms(document, telling);
     (0..document.records.len()).map(|at| timeline(document, at, rooms[at], at == telling)).collect()
 }
 
 /// How many lines each timeline may have: equal parts, and what others leave unused goes to the most telling one.
-fn rooms(document: &Document, telling: usize) -> Vec<usize> {
+fn rooms(document: &Report, telling: usize) -> Vec<usize> {
     let part = LINES_MAX / document.records.len().max(1);
     let mut rooms: Vec<usize> = document.records.iter().map(|record| record.timeline.len().min(part)).collect();
     let unused = LINES_MAX.saturating_sub(rooms.iter().sum());
@@ -62,7 +62,7 @@ fn rooms(document: &Document, telling: usize) -> Vec<usize> {
     rooms
 }
 
-fn timeline(document: &Document, at: usize, room: usize, open: bool) -> Timeline {
+fn timeline(document: &Report, at: usize, room: usize, open: bool) -> Timeline {
     let record = &document.records[at];
     let shown = heaviest(&record.timeline, room);
     let rows: Vec<Row> = record
@@ -94,14 +94,14 @@ fn heaviest(timeline: &[Fact], room: usize) -> BTreeSet<u32> {
     ranked.into_iter().take(room).map(|fact| fact.id).collect()
 }
 
-fn row(document: &Document, at: usize, fact: &Fact, shown: &BTreeSet<u32>) -> Row {
+fn row(document: &Report, at: usize, fact: &Fact, shown: &BTreeSet<u32>) -> Row {
     let timeline = &document.records[at].timeline;
     let cause = story::shown_cause(timeline, fact, |cause| shown.contains(&cause.id));
     Row {
         id: fact.id,
         weight: weight(fact),
         clock: story::clock(fact.first),
-        since: story::since_the_first_step(&document.plan, fact),
+        since: story::since_the_first_step(&document.plan, document.objects(), fact),
         count: (fact.count > 1).then(|| show(Unit::Count, fact.count as f64)),
         text: harmless(&fact.text),
         cause: cause.map(|cause| Cause { id: cause.id, text: harmless(&cause.text), weight: weight(cause) }),

@@ -84,7 +84,8 @@ fn details(report: &Report) -> Vec<Detail> {
 }
 
 fn detail(base: &Model, told: &VariantFindings, planned: &Model) -> Detail {
-    let point = |fact: &Fact| (story::since_the_first_step(&planned.plan, fact), harmless(&fact.text));
+    let point =
+        |fact: &Fact| (story::since_the_first_step(&planned.plan, &planned.objects, fact), harmless(&fact.text));
     Detail {
         name: harmless(&told.name),
         settings: base.differences(planned).iter().map(|text| harmless(text)).collect(),

@@ -5,11 +5,33 @@ use sim_eks::plan::{Change, Disturbance};
 use sim_eks::record::{EventKind, Fact, FailedRequests};
 use sim_eks::{Plan, Record};
 
+/// The factor by which p99 must rise during the faults for an interruption to explain a latency.
+const SLOWER: f64 = 1.5;
+/// Faults that delay requests only if they lie on their way: TCP retransmits, or a client retries.
+const INTERRUPTIONS: [EventKind; 5] = [
+    EventKind::ZoneCutOff,
+    EventKind::ZoneImpaired,
+    EventKind::ZoneDark,
+    EventKind::DependencyDown,
+    EventKind::FaultBegins,
+];
+
 /// The beginnings of the faults that slow requests down.
 pub(super) fn slowing<'r>(plan: &Plan, record: &'r Record) -> Vec<&'r Fact> {
-    first_few(
-        record.timeline.iter().filter(|fact| begun_by(plan, record, fact).is_some_and(Disturbance::slows_requests)),
-    )
+    let slows = |fact: &&Fact| begun_by(plan, record, fact).is_some_and(Disturbance::slows_requests);
+    let certain = first_few(record.timeline.iter().filter(slows));
+    if !certain.is_empty() || !is_slower_during_faults(record) {
+        return certain;
+    }
+    first_few(record.timeline.iter().filter(|fact| fact.cause.is_none() && fact.is_any(&INTERRUPTIONS)))
+}
+
+fn is_slower_during_faults(record: &Record) -> bool {
+    let p99 = |phase: &str| {
+        let name = format!("traffic.latency.p99.{phase}");
+        record.measures.iter().find(|measure| measure.name == name)?.value
+    };
+    p99("during").zip(p99("before").or_else(|| p99("after"))).is_some_and(|(during, calm)| during > SLOWER * calm)
 }
 
 /// The fault that the timeline traces some failures to, and the others that acted on requests at that time: the timeline

@@ -162,7 +162,10 @@ fn warn_of_unknown_hosts<'h>(hosts: impl Iterator<Item = &'h ExternalHost>, told
         by_advice.entry(advice).or_insert((*line, BTreeSet::new())).1.insert(host);
     }
     for (advice, (line, hosts)) in by_advice {
-        let text = format!("no file describes {}, so no fault reaches it; {advice}", some_of(hosts.into_iter()));
+        let text = format!(
+            "no file describes {}, so no fault reaches it unless [[dependencies]] lists it; {advice}",
+            some_of(hosts.into_iter())
+        );
         told.warnings.push(Remark { line, about: "dependencies".to_owned(), text });
     }
 }

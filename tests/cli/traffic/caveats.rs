@@ -1,0 +1,128 @@
+//! What could make a verdict wrong stands beside it, and `size` recommends no node that is too small for the work.
+
+use super::Place;
+use serde_json::{Value, json};
+
+const NODES: &str = "duration = '1m'\nwarm_up = '10s'
+    cluster.node_groups = [{ name = 'general', instance_type = 'm5.large', desired = 1, max = 9 }]";
+/// 2.06 cores of requests on 2 vCPUs. The backlog stays below the timeout until the run ends.
+const SLIGHT_OVERLOAD: &str =
+    "deployments = [{ name = 'web', replicas = 4, cpu = '100m', service_time = '20ms', cpu_per_request = '20ms' }]
+    traffic = [{ name = 'web', rate = '103/s', arrivals = 'even' }]";
+
+fn scenario(tables: &str) -> Place {
+    let place = Place::new();
+    place.write("own.toml", &format!("{NODES}\n{tables}\n"));
+    place
+}
+
+/// What a command prints, on one line.
+fn printed(place: &Place, command: &str) -> String {
+    let (_, out, errors) = place.run(command);
+    format!("{out} {errors}").split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn overload_that_fails_no_request_yet_gives_a_warning() {
+    let place = scenario(SLIGHT_OVERLOAD);
+    let text = printed(&place, "run own.toml --replications 1");
+    assert!(text.contains("MET: ") && text.contains("Warning: web has no CPU to spare"), "{text}");
+    let text = printed(&place, "run own.toml --replications 1 --set traffic.web.rate=70/s");
+    assert!(text.contains("MET: ") && !text.contains("no CPU to spare"), "{text}");
+}
+
+#[test]
+fn size_rejects_a_slight_overload() {
+    let text = printed(&scenario(SLIGHT_OVERLOAD), "size own.toml --nodes 1..2 --replications 4");
+    assert!(text.starts_with("2 × m5.large"), "{text}");
+}
+
+#[test]
+fn size_has_room_for_a_load_unless_an_objective_allows_less() {
+    let place = scenario(
+        "deployments = [{ name = 'web', replicas = 6, cpu = '100m', load = '4500m' }]
+        objectives = { 'pods.pending.end' = '<= 0' }",
+    );
+    let command = "size own.toml --nodes 1..2 --replications 4";
+    let text = printed(&place, command);
+    assert!(text.contains("none of 2 candidates") && text.contains("cpu.starved <= 5%"), "{text}");
+    let text = printed(&place, &format!("{command} --set 'objectives.cpu.saturated=<= 1h'"));
+    assert!(text.starts_with("1 × m5.large"), "{text}");
+}
+
+#[test]
+fn unknown_entry_guess_and_undescribed_database_are_shown_among_other_warnings() {
+    let workload = |name: &str, env: Value| {
+        let container = json!({"name": "app", "image": "app:1", "env": env});
+        let pod = json!({"metadata": {"labels": {"app": name}}, "spec": {"containers": [container]}});
+        [
+            json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name},
+                "spec": {"replicas": 1, "selector": {"matchLabels": {"app": name}}, "template": pod}}),
+            json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name},
+                "spec": {"selector": {"app": name}, "ports": [{"port": 80}]}}),
+            json!({"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": name},
+                "spec": {"scaleTargetRef": {"kind": "Deployment", "name": name}, "maxReplicas": 5}}),
+        ]
+    };
+    let env = json!([{"name": "DB_HOST", "value": "orders.abc.eu-west-1.rds.amazonaws.com"},
+        {"name": "CART_URL", "value": "http://cart"}]);
+    let ingress = json!({"apiVersion": "networking.k8s.io/v1", "kind": "Ingress", "metadata": {"name": "web"},
+        "spec": {"ingressClassName": "traefik", "defaultBackend": {"service": {"name": "web", "port": {"number": 80}}}}});
+    let items = [&workload("web", env)[..], &workload("cart", json!([])), &[ingress]].concat();
+    let place = Place::new();
+    place.write("app.json", &json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string());
+    let text = printed(&place, "run rollout -f app.json --traffic web=2/s --set duration=2m --replications 1");
+    for field in ["entry", "calls", "dependencies"] {
+        assert!(text.contains(&format!("Warning: {field}: ")), "{field}: {text}");
+    }
+    assert!(text.contains("more warning"), "{text}");
+}
+
+#[test]
+fn outage_of_a_dependency_is_timed_from_its_start_and_shown_in_words() {
+    let place = scenario(
+        "deployments = [{ name = 'web', replicas = 2 }]
+        traffic = [{ name = 'web', rate = '20/s' }]
+        dependencies = [{ name = 'db', type = 'rds', zone = 'a' }]
+        calls = [{ from = 'web', to = 'db', timeout = '1s', stage = 1 }]
+        faults = [{ kind = 'dependency.down', dependency = 'db', at = '30s', lasts = '5m' }]",
+    );
+    let text = printed(&place, "run own.toml --replications 1");
+    assert!(text.contains("0:00:30 +0.000s"), "{text}");
+    assert!(text.contains("longest burst of failed requests: > 2"), "{text}");
+    let shown = printed(&place, "show own.toml");
+    assert!(shown.contains("web to db") && !shown.contains("{\""), "{shown}");
+}
+
+#[test]
+fn pods_that_get_no_node_count_in_the_wait_for_the_autoscaler() {
+    let place = scenario(
+        "autoscaler = { kind = 'cluster-autoscaler' }
+        deployments = [{ name = 'web', replicas = 1, cpu = '1' }]
+        changes = [{ kind = 'deployment.scale', deployment = 'web', replicas = 20, at = '15s' }]
+        objectives = { 'autoscaler.latency.max' = '<= 30s' }",
+    );
+    let text = printed(&place, "run own.toml --set duration=4m --replications 1");
+    assert!(text.contains("MISSED: "), "{text}");
+}
+
+#[test]
+fn objective_on_the_cpu_is_explained_by_its_node() {
+    let place = scenario(&format!("{SLIGHT_OVERLOAD}\nobjectives = {{ 'cpu.node.peak' = '<= 80%' }}"));
+    let text = printed(&place, "run own.toml --replications 1");
+    assert!(text.contains("why: node 0 (m5.large, eu-west-1a) is saturated for"), "{text}");
+}
+
+#[test]
+fn latency_is_explained_by_the_interruption_that_delayed_requests() {
+    let place = scenario(
+        "deployments = [{ name = 'web', replicas = 2 }]
+        traffic = [{ name = 'web', rate = '20/s' }]
+        dependencies = [{ name = 'db', type = 'rds', zone = 'b' }]
+        calls = [{ from = 'web', to = 'db', timeout = '20s' }]
+        faults = [{ kind = 'zone.cut_off', zone = 'b', at = '30s', lasts = '3s' }]
+        objectives = { 'traffic.latency.p99' = '<= 200ms' }",
+    );
+    let text = printed(&place, "run own.toml --replications 1");
+    assert!(text.contains("MISSED: ") && text.contains("why: zone eu-west-1b is cut off"), "{text}");
+}
