@@ -3,7 +3,8 @@
 use sim_kernel::SimDuration;
 
 /// How TCP retransmits, apart from its first timeout for data, which is [`Network::retransmission`](crate::Network).
-/// The default values are those of Linux.
+/// The defaults are those of Linux without `tcp_syn_linear_timeouts`. Kernels that have it retransmit the first five
+/// SYNs a second apart, and so reconnect sooner after a short interruption.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Tcp {
@@ -49,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn linux_gives_up_connecting_after_127_seconds() {
+    fn connect_times_out_after_127_seconds() {
         assert_eq!(Tcp::default().connect_limit(), SimDuration::from_secs(127));
     }
 }

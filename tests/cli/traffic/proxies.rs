@@ -146,7 +146,7 @@ fn nginx_hides_the_errors_of_a_rollout_that_an_alb_shows() {
 }
 
 #[test]
-fn a_gateway_accepts_until_it_exits_and_a_pre_stop_hook_outlasts_its_load_balancer() {
+fn a_gateway_accepts_while_it_drains_and_a_pre_stop_hook_outlasts_its_load_balancer() {
     let roll = ROLL_WEB.replace("'web'", "'edge'");
     let alb = EDGE.replace(r#"type = "nlb""#, "readiness_gate = true");
     let failed = |sets: &str| run(&model(&[&alb, TRAFFIC, &roll], sets)).value("traffic.failed");
@@ -154,6 +154,7 @@ fn a_gateway_accepts_until_it_exits_and_a_pre_stop_hook_outlasts_its_load_balanc
     assert_eq!(failed("proxies.edge.shutdown_delay=20s"), 0.0);
     assert!(failed("proxies.edge.preset=istio-gateway proxies.edge.drain_time=0s") > 0.0);
     assert_eq!(failed("proxies.edge.preset=istio-gateway proxies.edge.drain_time=20s"), 0.0);
+    assert!(failed("proxies.edge.preset=istio-gateway proxies.edge.drain_time=20s proxies.edge.accept_time=0s") > 0.0);
     assert_eq!(failed("proxies.edge.preset=istio-gateway deployments.edge.pre_stop=20s"), 0.0);
 }
 

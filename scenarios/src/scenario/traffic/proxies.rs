@@ -177,6 +177,7 @@ fn proxy<'f>(fields: &'f Fields, directory: &Directory, model: &Model, errors: &
     proxy.endpoint_lag = law(fields, "endpoint_lag", errors).unwrap_or(proxy.endpoint_lag);
     proxy.shutdown_delay = time(fields, "shutdown_delay", ZERO..=HOUR, errors).unwrap_or(proxy.shutdown_delay);
     proxy.drain_time = time(fields, "drain_time", ZERO..=HOUR, errors).unwrap_or(proxy.drain_time);
+    proxy.accept_time = time(fields, "accept_time", ZERO..=HOUR, errors).unwrap_or(proxy.accept_time);
     proxy.native = fields.flag("native") == Some(&true);
     proxy.latency = time(fields, "latency", ZERO..=SECOND, errors).unwrap_or(proxy.latency);
     proxy.cpu_per_request = time(fields, "cpu_per_request", ZERO..=SECOND, errors).unwrap_or(proxy.cpu_per_request);

@@ -27,10 +27,11 @@ fn virtual_service_becomes_a_route_of_the_gateway() {
         retries: {attempts: 4, perTryTimeout: 500ms, retryOn: 'connect-failure,503'}";
     let routes =
         istio("VirtualService", "shop", &format!("hosts: ['*'], gateways: [default/public], http: [{{{rule}}}]"));
-    let mesh = "{apiVersion: v1, kind: ConfigMap, metadata: {name: istio}, data: {mesh: \"defaultConfig:\\n  terminationDrainDuration: 45s\"}}";
+    let mesh = "{apiVersion: v1, kind: ConfigMap, metadata: {name: istio}, data: {mesh: \"defaultConfig:\\n  terminationDrainDuration: 45s\\n  drainDuration: 30s\"}}";
     let imported = import(&[&app("web"), &gateway(), &istiod("1.28.0"), mesh, &routes]);
     let of_proxy = ["preset = \"istio-gateway\"", "control_plane = \"default/istiod\"", "drain_time = \"45s\""];
     imported.expect("proxies", "edge", &of_proxy);
+    imported.expect("proxies", "edge", &["accept_time = \"30s\""]);
     imported.expect("routes", "web", &["\ntimeout = \"2s500ms\"", "try_timeout = \"500ms\"", "retries = 4", "\"503\""]);
     imported.expect("deployments", "edge", &["!sidecar"]);
     assert!(imported.tables("mesh_policies").is_empty());

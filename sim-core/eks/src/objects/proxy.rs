@@ -5,8 +5,8 @@ use sim_kernel::{Law, SimDuration};
 use sim_traffic::Algorithm;
 pub use sim_traffic::RetryOn;
 
-/// The requests that a proxy pod handles at once. Source: ingress-nginx's `max-worker-connections`, with two
-/// connections for each request.
+/// The requests that a proxy pod handles at once. Source: ingress-nginx's `max-worker-connections`, for one worker
+/// process and with two connections for each request. Assumed for Envoy too.
 pub const PROXY_WORKERS: u32 = 16_384 / 2;
 /// Source: Istio's performance page (1.24): 0.20 vCPU at 1,000 requests a second. Assumed for nginx too.
 const CPU_PER_REQUEST: SimDuration = SimDuration::from_micros(200);
@@ -45,6 +45,8 @@ pub struct Proxy {
     pub shutdown_delay: SimDuration,
     /// How long it then drains, until it exits.
     pub drain_time: SimDuration,
+    /// How long a gateway still accepts connections once it has begun to drain.
+    pub accept_time: SimDuration,
     /// Whether it is a native sidecar, which gets SIGTERM only after the application has exited.
     pub native: bool,
     /// The time that it adds to a request.
@@ -59,7 +61,7 @@ pub struct Proxy {
 pub struct ProxyPolicy {
     /// The timeout of all attempts together, above zero.
     pub timeout: Option<SimDuration>,
-    /// The timeout of each attempt, above zero.
+    /// The timeout of each attempt from when it has a connection, above zero.
     pub try_timeout: Option<SimDuration>,
     /// Attempts after the first, at most 100.
     pub retries: u32,
@@ -95,9 +97,9 @@ pub struct OutlierDetection {
     pub interval: SimDuration,
     /// The length of a pod's first ejection.
     pub base_ejection_time: SimDuration,
-    /// The most pods that may be ejected, 0 to 100.
+    /// The maximum percentage of pods that may be ejected, 0 to 100.
     pub max_ejection_percent: u32,
-    /// Ejections are ignored if fewer pods than this remain, 0 to 100.
+    /// Ejections are ignored if less than this percentage of pods remains, 0 to 100.
     pub min_health_percent: u32,
 }
 
@@ -117,35 +119,30 @@ impl ProxyPreset {
         matches!(self, Self::IstioGateway | Self::IstioSidecar)
     }
 
-    /// Whether it accepts connections until it exits. Istio's agent drains Envoy's listeners with `graceful`, which
-    /// leaves them open; nginx closes them on SIGQUIT.
-    pub fn accepts_while_draining(self) -> bool {
-        self != Self::IngressNginx
-    }
-
     /// How often a retry picks again to avoid a pod that has been tried. Source: istio/istio,
     /// `HostSelectionRetryMaxAttempts` in retry.go. nginx and plain Envoy take the next pod in turn.
     pub(crate) fn reselections(self) -> u32 {
         if self.is_istio() { 5 } else { 0 }
     }
 
-    /// The idle connections that it keeps. Source: ingress-nginx's `upstream-keepalive-connections`; Envoy's
-    /// `max_connections`.
+    /// The idle connections that it keeps. Source: ingress-nginx's `upstream-keepalive-connections`. Assumed for
+    /// Envoy: its default `max_connections`, which Istio lifts.
     pub(crate) fn idle_connections(self) -> u32 {
         if self == Self::IngressNginx { 320 } else { 1_024 }
     }
 
     /// A proxy with the program's defaults.
     pub fn proxy(self, name: String) -> Proxy {
-        let (endpoint_lag, drain_s) = match self {
+        let (endpoint_lag, drain_s, accept_s) = match self {
             // kubernetes/ingress-nginx: at most 0.3 syncs a second (flags.go), workers poll every second (balancer.lua),
-            // `worker-shutdown-timeout` (config.go).
-            Self::IngressNginx => (Law::uniform(0.1, 4.3), 240),
+            // `worker-shutdown-timeout` (config.go). `NGINXController.Stop` sends `quit`, which closes the ports.
+            Self::IngressNginx => (Law::uniform(0.1, 4.3), 240, 0),
             // istio/istio: pushes are debounced by 100 ms, and are assumed to arrive within a second;
-            // `terminationDrainDuration` (mesh.go).
-            Self::IstioGateway | Self::IstioSidecar => (Law::uniform(0.1, 1.0), 5),
-            // The same lag is assumed. Envoy exits on SIGTERM.
-            Self::Generic => (Law::uniform(0.1, 1.0), 0),
+            // `terminationDrainDuration` and `drainDuration` (mesh.go). `Agent.terminate` drains with `graceful`, so
+            // Envoy's `handlerDrainListeners` closes the ports after the latter.
+            Self::IstioGateway | Self::IstioSidecar => (Law::uniform(0.1, 1.0), 5, 45),
+            // The same lag is assumed. Envoy exits on SIGTERM; with a drain time, it is assumed to accept throughout.
+            Self::Generic => (Law::uniform(0.1, 1.0), 0, 3_600),
         };
         Proxy {
             name,
@@ -154,6 +151,7 @@ impl ProxyPreset {
             endpoint_lag,
             shutdown_delay: SimDuration::ZERO,
             drain_time: SimDuration::from_secs(drain_s),
+            accept_time: SimDuration::from_secs(accept_s),
             native: false,
             latency: LATENCY,
             cpu_per_request: CPU_PER_REQUEST,
@@ -208,7 +206,7 @@ impl ProxyPreset {
 }
 
 impl Proxy {
-    /// Whether it runs beside an application, and not as the workload itself.
+    /// Whether it runs next to an application, and not as the workload itself.
     pub fn is_sidecar(&self) -> bool {
         self.preset == ProxyPreset::IstioSidecar
     }
@@ -218,7 +216,12 @@ impl Proxy {
         self.shutdown_delay + self.drain_time
     }
 
-    /// Adds passes through it to a service time, and to the share of that time that is CPU.
+    /// The time from a gateway's SIGTERM until it closes its port; `None` if it accepts connections until it exits.
+    pub fn closes_after(&self) -> Option<SimDuration> {
+        (self.accept_time < self.drain_time).then(|| self.shutdown_delay + self.accept_time)
+    }
+
+    /// Adds passes through it to a service time, and to the fraction of that time that is CPU.
     pub(crate) fn add_passes(&self, service_time: &mut Law, cpu_share: &mut f64, passes: f64) {
         let own = service_time.mean();
         let mean = own + passes * self.latency.max(self.cpu_per_request).as_secs_f64();

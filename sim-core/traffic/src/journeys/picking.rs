@@ -45,10 +45,44 @@ impl Traffic {
         if look_ups.is_made(kept.is_none()) {
             self.look_up(id)?;
         }
-        match kept {
+        let outcome = match kept {
             Some(kept) => self.reuse(now, id, kept),
             None => self.connect_in_cluster(now, id),
+        };
+        if matches!(outcome, Err(Miss::Lost(segment, _)) if segment.is_syn()) {
+            self.defer_attempt_timeout(now, id);
         }
+        outcome
+    }
+
+    /// A proxy starts an attempt's timeout only once it has a connection, as in Envoy's `UpstreamRequest::onPoolReady`
+    /// and with nginx's `proxy_read_timeout`.
+    #[cold]
+    fn defer_attempt_timeout(&mut self, now: SimTime, id: TryId) {
+        let Try { request, deadline, .. } = self.tries[id];
+        let (upstream, client) = (self.upstream(request.flow), &self.senders[request.flow.index()].client);
+        let mut latest = (now + client.connect_timeout + client.timeout).min(self.round_ends(now, id));
+        if upstream.is_route {
+            latest = latest.min(self.tries[request.parent].deadline + TICK);
+        }
+        if upstream.proxy.is_some() && latest > deadline {
+            self.set_deadline(id, latest, Symptom::Timeout);
+        }
+    }
+
+    /// Records whether an attempt is waiting for a connection, if its caller counts the requests to each pod.
+    pub(super) fn set_connecting(&mut self, id: TryId, is_connecting: bool) {
+        let Try { key, request, .. } = self.tries[id];
+        if self.senders[request.flow.index()].upstream.as_ref().is_some_and(|upstream| upstream.tracks_peers) {
+            self.peers[request.pool].set_connecting(key, is_connecting);
+        }
+    }
+
+    fn round_ends(&self, now: SimTime, id: TryId) -> SimTime {
+        let Try { key, request, .. } = self.tries[id];
+        let upstream = self.upstream(request.flow);
+        let round_began = upstream.histories.get(&key).map_or(now, |history| history.round_began);
+        upstream.round_timeout().map_or(SimTime::MAX, |timeout| round_began + timeout)
     }
 
     /// Opens a connection to the pod that the caller has picked, or else to the ClusterIP.
@@ -65,11 +99,9 @@ impl Traffic {
 
     /// A try ends with its round, and a route's try when the proxy's own client leaves.
     fn limit_deadline(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
-        let Try { key, request, deadline, .. } = self.tries[id];
-        let (upstream, parent) = (self.upstream(request.flow), &self.tries[request.parent]);
-        let round_began = upstream.histories.get(&key).map_or(now, |history| history.round_began);
-        let round_ends = upstream.round_timeout().map_or(SimTime::MAX, |timeout| round_began + timeout);
-        let is_route = upstream.is_route;
+        let Try { request, deadline, .. } = self.tries[id];
+        let (is_route, parent) = (self.upstream(request.flow).is_route, &self.tries[request.parent]);
+        let round_ends = self.round_ends(now, id);
         if round_ends <= now || is_route && parent.phase != Phase::Waiting {
             let cause = parent.failure.cause;
             // It is not sent after all.
@@ -126,7 +158,8 @@ impl Traffic {
     }
 
     /// gRPC connects to each pod in advance and picks among the connections that are ready, so a pod that it cannot
-    /// connect to costs no request. Each closed or failed connection asks for a new resolution (`addrConn.resetTransport`).
+    /// connect to costs no request. Each closed or failed connection asks for a new resolution
+    /// (grpc-go's `addrConn.resetTransportAndUnlock` and `createTransport`).
     fn pick_connected(&mut self, now: SimTime, id: TryId) -> Result<(Host, Option<Connection>), Miss> {
         let Try { request, route, .. } = self.tries[id];
         let (count, is_unresolved) =

@@ -103,7 +103,7 @@ impl Traffic {
 
     /// Counts a failure against the pod that was picked. As in Envoy, a client that has left is no fault of the pod.
     fn judge_pod(&mut self, now: SimTime, id: TryId, has_left: bool) {
-        let Try { request, failure, opened, .. } = self.tries[id];
+        let Try { key, request, failure, opened, .. } = self.tries[id];
         if self.picked_pod(id).is_none() {
             return;
         }
@@ -113,7 +113,7 @@ impl Traffic {
         if !self.upstream(request.flow).tracks_peers {
             return;
         }
-        self.peers[request.pool].close();
+        self.peers[request.pool].close(key);
         let is_unresolved = failure.cause == Cause::Dns && opened == SimTime::ZERO;
         let balancing = self.upstream(request.flow).balancing.as_ref();
         let Some(detection) = balancing.and_then(|balancing| balancing.outlier_detection) else { return };

@@ -47,7 +47,7 @@ pub enum Segment {
 }
 
 impl Segment {
-    fn is_syn(self) -> bool {
+    pub(super) fn is_syn(self) -> bool {
         matches!(self, Self::SynToBalancer | Self::AtBalancer(None) | Self::SynToNode | Self::SynToPod(_))
     }
 
@@ -122,6 +122,7 @@ impl Traffic {
 
     /// Schedules the next retransmission, or else the failure. `latest` is the cause of the last loss.
     fn back_off(&mut self, now: SimTime, id: TryId, stall: Stall, latest: Cause) {
+        self.set_connecting(id, stall.segment.is_syn() || matches!(stall.segment, Segment::Query));
         let network = &self.layout.network;
         let delay = match stall.segment {
             Segment::Query => network.dns_timeout.max(TICK),
@@ -172,11 +173,17 @@ impl Traffic {
     fn retransmit(&mut self, now: SimTime, id: TryId, stall: Stall) {
         // Routing may choose a target only now, so the try is counted again afterwards.
         self.count_outstanding(id, -1);
+        self.set_connecting(id, false);
         let outcome = self.send_again(now, id, stall);
         self.count_outstanding(id, 1);
         let is_before_balancer = matches!(outcome, Err(Miss::Lost(segment, _)) if segment.is_before_balancer());
-        if stall.segment.is_before_balancer() && !is_before_balancer {
-            let (timeout, symptom) = self.senders[self.tries[id].request.flow.index()].timeout;
+        let is_connecting = matches!(outcome, Err(Miss::Lost(segment, _)) if segment.is_syn());
+        let sender = &self.senders[self.tries[id].request.flow.index()];
+        // A deferred timeout starts when the request reaches the load balancer, or when the proxy has connected.
+        if stall.segment.is_before_balancer() && !is_before_balancer
+            || sender.upstream.is_some() && stall.segment.is_syn() && !is_connecting
+        {
+            let (timeout, symptom) = sender.timeout;
             if now + timeout < self.tries[id].deadline {
                 self.set_deadline(id, now + timeout, symptom);
             }

@@ -15,8 +15,11 @@ use super::tries::derived;
 use crate::balancing::{Balancing, Discovery, OutlierDetection};
 use crate::ids::ZoneId;
 
-/// gRPC's first pause after a resolution that failed or found nothing.
-const RESOLVE_BACKOFF: SimDuration = SimDuration::from_secs(1);
+/// The delay after `failures` resolutions in a row have failed or found nothing. Follows grpc-go's `dnsResolver.watcher`
+/// and `backoff.DefaultConfig`, without their jitter.
+fn resolve_backoff(failures: u8) -> SimDuration {
+    SimDuration::from_secs_f64((0..failures).fold(1.0, |seconds: f64, _| (seconds * 1.6).min(120.0)))
+}
 
 #[derive(Clone, Debug)]
 pub struct HostList {
@@ -39,6 +42,8 @@ pub struct HostList {
     wants_resolution: bool,
     next_resolution: SimTime,
     pub resolution_failed: bool,
+    /// The resolutions in a row that have failed or found nothing.
+    failures: u8,
 }
 
 impl HostList {
@@ -56,6 +61,7 @@ impl HostList {
             wants_resolution: true,
             next_resolution: SimTime::ZERO,
             resolution_failed: false,
+            failures: 0,
         }
     }
 
@@ -90,7 +96,7 @@ impl HostList {
     /// The caller's process has ended, and with it its connections and what it had learnt about its hosts.
     pub fn restart(&mut self, peers: &mut Peers, pools: &mut [Pool]) {
         self.hosts.drain(..).for_each(|host| drop_host(host, peers, pools));
-        (self.is_behind, self.next_resolution) = (true, SimTime::ZERO);
+        (self.is_behind, self.next_resolution, self.failures) = (true, SimTime::ZERO, 0);
         self.request_resolution();
     }
 
@@ -113,7 +119,9 @@ impl HostList {
                         self.follow_known(peers, pools);
                     }
                     self.wants_resolution = self.resolution_failed || self.hosts.is_empty();
-                    self.next_resolution = now + if self.wants_resolution { RESOLVE_BACKOFF } else { min_interval };
+                    self.failures = if self.wants_resolution { self.failures.saturating_add(1) } else { 0 };
+                    let delay = if self.wants_resolution { resolve_backoff(self.failures) } else { min_interval };
+                    self.next_resolution = now + delay;
                 }
                 if self.wants_resolution {
                     next_change = next_change.min(self.next_resolution);

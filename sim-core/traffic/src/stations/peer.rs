@@ -1,5 +1,6 @@
 //! What a calling pod knows about one pod that it calls: requests in flight, errors in a row, and ejections.
 
+use std::collections::BTreeSet;
 use std::ops::{Index, IndexMut};
 
 use sim_kernel::{SimDuration, SimTime};
@@ -16,6 +17,8 @@ pub struct Peer {
     pub is_listed: bool,
     /// The tries whose end is not known yet.
     open: u32,
+    /// The keys of the open attempts that are waiting for a connection.
+    connecting: BTreeSet<u64>,
     /// When the answers that are booked ahead arrive.
     answers: Vec<SimTime>,
     consecutive_5xx: u32,
@@ -31,6 +34,7 @@ impl Peer {
             server,
             is_listed: server != Route::NO_SERVER,
             open: 0,
+            connecting: BTreeSet::new(),
             answers: Vec::new(),
             consecutive_5xx: 0,
             consecutive_gateway_errors: 0,
@@ -39,9 +43,18 @@ impl Peer {
         }
     }
 
+    /// Envoy's `rq_active`. It excludes requests that wait for a connection, so an unreachable pod can look idle.
     #[inline(always)]
     pub fn in_flight(&self, now: SimTime) -> usize {
-        self.open as usize + self.answers.iter().filter(|&&at| at > now).count()
+        self.open as usize - self.connecting.len() + self.answers.iter().filter(|&&at| at > now).count()
+    }
+
+    pub fn set_connecting(&mut self, key: u64, is_connecting: bool) {
+        if is_connecting {
+            self.connecting.insert(key);
+        } else {
+            self.connecting.remove(&key);
+        }
     }
 
     #[inline(always)]
@@ -58,7 +71,8 @@ impl Peer {
     }
 
     /// A try has failed, or its client has left.
-    pub fn close(&mut self) {
+    pub fn close(&mut self, key: u64) {
+        self.connecting.remove(&key);
         self.open -= 1;
     }
 

@@ -35,6 +35,18 @@ fn least_request_picks_a_stuck_pod_only_if_both_choices_are_that_pod() {
 }
 
 #[test]
+fn least_request_does_not_avoid_a_pod_that_it_cannot_connect_to() {
+    let mut topology = nginx();
+    topology.layout.sources[0].load = steady(100.0, false);
+    topology.layout.services[1].service_time = Law::constant(0.001);
+    balancing(&mut topology).algorithm = Algorithm::LeastOutstanding;
+    client(&mut topology).retries = 0;
+    let mut traffic = start_hop(topology, 3);
+    silence(&mut traffic, 0, 1);
+    assert_within(finish(&mut traffic, 50).1.failed() as f64 / 5000.0, 0.31..=0.36);
+}
+
+#[test]
 fn each_ejection_lasts_longer_up_to_the_maximum() {
     let detection = |one: &mut OutlierDetection| (one.interval, one.max_ejection_time) = (secs(10), secs(90));
     let mut traffic = start_hop(detecting(100.0, detection), 2);
@@ -154,6 +166,15 @@ fn grpc_loses_requests_to_a_silent_pod_until_it_declares_the_connection_dead() {
     let route = finish(&mut traffic, 60).1;
     assert_within(route.failed(), 99..=100);
     assert_eq!(failures(&route), [(Symptom::Timeout, Cause::NodeUnreachable)]);
+}
+
+#[test]
+fn grpc_backs_off_while_dns_names_no_pod() {
+    let mut traffic = start_hop(grpc(None), 0);
+    tell(&mut traffic, 40, new_pod(1, 1, None));
+    // It resolves at about 0, 1.6, 4.2, 8.3, 15, 25, 42 and 69 s, and DNS names the pod from 45 s.
+    assert_eq!(accepted(&mut traffic, 68, 1), 0);
+    assert_within(accepted(&mut traffic, 80, 1), 100..=112);
 }
 
 #[test]

@@ -151,6 +151,26 @@ fn a_silent_node_costs_the_read_timeout_on_a_pooled_connection_and_the_connect_t
 }
 
 #[test]
+fn the_timeout_of_an_attempt_starts_once_the_proxy_has_connected() {
+    let start = || {
+        let mut topology = nginx();
+        *client(&mut topology) = Client { timeout: secs(2), connect_timeout: secs(10), retries: 0, ..NGINX_CLIENT };
+        topology.layout.services[1].service_time = Law::constant(100.0);
+        let mut traffic = start_hop(topology, 1);
+        silence(&mut traffic, 0, 1);
+        traffic.change(at(1), Change::Rate(SourceId(0), 0.0));
+        traffic
+    };
+    let mut unreachable = start();
+    assert_eq!([10, 12].map(|second| open(&mut unreachable, second)), [10, 0]);
+
+    // The SYN that is retransmitted after 3 s gets through.
+    let mut restored = start();
+    restored.change(at(3), Change::Node(NodeId(1), node(1)));
+    assert_eq!([5, 7].map(|second| open(&mut restored, second)), [10, 0]);
+}
+
+#[test]
 fn a_post_is_retried_only_if_it_was_never_sent() {
     let failed = |non_idempotent, process| {
         let mut topology = nginx();

@@ -88,7 +88,7 @@ fn configure_gateway(server: &mut Server, stop: &mut PodStop, proxy: &Proxy) {
     server.workers.get_or_insert(PROXY_WORKERS);
     let cpu = *server.cpu_per_request.get_or_insert(proxy.cpu_per_request);
     server.service_time.get_or_insert_with(|| Law::constant(proxy.latency.max(cpu).as_secs_f64()));
-    if proxy.preset.accepts_while_draining() && server.on_sigterm == OnSigterm::Drain {
+    if proxy.closes_after().is_none() && server.on_sigterm == OnSigterm::Drain {
         server.on_sigterm = OnSigterm::Ignore;
     }
     stop.ends_after.get_or_insert(proxy.exits_after());

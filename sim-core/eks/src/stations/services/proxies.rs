@@ -1,4 +1,4 @@
-//! What a run needs to know about the proxy in the pods of a server.
+//! The runtime view of the proxy in the pods of a server.
 
 use crate::ids::DeploymentId;
 use crate::model::Model;
@@ -15,7 +15,7 @@ pub(crate) struct PodProxy {
 /// Where a proxy runs, which decides how it shuts down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
-    /// It is the pod's server, and reacts to SIGTERM after this delay.
+    /// It is the pod's server, and reacts to SIGTERM after this delay, by closing its port.
     Gateway { shutdown_delay: SimDuration },
     /// An ordinary container, which gets SIGTERM as soon as the pod is deleted.
     ClassicSidecar { exits_after: SimDuration },
@@ -30,7 +30,7 @@ impl PodProxy {
         let of_server = |server: usize| {
             let proxy = model.proxy_of(server)?;
             let role = match (proxy.is_sidecar(), proxy.native) {
-                (false, _) => Role::Gateway { shutdown_delay: proxy.shutdown_delay },
+                (false, _) => Role::Gateway { shutdown_delay: proxy.closes_after().unwrap_or(proxy.shutdown_delay) },
                 (true, false) => Role::ClassicSidecar { exits_after: proxy.exits_after() },
                 (true, true) => Role::NativeSidecar,
             };

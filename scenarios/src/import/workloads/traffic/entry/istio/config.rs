@@ -149,6 +149,7 @@ impl MeshConfig {
 fn shutdown(config: Part<'_>) -> Keys {
     let mut keys = Keys::default();
     keys.copy_time("drain_time", config, "terminationDrainDuration", OPTIONAL);
+    keys.copy_time("accept_time", config, "drainDuration", OPTIONAL);
     let waits = config.at("proxyMetadata.EXIT_ON_ZERO_ACTIVE_CONNECTIONS");
     if let Some(waits) = waits.filter(|waits| waits.text("") == Some("true")) {
         keys.time("drain_time", waits.line(), HOUR);

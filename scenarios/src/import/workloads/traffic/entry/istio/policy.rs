@@ -44,7 +44,7 @@ fn retry_conditions(condition: &str) -> &'static [&'static str] {
         "500" => &["500"],
         "502" => &["502"],
         "504" => &["504"],
-        // Simulated applications send no other status, and refuse no stream.
+        // Simulated applications send no other status. gRPC's conditions are not mapped, which retries too little.
         _ => &[],
     }
 }
@@ -88,12 +88,12 @@ impl TrafficPolicy {
 }
 
 /// Follows `applyOutlierDetection` in cluster_traffic_policy.go. The model has one counter, so the lowest threshold holds.
+/// Istio ignores the deprecated `consecutiveErrors`.
 fn outlier_detection(detection: Part<'_>) -> Keys {
     let (mut keys, line) = (Keys::default(), detection.line());
     let thresholds = [
         detection.count("consecutive5xxErrors").or(Some(5)),
         detection.count("consecutiveGatewayErrors"),
-        detection.count("consecutiveErrors"),
         detection
             .count("consecutiveLocalOriginFailures")
             .filter(|_| detection.is_set("splitExternalLocalOriginErrors")),
