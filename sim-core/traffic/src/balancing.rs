@@ -1,4 +1,4 @@
-//! The options of client-side balancing and of proxies. Laws are in seconds.
+//! The options of client-side balancing and of proxies. Distributions are in seconds.
 //!
 //! | | [`Balancing`] | [`Proxy`] |
 //! |---|---|---|
@@ -15,7 +15,7 @@ use sim_kernel::{Law, SimDuration};
 use crate::facts::Symptom;
 use crate::layout::{Algorithm, Client};
 
-/// Each calling pod keeps its own list of ready endpoints and picks a pod for each try, bypassing kube-proxy.
+/// Each calling pod keeps its own list of ready endpoints and picks a pod for each attempt, bypassing kube-proxy.
 ///
 /// The call's [`Client::connections`] then applies to each pair of pods.
 #[derive(Clone, Debug, PartialEq)]
@@ -30,7 +30,7 @@ pub struct Balancing {
     /// How often a retry picks again if it gets a pod that the request has tried, at most 1,000. Istio has 5.
     /// ingress-nginx has 0: its retry takes whichever pod is next in turn.
     pub reselections: u32,
-    /// Prefer the caller's zone, with this overprovisioning factor (1.4 in Envoy; 1 to 1,000). The zone keeps the share
+    /// Prefer the caller's zone, with this overprovisioning factor (1.4 in Envoy; 1 to 1,000). The zone keeps the fraction
     /// min(1, factor × the fraction of its pods that are not ejected).
     pub locality: Option<f64>,
     /// Passive health checks, which each calling pod makes for itself.
@@ -54,16 +54,16 @@ pub enum Discovery {
     /// As in gRPC: it resolves a headless Service again only after a connection has closed or failed, and passes over
     /// pods to which it cannot connect. Needs [`Connections::Multiplexed`](crate::Connections::Multiplexed).
     Dns {
-        /// The least time between two resolutions (30 s in grpc-go).
+        /// The minimum time between two resolutions (30 s in grpc-go).
         min_interval: SimDuration,
     },
 }
 
-/// Envoy's outlier detection by consecutive errors. Failed connections, resets and time-outs count as gateway errors.
+/// Envoy's outlier detection by consecutive errors. Failed connections, resets and timeouts count as gateway errors.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct OutlierDetection {
-    /// So many errors of any kind in a row eject a pod; 0: never.
+    /// The number of consecutive errors of any kind that eject a pod; 0: never.
     pub consecutive_5xx: u32,
     /// The same without status 500.
     pub consecutive_gateway_errors: u32,
@@ -96,41 +96,41 @@ impl OutlierDetection {
 
 /// A call is made by an HTTP proxy.
 ///
-/// The call's [`Client`] is then the proxy's: its time-out for each try, connect time-out, connections, retries, back-off
+/// The call's [`Client`] is then the proxy's: its timeout for each attempt once connected, connect timeout, connections, retries, backoff
 /// and retry budget.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Proxy {
     /// Whose requests it forwards.
     pub role: ProxyRole,
-    /// The failures that it retries. It never retries for want of endpoints.
+    /// The failures that it retries. It never retries for lack of endpoints.
     pub retry_on: Vec<RetryOn>,
-    /// The share of requests that are not retried once they have been sent, as POST in nginx; 0 to 1.
+    /// The fraction of requests that are not retried once they have been sent, as POST in nginx; 0 to 1.
     pub non_idempotent: f64,
-    /// The time-out of all tries together, above zero: Envoy's route time-out.
+    /// The timeout of all attempts together, above zero: Envoy's route timeout.
     pub timeout: Option<SimDuration>,
-    /// No retry starts later than this after the first try: nginx's `proxy_next_upstream_timeout`.
+    /// No retry starts later than this after the first attempt: nginx's `proxy_next_upstream_timeout`.
     pub retry_within: Option<SimDuration>,
-    /// Its answers when the last try got none.
+    /// Its status codes when the last attempt got none.
     pub codes: StatusCodes,
 }
 
 impl Proxy {
-    /// A proxy that retries nothing and has no overall time-out.
+    /// A proxy that retries nothing and has no overall timeout.
     pub fn new(role: ProxyRole, codes: StatusCodes) -> Self {
         Self { role, retry_on: Vec::new(), non_idempotent: 0.0, timeout: None, retry_within: None, codes }
     }
 }
 
-/// Where a proxy runs. It gives up on a request when its own client does, which is not held against the pod called; that
+/// Where a proxy runs. It cancels a request when its own client does, which is no error of the called pod; that
 /// pod still finishes its work.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum ProxyRole {
     /// The calling pod is the proxy and the call is a route, so its status is passed on. Its fan-out is at most 1.
     Gateway,
-    /// The application calls through a sidecar, with this client. Its time-out covers all of the sidecar's tries, and each
-    /// of its retries starts them afresh. Its retry budget stands in for the sidecar's. If the call fails,
+    /// The application calls through a sidecar, with this client. Its timeout covers all of the sidecar's attempts, and each
+    /// of its retries starts them again. Its retry budget stands in for the sidecar's. If the call fails,
     /// the application answers 500.
     Sidecar(Client),
 }
@@ -142,13 +142,13 @@ pub enum ProxyRole {
 pub enum RetryOn {
     /// The connection was refused.
     Refused,
-    /// The connect time-out expired.
+    /// The connect timeout expired.
     ConnectTimeout,
     /// The pod had closed the connection before it read the request, as with HTTP/2's `REFUSED_STREAM`.
     ResetBeforeRequest,
     /// Any reset.
     Reset,
-    /// The time-out of one try expired.
+    /// The timeout of one attempt expired.
     Timeout,
     /// The pod answered 500.
     Http500,
@@ -160,15 +160,15 @@ pub enum RetryOn {
     Http504,
 }
 
-/// What a proxy answers for each failure of its own. A pod's 5xx passes through.
+/// The status that a proxy returns for each failure of its own. A pod's 5xx passes through.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct StatusCodes {
     /// The connection was refused or reset.
     pub reset: Symptom,
-    /// The connect time-out expired.
+    /// The connect timeout expired.
     pub connect_timeout: Symptom,
-    /// The time-out of the try, or of all tries, expired.
+    /// The timeout of the attempt, or of all attempts, expired.
     pub timeout: Symptom,
     /// The list has no pod to pick.
     pub no_endpoint: Symptom,

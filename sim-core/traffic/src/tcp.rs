@@ -38,7 +38,7 @@ impl Tcp {
         SimDuration::from_nanos(doubled).min(self.timeout_max).max(jiffy)
     }
 
-    /// How long `connect` waits for an answer to its SYNs.
+    /// How long `connect` waits for a response to its SYNs.
     pub(crate) fn connect_limit(&self) -> SimDuration {
         let delays = (0..=u32::from(self.syn_retries)).map(|retry| self.backoff(self.syn_timeout, retry + 1));
         SimDuration::from_nanos(delays.map(SimDuration::as_nanos).fold(0, u64::saturating_add))

@@ -45,7 +45,7 @@ impl Model {
     }
 }
 
-/// Lets a proxy make a call. An attempt without a timeout ends when TCP gives up.
+/// Lets a proxy make a call. An attempt without a timeout ends when TCP times out.
 fn forward(call: &mut Call, options: &mut CallOptions, proxy: &Proxy, policy: &ProxyPolicy, tcp_timeout: SimDuration) {
     let role = if proxy.is_sidecar() { ProxyRole::Sidecar(call.client) } else { ProxyRole::Gateway };
     let codes = if proxy.preset == ProxyPreset::IngressNginx { StatusCodes::NGINX } else { StatusCodes::ENVOY };

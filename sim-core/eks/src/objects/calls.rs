@@ -27,7 +27,7 @@ impl Alternative {
 pub struct ClientBalancing {
     /// How the caller picks a pod for each call.
     pub algorithm: Algorithm,
-    /// The least time between two resolutions.
+    /// The minimum time between two resolutions.
     pub resolve_interval: SimDuration,
     /// How long DNS may answer with an old list of pods.
     pub dns_ttl: SimDuration,
@@ -51,7 +51,7 @@ impl ClientBalancing {
     }
 }
 
-/// What the requests of one class cost a workload. Where a field is `None`, the workload's own value holds.
+/// The cost of one request class to a workload. Where a field is `None`, the workload's own value holds.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// mostly waiting, so that a guess alone does not slow the pods that start together on an idle node.
 pub const STARTUP_MILLI_CPU: u64 = 250;
 
-/// Requests that wait so long for a core are a backlog, whatever else is known of the node: a whole CFS period.
+/// Requests that wait this long for a core are a backlog, whatever else is known of the node: a whole CFS period.
 pub(crate) const CLEAR_BACKLOG: SimDuration = SimDuration::from_millis(100);
 
 /// USD for a vCPU-hour of surplus credits of a T2, T3 or T3a instance in unlimited mode, and of a T4g instance.
@@ -30,7 +30,7 @@ pub struct CpuSettings {
     pub node_groups: BTreeMap<String, InstanceLimits>,
 }
 
-/// What each pod of a workload uses.
+/// The CPU use of each pod of a workload.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

@@ -41,7 +41,7 @@ pub struct Dependency {
     pub request_bytes: Option<u32>,
     /// How long its clients keep an address beyond the TTL.
     pub client_dns_cache: SimDuration,
-    /// How long its clients keep a connection to an instance that has fallen silent.
+    /// How long its clients keep a connection to an instance that no longer responds.
     pub client_dead_after: SimDuration,
 }
 
@@ -121,11 +121,11 @@ impl Dependency {
     /// Whether the loss of one zone can leave it without an instance to promote.
     pub fn depends_on_one_zone(&self) -> bool {
         let has_one_choice = self.zones.len() == 1 && self.primary.iter().all(|zone| *zone == self.zones[0]);
-        let is_beside_primary = |standby: &Option<InstanceZone>| match standby {
+        let shares_primary_zone = |standby: &Option<InstanceZone>| match standby {
             Some(_) => *standby == self.primary,
             None => has_one_choice,
         };
-        self.kind != DependencyKind::Regional && self.standbys.iter().all(is_beside_primary)
+        self.kind != DependencyKind::Regional && self.standbys.iter().all(shares_primary_zone)
     }
 }
 

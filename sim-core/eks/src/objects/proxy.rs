@@ -111,7 +111,7 @@ impl OutlierDetection {
 impl ProxyPreset {
     /// Envoy's default `overprovisioning_factor`, which decides when requests leave their zone.
     pub(crate) const OVERPROVISIONING: f64 = 1.4;
-    /// Envoy caps the back-off at ten times its base (`RetryPolicy.RetryBackOff.max_interval`).
+    /// Envoy caps the backoff at ten times its base (`RetryPolicy.RetryBackOff.max_interval`).
     pub(crate) const BACKOFF_CAP: u64 = 10;
 
     /// Whether Istio configures it, so that it follows DestinationRules.
@@ -179,7 +179,7 @@ impl ProxyPreset {
         };
         match self {
             Self::Generic => envoy,
-            // kubernetes/ingress-nginx, `NewDefault` in config.go: `proxy-next-upstream: error timeout`, 3 tries in all.
+            // kubernetes/ingress-nginx, `NewDefault` in config.go: `proxy-next-upstream: error timeout`, 3 attempts in all.
             Self::IngressNginx => ProxyPolicy {
                 timeout: None,
                 try_timeout: Some(seconds(60)),

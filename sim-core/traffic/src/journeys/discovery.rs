@@ -54,7 +54,7 @@ impl Traffic {
         }
     }
 
-    /// A pod's process has ended, for now or for good.
+    /// A pod's process has ended, temporarily or permanently.
     pub(super) fn restart_lists(&mut self, caller: ServerId, is_gone: bool) {
         for flow in self.flows_of(caller) {
             let Some(upstream) = self.senders[flow].upstream.as_deref_mut() else { continue };

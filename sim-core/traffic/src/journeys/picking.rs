@@ -1,4 +1,4 @@
-//! How a try finds its pod if the caller balances its own calls, or is a proxy.
+//! How an attempt finds its pod if the caller balances its own calls, or is a proxy.
 //!
 //! ```text
 //! time left? -> the caller's list -> a pod -> a connection of that pair of pods
@@ -97,7 +97,7 @@ impl Traffic {
         self.peers.of_pool(self.tries[id].request.pool).map(|peer| peer.server)
     }
 
-    /// A try ends with its round, and a route's try when the proxy's own client leaves.
+    /// An attempt ends with its round, and a route's attempt when the proxy's own client disconnects.
     fn limit_deadline(&mut self, now: SimTime, id: TryId) -> Result<(), Miss> {
         let Try { request, deadline, .. } = self.tries[id];
         let (is_route, parent) = (self.upstream(request.flow).is_route, &self.tries[request.parent]);

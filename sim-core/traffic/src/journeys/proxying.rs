@@ -1,4 +1,4 @@
-//! How a try ends if the caller balances its own calls, or is a proxy.
+//! How an attempt ends if the caller balances its own calls, or is a proxy.
 //!
 //! ```text
 //! failure -> counted against the pod -> the proxy retries? -> the application retries? -> the proxy's status code
@@ -19,7 +19,7 @@ use crate::traffic::Traffic;
 const IDEMPOTENT: Purpose = Purpose::new("traffic/idempotent");
 
 impl Traffic {
-    /// A proxy pod forwards the request of `parent` with this try.
+    /// A proxy pod forwards the request of `parent` with this attempt.
     #[inline(always)]
     pub(super) fn note_route(&mut self, parent: TryId, id: TryId) {
         if self.forwarded.len() <= parent.index() {
@@ -28,7 +28,7 @@ impl Traffic {
         self.forwarded[parent.index()] = id;
     }
 
-    /// The client of a try closes its connection at `at`. If it was talking to a proxy, that one closes its own.
+    /// The client of an attempt closes its connection at `at`. If it was talking to a proxy, that one closes its own.
     pub(super) fn abandon_route(&mut self, at: SimTime, parent: TryId) {
         let Some(&id) = self.forwarded.get(parent.index()) else { return };
         let Try { request, phase, deadline, .. } = self.tries[id];
@@ -39,7 +39,7 @@ impl Traffic {
         }
     }
 
-    /// The answer to a try arrives at `at`, which may lie ahead.
+    /// The response to an attempt arrives at `at`, which may lie ahead.
     #[inline(always)]
     pub(super) fn upstream_answered(&mut self, at: SimTime, id: TryId) {
         let Try { key, request, .. } = &self.tries[id];
@@ -58,36 +58,36 @@ impl Traffic {
         let mut history = history.unwrap_or_else(|| History::of_round(request.sent, 0));
         let failure = self.root_failure(id, &history);
         let upstream = self.upstream(request.flow);
-        let has_left = match upstream.application() {
+        let has_disconnected = match upstream.application() {
             Some(application) => now >= history.round_began + application.timeout,
             None => upstream.is_route && self.tries[request.parent].phase != Phase::Waiting,
         };
-        self.judge_pod(now, id, has_left);
+        self.record_pod_failure(now, id, has_disconnected);
 
         let caller_works = self.halted(&self.tries[request.parent]).is_none();
-        if caller_works && !has_left && self.proxy_retries(now, id, &history) {
+        if caller_works && !has_disconnected && self.proxy_retries(now, id, &history) {
             let client = self.senders[request.flow.index()].client;
-            let pause = client.pause(history.earlier_tries, self.run.draw(BACKOFF, key, 0).uniform());
+            let backoff = client.pause(history.earlier_tries, self.run.draw(BACKOFF, key, 0).uniform());
             let timeout = self.upstream(request.flow).round_timeout();
             let round_ends = timeout.map_or(SimTime::MAX, |timeout| history.round_began + timeout);
             history.tried.extend(self.picked_pod(id));
             (history.earlier_tries, history.failure) = (history.earlier_tries + 1, Some((failure, now)));
-            return self.retry((now + pause.max(TICK)).min(round_ends), id, history);
+            return self.retry((now + backoff.max(TICK)).min(round_ends), id, history);
         }
         if caller_works
             && let Some(application) = self.upstream(request.flow).application()
             && u32::from(history.earlier_rounds) < application.retries
             && self.pay_for_retry(id)
         {
-            let pause = application.pause(history.earlier_rounds, self.run.draw(BACKOFF, key, 0).uniform());
-            let at = now + pause.max(TICK);
+            let backoff = application.pause(history.earlier_rounds, self.run.draw(BACKOFF, key, 0).uniform());
+            let at = now + backoff.max(TICK);
             return self.retry(at, id, History::of_round(at, history.earlier_rounds + 1));
         }
-        let symptom = if has_left { Symptom::Timeout } else { self.status(id) };
-        self.give_up(now, id, Failure { symptom, ..failure });
+        let symptom = if has_disconnected { Symptom::Timeout } else { self.status(id) };
+        self.fail_call(now, id, Failure { symptom, ..failure });
     }
 
-    /// A round that runs out of time is attributed to its earlier tries if those took longer than the last one's delay.
+    /// A round that runs out of time is attributed to its earlier attempts if those took longer than the last one's delay.
     fn root_failure(&self, id: TryId, history: &History) -> Failure {
         let Try { failure, blamed_us, .. } = self.tries[id];
         match history.failure {
@@ -101,8 +101,8 @@ impl Traffic {
         }
     }
 
-    /// Counts a failure against the pod that was picked. As in Envoy, a client that has left is no fault of the pod.
-    fn judge_pod(&mut self, now: SimTime, id: TryId, has_left: bool) {
+    /// Counts a failure against the pod that was picked. As in Envoy, a client that has disconnected is no fault of the pod.
+    fn record_pod_failure(&mut self, now: SimTime, id: TryId, has_disconnected: bool) {
         let Try { key, request, failure, opened, .. } = self.tries[id];
         if self.picked_pod(id).is_none() {
             return;
@@ -117,7 +117,7 @@ impl Traffic {
         let is_unresolved = failure.cause == Cause::Dns && opened == SimTime::ZERO;
         let balancing = self.upstream(request.flow).balancing.as_ref();
         let Some(detection) = balancing.and_then(|balancing| balancing.outlier_detection) else { return };
-        if has_left || is_unresolved || failure.symptom == Symptom::NameNotResolved {
+        if has_disconnected || is_unresolved || failure.symptom == Symptom::NameNotResolved {
             return;
         }
         self.refresh_list(now, request.flow, request.client);
@@ -159,7 +159,7 @@ impl Traffic {
             Symptom::Http504 => retries(RetryOn::Http504),
             Symptom::NameNotResolved => false,
         };
-        // No call is made at time zero, so this says whether the try had a connection.
+        // No call is made at time zero, so this says whether the attempt had a connection.
         let was_sent = opened > SimTime::ZERO;
         let mut method = self.run.draw(IDEMPOTENT, self.tries[request.parent].key, request.flow.0.into());
         is_listed && !(was_sent && method.chance(proxy.non_idempotent))
@@ -177,7 +177,7 @@ impl Traffic {
         self.steps.schedule(at, Step::Send(retry));
     }
 
-    /// What the caller, or the client of the proxy, sees of a try's failure.
+    /// What the caller, or the client of the proxy, sees of an attempt's failure.
     fn status(&self, id: TryId) -> Symptom {
         let Try { request, failure, .. } = self.tries[id];
         let upstream = self.upstream(request.flow);
@@ -191,7 +191,7 @@ impl Traffic {
         }
     }
 
-    fn give_up(&mut self, now: SimTime, id: TryId, failure: Failure) {
+    fn fail_call(&mut self, now: SimTime, id: TryId, failure: Failure) {
         let request = self.tries[id].request;
         self.counts(id).lose(Loss { failure, count: 1, first: request.sent, last: request.sent });
         if self.upstream(request.flow).is_route && self.senders[request.flow.index()].required {

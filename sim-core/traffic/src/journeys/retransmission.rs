@@ -4,7 +4,7 @@
 //! | --- | --- | --- |
 //! | DNS query | the resolver's timeout | its attempts are used up |
 //! | SYN | 1, 2, 4 ... s | the connect timeout, or `tcp_syn_retries` |
-//! | request, response | 0.2, 0.4, 0.8 ... s | the try's timeout, or `tcp_retries2` |
+//! | request, response | 0.2, 0.4, 0.8 ... s | the attempt's timeout, or `tcp_retries2` |
 //!
 //! A retransmission goes where the first packet went: conntrack and an NLB's flow table keep their choice.
 
@@ -27,16 +27,16 @@ use crate::traffic::Traffic;
 pub enum Segment {
     /// A query to CoreDNS.
     Query,
-    /// The client's SYN to the load balancer's address in the try's route.
+    /// The client's SYN to the load balancer's address in the attempt's route.
     SynToBalancer,
     /// The request to that address, on a reused connection or a new one.
     RequestToBalancer(Option<Connection>),
     /// A packet that an NLB has dropped, for lack of capacity or targets.
     AtBalancer(Option<Connection>),
-    /// A SYN to the node port of the try's target. kube-proxy has not chosen a pod.
+    /// A SYN to the node port of the attempt's target. kube-proxy has not chosen a pod.
     SynToNode,
     SynToPod(ServerId),
-    /// The request to the pod in the try's route. The connection belongs to this `life` of its process, which closes it
+    /// The request to the pod in the attempt's route. The connection belongs to this `life` of its process, which closes it
     /// as idle at `expires`.
     RequestToPod {
         life: u16,
@@ -69,16 +69,16 @@ struct Stall {
 #[derive(Clone, Copy, Debug)]
 enum Timer {
     Retransmit(Stall),
-    /// A deadline that differs from that of the flow's other tries.
+    /// A deadline that differs from that of the flow's other attempts.
     Deadline(Symptom),
 }
 
-/// The timers of stalled tries, by time and by the try's key. A try may have ended before its timer.
+/// The timers of stalled attempts, by time and by the attempt's key. An attempt may have ended before its timer.
 #[derive(Clone, Debug, Default)]
 pub struct Timers(BTreeMap<(SimTime, u64), (TryId, Timer)>);
 
 impl Traffic {
-    /// A segment of a try is lost for the first time.
+    /// A segment of an attempt is lost for the first time.
     #[cold]
     pub(super) fn stall(&mut self, now: SimTime, id: TryId, segment: Segment, cause: Cause) {
         if self.tries[id].phase != Phase::Waiting {
@@ -129,11 +129,11 @@ impl Traffic {
             segment if segment.is_syn() => self.tcp.backoff(self.tcp.syn_timeout, stall.losses),
             _ => self.tcp.backoff(network.retransmission, stall.losses),
         };
-        let (limit, symptom) = self.patience(id, stall.segment);
+        let (limit, symptom) = self.retransmission_limit(id, stall.segment);
         let waited = now + delay - stall.since;
         // The address of a pod that is gone never answers again, which saves trying.
-        let is_hopeless = latest == Cause::PodGone && stall.segment.is_syn();
-        if waited < limit && !is_hopeless {
+        let is_unreachable = latest == Cause::PodGone && stall.segment.is_syn();
+        if waited < limit && !is_unreachable {
             self.blame(id, stall.cause, waited);
             if now + delay < self.tries[id].deadline {
                 self.set_timer(now + delay, id, Timer::Retransmit(stall));
@@ -141,7 +141,7 @@ impl Traffic {
             return;
         }
         self.blame(id, stall.cause, limit.max(TICK));
-        // When the pod's kernel gives up on a response, the client is not told.
+        // When the pod's kernel stops retransmitting a response, the client is not notified.
         if !matches!(stall.segment, Segment::Response) {
             let at = self.senders[self.tries[id].request.flow.index()].service;
             let due = (stall.since + limit).max(now) + self.tries[id].travel;
@@ -150,7 +150,7 @@ impl Traffic {
     }
 
     /// How long a segment is sent again, and what the client sees after that.
-    fn patience(&self, id: TryId, segment: Segment) -> (SimDuration, Symptom) {
+    fn retransmission_limit(&self, id: TryId, segment: Segment) -> (SimDuration, Symptom) {
         let sender = &self.senders[self.tries[id].request.flow.index()];
         let proxy = sender.front.filter(|_| sender.is_proxied() && !segment.is_before_balancer());
         let network = &self.layout.network;
@@ -171,7 +171,7 @@ impl Traffic {
     }
 
     fn retransmit(&mut self, now: SimTime, id: TryId, stall: Stall) {
-        // Routing may choose a target only now, so the try is counted again afterwards.
+        // Routing may choose a target only now, so the attempt is counted again afterwards.
         self.count_outstanding(id, -1);
         self.set_connecting(id, false);
         let outcome = self.send_again(now, id, stall);

@@ -1,6 +1,6 @@
 //! One calling pod's list of endpoints for one call.
 //!
-//! Updates wait in the list until their lag is over, and are applied by the next try that needs the list.
+//! Updates wait in the list until their lag is over, and are applied by the next attempt that needs the list.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -73,7 +73,7 @@ impl HostList {
         self.valid_until = self.valid_until.min(due);
     }
 
-    /// The versions that are on their way never arrive.
+    /// The versions that are in flight never arrive.
     pub fn freeze(&mut self, now: SimTime) {
         self.receive(now);
         self.updates.clear();

@@ -1,4 +1,4 @@
-//! What a calling pod knows about one pod that it calls: requests in flight, errors in a row, and ejections.
+//! A calling pod's state for one pod that it calls: requests in flight, errors in a row, and ejections.
 
 use std::collections::BTreeSet;
 use std::ops::{Index, IndexMut};
@@ -15,11 +15,11 @@ pub struct Peer {
     pub server: ServerId,
     /// Whether it is still in the caller's list.
     pub is_listed: bool,
-    /// The tries whose end is not known yet.
+    /// The attempts whose end is not known yet.
     open: u32,
     /// The keys of the open attempts that are waiting for a connection.
     connecting: BTreeSet<u64>,
-    /// When the answers that are booked ahead arrive.
+    /// The arrival times of the responses that are already scheduled.
     answers: Vec<SimTime>,
     consecutive_5xx: u32,
     consecutive_gateway_errors: u32,
@@ -63,20 +63,20 @@ impl Peer {
         self.open += 1;
     }
 
-    /// A try succeeds at `at`, which may lie ahead.
+    /// An attempt succeeds at `at`, which may lie ahead.
     #[inline(always)]
     pub fn succeed(&mut self, at: SimTime) {
         self.open -= 1;
         self.answers.push(at);
     }
 
-    /// A try has failed, or its client has left.
+    /// An attempt has failed, or its client has disconnected.
     pub fn close(&mut self, key: u64) {
         self.connecting.remove(&key);
         self.open -= 1;
     }
 
-    /// Errors are counted only after this, so each answer that it finds is later than the last error.
+    /// Errors are counted only after this, so each response that it finds is later than the last error.
     #[inline(always)]
     fn take_answers(&mut self, now: SimTime) {
         while let Some(index) = self.answers.iter().position(|&at| at <= now) {
@@ -127,7 +127,7 @@ fn count_up(count: &mut u32, limit: u32) -> bool {
     is_reached
 }
 
-/// The peers, by the index of the pair's pool of connections. An index is never reused, as tries may still hold it.
+/// The peers, by the index of the pair's pool of connections. An index is never reused, as attempts may still hold it.
 #[derive(Clone, Debug, Default)]
 pub struct Peers {
     /// The index of the first. The many pools of the sources come before it.

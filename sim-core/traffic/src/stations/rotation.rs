@@ -21,14 +21,14 @@ pub struct Host {
 #[derive(Clone, Debug, Default)]
 pub struct Rotation {
     levels: [Level; 2],
-    /// The share of the first level.
+    /// The fraction of the first level.
     first_share: f64,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Level {
     hosts: Vec<Host>,
-    /// Whose turn it is in round robin.
+    /// The next host in round robin.
     turn: usize,
 }
 
@@ -95,7 +95,7 @@ impl Rotation {
         Some(Choice { host: *self.levels[level].hosts.get(index)?, level, index })
     }
 
-    /// Passes the turn to the host after the chosen one.
+    /// Advances round robin to the host after the chosen one.
     #[inline(always)]
     pub fn take_turn(&mut self, choice: Choice) {
         let level = &mut self.levels[choice.level];

@@ -17,7 +17,7 @@ pub struct Upstream {
     pub proxy: Option<Proxy>,
     /// Whether the call is a route of a proxy pod.
     pub is_route: bool,
-    /// Whether the choice of a pod depends on how earlier tries have ended.
+    /// Whether the choice of a pod depends on how earlier attempts have ended.
     pub tracks_peers: bool,
     pub look_ups: LookUps,
     /// By [`ServerId`]: the lists of the calling pods that exist.
@@ -38,19 +38,19 @@ pub enum LookUps {
 }
 
 impl LookUps {
-    /// Whether a first try makes one.
+    /// Whether a first attempt makes one.
     #[inline(always)]
     pub fn is_made(self, opens_connection: bool) -> bool {
         self == Self::ForEachRequest || self == Self::ForEachConnection && opens_connection
     }
 }
 
-/// The earlier tries of a request. A *round* is the proxy's tries for one try of the application.
+/// The earlier attempts of a request. A *round* is the proxy's attempts for one attempt of the application.
 #[derive(Clone, Debug)]
 pub struct History {
     pub round_began: SimTime,
     pub earlier_rounds: u8,
-    /// The earlier tries of this round, the pods that they picked, and how and when the last one failed.
+    /// The earlier attempts of this round, the pods that they picked, and how and when the last one failed.
     pub earlier_tries: u8,
     pub tried: Vec<ServerId>,
     pub failure: Option<(Failure, SimTime)>,

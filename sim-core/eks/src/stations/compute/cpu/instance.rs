@@ -4,8 +4,8 @@ use crate::objects::SURPLUS_USD_PER_VCPU_HOUR;
 
 /// Millicore-seconds of a CPU credit, which is one vCPU for a minute.
 const CREDIT: f64 = 60_000.0;
-/// The use in so many seconds at the start of a run stands for the use in the day before it.
-const JUDGED_AFTER: f64 = 10.0;
+/// The use in this many seconds at the start of a run stands for the use in the day before it.
+const INITIAL_WINDOW: f64 = 10.0;
 
 /// By size: the credits that a T2 earns in an hour, those that a T3, T3a or T4g does, and the baseline Mbit/s of the latter.
 /// Sources: EC2's user guide, burstable-credits-baseline-concepts; karpenter-provider-aws, zz_generated.bandwidth.go.
@@ -48,7 +48,7 @@ pub struct Credits {
     /// In millicore-seconds.
     balance: f64,
     /// For an instance that ran before the run, while its balance is unknown: the seconds so far, and the work in them.
-    on_trial: Option<(f64, f64)>,
+    initial_use: Option<(f64, f64)>,
 }
 
 impl Credits {
@@ -63,8 +63,8 @@ impl Credits {
             baseline,
             is_unlimited,
             surplus_price: SURPLUS_USD_PER_VCPU_HOUR[usize::from(family == "t4g")],
-            balance: age.map_or(most(baseline), |age| at_launch + (age * baseline).min(most(baseline))),
-            on_trial: age.is_none().then_some((0.0, 0.0)),
+            balance: age.map_or(max_balance(baseline), |age| at_launch + (age * baseline).min(max_balance(baseline))),
+            initial_use: age.is_none().then_some((0.0, 0.0)),
         })
     }
 
@@ -73,14 +73,14 @@ impl Credits {
         if self.is_unlimited { f64::INFINITY } else { self.baseline + self.balance / seconds }
     }
 
-    /// It has used so many millicores for `seconds`.
+    /// Records a use of `used` millicores for `seconds`.
     pub fn spend(&mut self, used: f64, seconds: f64) {
-        let most = most(self.baseline).max(self.balance);
-        self.balance = (self.balance + (self.baseline - used) * seconds).clamp(0.0, most);
-        let Some((passed, work)) = self.on_trial.take() else { return };
+        let limit = max_balance(self.baseline).max(self.balance);
+        self.balance = (self.balance + (self.baseline - used) * seconds).clamp(0.0, limit);
+        let Some((passed, work)) = self.initial_use.take() else { return };
         let (passed, work) = (passed + seconds, work + used * seconds);
-        if passed < JUDGED_AFTER {
-            self.on_trial = Some((passed, work));
+        if passed < INITIAL_WINDOW {
+            self.initial_use = Some((passed, work));
         } else if work > self.baseline * passed {
             // The run starts in a steady state, and no balance lasts above the baseline.
             self.balance = 0.0;
@@ -88,8 +88,8 @@ impl Credits {
     }
 }
 
-/// An instance keeps what it earns in a day.
-fn most(baseline: f64) -> f64 {
+/// The maximum balance: the credits of one day.
+fn max_balance(baseline: f64) -> f64 {
     baseline * 86_400.0
 }
 
