@@ -15,6 +15,9 @@ use std::collections::BTreeMap;
 /// The headings and rows of a table.
 pub(crate) type Rows = (Vec<String>, Vec<Vec<String>>);
 
+/// Looks for one kind of problem in a run.
+type Finding<'f> = &'f dyn Fn(&CpuRecord) -> Option<String>;
+
 /// The share of a workload's time from which being held back explains something.
 const TELLING: f64 = 0.01;
 /// A pod with so many times the mean rate of requests shows that they are not balanced.
@@ -293,8 +296,7 @@ pub(crate) fn warnings(report: &Report) -> Vec<Sentence> {
     // The reason for a missed objective names the shortage already.
     let is_missed = crate::verdict(report).outcome() == Some(Judged::Missed);
     let hidden_overload = |cpu: &CpuRecord| overload(cpu).filter(|_| !is_missed);
-    let kinds: [&dyn Fn(&CpuRecord) -> Option<String>; 4] =
-        [&hidden_overload, &beyond_bandwidth, &surplus, &unserved_load];
+    let kinds: [Finding<'_>; 4] = [&hidden_overload, &beyond_bandwidth, &surplus, &unserved_load];
     let texts = kinds.into_iter().filter_map(|kind| runs(report).find_map(kind));
     texts.map(|text| Sentence { label: Some(crate::warnings::LABEL), text, outcome: None }).collect()
 }
