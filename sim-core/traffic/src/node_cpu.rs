@@ -48,6 +48,15 @@ impl Traffic {
             server.share.get_or_insert_with(Share::default).resize(milli, borrows);
         }
     }
+
+    /// Lets the requests of a pod that need less than a millisecond of CPU use so many millicores beside the node's cores,
+    /// which is faster to simulate. Meant for a quiet node, where they would hardly wait.
+    pub fn set_cpu_allowance(&mut self, now: SimTime, pod: PodId, milli: u64) {
+        self.at(now);
+        if let Some(server) = self.pods.get(&pod) {
+            self.servers[server.index()].allowance.resize(milli);
+        }
+    }
 }
 
 impl Reader<'_> {

@@ -180,5 +180,6 @@ fn plan_node(now: SimTime, id: NodeId, node: &mut NodeCpu, profiles: &[Profile],
             stream.change(now, sim_traffic::Change::PodCpu(pod, grant.quota));
         }
         stream.set_cpu_share(now, pod, grant.share, grant.borrows);
+        stream.set_cpu_allowance(now, pod, grant.allowance);
     }
 }

@@ -131,6 +131,7 @@ impl Traffic {
             in_flight: 0,
             cpu_reserved_ns: 0,
             share: None,
+            allowance: Default::default(),
             limit_wait_ns: 0,
             node_wait_ns: 0,
         });

@@ -82,6 +82,47 @@ impl Cores {
     }
 }
 
+/// The CPU time that a pod on a quiet node may use for short requests without taking a slot. Their waits would be below the
+/// granularity, and as no other pod is involved, they can be booked ahead. A pod that uses it up takes slots for a while.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Allowance {
+    per_period_ns: u32,
+    left_ns: u32,
+    renewed_at: SimTime,
+}
+
+impl Allowance {
+    const PERIOD: SimDuration = SimDuration::from_millis(100);
+    const SUSPENSION: SimDuration = SimDuration::from_secs(1);
+
+    pub fn resize(&mut self, milli: u64) {
+        self.per_period_ns = milli.saturating_mul(Self::PERIOD.as_nanos() / 1000).min(u32::MAX.into()) as u32;
+        self.left_ns = self.left_ns.min(self.per_period_ns);
+    }
+
+    /// What is left after some work that begins at `start`, if it covers that.
+    #[inline(always)]
+    pub fn after(mut self, start: SimTime, cpu: SimDuration) -> Option<Allowance> {
+        if cpu >= GRANULARITY || self.per_period_ns == 0 {
+            return None;
+        }
+        if start >= self.renewed_at {
+            (self.left_ns, self.renewed_at) = (self.per_period_ns, start + Self::PERIOD);
+        }
+        // Nothing is left only during a suspension.
+        self.left_ns = self.left_ns.checked_sub(cpu.as_nanos() as u32).filter(|left| *left > 0)?;
+        Some(self)
+    }
+
+    /// Some work that it did not cover takes a slot.
+    #[inline(always)]
+    pub fn miss(&mut self, now: SimTime, cpu: SimDuration) {
+        if cpu < GRANULARITY && self.left_ns > 0 {
+            (self.left_ns, self.renewed_at) = (0, now + Self::SUSPENSION);
+        }
+    }
+}
+
 /// Where and when some work would run.
 #[derive(Clone, Copy, Debug)]
 pub struct Slot {

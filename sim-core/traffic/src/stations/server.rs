@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use sim_kernel::{SimDuration, SimTime};
 
-use super::cores::{Cores, Share};
+use super::cores::{Allowance, Cores, Share};
 use super::fabric::Path;
 use super::quota::Quota;
 use super::service::{Handler, Work};
@@ -30,6 +30,7 @@ pub struct Server {
     pub closed: SimTime,
     pub accepted: u64,
     pub cpu_reserved_ns: u64,
+    pub allowance: Allowance,
     pub workers: Workers,
     pub quota: Option<Quota>,
     /// Only on a node that has [`Cores`].
@@ -111,17 +112,36 @@ impl Server {
         start: SimTime,
         cpu: SimDuration,
     ) -> bool {
-        let mut is_within_limit = || self.quota.as_mut().is_none_or(|quota| quota.reserve_without_pause(start, cpu));
-        let Some(share) = &mut self.share else { return is_within_limit() };
-        let Some(cores) = &mut nodes[self.node.index()] else { return is_within_limit() };
-        // Other pods may take the cores before a later start.
-        if start > now {
-            return false;
+        if let Some(left) = self.allowance.after(start, cpu) {
+            let fits = self.reserve_within_limit(start, cpu);
+            if fits {
+                self.allowance = left;
+            }
+            fits
+        } else if self.share.is_none() {
+            self.reserve_within_limit(start, cpu)
+        } else {
+            // Other pods may take the cores before a later start.
+            start == now && self.reserve_free_core(nodes, now, cpu)
         }
+    }
+
+    #[inline(always)]
+    fn reserve_within_limit(&mut self, start: SimTime, cpu: SimDuration) -> bool {
+        self.quota.as_mut().is_none_or(|quota| quota.reserve_without_pause(start, cpu))
+    }
+
+    #[inline(never)]
+    fn reserve_free_core(&mut self, nodes: &mut [Option<Cores>], now: SimTime, cpu: SimDuration) -> bool {
+        let (Some(share), Some(Some(cores))) = (&mut self.share, nodes.get_mut(self.node.index())) else {
+            return false;
+        };
         let slot = share.find_slot(cores, now, cpu);
-        let fits = slot.wait == SimDuration::ZERO && is_within_limit();
+        let fits = slot.wait == SimDuration::ZERO
+            && self.quota.as_mut().is_none_or(|quota| quota.reserve_without_pause(now, cpu));
         if fits {
             share.reserve(cores, now, cpu, slot);
+            self.allowance.miss(now, cpu);
         }
         fits
     }
@@ -132,9 +152,12 @@ impl Server {
         self.cpu_reserved_ns = self.cpu_reserved_ns.saturating_add(cpu.as_nanos());
         let pause = self.quota.as_mut().map_or(SimDuration::ZERO, |quota| quota.reserve(now, cpu));
         let mut wait = SimDuration::ZERO;
-        if let Some(share) = &mut self.share
+        if let Some(left) = self.allowance.after(now, cpu) {
+            self.allowance = left;
+        } else if let Some(share) = &mut self.share
             && let Some(cores) = &mut nodes[self.node.index()]
         {
+            self.allowance.miss(now, cpu);
             let slot = share.find_slot(cores, now, cpu);
             share.reserve(cores, now, cpu, slot);
             wait = slot.wait;

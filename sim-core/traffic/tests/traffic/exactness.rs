@@ -181,6 +181,7 @@ proptest! {
             }
             if seed.is_multiple_of(2) {
                 let (number, borrows) = (dice.0.below((PODS * SERVICES).into()) as u32, dice.flip());
+                let allowance = dice.pick(&[0, 10, 500]);
                 let (cores, share) = (dice.pick(&[300, 1000, 2500]), dice.pick(&[100, 2000]));
                 for one in [&mut bulk, &mut plain, &mut watched] {
                     one.set_node_cpu(now, NodeId(0), cores);
@@ -189,6 +190,7 @@ proptest! {
                     let [_, _, serves, is_ready] = new_pod(number, service.0, None);
                     [added, serves, is_ready].into_iter().for_each(|change| one.change(now, change));
                     one.set_cpu_share(now, PodId(number), share, borrows);
+                    one.set_cpu_allowance(now, PodId(number), allowance);
                 }
             }
             let expected = facts(&mut plain, now);

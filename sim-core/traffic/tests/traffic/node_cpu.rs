@@ -45,6 +45,25 @@ fn pods_on_a_busy_core_have_the_latency_of_processor_sharing() {
 }
 
 #[test]
+fn allowance_does_not_lift_the_ceiling_for_short_requests() {
+    let mut traffic = on_one_node(1000, Law::constant(0.0005), &[(3000.0, 500), (3000.0, 500)]);
+    (0..2).for_each(|pod| traffic.set_cpu_allowance(at(0), PodId(pod), 250));
+    let reader = traffic.at(at(3));
+    let used = reader.pod_cpu(PodId(0)).unwrap().used + reader.pod_cpu(PodId(1)).unwrap().used;
+    // Each pod has its 25 ms once a second, and 16 requests in flight.
+    assert_within(used, secs(3)..=secs(3) + ms(2 * (3 * 25 + 8)));
+}
+
+#[test]
+fn bulk_equals_one_by_one_with_allowances_and_waiting_workers() {
+    let mut bulk = on_one_node(16_000, Law::exponential(0.0008), &[(18_000.0, 8000), (300.0, 500)]);
+    bulk.set_cpu_allowance(at(0), PodId(0), 5000);
+    bulk.set_cpu_allowance(at(0), PodId(1), 90);
+    let mut plain = bulk.clone().one_by_one();
+    assert_eq!(bulk.at(at(3)).flows(), plain.at(at(3)).flows());
+}
+
+#[test]
 fn idle_cores_add_no_latency_however_small_the_share() {
     let mut traffic = on_one_node(8000, Law::constant(0.01), &[(20.0, 10), (20.0, 10)]);
     assert_eq!(total(&mut traffic, 60).throttled, 0);

@@ -20,6 +20,9 @@ const RUNTIME_WEIGHT: f64 = 2560.0;
 /// On a contended node, requests may grow so many times between two syncs before they have to wait for the next one.
 const HEADROOM: f64 = 2.0;
 
+/// Up to this utilization, short requests hardly wait for a core.
+const QUIET: f64 = 0.3;
+
 /// What a node has.
 #[derive(Clone, Debug)]
 pub struct Machine {
@@ -52,6 +55,7 @@ pub struct NodeCpu {
     /// Whether something has changed since the last plan.
     pub is_outdated: bool,
     is_contended: bool,
+    is_quiet: bool,
     /// The millicores that all requests share: as the stream has been told, and as the plan says.
     pub told_pool: Option<u64>,
     pub pool: Option<u64>,
@@ -88,6 +92,7 @@ impl NodeCpu {
             accounted: now,
             is_outdated: true,
             is_contended: false,
+            is_quiet: true,
             told_pool: None,
             pool: None,
             usage: NodeUsage::default(),
@@ -144,6 +149,7 @@ impl NodeCpu {
         let mut cgroups = self.cgroups(profiles, expected_requests);
         let shares = cgroups.tree.shares(capacity);
         self.is_contended = shares[Hierarchy::ROOT] >= SATURATED * capacity;
+        self.is_quiet = shares[Hierarchy::ROOT] <= QUIET * capacity;
         self.outside = cgroups.outside.map(|leaf| shares[leaf]);
         for (index, tenant) in self.tenants.iter_mut().enumerate() {
             tenant.gets = cgroups.parts(&shares, index);
@@ -194,7 +200,8 @@ impl NodeCpu {
                 (false, _) => (together[leaf], true),
             };
             let quota = quota.map(|quota| quota.round() as u64);
-            requests.grant = Some(Grant { quota, share: share.round() as u64, borrows });
+            let allowance = if self.is_quiet { (share / 2.0) as u64 } else { 0 };
+            requests.grant = Some(Grant { quota, share: share.round() as u64, borrows, allowance });
         }
     }
 
@@ -237,6 +244,7 @@ impl NodeCpu {
             }
         }
         self.usage.add(&interval, self.machine.cores, counts);
+        self.is_outdated |= self.is_quiet != (used <= QUIET * self.capacity);
         self.is_outdated |= had_overdraft || self.runtime_work > 0.0;
         self.runtime_work = Some(self.runtime_work - outside[1] * seconds).filter(|work| *work > 1.0).unwrap_or(0.0);
         if let Some(credits) = &mut self.machine.credits {

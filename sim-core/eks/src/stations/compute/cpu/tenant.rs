@@ -181,6 +181,8 @@ pub struct Grant {
     pub share: u64,
     /// Whether they may also use free cores.
     pub borrows: bool,
+    /// What short requests may use without asking for a core.
+    pub allowance: u64,
 }
 
 /// What is known of a pod's requests.
