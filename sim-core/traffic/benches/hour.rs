@@ -48,7 +48,17 @@ fn main() {
 }
 
 fn cluster() -> Traffic {
-    start(two_tiers(alb()), PODS)
+    on_shared_cores(start(two_tiers(alb()), PODS), 2 * PODS)
+}
+
+/// Gives the pods what a cluster gives them on a quiet node of two vCPUs that six of them share.
+fn on_shared_cores(mut traffic: Traffic, pods: u32) -> Traffic {
+    for pod in 0..pods {
+        traffic.set_node_cpu(at(0), NodeId(pod), 2000);
+        traffic.set_cpu_share(at(0), PodId(pod), 333, true);
+        traffic.set_cpu_allowance(at(0), PodId(pod), 166);
+    }
+    traffic
 }
 
 /// Pooled connections on all legs, and four workers a pod at a load of 0.6.
@@ -57,6 +67,8 @@ fn two_tiers(mut layout: Layout) -> Layout {
     layout.window = secs(60);
     (layout.services[0].workers, layout.services[0].service_time) =
         (4, Law::exponential(0.6 * 4.0 * f64::from(PODS) / 1e4));
+    // 0.2 ms of CPU a request, as a scenario has by default.
+    layout.services[0].cpu_share = 0.0002 / layout.services[0].service_time.mean();
     layout.sources[0] = Source { load: steady(1e4, true), clients: 200, client, ..layout.sources[0] };
     add_tier(&mut layout, client);
     layout
@@ -76,7 +88,7 @@ fn behind_proxy() -> Traffic {
     let mut traffic = Traffic::of_topology(topology, RunKey::new(1, 0)).unwrap();
     let pods = (0..2 * PODS + PROXY_PODS).flat_map(|pod| new_pod(pod, (pod / PODS) as u16, None));
     tell(&mut traffic, 0, pods.chain([Change::Settled]));
-    traffic
+    on_shared_cores(traffic, 2 * PODS + PROXY_PODS)
 }
 
 struct Run {

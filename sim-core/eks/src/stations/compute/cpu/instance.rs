@@ -7,9 +7,12 @@ const CREDIT: f64 = 60_000.0;
 /// The use in this many seconds at the start of a run stands for the use in the day before it.
 const INITIAL_WINDOW: f64 = 10.0;
 
+/// A row of [`BURSTABLE`].
+type Size = (&'static str, f64, f64, u64);
+
 /// By size: the credits that a T2 earns in an hour, those that a T3, T3a or T4g does, and the baseline Mbit/s of the latter.
 /// Sources: EC2's user guide, burstable-credits-baseline-concepts; karpenter-provider-aws, zz_generated.bandwidth.go.
-const BURSTABLE: [(&str, f64, f64, u64); 7] = [
+const BURSTABLE: [Size; 7] = [
     ("nano", 3.0, 6.0, 32),
     ("micro", 6.0, 12.0, 64),
     ("small", 12.0, 24.0, 128),
@@ -19,7 +22,7 @@ const BURSTABLE: [(&str, f64, f64, u64); 7] = [
     ("2xlarge", 81.6, 192.0, 2048),
 ];
 
-fn burstable(instance_type: &str) -> Option<(&str, (&'static str, f64, f64, u64))> {
+fn burstable(instance_type: &str) -> Option<(&str, Size)> {
     let (family, size) = instance_type.split_once('.')?;
     let row = BURSTABLE.into_iter().find(|row| row.0 == size)?;
     ["t2", "t3", "t3a", "t4g"].contains(&family).then_some((family, row))
