@@ -1,7 +1,7 @@
 //! Pods on a node with one vCPU against real processes on one core. `tests/real-software/` has the cases, the measurements
 //! and their script.
 //!
-//! No value here is fitted. `cargo test -p scenarios real_cpu -- --nocapture` prints both sides.
+//! No value is fitted to them. `cargo test -p scenarios real_cpu -- --nocapture` prints both sides.
 
 use crate::manifests::{load, metric, run};
 use serde_json::Value;

@@ -1,6 +1,6 @@
 //! The proxy hop against a real nginx. `tests/real-software/` has the cases, the measurements and their script.
 //!
-//! No value here is fitted. `cargo test -p sim-traffic real_nginx -- --nocapture` prints both sides.
+//! No value is fitted to them. `cargo test -p sim-traffic real_nginx -- --nocapture` prints both sides.
 
 use serde::Deserialize;
 use sim_kernel::{Law, RunKey, SimDuration};
