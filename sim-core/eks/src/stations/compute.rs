@@ -3,7 +3,7 @@
 pub mod boot;
 pub mod cluster_autoscaler;
 pub mod consolidation;
-pub mod cpu;
+pub(crate) mod cpu;
 pub mod drain;
 pub mod fargate;
 pub mod fargate_patch;

@@ -7,7 +7,7 @@
 pub(crate) mod instance;
 pub(crate) mod node;
 pub(crate) mod profile;
-pub mod sharing;
+pub(crate) mod sharing;
 pub(crate) mod tenant;
 pub(crate) mod usage;
 

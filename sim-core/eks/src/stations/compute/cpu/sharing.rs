@@ -4,13 +4,6 @@
 
 /// Divides `capacity` among siblings, given as `(weight, demand)`. Each gets its demand or its part by weight, whichever
 /// is less, and what one leaves goes to the others. Weights are above zero, and a demand may be infinite.
-///
-/// ```
-/// use sim_eks::stations::compute::cpu::sharing::fair_shares;
-///
-/// assert_eq!(fair_shares(2.0, &[(3.0, f64::INFINITY), (1.0, f64::INFINITY)]), [1.5, 0.5]);
-/// assert_eq!(fair_shares(2.0, &[(3.0, 0.5), (1.0, f64::INFINITY)]), [0.5, 1.5]);
-/// ```
 pub fn fair_shares(capacity: f64, claims: &[(f64, f64)]) -> Vec<f64> {
     let mut shares: Vec<f64> = claims.iter().map(|(_, demand)| *demand).collect();
     if shares.iter().sum::<f64>() <= capacity {
@@ -102,6 +95,12 @@ mod tests {
     #[test]
     fn weights_follow_the_kubelet() {
         assert_eq!([0, 28, 100, 250, 1000].map(cgroup_weight), [1.0, 1.0, 4.0, 10.0, 39.0]);
+    }
+
+    #[test]
+    fn what_one_leaves_goes_to_the_others() {
+        assert_eq!(fair_shares(2.0, &[(3.0, BUSY), (1.0, BUSY)]), [1.5, 0.5]);
+        assert_eq!(fair_shares(2.0, &[(3.0, 0.5), (1.0, BUSY)]), [0.5, 1.5]);
     }
 
     #[test]
