@@ -1,7 +1,7 @@
 //! Resolves the keys that a plan cannot hold into the model's Kubernetes objects, one topic after another.
 
 mod controllers;
-mod cpu;
+pub(super) mod cpu;
 mod findings;
 mod node_autoscaling;
 mod observed_pods;

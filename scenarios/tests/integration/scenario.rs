@@ -38,6 +38,8 @@ fn every_built_in_scenario_opens_with_its_question_and_loads() {
         let is_asked = |note: &&Note| match built_in.name {
             "ip-exhaustion" | "balancer-without-addresses" => note.text.contains("addresses"),
             "asg-rebalance" | "nodegroup-upgrade" => note.text.contains("PodDisruptionBudget"),
+            // These need a Model, and `load` says so.
+            "rollout-behind-nginx" | "zone-loss-with-database" | "noisy-neighbour" => note.field == "objects",
             _ => false,
         };
         let mut warnings = plan.notes.iter().filter(|note| note.kind == NoteKind::Warning && !is_asked(note));

@@ -5,7 +5,7 @@ use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::traffic::values::{HOUR, SECOND};
 use crate::scenario::workload::containers::limited_container;
 use sim_eks::Model;
-use sim_eks::objects::{Container, CpuUse, InstanceLimits};
+use sim_eks::objects::{Container, CpuUse, InstanceLimits, Workload};
 use sim_eks::plan::Change;
 use sim_eks::plan::traffic::Probe;
 
@@ -40,6 +40,24 @@ fn keep_cpu_limit(table: &WorkloadTable<'_>, model: &mut Model) {
             workload.template.containers.push(container.clone());
         }
     });
+}
+
+/// Removes the container of a server where the plan says the same, so that such a scenario still loads as a `Plan` alone.
+/// Runs after the traffic is resolved.
+pub(in crate::scenario) fn drop_redundant_containers(model: &mut Model) {
+    for server in model.plan.traffic.servers.iter().filter(|server| server.cpu_limit_milli.is_some()) {
+        let (planned, mut plain) = (&model.plan.deployments[server.deployment], Container::default());
+        (plain.name, plain.is_main, plain.milli_cpu_limit) = (planned.name.clone(), true, server.cpu_limit_milli);
+        (plain.milli_cpu, plain.memory_mib) = (Some(planned.requests.milli_cpu), Some(planned.requests.memory_mib));
+        let name = model.plan.workload_full_name(server.deployment);
+        let Some(workload) = model.objects.workloads.get(&name) else { continue };
+        let mut redundant = Workload::default();
+        (redundant.source, redundant.template.containers) = (workload.source.clone(), vec![plain]);
+        // Without requests, the limit alone makes the pod Burstable.
+        if *workload == redundant && planned.requests.milli_cpu > 0 {
+            model.objects.workloads.remove(&name);
+        }
+    }
 }
 
 fn cpu_use(table: &WorkloadTable<'_>, model: &Model, errors: &mut Errors) -> CpuUse {
