@@ -496,7 +496,7 @@ fn resolve(
     objects::resolve(file, &mut model, errors);
     dependencies::resolve(file, asked.still, &mut model, errors);
     traffic::resolve(file, &source.folder, &mut model, errors);
-    objects::cpu::drop_redundant_containers(&mut model);
+    objects::resolve_cpu_limits(file, &mut model, errors);
     warm_up::fit(file, &mut model, errors);
     Some(model)
 }

@@ -1,7 +1,7 @@
 //! Resolves the keys that a plan cannot hold into the model's Kubernetes objects, one topic after another.
 
 mod controllers;
-pub(super) mod cpu;
+mod cpu;
 mod findings;
 mod node_autoscaling;
 mod observed_pods;
@@ -33,6 +33,13 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     webhooks::resolve(file, model, errors);
     node_autoscaling::resolve(file, &workloads, model, errors);
     observed_pods::resolve(file, &workloads, model, errors);
+}
+
+/// Adds the CPU limits that the plan cannot hold, once its traffic is resolved.
+pub(super) fn resolve_cpu_limits(file: &Fields, model: &mut Model, errors: &Errors) {
+    if model.uses_cpu() {
+        workload_tables(file, model, errors).iter().for_each(|table| cpu::keep_cpu_limit(table, model));
+    }
 }
 
 /// A table of `deployments`, `jobs` or `daemon_sets`.

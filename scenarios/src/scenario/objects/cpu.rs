@@ -5,7 +5,7 @@ use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::traffic::values::{HOUR, SECOND};
 use crate::scenario::workload::containers::limited_container;
 use sim_eks::Model;
-use sim_eks::objects::{Container, CpuUse, InstanceLimits, Workload};
+use sim_eks::objects::{Container, CpuUse, InstanceLimits};
 use sim_eks::plan::Change;
 use sim_eks::plan::traffic::Probe;
 
@@ -16,9 +16,6 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
         if uses != CpuUse::default() {
             model.objects.cpu.workloads.extend(table.full_names.iter().map(|name| (name.clone(), uses.clone())));
         }
-    }
-    if file.has("traffic") || model.uses_cpu() {
-        workloads.iter().for_each(|table| keep_cpu_limit(table, model));
     }
     let groups = file.table("cluster").and_then(|cluster| cluster.tables("node_groups"));
     for fields in groups.into_iter().chain(file.tables("node_pools")).flatten() {
@@ -31,33 +28,22 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
     }
 }
 
-/// A plan has no CPU limit without traffic, and no QoS class, so a workload with a limit needs its container.
-fn keep_cpu_limit(table: &WorkloadTable<'_>, model: &mut Model) {
+/// A plan has the CPU limit of a server, but not that of other workloads, and no QoS class. For those, a workload with a
+/// limit needs its container.
+pub(super) fn keep_cpu_limit(table: &WorkloadTable<'_>, model: &mut Model) {
     let has_limit = |container: &Container| container.milli_cpu_limit.is_some_and(|limit| limit > 0);
     let Some(container) = limited_container(table.fields).filter(has_limit) else { return };
+    let index = table.deployment_index(model).filter(|_| table.list == "deployments");
+    let is_server = model.traffic.servers.iter().any(|server| Some(server.deployment) == index);
+    let is_burstable_by_requests = container.memory_limit_mib.is_none() && container.milli_cpu > Some(0);
+    if is_server && is_burstable_by_requests {
+        return;
+    }
     table.update(model, |workload| {
         if workload.template.containers.is_empty() {
             workload.template.containers.push(container.clone());
         }
     });
-}
-
-/// Removes the container of a server where the plan says the same, so that such a scenario still loads as a `Plan` alone.
-/// Runs after the traffic is resolved.
-pub(in crate::scenario) fn drop_redundant_containers(model: &mut Model) {
-    for server in model.plan.traffic.servers.iter().filter(|server| server.cpu_limit_milli.is_some()) {
-        let (planned, mut plain) = (&model.plan.deployments[server.deployment], Container::default());
-        (plain.name, plain.is_main, plain.milli_cpu_limit) = (planned.name.clone(), true, server.cpu_limit_milli);
-        (plain.milli_cpu, plain.memory_mib) = (Some(planned.requests.milli_cpu), Some(planned.requests.memory_mib));
-        let name = model.plan.workload_full_name(server.deployment);
-        let Some(workload) = model.objects.workloads.get(&name) else { continue };
-        let mut redundant = Workload::default();
-        (redundant.source, redundant.template.containers) = (workload.source.clone(), vec![plain]);
-        // Without requests, the limit alone makes the pod Burstable.
-        if *workload == redundant && planned.requests.milli_cpu > 0 {
-            model.objects.workloads.remove(&name);
-        }
-    }
 }
 
 fn cpu_use(table: &WorkloadTable<'_>, model: &Model, errors: &mut Errors) -> CpuUse {
