@@ -66,7 +66,7 @@ fn limited(mut warnings: Vec<Note>) -> Vec<Note> {
 }
 
 /// `a, b, c and 4 more`.
-fn some_of(names: &[impl AsRef<str>], shown: usize) -> String {
+pub(crate) fn some_of(names: &[impl AsRef<str>], shown: usize) -> String {
     let first: Vec<&str> = names.iter().take(shown).map(AsRef::as_ref).collect();
     match names.len() - first.len() {
         0 => first.join(", "),

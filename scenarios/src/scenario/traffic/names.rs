@@ -133,6 +133,14 @@ impl Directory {
         self.shared.get(&target).map_or(&[], |service| &service.workloads)
     }
 
+    /// The workloads whose pods answer for a target.
+    pub fn workloads_of(&self, target: usize) -> Vec<usize> {
+        match self.members(target) {
+            [] => vec![target],
+            members => members.to_vec(),
+        }
+    }
+
     /// The Deployment that a key names.
     pub fn deployment(&self, fields: &Fields, key: &str, errors: &mut Errors) -> Option<usize> {
         self.look_up(&[&self.deployments], fields, key, errors)

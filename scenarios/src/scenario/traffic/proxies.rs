@@ -211,16 +211,8 @@ fn backends(parent: &Fields, directory: &Directory, errors: &mut Errors) -> Vec<
     backends
 }
 
-/// The workloads whose pods answer for a target.
-fn workloads_of(target: usize, directory: &Directory) -> Vec<usize> {
-    match directory.members(target) {
-        [] => vec![target],
-        members => members.to_vec(),
-    }
-}
-
 /// Whether two targets have a workload in common.
 fn overlap(one: usize, other: usize, directory: &Directory) -> bool {
-    let others = workloads_of(other, directory);
-    workloads_of(one, directory).iter().any(|workload| others.contains(workload))
+    let others = directory.workloads_of(other);
+    directory.workloads_of(one).iter().any(|workload| others.contains(workload))
 }

@@ -30,10 +30,8 @@ pub(super) fn warn(model: &mut Model) {
     }
     let Some(measure) = first else { return };
     let kinds = [("a constant service time, which has no tail,", constant), ("the default service time", assumed)];
-    let clauses = kinds.iter().filter_map(|(kind, names)| {
-        let more = if names.len() > 1 { format!(" and {} more", names.len() - 1) } else { String::new() };
-        Some(format!("{kind} in {}{more}", names.first()?))
-    });
+    let found = kinds.iter().filter(|(_, names)| !names.is_empty());
+    let clauses = found.map(|(kind, names)| format!("{kind} in {}", crate::lint::some_of(&Vec::from_iter(names), 1)));
     let text = format!(
         "{measure} rests on {}; give a measured one, such as \"lognormal(median 20ms, p95 80ms)\"",
         clauses.collect::<Vec<_>>().join(", and on ")

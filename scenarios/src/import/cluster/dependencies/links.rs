@@ -192,7 +192,5 @@ fn unique(name: &str, suffix: &str, taken: &mut BTreeSet<String>) -> String {
 
 /// `a, b, c and 2 more`.
 fn some_of<'n>(names: impl Iterator<Item = &'n str>) -> String {
-    let names: Vec<&str> = names.collect();
-    let more = if names.len() > NAMED { format!(" and {} more", names.len() - NAMED) } else { String::new() };
-    names[..names.len().min(NAMED)].join(", ") + &more
+    crate::lint::some_of(&names.collect::<Vec<_>>(), NAMED)
 }

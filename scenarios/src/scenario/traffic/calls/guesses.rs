@@ -5,6 +5,7 @@
 //! workload at most once per request and close no cycle. Ties go by name, never by the order of the files.
 
 use super::Listed;
+use crate::lint::some_of;
 use crate::scenario::fields::Errors;
 use crate::scenario::traffic::assume;
 use crate::scenario::traffic::names::Directory;
@@ -53,8 +54,7 @@ pub(in crate::scenario::traffic) fn settle(
 
 fn names<'i>(indices: impl Iterator<Item = &'i usize>, calls: &[Listed<'_>]) -> String {
     let names: Vec<&str> = indices.map(|index| calls[*index].call.name.as_str()).collect();
-    let more = if names.len() > NAMED_MAX { format!(" and {} more", names.len() - NAMED_MAX) } else { String::new() };
-    names[..names.len().min(NAMED_MAX)].join(", ") + &more
+    some_of(&names, NAMED_MAX)
 }
 
 fn keep(calls: &mut Vec<Listed<'_>>, mut made_by: BTreeMap<usize, Vec<String>>, source_count: usize) {
@@ -104,20 +104,13 @@ impl<'a, 'f> Search<'a, 'f> {
         search
     }
 
-    fn workloads_of(&self, target: usize) -> Vec<usize> {
-        match self.directory.members(target) {
-            [] => vec![target],
-            members => members.to_vec(),
-        }
-    }
-
     fn called_by(&self, call: usize) -> Vec<usize> {
-        self.workloads_of(self.calls[call].call.to)
+        self.directory.workloads_of(self.calls[call].call.to)
     }
 
     fn follow(&mut self, source: &Source) {
         let (mut reached, mut callers) = (BTreeSet::new(), Callers::new());
-        let mut next = self.workloads_of(source.server);
+        let mut next = self.directory.workloads_of(source.server);
         for _ in 0..DEPTH_MAX {
             let mut guesses = self.follow_listed(std::mem::take(&mut next), source, &mut reached, &mut callers);
             guesses.sort_by_key(|call| &self.calls[*call].call.name);

@@ -1,6 +1,6 @@
 //! The calls that proxies make: the routes of gateways, and the calls of workloads with a sidecar.
 
-use super::{Backend, ListedProxy, MeshPolicy, Paths, workloads_of};
+use super::{Backend, ListedProxy, MeshPolicy, Paths};
 use crate::scenario::traffic::calls::Listed;
 use sim_eks::objects::{Alternative, CallSettings, ProxyPolicy};
 use sim_eks::plan::traffic::{Call, ClientPolicy, Reuse};
@@ -51,7 +51,7 @@ impl<'f> Paths<'_, 'f> {
     }
 
     fn involves_gateway(&self, listed: &Listed<'_>) -> bool {
-        let mut workloads = workloads_of(listed.call.to, self.directory).into_iter().chain([listed.from]);
+        let mut workloads = self.directory.workloads_of(listed.call.to).into_iter().chain([listed.from]);
         workloads.any(|workload| self.proxies.gateway_in(workload).is_some())
     }
 
@@ -94,7 +94,7 @@ impl<'f> Paths<'_, 'f> {
 
     /// The policy of a target, or else that of a Service of which it is a subset.
     fn mesh_policy(&self, target: usize) -> Option<&MeshPolicy> {
-        let (policies, subset) = (&self.proxies.mesh_policies, workloads_of(target, self.directory));
+        let (policies, subset) = (&self.proxies.mesh_policies, self.directory.workloads_of(target));
         let contains_it = |host: usize| subset.iter().all(|workload| self.directory.members(host).contains(workload));
         policies
             .get(&target)

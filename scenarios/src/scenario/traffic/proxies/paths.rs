@@ -1,6 +1,6 @@
 //! The path of each source's requests: its load balancer, and the routes from there to its workload.
 
-use super::{Proxies, overlap, workloads_of};
+use super::{Proxies, overlap};
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::traffic::names::{Directory, Names};
 use crate::scenario::traffic::values::{refuse, word};
@@ -137,7 +137,7 @@ impl<'a, 'f> Paths<'a, 'f> {
         loop {
             let (mut next, mut title) = (Vec::new(), None);
             for &target in &targets {
-                let workloads = workloads_of(target, directory);
+                let workloads = directory.workloads_of(target);
                 let is_here = |route: &usize| workloads.contains(&proxies.routes[*route].workload);
                 let mut routes: Vec<usize> = path.routes.iter().copied().filter(is_here).collect();
                 if routes.is_empty() {
@@ -157,7 +157,7 @@ impl<'a, 'f> Paths<'a, 'f> {
             hops.push(title.to_owned());
             targets = next;
         }
-        let sidecar = workloads_of(targets[0], directory).iter().find_map(|it| proxies.sidecars.get(it).copied());
+        let sidecar = directory.workloads_of(targets[0]).iter().find_map(|it| proxies.sidecars.get(it).copied());
         hops.extend(sidecar.map(|index| proxies.listed[index].proxy.title().to_owned()));
         if !hops.is_empty() {
             hops.push(self.names_of(&targets));
@@ -227,7 +227,7 @@ impl<'a, 'f> Paths<'a, 'f> {
 
     /// Whether a target's workloads come from the user's files, and not from the scenario itself.
     fn is_from_files(&self, target: usize, model: &Model) -> bool {
-        let Some(workload) = model.deployments.get(workloads_of(target, self.directory)[0]) else { return false };
+        let Some(workload) = model.deployments.get(self.directory.workloads_of(target)[0]) else { return false };
         let describes = |fields: &&Fields| crate::scenario::traffic::servers::describes(fields, workload);
         tables(self.file, "deployments").iter().find(describes).is_some_and(|fields| fields.line.file != 0)
     }

@@ -4,8 +4,6 @@ use sim_kernel::{Draw, SimDuration};
 
 /// Linux's `tcp_retries2` (Documentation/networking/ip-sysctl.rst): after so many retransmissions TCP gives up.
 const RETRANSMISSIONS_MAX: usize = 15;
-/// Linux's `tcp_syn_retries`.
-const SYN_RETRIES: u32 = 6;
 
 /// The state of a pod's link; the default is a healthy one.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -37,7 +35,8 @@ impl PodLink {
         if self.loss <= 0.0 {
             return 0.0;
         }
-        let syns = (0..=SYN_RETRIES).filter(|retry| first_retry * ((1 << retry) - 1) < timeout);
+        let syns =
+            (0..=sim_traffic::Tcp::default().syn_retries).filter(|retry| first_retry * ((1 << retry) - 1) < timeout);
         syns.map(|_| self.loss).product()
     }
 
