@@ -15,7 +15,6 @@ use std::collections::{BTreeMap, BTreeSet};
 const NODES: usize = 20;
 const USERS: usize = 5;
 const PODS: usize = 10;
-const HOURS_OF_A_MONTH: f64 = 730.0;
 
 impl World {
     /// `None` and no metrics in a run in which nothing uses CPU.
@@ -57,9 +56,10 @@ impl World {
         users.truncate(USERS);
         // A node that the run launches or loses is charged for its part of the run.
         let counted = self.plan.end().saturating_since(sim_kernel::SimTime::ZERO + self.plan.warm_up).as_secs_f64();
+        let month_hours = self.plan.parameters.cost.month.as_secs_f64() / 3600.0;
         let surplus_usd = machine.credits.as_ref().filter(|credits| credits.is_unlimited).map_or(0.0, |credits| {
             let above = (usage.all.work - credits.baseline * usage.all.seconds).max(0.0);
-            above / 1000.0 / counted.max(usage.all.seconds) * HOURS_OF_A_MONTH * credits.surplus_price
+            above / 1000.0 / counted.max(usage.all.seconds) * month_hours * credits.surplus_price
         });
         let (peak_utilization, peak_mbps) = usage.peaks();
         NodeLoad {
