@@ -92,7 +92,9 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     reached.retain(|target| directory.dependency(*target).is_none());
     let place = |target: usize| match directory.dependency(target) {
         Some(dependency) => reached.len() + dependency,
-        None => reached.iter().position(|own| *own == target).expect("it is reached"),
+        None => {
+            reached.iter().position(|own| *own == target).expect("`reached` has the target of every source and call")
+        }
     };
     plan.traffic.sources.iter_mut().for_each(|source| source.server = place(source.server));
     plan.traffic.load_balancers.iter_mut().for_each(|balancer| balancer.server = place(balancer.server));

@@ -13,7 +13,7 @@ pub(crate) use faults::FAULTS;
 
 const AT: Key =
     key("at", Duration, Then("when `after` says"), "When it happens, from the start of the run; before its end.");
-const LASTS: Key = key("lasts", Duration, Then("for good"), "How long it lasts.");
+const LASTS: Key = key("lasts", Duration, Then("permanent"), "How long it lasts.");
 
 /// The keys that every fault and every change has beside its own.
 pub(crate) static STEP: &[Key] = &[

@@ -47,7 +47,7 @@ const TRAFFIC_KEYS: &[Key] = &[
         "shape",
         OneOf(&["constant", "ramp", "spike", "daily"]),
         Default("constant"),
-        "How the rate moves to its peak: not at all, for good, for a while, or in a sine wave.",
+        "How the rate moves to its peak: not at all, permanently, for a while, or in a sine wave.",
     ),
     key(
         "peak",

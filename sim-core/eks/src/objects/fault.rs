@@ -65,7 +65,7 @@ impl Fault {
         let description = match lasts {
             Some(lasts) => format!("{summary} for {}", show_duration(lasts)),
             None if self.kind.is_momentary() => summary,
-            None => format!("{summary} for good"),
+            None => format!("{summary} permanently"),
         };
         ScheduledStep { at: self.at, lasts, is_fault: true, description }
     }

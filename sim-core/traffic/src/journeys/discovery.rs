@@ -31,7 +31,7 @@ impl Traffic {
                 list.freeze(now);
             } else if std::mem::take(&mut list.is_frozen) {
                 let newest = self.services[sender.service.index()].endpoints.newest();
-                list.expect(now, now + lag(self.run, &balancing.lag, list, now), Arc::clone(newest));
+                list.schedule_update(now, now + lag(self.run, &balancing.lag, list, now), Arc::clone(newest));
             }
         }
     }
@@ -74,7 +74,7 @@ impl Traffic {
             let Upstream { balancing: Some(balancing), lists, .. } = upstream else { continue };
             for list in lists.iter_mut().flatten().filter(|list| is_settled || !list.is_frozen) {
                 let due = if is_settled { now } else { now + lag(self.run, &balancing.lag, list, now) };
-                list.expect(now, due, Arc::clone(newest));
+                list.schedule_update(now, due, Arc::clone(newest));
             }
         }
     }

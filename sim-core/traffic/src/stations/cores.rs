@@ -12,14 +12,14 @@ use std::collections::VecDeque;
 
 use sim_kernel::{SimDuration, SimTime};
 
-/// A shorter wait is below the granularity of the kernel's scheduler, and delays no request.
+/// Assumed: a shorter wait is below the granularity of the kernel's scheduler, and delays no request.
 const GRANULARITY: SimDuration = SimDuration::from_millis(1);
 /// Reservations reach no further than a century into the run.
 const END_MAX_NS: u64 = 100 * 365 * 86_400 * 1_000_000_000;
 /// No instance has more cores.
 const CORES_MAX: u64 = 4096;
 
-/// The next three were fitted to an exact simulation of weighted processor sharing.
+// The next three are a calibration against weighted processor sharing, not measurements.
 /// A request makes up for the preemptions of others by at most so many times its own wait.
 const REPAID_MAX: f64 = 2.0;
 /// The part of what is still to make up that outlasts a request that finds a free core.

@@ -66,7 +66,7 @@ impl HostList {
     }
 
     /// A version will arrive at `due`. It overtakes those that would arrive later.
-    pub fn expect(&mut self, now: SimTime, due: SimTime, view: Arc<View>) {
+    pub fn schedule_update(&mut self, now: SimTime, due: SimTime, view: Arc<View>) {
         self.receive(now);
         self.updates.truncate(self.updates.partition_point(|&(other, _)| other < due));
         self.updates.push_back((due, view));

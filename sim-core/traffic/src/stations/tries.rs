@@ -73,7 +73,7 @@ pub struct Try {
 const _: () = assert!(size_of::<Try>() == 128);
 
 impl Try {
-    /// Whether its request was sent, and has neither been answered nor failed for good.
+    /// Whether its request was sent, and has neither been answered nor failed.
     pub fn is_open(&self) -> bool {
         match self.phase {
             Phase::Unsent => self.request.attempt > 0,

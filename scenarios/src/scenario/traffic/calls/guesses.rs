@@ -1,7 +1,7 @@
 //! Decides which guessed calls the requests of each source make.
 //!
 //! Requests are followed outwards from their entry, one guess at a time. A guess is made only if it leads to a workload
-//! that they do not reach by fewer guesses, and that the same request cannot reach in another way. So guesses reach each
+//! that they do not reach by fewer guesses, and that the same request cannot reach by another path. So guesses reach each
 //! workload at most once per request and close no cycle. Ties go by name, never by the order of the files.
 
 use super::Listed;
@@ -59,15 +59,15 @@ fn names<'i>(indices: impl Iterator<Item = &'i usize>, calls: &[Listed<'_>]) -> 
 
 fn keep(calls: &mut Vec<Listed<'_>>, mut made_by: BTreeMap<usize, Vec<String>>, source_count: usize) {
     // The callers whose present stage has lost its first call.
-    let mut beheaded = BTreeSet::new();
+    let mut without_first_call = BTreeSet::new();
     for (index, mut listed) in std::mem::take(calls).into_iter().enumerate() {
-        if beheaded.remove(&listed.from) {
+        if without_first_call.remove(&listed.from) {
             listed.settings.with_previous = false;
         }
         match made_by.remove(&index) {
             Some(sources) => listed.settings.sources = (sources.len() < source_count).then_some(sources),
             None if listed.settings.guessed => {
-                beheaded.extend((!listed.settings.with_previous).then_some(listed.from));
+                without_first_call.extend((!listed.settings.with_previous).then_some(listed.from));
                 continue;
             }
             None => {}

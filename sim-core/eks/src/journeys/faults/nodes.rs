@@ -78,7 +78,7 @@ impl World {
         }
     }
 
-    /// Whether a new node fails for good to come so far.
+    /// Whether a fault permanently keeps a new node from reaching this stage.
     pub(crate) fn bootstrap_fails(&mut self, now: SimTime, node: NodeId, so_far: Arrival) -> bool {
         let state = &self.cluster.nodes[node.index()];
         let strikes = |fault: &ActiveFault| match (&fault.effect, &so_far) {

@@ -4,7 +4,7 @@ use crate::objects::SURPLUS_USD_PER_VCPU_HOUR;
 
 /// Millicore-seconds of a CPU credit, which is one vCPU for a minute.
 const CREDIT: f64 = 60_000.0;
-/// The use in this many seconds at the start of a run stands for the use in the day before it.
+/// Assumed: the use in this many seconds at the start of a run stands for the use in the day before it.
 const INITIAL_WINDOW: f64 = 10.0;
 
 /// A row of [`BURSTABLE`].

@@ -17,10 +17,10 @@ use sim_kernel::SimTime;
 
 /// The `cpu.weight` of system.slice, 100, as the CPU request that gives a pod the same.
 const RUNTIME_WEIGHT: f64 = 2560.0;
-/// On a contended node, requests may grow so many times between two syncs before they have to wait for the next one.
+/// Assumed: on a contended node, requests may grow so many times between two syncs before they have to wait for the next one.
 const HEADROOM: f64 = 2.0;
 
-/// Up to this utilization, short requests hardly wait for a core.
+/// Assumed: up to this utilization, short requests hardly wait for a core.
 const QUIET: f64 = 0.3;
 
 /// What a node has.

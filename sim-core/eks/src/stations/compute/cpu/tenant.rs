@@ -9,9 +9,9 @@ use crate::stations::services::serving::Prober;
 use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::PodCpu;
 
-/// A pod keeps so many seconds of the `load` that it could not do, and drops the rest, as a full queue does.
+/// Assumed: a pod keeps so many seconds of the `load` that it could not do, and drops the rest, as a full queue does.
 const LOAD_BACKLOG_MAX: f64 = 10.0;
-/// A pod that has used this part of its share would have used more.
+/// Assumed: a pod that has used this part of its share would have used more.
 const SHARE_USED_UP: f64 = 0.9;
 
 /// Millicores, by what they are for.
