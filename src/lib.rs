@@ -2,6 +2,7 @@
 
 mod compat;
 mod looks;
+mod run_source;
 mod shard;
 mod simulation;
 mod store;
@@ -11,6 +12,7 @@ mod trial;
 pub use compat::study;
 pub use looks::Runs;
 pub use reports::{Document, Report};
+use run_source::RunSource;
 pub use shard::{Shard, Work};
 use sim_eks::{Model, Plan};
 use sim_study::StudyError;
@@ -84,9 +86,8 @@ pub fn study_model(model: Model, study: &Study<'_>) -> Result<Report, StudyError
     let variants: Vec<Arc<Model>> = model.variant_models().map(Arc::new).collect();
     let plan = Arc::new(model);
     let plans = || std::iter::once(&plan).chain(&variants);
-    let finished: Vec<_> = plans().map(|plan| study.finished.map(|store| store.of(plan, study.seed))).collect();
-    let columns = plans().zip(&finished).map(|(plan, finished)| Column::new(plan, study.seed, finished.as_ref()));
-    let mut columns: Vec<Column<'_>> = columns.collect();
+    let sources: Vec<RunSource<'_>> = plans().map(|plan| RunSource::new(plan, study.seed, study)).collect();
+    let mut columns: Vec<Column<'_>> = sources.iter().map(Column::new).collect();
     let mut before = 0;
     for look in study.runs.looks(&plan).iter() {
         run_to(&mut columns, before, look.runs, study, study.useful_threads(&plan))?;
@@ -96,10 +97,12 @@ pub fn study_model(model: Model, study: &Study<'_>) -> Result<Report, StudyError
             break;
         }
     }
-    let mut told = columns.into_iter().map(Column::finish);
+    let mut told = columns.into_iter().map(Column::into_trial);
     let base = told.next().expect("the plan itself");
     let others: Vec<_> = told.collect();
+    drop(sources);
     let mut report = Report::new(PROGRAM, study.seed, Arc::unwrap_or_clone(plan), base.findings, base.records);
+    report.diagnoses = base.diagnoses;
     for (at, other) in others.into_iter().enumerate() {
         let name = report.plan.variants[at].name.clone();
         report.add_variant(&name, other.findings, other.records);

@@ -1,14 +1,16 @@
 //! One plan, run as often as its objectives need.
 
-use crate::store::OfPlan;
+use crate::run_source::RunSource;
 use crate::{Runs, Study};
+use reports::diagnosis::Diagnosis;
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Model, ModelRun, Plan};
-use sim_study::{Decision, Findings, Finished, Judged, Look, Replicated, Replications, StudyError, misses_by_far};
+use sim_study::{Decision, Findings, Judged, Look, Replicated, Replications, StudyError, misses_by_far};
 use std::sync::Arc;
 
 /// A plan or one of its variants: its runs, and what they say of each objective.
 pub(crate) struct Column<'a> {
+    source: &'a RunSource<'a>,
     runs: Replicated<'a, ModelRun>,
     findings: Option<Findings>,
     decisions: Vec<Decision>,
@@ -36,13 +38,14 @@ pub(crate) struct Trial {
     pub findings: Findings,
     /// One record for each case.
     pub records: Vec<DetailedRecord>,
+    /// The causes of each objective's metric, over all runs.
+    pub diagnoses: Vec<Diagnosis>,
 }
 
 impl<'a> Column<'a> {
-    pub fn new(plan: &'a Arc<Model>, seed: u64, finished: Option<&'a OfPlan<'a>>) -> Self {
-        let runs =
-            Replicated::new(plan, seed).beside(finished.map(|finished| finished as &dyn Finished<DetailedRecord>));
-        Column { runs, findings: None, decisions: Vec::new() }
+    pub fn new(source: &'a RunSource<'a>) -> Self {
+        let runs = Replicated::new(source.model, source.seed).beside(Some(source));
+        Column { source, runs, findings: None, decisions: Vec::new() }
     }
 
     /// Brings it to a number of runs; `progress` hears of all that are done.
@@ -98,16 +101,11 @@ impl<'a> Column<'a> {
         self.outcome() == Some(Judged::Missed)
     }
 
-    fn into_trial(self) -> Trial {
+    pub fn into_trial(self) -> Trial {
         let outcome = self.outcome();
-        let sim_study::Study { findings, records } = self.finish();
-        Trial { outcome, findings, records }
-    }
-
-    pub fn finish(self) -> sim_study::Study<DetailedRecord> {
-        let mut study = self.runs.finish();
-        study.findings.decisions = self.decisions;
-        study
+        let sim_study::Study { mut findings, records } = self.runs.finish();
+        findings.decisions = self.decisions;
+        Trial { outcome, findings, records, diagnoses: self.source.diagnoses() }
     }
 }
 
@@ -169,8 +167,8 @@ impl Task {
     /// Runs it on so many threads; 0 for those of the caller's pool.
     pub fn run(&self, study: &Study<'_>, threads: usize) -> Result<Trial, StudyError> {
         let plan = &self.plan;
-        let finished = study.finished.map(|store| store.of(plan, self.seed));
-        let mut column = Column::new(plan, self.seed, finished.as_ref());
+        let source = RunSource::new(plan, self.seed, study);
+        let mut column = Column::new(&source);
         let chances = self.among.missed.saturating_mul(plan.objectives.len().max(1) as u32);
         for runs in SCREENINGS.into_iter().filter(|runs| self.is_screened && *runs < self.first_look()) {
             column.run_to(runs, study, threads, study.progress)?;

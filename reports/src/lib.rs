@@ -12,6 +12,7 @@ mod compat;
 mod cost;
 mod cpu;
 mod creation;
+pub mod diagnosis;
 mod document;
 mod figures;
 mod headline;

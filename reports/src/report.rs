@@ -2,6 +2,7 @@
 
 mod patch;
 
+use crate::diagnosis::Diagnosis;
 use crate::reason::{Topic, reason_for_verdict};
 use crate::{Document, ReadError, VariantFindings, story};
 use serde::Deserialize;
@@ -24,6 +25,8 @@ pub struct Report {
     variant_objects: Vec<Objects>,
     /// The details of the document's records, by replication.
     details: BTreeMap<u32, Details>,
+    /// The diagnosis of each objective's metric over all replications. Empty in records of earlier versions.
+    pub diagnoses: Vec<Diagnosis>,
     /// The kind of reason for the verdict on each variant that was added, by name. It is not stored.
     variant_topics: BTreeMap<String, Topic>,
 }
@@ -36,6 +39,7 @@ struct AdditionalKeys {
     /// For each variant, a JSON merge patch that turns `objects` into its own.
     variant_objects: Vec<Value>,
     details: BTreeMap<u32, Details>,
+    diagnoses: Vec<Diagnosis>,
 }
 
 impl Report {
@@ -44,8 +48,7 @@ impl Report {
         let plan_hash = model.hash().to_string();
         let document = Document { plan_hash, ..Document::new(program, seed, model.plan, findings, Vec::new()) };
         let (objects, variant_objects) = (model.objects, model.variant_objects);
-        let mut report =
-            Report { document, objects, variant_objects, details: BTreeMap::new(), variant_topics: BTreeMap::new() };
+        let mut report = Report { objects, variant_objects, ..Report::from(document) };
         report.document.records = records.into_iter().map(|record| report.keep_details(record)).collect();
         report
     }
@@ -170,6 +173,10 @@ impl Report {
             let details = serde_json::to_string(&self.details).expect("details are plain data");
             entries.push_str(&format!(",\n\"details\":{details}"));
         }
+        if !self.diagnoses.is_empty() {
+            let diagnoses = serde_json::to_string(&self.diagnoses).expect("diagnoses are plain data");
+            entries.push_str(&format!(",\n\"diagnoses\":{diagnoses}"));
+        }
         entries
     }
 
@@ -179,13 +186,13 @@ impl Report {
     /// [`ReadError`] if the text is something else, has another schema, or is damaged.
     pub fn from_json(text: &str) -> Result<Report, ReadError> {
         let document = Document::from_json(text)?;
-        let AdditionalKeys { objects, variant_objects, details } =
+        let AdditionalKeys { objects, variant_objects, details, diagnoses } =
             serde_json::from_str(text).map_err(ReadError::Damaged)?;
         let base = serde_json::to_value(&objects).expect("objects are plain data");
         let own = |changes: Value| serde_json::from_str(&patch::apply(base.clone(), changes).to_string());
         let variant_objects = variant_objects.into_iter().map(own).collect::<Result<_, _>>();
         let variant_objects = variant_objects.map_err(ReadError::Damaged)?;
-        Ok(Report { objects, variant_objects, details, ..Report::from(document) })
+        Ok(Report { objects, variant_objects, details, diagnoses, ..Report::from(document) })
     }
 }
 
@@ -196,6 +203,7 @@ impl From<Document> for Report {
             objects: Objects::default(),
             variant_objects: Vec::new(),
             details: BTreeMap::new(),
+            diagnoses: Vec::new(),
             variant_topics: BTreeMap::new(),
         }
     }

@@ -1,0 +1,137 @@
+//! The causes that a diagnosis can name. Records store their names, so a released name never changes.
+
+use serde::{Deserialize, Serialize};
+
+/// A setting, limit, client or fault that costs time or requests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Cause {
+    /// The workload has one replica.
+    SingleReplica,
+    /// All replicas run in the failed zone.
+    ReplicasInOneZone,
+    /// All replicas run on the lost or drained nodes.
+    ReplicasOnOneNode,
+    /// No PodDisruptionBudget keeps a drain from evicting too many replicas.
+    NoDisruptionBudget,
+    /// A PodDisruptionBudget refuses evictions.
+    DisruptionBudget,
+    /// `maxUnavailable`, `maxSurge` or `Recreate`.
+    RolloutStrategy,
+    /// The time until a silent node is NotReady, which EKS sets.
+    NodeMonitorGracePeriod,
+    /// The rate at which unreachable nodes are tainted, which EKS sets.
+    NodeEvictionRate,
+    /// `tolerationSeconds` for an unreachable or NotReady node.
+    Toleration,
+    /// A StatefulSet waits until its pod on a lost node is deleted.
+    StatefulSetPodNotDeleted,
+    /// `terminationGracePeriodSeconds` and the preStop hook.
+    TerminationGracePeriod,
+    /// An EBS volume binds the pod to a zone.
+    ZonalVolume,
+    /// Detaching and attaching a volume.
+    VolumeAttachment,
+    /// A `DoNotSchedule` topology spread constraint.
+    TopologySpread,
+    /// Required pod affinity or anti-affinity.
+    PodAffinity,
+    /// A node selector, node affinity or missing toleration.
+    NodeSelector,
+    /// A namespace's ResourceQuota.
+    ResourceQuota,
+    /// The nodes have no room, and no autoscaler adds any.
+    NoSpareCapacity,
+    /// A node group's maximum size, or a NodePool's limits.
+    NodeGroupMaximum,
+    /// The node autoscaler is itself down or cannot act.
+    AutoscalerUnavailable,
+    /// EC2 or Fargate has no capacity for the allowed types.
+    InstanceCapacity,
+    /// An AWS quota or API rate limit.
+    AwsQuota,
+    /// The usual time to launch a node or Fargate micro-VM.
+    NodeLaunchTime,
+    /// A subnet has no free IP addresses.
+    IpAddresses,
+    /// The size of an image.
+    ImagePullTime,
+    /// A registry is unreachable or throttles pulls.
+    ImageRegistry,
+    /// The time that containers take to start and pass their probes.
+    StartupTime,
+    /// A liveness or startup probe kills the container.
+    LivenessProbe,
+    /// A container is OOM-killed at its limit.
+    MemoryLimit,
+    /// Pods use more memory than they request, and their node runs out.
+    MemoryRequest,
+    /// EC2 reclaims Spot Instances.
+    SpotInterruption,
+    /// The node autoscaler removes or replaces nodes.
+    Consolidation,
+    /// An Auto Scaling group rebalances its zones.
+    ZoneRebalancing,
+    /// A container is throttled at its CPU limit.
+    CpuLimit,
+    /// Pods use more CPU than they request, and their node is saturated.
+    NodeCpu,
+    /// A burstable instance has no CPU credits left.
+    CpuCredits,
+    /// The replicas cannot serve the load.
+    TooFewReplicas,
+    /// A HorizontalPodAutoscaler is at `maxReplicas`.
+    HpaMaximum,
+    /// A HorizontalPodAutoscaler scales in too early or out too late.
+    HpaDelay,
+    /// Long-lived connections keep calls on a few pods.
+    PinnedConnections,
+    /// Retries multiply the load.
+    RetryStorm,
+    /// The time that a pod takes for a request.
+    ServiceTime,
+    /// A pod stops before clients and load balancers stop sending to it.
+    PreStop,
+    /// A rollout goes on before the load balancer has registered the new pods.
+    ReadinessGate,
+    /// A pod gets requests before it can answer, or fails its readiness probe under load.
+    ReadinessProbe,
+    /// The time that a load balancer takes to find a dead target.
+    HealthCheck,
+    /// kube-proxy or a proxy sends to dead pods until their endpoints are removed.
+    StaleEndpoints,
+    /// A load balancer's DNS name still resolves to a failed zone.
+    ZoneInDns,
+    /// Clients keep connections to a dead peer.
+    DeadConnections,
+    /// A keep-alive timeout is shorter than that of the load balancer or client.
+    IdleTimeout,
+    /// CoreDNS is down or overloaded.
+    ClusterDns,
+    /// A dependency is down, and has no standby.
+    DependencyOutage,
+    /// A dependency fails over.
+    DependencyFailover,
+    /// Other zones depend on a NAT gateway that has failed.
+    SingleNatGateway,
+    /// A private subnet cannot reach an AWS service.
+    MissingVpcEndpoint,
+    /// The API endpoint's access mode, or its allowed CIDR ranges.
+    EndpointAccess,
+    /// A security group, network ACL or route blocks a client.
+    SecurityGroup,
+    /// A client's requests overload the API servers or a priority level.
+    ApiClientLoad,
+    /// API servers or etcd members fail over.
+    ControlPlaneFailover,
+    /// The etcd database is full.
+    EtcdQuota,
+    /// An admission webhook fails closed.
+    AdmissionWebhook,
+    /// The injected fault itself, for as long as it lasts.
+    Fault,
+    /// Anything else, and causes of later versions.
+    #[serde(other)]
+    Other,
+}

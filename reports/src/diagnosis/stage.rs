@@ -1,0 +1,44 @@
+//! The stages of a pod's recovery and of a request.
+
+use serde::{Deserialize, Serialize};
+
+/// Where time is lost or a request fails. The stages of a pod come first, in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Stage {
+    /// Not a stage: without this cause the loss would not have happened at all. Its amount is the loss that it
+    /// made possible, which the other stages divide among themselves.
+    Precondition,
+    /// Until the control plane marks the node NotReady.
+    Detection,
+    /// Until the node lifecycle controller taints the node.
+    TaintQueue,
+    /// Until the pod's toleration of that taint ends.
+    Toleration,
+    /// Until a drain or rollout may remove the pod, and it has terminated.
+    Eviction,
+    /// Until a controller creates the replacement.
+    Creation,
+    /// While no node fits the pod and none is on its way.
+    Scheduling,
+    /// While a node for the pod is launched and joins.
+    NodeLaunch,
+    /// Until the pod has its volume and IP address.
+    Attachment,
+    /// Image pulls and init containers.
+    ImagePull,
+    /// Until the containers pass their probes and the pod is an endpoint.
+    Readiness,
+    /// A request finds no route, address or connection.
+    Connection,
+    /// A request is sent to a pod that cannot answer, or there is no pod to send it to.
+    Routing,
+    /// A request waits for CPU, a worker or a seat, or is rejected for lack of one.
+    Queueing,
+    /// A request is being served, or waits for a dependency.
+    Serving,
+    /// Anything else, and stages of later versions.
+    #[serde(other)]
+    Other,
+}
