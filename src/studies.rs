@@ -14,7 +14,9 @@ mod sweep;
 mod with_objects;
 
 pub use crate::compat::{advice, follow_up, incidents, remedies};
-pub use advice::{Remedy, advice_of, follow_up_report, remedies_for, runs_of_advice};
+pub use advice::{
+    Advice, Advisor, Assessment, Recommendation, Remedy, advice_of, follow_up_report, remedies_for, runs_of_advice,
+};
 pub use availability::{Availability, INCIDENTS, Incident, incidents_with_objects};
 pub use benchmark::Benchmark;
 pub use calibrate::Calibration;

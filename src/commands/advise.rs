@@ -1,12 +1,11 @@
-//! `ekssim advise SCENARIO`: one change at a time, all with the same draws, ranked by what they save for each dollar.
+//! `ekssim advise SCENARIO`: the changes with which a cluster meets its objectives.
 
-use super::alternatives::{plans, put_beside};
 use super::asker::Asker;
-use super::studying::carry_out;
+use super::studying::inquire;
 use crate::arguments::Advise;
 use crate::exit::{Ended, Failure};
-use ekssim::studies::{self, Remedy};
-use ekssim::{Report, Study, study_model};
+use ekssim::studies::{self, Advisor, Remedy};
+use ekssim::{Report, Study};
 use sim_eks::Model;
 use sim_study::StudyError;
 
@@ -17,18 +16,13 @@ use sim_study::StudyError;
 pub fn advise(arguments: &Advise) -> Result<Ended, Failure> {
     let question = arguments.asked.of(&arguments.scenario);
     let asker = Asker::new(&question)?;
-    let mut plan = asker.with(&[])?.without_variants();
+    let plan = asker.with(&[])?.without_variants();
     if plan.objectives.is_empty() {
         let problem = "has no objective, so that nothing says what would be better; add one: [objectives]";
         return Err(Failure::Usage(format!("{}: {problem}", arguments.scenario)));
     }
-    let resolved = |remedy: Remedy| Some(((remedy.name.clone(), with(&asker, &plan, &remedy)?), remedy));
-    let (tried, remedies): (Vec<_>, Vec<_>) = studies::remedies_for(&plan).into_iter().filter_map(resolved).unzip();
-    put_beside(&mut plan, tried)?;
-    let (plans, runs) = (plans(&plan), studies::runs_of_advice(&plan));
-    carry_out(&arguments.asked, runs, &plans, |settings| {
-        Ok(studies::advice_of(&study_model(plan, settings)?, &remedies))
-    })
+    let resolve = |sets: &[String]| asker.variation(sets).ok();
+    inquire(&arguments.asked, &Advisor::new(plan, &resolve))
 }
 
 /// Adds to the report of a run what the fault does in other zones, and the change that helps most.

@@ -1,9 +1,11 @@
 //! What would help a cluster: one change at a time, ranked by what it saves for each dollar.
 
+mod advisor;
 mod follow_up;
 mod remedies;
 mod worth;
 
+pub use advisor::{Advice, Advisor, Assessment, Recommendation};
 pub use follow_up::follow_up_report;
 pub use remedies::{Remedy, remedies_for};
 
