@@ -4,15 +4,27 @@
 //! `why`, `advise` and the test of assumptions all read the result.
 
 mod cause;
+mod mean;
+mod part;
+mod pods;
+mod ranking;
 mod stage;
 
 pub use cause::Cause;
+pub use mean::Diagnoses;
+pub use part::{Part, Subject};
+pub use ranking::RankedCause;
 pub use stage::Stage;
 
+use crate::Verdict;
 use serde::{Deserialize, Serialize};
-use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
+use sim_eks::{Model, Plan};
+use sim_study::Findings;
 use std::collections::BTreeMap;
+
+/// The metric whose diagnosis explains each service's outage.
+const DOWNTIME: &str = "workload.downtime";
 
 /// The causes of one metric's value.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -23,120 +35,73 @@ pub struct Diagnosis {
     pub metric: String,
     /// The number of replications that it rests on.
     pub runs: u32,
-    /// The largest first. Empty if nothing was lost.
+    /// The metric's mean distance from its best value: a duration or count itself, or what an availability lacks of 1.
+    pub loss: f64,
+    /// The largest loss that meets the objectives on the metric, if it has any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub allowed_loss: Option<f64>,
+    /// The largest impact first. Empty if nothing was lost.
     pub parts: Vec<Part>,
-}
-
-/// What one cause costs one object in one stage.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Part {
-    /// Where the time went, or where the requests failed.
-    pub stage: Stage,
-    /// The setting, limit or client behind it.
-    pub cause: Cause,
-    /// The object that has this setting or limit.
-    pub subject: Subject,
-    /// The mean over all replications: seconds for a duration, otherwise the number of requests, pods or events.
-    pub amount: f64,
-    /// The number of replications in which it occurred.
-    pub runs: u32,
-    /// The cause as a clause, without figures of a single run.
-    pub text: String,
-}
-
-/// The object that a user would change.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
-pub enum Subject {
-    /// The cluster or its network as a whole.
-    Cluster,
-    /// A workload, as `namespace/name`.
-    Workload(String),
-    /// A node group or NodePool, by name.
-    NodeGroup(String),
-    /// A load balancer, by name.
-    LoadBalancer(String),
-    /// A client of the Kubernetes API or a source of traffic, by name.
-    Client(String),
-    /// The calls from one workload to a Service.
-    Call {
-        /// The calling workload, as `namespace/name`.
-        from: String,
-        /// The name of the server that it calls.
-        to: String,
-    },
-    /// A database or another dependency outside the cluster, by name.
-    Dependency(String),
-    /// An admission webhook, by name.
-    Webhook(String),
-}
-
-/// The diagnoses of the runs of one model, by replication and metric.
-#[derive(Clone, Debug, Default)]
-pub struct Diagnoses {
-    runs: BTreeMap<u32, Vec<Diagnosis>>,
-}
-
-impl Part {
-    /// A part of one run.
-    pub(crate) fn new(stage: Stage, cause: Cause, subject: Subject, amount: f64, text: impl Into<String>) -> Part {
-        Part { stage, cause, subject, amount, runs: 1, text: text.into() }
-    }
+    /// The number of replications in which each cause had an impact.
+    pub runs_by_cause: BTreeMap<Cause, u32>,
+    /// What kept the metric at its best, if nothing was lost.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub remark: Option<String>,
 }
 
 impl Diagnosis {
-    /// Diagnoses the metric of each of the model's objectives in one run.
+    /// Diagnoses one run: the metric of each of the model's objectives, and the outages of its services.
     pub fn of_run(model: &Model, record: &DetailedRecord) -> Vec<Diagnosis> {
-        let mut metrics: Vec<&str> = model.objectives.iter().map(|objective| objective.measure.as_str()).collect();
+        let of_objectives = model.objectives.iter().map(|objective| objective.measure.as_str());
+        let mut metrics: Vec<&str> = of_objectives.chain([DOWNTIME]).collect();
         metrics.sort_unstable();
         metrics.dedup();
-        let diagnose =
-            |metric: &str| Diagnosis { metric: metric.to_owned(), runs: 1, parts: parts(model, record, metric) };
-        metrics.into_iter().map(diagnose).collect()
+        metrics.into_iter().filter_map(|metric| Diagnosis::of_metric(model, record, metric)).collect()
     }
+
+    /// Diagnoses one metric of one run; `None` if the run gave it no value.
+    pub fn of_metric(model: &Model, record: &DetailedRecord, metric: &str) -> Option<Diagnosis> {
+        let measure = record.measures.iter().find(|measure| measure.name == metric)?;
+        let is_share_to_keep = measure.better == sim_study::Better::Up && measure.unit == sim_study::Unit::Share;
+        let loss_of = |value: f64| if is_share_to_keep { 1.0 - value } else { value };
+        let loss = loss_of(measure.value?);
+        let objectives = model.objectives.iter().filter(|objective| objective.measure == metric);
+        let bounding = objectives.filter(|objective| objective.is_upper() != is_share_to_keep);
+        let allowed_loss = bounding.map(|objective| loss_of(objective.threshold)).min_by(f64::total_cmp);
+        let parts = mean::merged(parts(model, record, metric));
+        let runs_by_cause = parts.iter().filter(|part| part.impact > 0.0).map(|part| (part.cause, 1)).collect();
+        Some(Diagnosis { metric: metric.to_owned(), runs: 1, loss, allowed_loss, parts, runs_by_cause, remark: None })
+    }
+
+    /// The diagnosis of a metric among those of a run or study.
+    pub fn find<'d>(diagnoses: &'d [Diagnosis], metric: &str) -> Option<&'d Diagnosis> {
+        diagnoses.iter().find(|diagnosis| diagnosis.metric == metric)
+    }
+
+    /// The diagnosis of the first objective that decides the verdict on a plan.
+    pub fn of_verdict<'d>(diagnoses: &'d [Diagnosis], plan: &Plan, findings: &Findings) -> Option<&'d Diagnosis> {
+        let verdict = Verdict::of(&plan.objectives, findings);
+        verdict.deciding().iter().find_map(|judgement| Diagnosis::find(diagnoses, &judgement.objective.measure))
+    }
+
+    /// The main cause as a clause without figures, for a table.
+    pub fn summary(&self) -> Option<String> {
+        self.main_cause().map(|main| main.text().to_owned()).or_else(|| self.remark.clone())
+    }
+}
+
+/// Why a workload (`namespace/name`) went down completely, in a few words for a table.
+pub fn outage_cause(diagnoses: &[Diagnosis], workload: &str) -> Option<String> {
+    let own = Diagnosis::find(diagnoses, DOWNTIME)?.of_workload(workload);
+    Some(own.main_cause()?.cause.label())
 }
 
 fn parts(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<Part> {
+    let own = pods::parts(model, record, metric);
+    if !own.is_empty() {
+        return own;
+    }
     let reason = crate::reason::reason(model, record, metric);
-    reason
-        .map(|reason| Part::new(Stage::Other, Cause::Other, Subject::Cluster, 1.0, reason.cause))
-        .into_iter()
-        .collect()
-}
-
-impl Diagnoses {
-    /// Keeps what [`Diagnosis::of_run`] found in a replication. The order of calls does not matter.
-    pub fn add(&mut self, replication: u32, diagnoses: Vec<Diagnosis>) {
-        self.runs.insert(replication, diagnoses);
-    }
-
-    /// The mean over the replications, for each metric.
-    pub fn mean(&self) -> Vec<Diagnosis> {
-        let mut by_metric: BTreeMap<&str, Vec<&Diagnosis>> = BTreeMap::new();
-        for diagnosis in self.runs.values().flatten() {
-            by_metric.entry(&diagnosis.metric).or_default().push(diagnosis);
-        }
-        by_metric.into_iter().map(|(metric, runs)| mean(metric, &runs)).collect()
-    }
-}
-
-fn mean(metric: &str, runs: &[&Diagnosis]) -> Diagnosis {
-    let mut sums: BTreeMap<(Stage, Cause, &Subject), Part> = BTreeMap::new();
-    for run in runs {
-        let mut seen = Vec::new();
-        for part in &run.parts {
-            let key = (part.stage, part.cause, &part.subject);
-            let sum = sums.entry(key).or_insert_with(|| Part { amount: 0.0, runs: 0, ..part.clone() });
-            sum.amount += part.amount / runs.len() as f64;
-            if !seen.contains(&key) {
-                sum.runs += 1;
-                seen.push(key);
-            }
-        }
-    }
-    let mut parts: Vec<Part> = sums.into_values().collect();
-    parts.sort_by(|a, b| b.amount.total_cmp(&a.amount));
-    Diagnosis { metric: metric.to_owned(), runs: runs.len() as u32, parts }
+    let part = reason.map(|why| Part::new(Stage::Other, Cause::Other, Subject::Cluster, 1.0, why.cause));
+    part.into_iter().collect()
 }

@@ -1,7 +1,7 @@
 //! Why a measure is what it is, in one sentence: where the last pod lost its time, what failed the requests of a client, or which
 //! facts the measure counts. All of it comes from the record's own facts and their causes.
 
-mod chain;
+pub(crate) mod chain;
 mod counted;
 pub(crate) mod dependencies;
 mod pods;

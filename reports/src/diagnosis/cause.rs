@@ -129,9 +129,49 @@ pub enum Cause {
     EtcdQuota,
     /// An admission webhook fails closed.
     AdmissionWebhook,
+    /// The scheduler preempts pods for others of a higher priority.
+    Preemption,
+    /// A node's disk fills up, and the kubelet evicts pods.
+    DiskPressure,
+    /// The rate at which the scheduler and the controllers may call the API.
+    ControllerRate,
+    /// A node group's `updateConfig`: how many nodes an update replaces at a time.
+    NodeGroupUpdateConfig,
     /// The injected fault itself, for as long as it lasts.
     Fault,
     /// Anything else, and causes of later versions.
     #[serde(other)]
     Other,
+}
+
+impl Cause {
+    /// Its name in records, such as `single-replica`.
+    pub fn name(self) -> String {
+        serde_json::to_value(self).ok().and_then(|name| name.as_str().map(str::to_owned)).unwrap_or_default()
+    }
+
+    /// A few words for a table.
+    pub fn label(self) -> String {
+        let words = match self {
+            Cause::SingleReplica => "single replica",
+            Cause::ReplicasInOneZone => "all replicas in one zone",
+            Cause::ReplicasOnOneNode => "all replicas on the affected nodes",
+            Cause::NoDisruptionBudget => "no PodDisruptionBudget",
+            Cause::DisruptionBudget => "PodDisruptionBudget",
+            Cause::StatefulSetPodNotDeleted => "StatefulSet pod on a lost node",
+            Cause::ZonalVolume => "EBS volume in the failed zone",
+            Cause::ResourceQuota => "ResourceQuota",
+            Cause::AwsQuota => "AWS quota",
+            Cause::IpAddresses => "no free IP addresses",
+            Cause::InstanceCapacity => "no instance capacity",
+            Cause::MemoryLimit => "OOM-killed at its limit",
+            Cause::MemoryRequest => "uses more memory than it requests",
+            Cause::SpotInterruption => "Spot interruption",
+            Cause::SingleNatGateway => "NAT gateway has failed",
+            Cause::MissingVpcEndpoint => "missing VPC endpoint",
+            Cause::Fault => "the fault itself",
+            _ => return self.name().replace('-', " "),
+        };
+        words.to_owned()
+    }
 }

@@ -12,23 +12,23 @@ use sim_kernel::{SimDuration, SimTime};
 const ELECTION: SimDuration = SimDuration::from_secs(30);
 
 /// A fact and what brought it about, step by step.
-pub(super) fn causes<'r>(record: &'r Record, fact: &'r Fact) -> impl Iterator<Item = &'r Fact> {
+pub(crate) fn causes<'r>(record: &'r Record, fact: &'r Fact) -> impl Iterator<Item = &'r Fact> {
     std::iter::successors(Some(fact), |fact| by_id(record, fact.cause.filter(|cause| *cause < fact.id)))
 }
 
 /// The fact with an id, if the timeline lists it.
-pub(super) fn by_id(record: &Record, id: Option<u32>) -> Option<&Fact> {
+pub(crate) fn by_id(record: &Record, id: Option<u32>) -> Option<&Fact> {
     record.timeline.binary_search_by_key(&id?, |fact| fact.id).ok().map(|at| &record.timeline[at])
 }
 
 /// The ids of a fact, of the fact that began its chain, and of those between.
-pub(super) fn ids(record: &Record, fact: &Fact) -> Vec<u32> {
+pub(crate) fn ids(record: &Record, fact: &Fact) -> Vec<u32> {
     let chain: Vec<u32> = causes(record, fact).map(|fact| fact.id).collect();
     chain.last().copied().into_iter().chain(chain.iter().copied()).collect()
 }
 
 /// A fact as a reason, with what began the chain that led to it.
-pub(super) fn told(plan: &Plan, record: &DetailedRecord, fact: &Fact) -> Reason {
+pub(crate) fn told(plan: &Plan, record: &DetailedRecord, fact: &Fact) -> Reason {
     if let Some(reason) = volume_in_failed_zone(plan, record, fact) {
         return reason;
     }
@@ -73,7 +73,7 @@ pub(crate) fn lost_zones(plan: &Plan) -> impl Iterator<Item = ZoneId> {
 }
 
 /// How long a way was closed between two times.
-pub(super) fn closed_for(way: &ClosedWay, from: SimTime, until: SimTime) -> SimDuration {
+pub(crate) fn closed_for(way: &ClosedWay, from: SimTime, until: SimTime) -> SimDuration {
     let overlap = |(begins, ends): &(SimTime, Option<SimTime>)| {
         ends.unwrap_or(until).min(until).saturating_since(from.max(*begins)).as_nanos()
     };
@@ -81,7 +81,7 @@ pub(super) fn closed_for(way: &ClosedWay, from: SimTime, until: SimTime) -> SimD
 }
 
 /// What closed the way from nodes of living zones to the API for longest between two times, and for how long.
-pub(super) fn nodes_cut_off(
+pub(crate) fn nodes_cut_off(
     plan: &Plan,
     record: &DetailedRecord,
     from: SimTime,
@@ -105,12 +105,12 @@ pub(super) fn nodes_cut_off(
 }
 
 /// A length of time, as figures show it.
-pub(super) fn brief(time: SimDuration) -> String {
+pub(crate) fn brief(time: SimDuration) -> String {
     crate::numbers::show(sim_study::Unit::Seconds, time.as_secs_f64())
 }
 
 /// The longest time between two moments in which etcd had no leader, and why.
-pub(super) fn leaderless(
+pub(crate) fn leaderless(
     plan: &Plan,
     record: &DetailedRecord,
     from: SimTime,
@@ -139,7 +139,7 @@ pub(super) fn leaderless(
 }
 
 /// A part of a whole in percent: `94 %`, `under 1 %`.
-pub(super) fn percent(part: f64, whole: f64) -> String {
+pub(crate) fn percent(part: f64, whole: f64) -> String {
     match (100.0 * part / whole.max(f64::MIN_POSITIVE)).min(100.0) {
         small if small < 1.0 => "under 1 %".to_owned(),
         share => format!("{share:.0} %"),
@@ -147,13 +147,13 @@ pub(super) fn percent(part: f64, whole: f64) -> String {
 }
 
 /// A time with its share of the measured run: `30m, 55 % of the run`.
-pub(super) fn of_the_run(plan: &Plan, time: SimDuration) -> String {
+pub(crate) fn of_the_run(plan: &Plan, time: SimDuration) -> String {
     let measured = plan.duration.as_secs_f64() - plan.warm_up.as_secs_f64();
     format!("{}, {} of the run", brief(time), percent(time.as_secs_f64(), measured))
 }
 
 /// When some facts happened: `at 0:10:02`, `within 30m, 55 % of the run`.
-pub(super) fn when(plan: &Plan, facts: &[&Fact]) -> String {
+pub(crate) fn when(plan: &Plan, facts: &[&Fact]) -> String {
     let first = facts.iter().map(|fact| fact.first).min().unwrap_or_default();
     match facts.iter().map(|fact| fact.last).max().unwrap_or_default().saturating_since(first) {
         short if short < SimDuration::from_secs(1) => format!("at {}", crate::story::clock(first)),

@@ -1,0 +1,116 @@
+//! The unit of a diagnosis: what one cause costs one object in one stage.
+
+use super::{Cause, Stage};
+use serde::{Deserialize, Serialize};
+
+/// What one cause costs one object in one stage.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Part {
+    /// Where the time went, or where the requests failed.
+    pub stage: Stage,
+    /// The setting, limit or client behind it.
+    pub cause: Cause,
+    /// The object that has this setting or limit.
+    pub subject: Subject,
+    /// What it costs the subject, as the mean over all replications: seconds for a metric of workloads or a duration,
+    /// otherwise the number of requests, pods or events.
+    pub amount: f64,
+    /// How much of the amount counts in the metric. Of a longest time, only that of the slowest workload counts, and the
+    /// others have an amount but no impact. Apart from preconditions, the impacts add up to the loss.
+    pub impact: f64,
+    /// The number of replications in which it occurred.
+    pub runs: u32,
+    /// Whether a healthy cluster has it too, as it has the default toleration or a start of usual length.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_ordinary: bool,
+    /// The cause as a clause, without figures of a single run.
+    pub text: String,
+    /// A clause with evidence from the run in which the part was largest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<String>,
+    /// The file and line of the subject, such as `web.yaml:12`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<String>,
+    /// The ids of the timeline events that show it, the most telling first. Only the diagnosis of a single run has them.
+    #[serde(skip)]
+    pub(crate) events: Vec<u32>,
+}
+
+/// The object that a user would change.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Subject {
+    /// The cluster or its network as a whole.
+    Cluster,
+    /// A workload, as `namespace/name`.
+    Workload(String),
+    /// A node group or NodePool, by name.
+    NodeGroup(String),
+    /// A load balancer, by name.
+    LoadBalancer(String),
+    /// A client of the Kubernetes API or a source of traffic, by name.
+    Client(String),
+    /// The calls from one workload to a Service.
+    Call {
+        /// The calling workload, as `namespace/name`.
+        from: String,
+        /// The name of the server that it calls.
+        to: String,
+    },
+    /// A database or another dependency outside the cluster, by name.
+    Dependency(String),
+    /// An admission webhook, by name.
+    Webhook(String),
+}
+
+#[allow(dead_code)]
+impl Part {
+    /// A part of one run, whose whole amount counts in the metric.
+    pub(crate) fn new(stage: Stage, cause: Cause, subject: Subject, amount: f64, text: impl Into<String>) -> Part {
+        Part {
+            stage,
+            cause,
+            subject,
+            amount,
+            impact: amount,
+            runs: 1,
+            is_ordinary: false,
+            text: text.into(),
+            detail: None,
+            source: None,
+            events: Vec::new(),
+        }
+    }
+
+    /// Adds timeline events that show it.
+    pub(crate) fn resting_on(mut self, events: impl IntoIterator<Item = u32>) -> Part {
+        for event in events {
+            if !self.events.contains(&event) {
+                self.events.push(event);
+            }
+        }
+        self
+    }
+
+    /// Marks it as something that a healthy cluster has too.
+    pub(crate) fn ordinary(self) -> Part {
+        Part { is_ordinary: true, ..self }
+    }
+
+    /// Adds evidence from this run.
+    pub(crate) fn with_detail(self, detail: impl Into<String>) -> Part {
+        Part { detail: Some(detail.into()), ..self }
+    }
+
+    /// Adds the file and line of the subject, unless `source` is empty.
+    pub(crate) fn defined_at(self, source: &str) -> Part {
+        Part { source: (!source.is_empty()).then(|| source.to_owned()), ..self }
+    }
+
+    /// Multiplies its amount and its impact.
+    pub(crate) fn scaled(self, factor: f64) -> Part {
+        Part { amount: self.amount * factor, impact: self.impact * factor, ..self }
+    }
+}
