@@ -237,23 +237,7 @@ pub struct Check {
 
     /// What is checked, alone or under the scenario.
     #[command(flatten)]
-    pub given: Given,
-
-    /// An eksctl ClusterConfig to check under the scenario
-    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
-    pub cluster: Option<PathBuf>,
-
-    /// Fill in $NAME and ${NAME} in the eksctl file from the environment, as envsubst does
-    #[arg(long)]
-    pub env: bool,
-
-    /// Check with requests to a Service or a Deployment, such as web=200/s; may be repeated
-    #[arg(long, value_name = "NAME=RATE", value_parser = inputs::traffic)]
-    pub traffic: Vec<String>,
-
-    /// Set a parameter or a key of the scenario, as for run; may be repeated
-    #[arg(long = "set", value_name = "PATH=VALUE")]
-    pub sets: Vec<String>,
+    pub inputs: Inputs,
 
     /// Exit with 99 if there is a warning
     #[arg(long)]
@@ -327,6 +311,10 @@ pub struct Create {
     /// Fill in $NAME and ${NAME} in the eksctl file from the environment, as envsubst does
     #[arg(long)]
     pub env: bool,
+
+    /// Add a fault during the creation, such as capacity.shortage,at=5m,lasts=20m; may be repeated
+    #[arg(long = "fault", value_name = "KIND[,KEY=VALUE...]")]
+    pub faults: Vec<String>,
 
     /// Set a parameter; may be repeated, the last one counts. `ekssim explain creation` lists those of a creation
     #[arg(long = "set", value_name = "PATH=VALUE")]

@@ -2,6 +2,7 @@
 
 mod studies;
 
+pub(crate) use studies::OF_THE_CLUSTER;
 pub use studies::{ARCHITECTURES, Architecture, SUITE, applications, change_of, fitted, is_application};
 
 /// A built-in scenario.
@@ -34,6 +35,7 @@ static LIBRARY: &[BuiltIn] = &[
         "A zone loses power",
         "One of three zones goes dark for half an hour. What do API clients and our services see, and for how long?"
     ),
+    built_in!("steady-state", "Steady state", "Does every workload run, stay up and answer its requests?"),
     built_in!(
         "apiserver-crash",
         "An API server dies silently",

@@ -242,19 +242,18 @@ fn load_source(source: &Source, request: &Request<'_>, extras: Extras<'_>, depth
     let mut asked = Asked::of(request, extras);
     let imported = extras.imported.map_or(&[][..], Imported::files);
     let sets = PathBuf::from("--set");
-    let files: Vec<PathBuf> = [&source.file].into_iter().chain(imported).chain([&sets]).cloned().collect();
+    let mut files: Vec<PathBuf> = [&source.file].into_iter().chain(imported).chain([&sets]).cloned().collect();
     let of_sets = Line { file: files.len() as u32 - 1, number: 0 };
-    let mut errors = Errors::new(&files);
     let mut own = tree::parse(&source.text)
         .map_err(|error| InputError::new(&source.file, error.line, "", format!("is not TOML: {}", error.why)))?;
-    traffic::stand_in::retarget(&mut own, extras.imported.map(Imported::tables), &asked.keys);
+    sets::additions::prepare(&mut asked.keys, &own, &mut files);
+    let mut errors = Errors::new(&files);
+    let mut notes = Vec::new();
+    traffic::stand_in::retarget(&mut own, extras.imported.map(Imported::tables), &asked.keys, &mut notes);
     let mut tree = extras.imported.map_or_else(|| own.clone(), |imported| given::under(&own, imported.tables()));
     asked.sort_keys(&tree);
-    for (set, problem) in sets::apply(&mut tree, &asked.keys, of_sets) {
-        errors.add_for(Path::new("--set"), 0, shortened(&set.path), problem);
-    }
+    apply_sets(&mut tree, &asked.keys, of_sets, &mut notes, &mut errors);
     let file = fields::check(&tree, &format::SCENARIO, "", &mut errors);
-    let mut notes = Vec::new();
     let mut written = variants::read(&file, &tree, asked.brings_cluster, &mut notes, &mut errors);
     // What is set holds in each variant that has it, whatever the variant says.
     written.iter_mut().for_each(|variant| variant.set(&asked.keys, of_sets));
@@ -295,6 +294,19 @@ fn load_source(source: &Source, request: &Request<'_>, extras: Extras<'_>, depth
     share_default_warm_up(variants.iter_mut().map(|variant| &mut variant.plan).chain([&mut plan.plan]));
     variants::join(&mut plan, file.text("base").map_or("", String::as_str), variants);
     Ok(plan)
+}
+
+/// Applies the settings of the command line to a scenario, and adjusts what depends on them.
+fn apply_sets(tree: &mut Item, keys: &[Set], line: Line, notes: &mut Vec<Note>, errors: &mut Errors) {
+    for (set, problem) in sets::apply(tree, keys, line) {
+        match set.addition.filter(|_| set.is_of_flag()) {
+            Some(addition) => errors.add(addition.line, "", problem),
+            None => errors.add(line, shortened(&set.path), problem),
+        }
+    }
+    notes.extend(sets::additions::fit_duration(tree, keys));
+    sets::additions::fit_title(tree, keys);
+    objectives::settle_conditions(tree);
 }
 
 /// What a request has beside the scenario, sorted by what it goes to.

@@ -100,6 +100,9 @@ impl Asked {
     /// # Errors
     /// If an option asks to run until objectives are decided or precise.
     pub fn refuse_verdict_options(&self, study: &str) -> Result<(), Failure> {
+        if !self.inputs.additions.objectives.is_empty() {
+            return Err(Failure::Usage(format!("{study} judges no objectives, so --objective would have no effect")));
+        }
         match self.runs() {
             None | Some(Runs::Exactly(_)) => Ok(()),
             Some(_) => Err(Failure::Usage(format!(

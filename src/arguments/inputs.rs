@@ -52,6 +52,10 @@ pub struct Inputs {
     #[arg(long, value_name = "NAME=RATE", value_parser = traffic)]
     pub traffic: Vec<String>,
 
+    /// What happens in addition to the scenario's own steps, and what must hold.
+    #[command(flatten)]
+    pub additions: Additions,
+
     /// Prices of your own as CSV (instance_type, usd_per_hour); services by their parameter, such as nat_gateway_hour
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub prices: Option<PathBuf>,
@@ -75,12 +79,55 @@ pub struct Inputs {
 }
 
 impl Inputs {
-    /// What flags of their own set, as `--set` has them.
+    /// Everything that the flags set, as `--set` has it.
+    pub fn all_sets(&self) -> Vec<String> {
+        [self.sets_of_flags(), self.additions.sets(), self.sets.clone()].concat()
+    }
+
+    /// What the flags for prices and traffic set, as `--set` has them.
     pub fn sets_of_flags(&self) -> Vec<String> {
         let discount = self.price_discount.iter().map(|percent| format!("cost.discount={percent}"));
         let plans =
             (!self.savings_plans.is_empty()).then(|| format!("cost.savings_plans={}", self.savings_plans.join(", ")));
         discount.chain(plans).chain(self.traffic.iter().cloned()).collect()
+    }
+}
+
+/// Faults, changes and objectives that are added to the scenario.
+#[derive(Args, Clone, Debug, Default)]
+pub struct Additions {
+    /// Add a fault, such as zone.cut_off,zone=b,lasts=10m; may be repeated. `ekssim reference scenario` lists kinds and keys
+    #[arg(long = "fault", value_name = "KIND[,KEY=VALUE...]")]
+    pub faults: Vec<String>,
+
+    /// Add a change, such as deployment.scale,name=web,replicas=20; may be repeated
+    #[arg(long = "change", value_name = "KIND[,KEY=VALUE...]")]
+    pub changes: Vec<String>,
+
+    /// Add an objective, such as 'workload.downtime<=30s'; may be repeated. `ekssim reference measures` lists the metrics
+    #[arg(long = "objective", value_name = "METRIC<=VALUE")]
+    pub objectives: Vec<String>,
+}
+
+impl Additions {
+    /// Each flag with the key of the scenario that it adds to, and its value.
+    fn each(&self) -> impl Iterator<Item = (&'static str, &'static str, &str)> {
+        let lists = [
+            ("--fault", "faults", &self.faults),
+            ("--change", "changes", &self.changes),
+            ("--objective", "objectives", &self.objectives),
+        ];
+        lists.into_iter().flat_map(|(flag, key, values)| values.iter().map(move |value| (flag, key, value.as_str())))
+    }
+
+    /// The flags as `--set` has them.
+    pub fn sets(&self) -> Vec<String> {
+        self.each().map(|(_, key, value)| format!("{key}+={value}")).collect()
+    }
+
+    /// The flags as they are typed.
+    pub fn words(&self) -> impl Iterator<Item = &str> {
+        self.each().flat_map(|(flag, _, value)| [flag, value])
     }
 }
 

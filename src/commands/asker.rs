@@ -25,7 +25,7 @@ impl<'q> Asker<'q> {
     pub fn about(question: &'q Question, imported: Option<Imported>) -> Result<Self, Failure> {
         let inputs = &question.inputs;
         let prices = inputs.prices.as_deref().map(price_file::read).transpose()?.unwrap_or_default();
-        Ok(Asker { question, imported, prices, sets: [inputs.sets_of_flags(), inputs.sets.clone()].concat() })
+        Ok(Asker { question, imported, prices, sets: inputs.all_sets() })
     }
 
     /// What plans of any scenario are made of.

@@ -1,10 +1,12 @@
 //! `ekssim check`: reads the input, runs the lint pass, and prints its findings by importance.
 
-use crate::arguments::{Check, variables};
+use super::asker::Asker;
+use crate::arguments::{Check, Inputs, Question, variables};
 use crate::exit::{Ended, Failure};
 use crate::terminal;
+use ekssim::studies::Source;
 use reports::{harmless, network_line};
-use scenarios::{Extras, Filenames, Finding, Imported, Request, findings};
+use scenarios::{Filenames, Finding, Imported, Request, findings};
 use sim_eks::plan::{Cluster, Note, NoteKind};
 use sim_eks::quantity::counted;
 use std::collections::BTreeSet;
@@ -33,9 +35,10 @@ struct Checked {
 /// # Errors
 /// If the input is invalid, or stdout cannot be written.
 pub fn check(arguments: &Check) -> Result<Ended, Failure> {
+    let inputs = &arguments.inputs;
     let checked = match &arguments.input {
-        Some(input) if is_eksctl(Path::new(input)) => eksctl_file(input, arguments)?,
-        input => model(input.as_deref(), arguments.given.read(variables(arguments.env))?.as_ref(), arguments)?,
+        Some(input) if is_eksctl(Path::new(input)) => eksctl_file(input, inputs)?,
+        input => model(input.as_deref(), inputs.given.read(variables(inputs.env))?, inputs)?,
     };
     terminal::print(&report(&checked, arguments.verbose))?;
     let has_warnings = checked.notes.iter().any(|note| note.kind == NoteKind::Warning);
@@ -47,14 +50,14 @@ fn is_eksctl(path: &Path) -> bool {
     path.extension().is_some_and(|ending| ["yaml", "yml", "json"].iter().any(|it| ending.eq_ignore_ascii_case(it)))
 }
 
-fn eksctl_file(input: &str, arguments: &Check) -> Result<Checked, Failure> {
-    if arguments.cluster.is_some() || !arguments.given.filenames.is_empty() {
+fn eksctl_file(input: &str, inputs: &Inputs) -> Result<Checked, Failure> {
+    if inputs.cluster.is_some() || !inputs.given.filenames.is_empty() {
         return Err(Failure::Usage(format!("{input}: an eksctl file takes no --cluster and no -f")));
     }
-    let variables = variables(arguments.env);
-    if !arguments.sets.is_empty() || !arguments.traffic.is_empty() {
+    let variables = variables(inputs.env);
+    if !inputs.all_sets().is_empty() || inputs.pods.is_some() || inputs.prices.is_some() {
         let imported = scenarios::import(&Filenames { paths: &[PathBuf::from(input)], recursive: false, variables })?;
-        return model(None, Some(&imported), arguments);
+        return model(None, Some(imported), inputs);
     }
     let read = scenarios::eksctl::read_with(Path::new(input), variables)?;
     let support = scenarios::support_warning(&read);
@@ -63,11 +66,11 @@ fn eksctl_file(input: &str, arguments: &Check) -> Result<Checked, Failure> {
 }
 
 /// Loads a scenario, or without one the imported files at rest.
-fn model(scenario: Option<&str>, imported: Option<&Imported>, arguments: &Check) -> Result<Checked, Failure> {
-    let sets = [&arguments.traffic[..], &arguments.sets].concat();
-    let cluster = arguments.cluster.as_deref();
-    let request = Request { scenario: scenario.unwrap_or_default(), cluster, sets: &sets, still: false };
-    let extras = Extras { variables: variables(arguments.env), imported, ..Extras::default() };
+fn model(scenario: Option<&str>, imported: Option<Imported>, inputs: &Inputs) -> Result<Checked, Failure> {
+    let question = Question { scenario: scenario.unwrap_or_default().to_owned(), inputs: inputs.clone() };
+    let asker = Asker::about(&question, imported)?;
+    let Source { cluster, extras, sets, still, .. } = asker.source();
+    let (request, imported) = (Request { scenario: &question.scenario, cluster, sets, still }, extras.imported);
     let model = match scenario {
         Some(_) => scenarios::check_scenario(&request, extras)?,
         None => scenarios::check_at_rest(&request, extras)?,

@@ -23,12 +23,10 @@ pub fn create(arguments: &Create) -> Result<Ended, Failure> {
     let signals = Signals::listen()?;
     let variables = variables(arguments.env);
     let imported = arguments.given.read(variables)?;
-    let request = Request {
-        scenario: "create",
-        cluster: arguments.cluster.as_deref(),
-        sets: &arguments.sets,
-        still: arguments.still,
-    };
+    let faults = arguments.faults.iter().map(|fault| format!("faults+={fault}"));
+    let sets: Vec<String> = faults.chain(arguments.sets.iter().cloned()).collect();
+    let request =
+        Request { scenario: "create", cluster: arguments.cluster.as_deref(), sets: &sets, still: arguments.still };
     let extras = Extras { variables, imported: imported.as_ref(), ..Extras::default() };
     let plan = Arc::new(scenarios::load_creation_model(&request, extras)?);
     let mut created = Vec::new();

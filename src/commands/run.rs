@@ -98,12 +98,11 @@ fn modes(checking: &Checking) -> Modes {
 /// A place of its own for each plan: one that is not the scenario's as it is has a part of its hash in the name.
 fn default_out(plan: &Model, arguments: &Run, is_as_written: bool) -> PathBuf {
     let (asked, inputs) = (&arguments.asked, &arguments.asked.inputs);
-    let is_priced = inputs.prices.is_some() || !inputs.sets_of_flags().is_empty();
-    let is_own = is_priced
+    let is_own = inputs.prices.is_some()
         || inputs.cluster.is_some()
         || !inputs.given.filenames.is_empty()
         || inputs.pods.is_some()
-        || !inputs.sets.is_empty()
+        || !inputs.all_sets().is_empty()
         || inputs.still;
     let hash = if is_own || !is_as_written { format!("-{}", &plan.hash().to_string()[..6]) } else { String::new() };
     PathBuf::from("ekssim-out").join(format!("{}-{}{hash}", plan.scenario.replace('/', "-"), asked.seed))
@@ -140,6 +139,7 @@ fn command_of(arguments: &Run) -> String {
     words.extend(prices.iter().flat_map(|prices| ["--prices", prices]));
     let sets = inputs.sets_of_flags();
     words.extend(sets.iter().flat_map(|set| ["--set", set]));
+    words.extend(inputs.additions.words());
     words.extend(inputs.sets.iter().flat_map(|set| ["--set", set]));
     if inputs.still {
         words.push("--still");

@@ -6,6 +6,7 @@ mod command_line;
 mod create;
 mod dependencies;
 mod determinism;
+mod flags;
 mod formats;
 mod hostile;
 mod import;

@@ -3,6 +3,7 @@
 
 mod fitting;
 
+pub(crate) use fitting::OF_THE_CLUSTER;
 pub use fitting::{applications, change_of, fitted, is_application};
 
 use super::BuiltIn;

@@ -213,7 +213,7 @@ const SCENARIO_KEYS: &[Key] = &[
         "target",
         Text,
         Then("none"),
-        "The name of the workload and the traffic that it is about. The workload that --traffic names takes its place.",
+        "The name of the workload and the traffic that it is about. The workload that --traffic names takes its place, or else the largest one of -f that has a load balancer or a route.",
     ),
     key("traffic", Tables(&TRAFFIC), Then("none"), "The requests that applications get."),
     key("services", Tables(&SERVICE), Then("none"), "Services, as far as traffic needs them."),
@@ -226,7 +226,7 @@ const SCENARIO_KEYS: &[Key] = &[
         "objectives",
         Objectives,
         Then("none"),
-        "What must hold: a measure and its threshold, such as \">= 99.95%\" or \"<= 1s\".",
+        "What must hold: a measure and its threshold, such as \">= 99.95%\" or \"<= 1s\". One on requests or CPU that ends in \"if measured\" is left out of a run without any.",
     ),
     key(
         "parameters",

@@ -1,7 +1,7 @@
 //! What a run must reach: `"api.availability" = ">= 99.95%"`.
 
 use super::fields::{Errors, Leaf};
-use super::tree::{quoted, shortened};
+use super::tree::{Item, Node, quoted, shortened};
 use crate::problem::did_you_mean;
 use sim_eks::plan::{Bound, Client, Deployment, Objective, WorkloadClient};
 use sim_eks::quantity::parse_duration;
@@ -9,6 +9,28 @@ use sim_eks::record::{
     AUTO_MODE_MEASURES, BALANCED_MEASURES, FARGATE_MEASURES, MEASURES, MEMORY_MEASURES, Unit, WORKLOAD_MEASURES,
     client_measures, is_about_dependencies, is_about_requests, unit_of, workload_measures,
 };
+
+/// The end of an objective that applies only to a run that has its metric.
+const IF_MEASURED: &str = "if measured";
+
+/// Removes the objectives marked "if measured" that are about requests or CPU in a scenario without any, and unmarks the others.
+pub(crate) fn settle_conditions(scenario: &mut Item) {
+    let has_traffic = scenario.list("traffic").is_some_and(|traffic| !traffic.is_empty());
+    let has_load = scenario.list("deployments").unwrap_or_default().iter().any(|table| table.get("load").is_some());
+    let is_measured = |metric: &str| match metric.split('.').next() {
+        Some("cpu") => has_traffic || has_load,
+        _ => has_traffic || !is_about_requests(metric),
+    };
+    let Node::Table(entries) = &mut scenario.node else { return };
+    let table = entries.iter_mut().find(|entry| entry.key == "objectives");
+    let Some(Node::Table(objectives)) = table.map(|entry| &mut entry.item.node) else { return };
+    objectives.retain_mut(|objective| {
+        let Node::Text(text) = &mut objective.item.node else { return true };
+        let Some(bound) = text.trim_end().strip_suffix(IF_MEASURED) else { return true };
+        *text = bound.trim_end().to_owned();
+        is_measured(&objective.key)
+    });
+}
 
 /// Reads the objectives; what is wrong is noted. Names of workloads and traffic are checked once these are known: [`check_workloads`].
 pub(crate) fn resolve(

@@ -2,6 +2,7 @@
 //! `faults.0.lasts=1h`. Tables of a list are found by their names or by their places. Parameters are set elsewhere, after all
 //! files (`settings`).
 
+pub(super) mod additions;
 mod path;
 pub(super) mod related;
 
@@ -19,6 +20,15 @@ pub(crate) struct Set {
     /// Its parts.
     pub segments: Vec<String>,
     pub value: String,
+    /// Set by [`additions::prepare`] if it may add a table.
+    pub addition: Option<additions::Addition>,
+}
+
+impl Set {
+    /// Whether it is what `--fault`, `--change` or `--objective` stands for.
+    pub fn is_of_flag(&self) -> bool {
+        additions::added_to(&self.segments).is_some()
+    }
 }
 
 /// The key that stands for the size of the only node group.
@@ -45,8 +55,10 @@ fn key_of(set: &str) -> Option<Set> {
     let (path, value) = (path.trim(), value.trim().to_owned());
     let segments = segments(path);
     let first = segments.first()?.as_str();
-    let is_key = first == NODES || first != "parameters" && SCENARIO.names().any(|name| name == first);
-    (is_key && declaration(path).is_none()).then(|| Set { path: path.to_owned(), segments, value })
+    let is_key = additions::added_to(&segments).is_some()
+        || first == NODES
+        || first != "parameters" && SCENARIO.names().any(|name| name == first);
+    (is_key && declaration(path).is_none()).then(|| Set { path: path.to_owned(), segments, value, addition: None })
 }
 
 /// The keys that can be set, for the nearest one to a path that is none: those of the scenario and of its tables.
@@ -64,10 +76,11 @@ pub(crate) fn paths() -> Vec<String> {
 /// Sets keys in the tree of a scenario, as if they were written at a line; says what could not be set, and why.
 pub(crate) fn apply<'s>(tree: &mut Item, sets: &'s [Set], line: Line) -> Vec<(&'s Set, String)> {
     let apply = |set: &'s Set| {
-        let done = match set.segments[0].as_str() {
+        let added = set.addition.and_then(|addition| additions::apply(tree, set, addition));
+        let done = added.unwrap_or_else(|| match set.segments[0].as_str() {
             NODES => set_nodes(tree, set, line),
             _ => in_table(tree, &SCENARIO, &set.segments, &set.value, line),
-        };
+        });
         done.err().map(|problem| (set, problem))
     };
     sets.iter().filter_map(apply).collect()
@@ -141,6 +154,10 @@ fn in_table(table: &mut Item, shape: &'static Shape, path: &[String], value: &st
         }
         Kind::Variants(kinds) => {
             let (item, rest) = listed(table, name, rest)?;
+            if rest == ["kind"] {
+                additions::change_kind(item, kinds, value, line);
+                return Ok(());
+            }
             let kind = item.text("kind").and_then(|kind| kinds.iter().find(|(name, _)| *name == kind));
             let (_, shape) = kind.ok_or("has no kind that is known")?;
             let is_common = rest.first().is_some_and(|key| super::format::STEP.iter().any(|common| common.name == key));

@@ -31,7 +31,10 @@ impl Written {
     /// Sets keys in it, as far as it has them.
     pub fn set(&mut self, keys: &[Set], line: Line) {
         let trees = std::iter::once(&mut self.tree).chain(&mut self.alone);
-        trees.for_each(|tree| _ = sets::apply(tree, keys, line));
+        for tree in trees {
+            sets::apply(tree, keys, line);
+            super::objectives::settle_conditions(tree);
+        }
     }
 
     /// The variant with its resolved plan, whose own objectives bear its name.

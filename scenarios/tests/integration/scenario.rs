@@ -25,9 +25,9 @@ fn every_built_in_scenario_opens_with_its_question_and_loads() {
         assert!(built_in.text.starts_with("# "), "{}", built_in.name);
         assert_eq!((plan.title.as_str(), plan.question.as_str()), (built_in.title, built_in.question));
         assert_eq!(plan.scenario, built_in.name);
-        let by_the_calendar = built_in.name == "end-of-support";
+        let needs_no_step = ["end-of-support", "steady-state"].contains(&built_in.name);
         assert!(
-            !plan.steps.is_empty() || plan.has_traffic() || plan.creation.is_some() || by_the_calendar,
+            !plan.steps.is_empty() || plan.has_traffic() || plan.creation.is_some() || needs_no_step,
             "{}",
             built_in.name
         );

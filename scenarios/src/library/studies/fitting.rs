@@ -6,7 +6,7 @@ use sim_eks::Plan;
 use sim_eks::plan::{Deployment, WorkloadKind};
 
 /// Namespaces of what the cluster itself needs.
-const OF_THE_CLUSTER: [&str; 2] = ["kube-system", "karpenter"];
+pub(crate) const OF_THE_CLUSTER: [&str; 2] = ["kube-system", "karpenter"];
 /// Workloads that a question changes, at most: those with most pods.
 const CHANGED: usize = 50;
 

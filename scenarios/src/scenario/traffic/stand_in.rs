@@ -1,12 +1,13 @@
 //! Makes `--traffic NAME=RATE` enough for any built-in scenario. One with a `target` is then about the workload that the user
-//! names. One that has no traffic, and no such workload, gets a small Deployment of that name.
+//! names, or else about the main entry of their files. One that has no traffic, and no such workload, gets a small Deployment of that name.
 
 use super::{assume, tables};
+use crate::library::OF_THE_CLUSTER;
 use crate::scenario::fields::Fields;
 use crate::scenario::sets::{Set, is_named};
 use crate::scenario::tree::{Item, Node};
 use crate::scenario::workload;
-use sim_eks::plan::{Deployment, Note};
+use sim_eks::plan::{Deployment, Note, NoteKind};
 use sim_eks::quantity::Resources;
 use std::cmp::Reverse;
 
@@ -47,13 +48,20 @@ struct Renaming<'a> {
 }
 
 /// Replaces a scenario's `target`, in its steps and variants too, by the first workload that the user sends traffic to.
-pub(crate) fn retarget(scenario: &mut Item, given: Option<&Item>, sets: &[Set]) {
+/// If their files have workloads and they send none, it takes [`main_entry`] and warns of that.
+pub(crate) fn retarget(scenario: &mut Item, given: Option<&Item>, sets: &[Set], notes: &mut Vec<Note>) {
     let Some(old) = scenario.text("target") else { return };
     let of_files = given.and_then(|given| given.list("traffic")).unwrap_or_default();
     let of_sets = sets.iter().filter(|set| set.segments.len() > 2 && set.segments[0] == "traffic");
     let of_sets = of_sets.map(|set| set.segments[1].as_str()).filter(|name| name.parse::<usize>().is_err());
     let names: Vec<&str> = of_sets.chain(of_files.iter().filter_map(|item| item.text("name"))).collect();
-    let Some(&traffic) = names.iter().find(|name| **name == old).or(names.first()) else { return };
+    let named = names.iter().find(|name| **name == old).or(names.first()).map(|name| (*name).to_owned());
+    let is_chosen = named.is_none();
+    let Some(traffic) = &named.or_else(|| main_entry(given?, old)) else { return };
+    if is_chosen {
+        notes.push(warning_of_choice(scenario, old, traffic));
+    }
+    let traffic = traffic.as_str();
     let (deployment, reference) = match given.filter(|given| given.get("deployments").is_some()) {
         Some(given) => {
             let Some(found) = deployment_behind(given, traffic) else { return };
@@ -68,6 +76,48 @@ pub(crate) fn retarget(scenario: &mut Item, given: Option<&Item>, sets: &[Set]) 
     if given.and_then(|given| given.list("routes")).is_some_and(|all| all.iter().any(|it| is_named(it, traffic))) {
         remove_route(scenario, traffic);
     }
+}
+
+/// The name to send traffic to in the user's files: `target` if they have it, or else the largest application behind a route or a
+/// load balancer, behind a Service, or without either, in that order.
+fn main_entry(given: &Item, target: &str) -> Option<String> {
+    if deployment_behind(given, target).is_some() {
+        return Some(target.to_owned());
+    }
+    let items = |list: &str| given.list(list).unwrap_or_default().iter();
+    let is_application = |workload: &Item| {
+        let mut proxies = items("proxies").filter_map(|proxy| proxy.text("deployment").or(proxy.text("name")));
+        !OF_THE_CLUSTER.contains(&workload.text("namespace").unwrap_or("default"))
+            && !proxies.any(|name| is_named(workload, name))
+            && number(workload, "replicas") > 0
+    };
+    let largest = |lists: &[&str]| {
+        let names = lists.iter().flat_map(|list| items(list).filter_map(move |item| unique_name(item, items(list))));
+        let ranked = names.filter_map(|name| {
+            let workload = deployment_behind(given, &name).filter(|workload| is_application(workload))?;
+            let is_stateful = workload.text("kind") == Some("StatefulSet");
+            Some((is_stateful, Reverse(number(workload, "replicas")), name))
+        });
+        ranked.min().map(|(.., name)| name)
+    };
+    largest(&["routes", "load_balancers"]).or_else(|| largest(&["services"])).or_else(|| largest(&["deployments"]))
+}
+
+/// The name of a table, with its namespace if another one of its list has that name too.
+fn unique_name<'i>(item: &Item, list: impl Iterator<Item = &'i Item>) -> Option<String> {
+    let name = item.text("name")?;
+    Some(match list.filter(|other| other.text("name") == Some(name)).count() {
+        1 => name.to_owned(),
+        _ => format!("{}/{name}", item.text("namespace").unwrap_or("default")),
+    })
+}
+
+fn warning_of_choice(scenario: &Item, target: &str, chosen: &str) -> Note {
+    let traffic = scenario.list("traffic").unwrap_or_default().iter().find(|table| is_named(table, target));
+    let rate =
+        traffic.and_then(|table| table.text("rate")).map_or(String::new(), |rate| format!(", at an assumed {rate}"));
+    let text = format!("only {chosen} is tested{rate}. Name the workload and its real rate with --traffic NAME=RATE");
+    Note { kind: NoteKind::Warning, place: String::new(), field: "traffic".to_owned(), text }
 }
 
 /// Removes a route of the scenario, so that its variants change the user's route of that name.

@@ -1,0 +1,294 @@
+//! Settings that add to a scenario: `faults+=zone.cut_off,zone=b`, `changes+=deployment.scale,name=web,replicas=20` and
+//! `objectives+=workload.downtime<=30s`. The flags `--fault`, `--change` and `--objective` stand for them.
+//!
+//! They only build the tables that a scenario file would have. What the kinds and keys mean is left to the format.
+
+use super::{Set, child, child_or_new, move_to, put, typed};
+use crate::scenario::format::{Absent, CHANGES, FAULTS, Key, STEP, Shape};
+use crate::scenario::tree::{Item, Line, Node, quoted, shortened};
+use sim_eks::plan::{Note, NoteKind};
+use sim_eks::quantity::{parse_duration, show_duration};
+use sim_kernel::SimDuration;
+use std::path::PathBuf;
+
+type Kinds = &'static [(&'static str, &'static Shape)];
+
+/// The keys that can be added to, each with its flag.
+const FLAGS: [(&str, &str); 3] = [("faults", "--fault"), ("changes", "--change"), ("objectives", "--objective")];
+const STEP_LISTS: [&str; 2] = ["faults", "changes"];
+
+/// The keys that name what a step acts on. `name` stands for the first one that its kind has.
+const TARGETS: [&str; 8] =
+    ["deployment", "node_group", "node_pool", "daemon_set", "webhook", "dependency", "client", "group"];
+
+/// The zone of a step that needs one and names none.
+const DEFAULT_ZONE: &str = "first";
+/// The time from the end of the warm-up to a step without a time, which gives a baseline to compare with.
+const BASELINE: SimDuration = SimDuration::from_secs(60);
+/// The longest default warm-up.
+const WARM_UP: SimDuration = SimDuration::from_secs(300);
+/// The time that a run leaves after an added step: several times the 5 minutes for which pods tolerate a lost node.
+const RECOVERY: SimDuration = SimDuration::from_secs(20 * 60);
+/// The same after the kinds that replace nodes or API servers one by one.
+const ROLLING_RECOVERY: SimDuration = SimDuration::from_secs(90 * 60);
+const ROLLING: [&str; 6] = [
+    "node_group.update",
+    "node_pool.new_ami",
+    "fargate.patch",
+    "control_plane.upgrade",
+    "control_plane.change_tier",
+    "endpoint.access",
+];
+
+/// What a setting needs to add a table.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Addition {
+    /// A place of its own, which its errors name. It also tells whether a variant has inherited the table.
+    pub line: Line,
+    /// When a step begins that does not say so.
+    start: SimDuration,
+    /// Whether another step refers to this one's `name` with `after`.
+    is_awaited: bool,
+}
+
+/// The key that a path such as `faults+` adds to.
+pub(super) fn added_to(segments: &[String]) -> Option<&'static str> {
+    let [only] = segments else { return None };
+    FLAGS.iter().map(|(key, _)| *key).find(|key| only.strip_suffix('+') == Some(key))
+}
+
+/// The list and the index of a path such as `faults.0.kind`.
+fn kind_of_step(segments: &[String]) -> Option<(&str, usize)> {
+    match segments {
+        [list, index, key] if STEP_LISTS.contains(&list.as_str()) && key == "kind" => Some((list, index.parse().ok()?)),
+        _ => None,
+    }
+}
+
+/// Gives each setting that may add a table a place among `files`, and its defaults.
+pub(crate) fn prepare(sets: &mut Vec<Set>, scenario: &Item, files: &mut Vec<PathBuf>) {
+    move_behind_replacements(sets);
+    let start = default_start(sets, scenario);
+    let steps = || sets.iter().filter(|set| added_to(&set.segments).is_some()).map(|set| pairs(&set.value).1);
+    let awaited: Vec<String> = steps().flatten().filter(|(key, _)| key == "after").map(|(_, name)| name).collect();
+    for set in sets.iter_mut() {
+        let (kind, keys) = pairs(&set.value);
+        let place = match FLAGS.iter().find(|(key, _)| added_to(&set.segments) == Some(key)) {
+            Some((key, flag)) if kinds_of(key).iter().any(|(name, _)| *name == kind) => format!("{flag} {kind}"),
+            Some((_, flag)) => (*flag).to_owned(),
+            None if kind_of_step(&set.segments).is_some() => "--set".to_owned(),
+            None => continue,
+        };
+        let is_awaited = keys.iter().any(|(key, name)| key == "name" && awaited.contains(name));
+        set.addition = Some(Addition { line: Line { file: files.len() as u32, number: 0 }, start, is_awaited });
+        files.push(place.into());
+    }
+}
+
+/// A setting that replaces a whole list, such as `faults=null`, replaces the scenario's and leaves what flags add.
+fn move_behind_replacements(sets: &mut Vec<Set>) {
+    for (key, _) in FLAGS {
+        let Some(last) = sets.iter().rposition(|set| set.segments == [key]) else { continue };
+        let (added, others): (Vec<Set>, Vec<Set>) =
+            sets.drain(..=last).partition(|set| added_to(&set.segments) == Some(key));
+        sets.splice(..0, others.into_iter().chain(added));
+    }
+}
+
+/// With the scenario's first step, or else shortly after the warm-up. Either way within a duration that is set.
+fn default_start(sets: &[Set], scenario: &Item) -> SimDuration {
+    let set_time = |key: &str| parse_duration(&sets.iter().rfind(|set| set.segments == [key])?.value).ok();
+    let first_step = steps_of(scenario).filter_map(|step| time(step, "at")).min();
+    let warm_up = set_time("warm_up").or_else(|| time(scenario, "warm_up")).unwrap_or(WARM_UP);
+    let start = first_step.unwrap_or_else(|| sum(warm_up, BASELINE));
+    set_time("duration").filter(|duration| *duration <= start).map_or(start, |duration| duration / 2)
+}
+
+/// Applies a setting that adds a table. `None` if it is about a table that is there.
+pub(super) fn apply(scenario: &mut Item, set: &Set, addition: Addition) -> Option<Result<(), String>> {
+    match (added_to(&set.segments), kind_of_step(&set.segments)) {
+        (Some("objectives"), _) => Some(add_objective(scenario, &set.value, addition.line)),
+        (Some(list), _) => Some(add_step(scenario, list, &set.value, addition)),
+        (None, Some((list, index))) if index == scenario.list(list).map_or(0, <[Item]>::len) => {
+            Some(add_step(scenario, list, &set.value, addition))
+        }
+        _ => None,
+    }
+}
+
+fn add_objective(scenario: &mut Item, text: &str, line: Line) -> Result<(), String> {
+    let (metric, bound) = text.split_at(text.find(['<', '>']).unwrap_or(0));
+    if metric.trim().is_empty() {
+        return Err(format!(
+            "expected a metric, a comparison and a value, such as 'workload.downtime<=30s', found {}. \
+             The quotes keep the shell from reading < and >",
+            quoted(text)
+        ));
+    }
+    let (sign, value) = bound.split_at(bound.find(|letter| !"<>=".contains(letter)).unwrap_or(bound.len()));
+    let item = Item { line, node: Node::Text(format!("{sign} {}", value.trim())) };
+    put(child_or_new(scenario, "objectives", line)?, metric.trim(), item);
+    Ok(())
+}
+
+fn add_step(scenario: &mut Item, list: &str, text: &str, addition: Addition) -> Result<(), String> {
+    let line = addition.line;
+    if scenario.list(list).is_some_and(|steps| steps.iter().any(|step| step.line == line)) {
+        return Ok(());
+    }
+    let step = step(list, text, addition)?;
+    match child(scenario, list).map(|item| &mut item.node) {
+        Some(Node::List(steps)) => steps.push(step),
+        _ => put(scenario, list, Item { line, node: Node::List(vec![step]) }),
+    }
+    Ok(())
+}
+
+/// The table of a step. An unknown kind or key goes into it as it is, for the format's check to report.
+fn step(list: &str, text: &str, addition: Addition) -> Result<Item, String> {
+    let (kind, mut pairs) = pairs(text);
+    let example =
+        if list == "faults" { "zone.cut_off,zone=b,lasts=10m" } else { "deployment.scale,name=web,replicas=20" };
+    if kind.is_empty() || kind.contains(['=', ',']) {
+        return Err(format!("expected a kind and then KEY=VALUE pairs, such as {example}, found {}", quoted(text)));
+    }
+    if let Some((_, flag)) = FLAGS.iter().find(|(other, _)| *other != list && shape_of(other, &kind).is_some()) {
+        return Err(format!("{kind} needs {flag}"));
+    }
+    let shape = shape_of(list, &kind);
+    if let Some(shape) = shape {
+        fill_in(&mut pairs, shape, addition);
+    }
+    let line = addition.line;
+    let mut table = Item { line, node: Node::Table(Vec::new()) };
+    put(&mut table, "kind", Item { line, node: Node::Text(kind) });
+    for (name, value) in pairs {
+        if table.get(&name).is_some() {
+            return Err(format!("{} is given twice", shortened(&name)));
+        }
+        let key = shape.and_then(|shape| shape.keys.iter().chain(STEP).find(|key| key.name == name));
+        let node = key.map_or_else(|| Ok(Node::Text(value.clone())), |key| typed(&key.kind, &value))?;
+        let mut item = Item { line, node };
+        move_to(&mut item, line);
+        put(&mut table, &name, item);
+    }
+    Ok(table)
+}
+
+/// Reads `name` as what the step acts on, and adds the time and the zone if they are missing.
+fn fill_in(pairs: &mut Vec<(String, String)>, shape: &Shape, addition: Addition) {
+    let position = |pairs: &[(String, String)], name: &str| pairs.iter().position(|(key, _)| key == name);
+    let is_required = |key: &Key| matches!(key.absent, Absent::Refused);
+    let target = shape.keys.iter().find(|key| TARGETS.contains(&key.name));
+    let target = target.filter(|key| position(pairs, key.name).is_none());
+    match (target, position(pairs, "name")) {
+        (Some(target), Some(name)) if !addition.is_awaited => target.name.clone_into(&mut pairs[name].0),
+        (Some(target), Some(name)) if is_required(target) => {
+            pairs.push((target.name.to_owned(), pairs[name].1.clone()))
+        }
+        _ => {}
+    }
+    if position(pairs, "at").or(position(pairs, "after")).is_none() {
+        pairs.push(("at".to_owned(), show_duration(addition.start)));
+    }
+    if shape.keys.iter().any(|key| key.name == "zone" && is_required(key)) && position(pairs, "zone").is_none() {
+        pairs.push(("zone".to_owned(), DEFAULT_ZONE.to_owned()));
+    }
+}
+
+/// Splits `KIND,KEY=VALUE,...`. A comma that no `KEY=` follows belongs to the value, as in a list of address ranges.
+fn pairs(text: &str) -> (String, Vec<(String, String)>) {
+    let mut pieces = text.trim().trim_end_matches(',').split(',');
+    let first = pieces.next().unwrap_or_default().trim();
+    let mut kind = first.strip_prefix("kind=").unwrap_or(first).to_owned();
+    let mut pairs: Vec<(String, String)> = Vec::new();
+    let is_key = |key: &str| key.trim().chars().all(|letter| letter.is_ascii_alphanumeric() || "_-".contains(letter));
+    for piece in pieces {
+        match piece.split_once('=').filter(|(key, _)| is_key(key)) {
+            Some((key, value)) => pairs.push((key.trim().to_owned(), value.trim().to_owned())),
+            None => pairs.last_mut().map_or(&mut kind, |(_, value)| value).extend([",", piece]),
+        }
+    }
+    (kind, pairs)
+}
+
+/// Gives a step another kind, and removes the keys that only its former kind has.
+pub(super) fn change_kind(step: &mut Item, kinds: Kinds, kind: &str, line: Line) {
+    let shape = |kind: &str| kinds.iter().find(|(name, _)| *name == kind).map(|(_, shape)| *shape);
+    let shapes = step.text("kind").and_then(shape).zip(shape(kind));
+    if let (Some((old, new)), Node::Table(entries)) = (shapes, &mut step.node) {
+        let has = |shape: &Shape, key: &str| shape.names().any(|name| name == key);
+        entries.retain(|entry| !has(old, &entry.key) || has(new, &entry.key));
+    }
+    put(step, "kind", Item { line, node: Node::Text(kind.to_owned()) });
+}
+
+fn added_steps<'i>(scenario: &'i Item, sets: &'i [Set]) -> impl Iterator<Item = &'i Item> {
+    steps_of(scenario).filter(|step| sets.iter().filter_map(|set| set.addition).any(|added| added.line == step.line))
+}
+
+/// Names the added steps in the title, which would otherwise describe another run.
+pub(crate) fn fit_title(scenario: &mut Item, sets: &[Set]) {
+    let mut kinds: Vec<&str> = added_steps(scenario, sets).filter_map(|step| step.text("kind")).collect();
+    kinds.dedup();
+    if let Some(title) = scenario.text("title").filter(|_| !kinds.is_empty()) {
+        let title = format!("{title}, with {}", kinds.join(" and "));
+        put(scenario, "title", Item { line: scenario.line, node: Node::Text(title) });
+    }
+}
+
+/// Lengthens the run so that it shows the recovery from the added steps, unless its duration is set.
+pub(crate) fn fit_duration(scenario: &mut Item, sets: &[Set]) -> Option<Note> {
+    if sets.iter().any(|set| set.segments == ["duration"]) {
+        return None;
+    }
+    let ends = added_steps(scenario, sets).map(|step| (recovery_end(step, scenario), step.line));
+    let (needed, line) = ends.max()?;
+    if needed <= time(scenario, "duration")? {
+        return None;
+    }
+    put(scenario, "duration", Item { line, node: Node::Text(show_duration(needed)) });
+    let text = format!("{}, to show the recovery from the added faults and changes", show_duration(needed));
+    Some(Note { kind: NoteKind::Filled, place: String::new(), field: "duration".to_owned(), text })
+}
+
+/// By when the cluster should have recovered from the last repetition of a step.
+fn recovery_end(step: &Item, scenario: &Item) -> SimDuration {
+    let length = |step: &Item, key: &str| time(step, key).unwrap_or(SimDuration::ZERO);
+    let earlier = |step: &&Item| steps_of(scenario).find(|it| Some(it.text("name")) == step.text("after").map(Some));
+    // The bound ends a circle of `after`, which is reported later.
+    let chain = std::iter::successors(Some(step), earlier).take(steps_of(scenario).count());
+    let start = chain.flat_map(|step| [length(step, "at"), length(step, "wait")]).fold(SimDuration::ZERO, sum);
+    let repetitions = match step.get("repeat").map(|item| &item.node) {
+        Some(Node::Integer(count)) => count.parse::<u64>().map_or(0, |count| count.saturating_sub(1)),
+        _ => 0,
+    };
+    let repeating = SimDuration::from_nanos(length(step, "every").as_nanos().saturating_mul(repetitions));
+    let is_rolling = step.text("kind").is_some_and(|kind| ROLLING.contains(&kind));
+    let recovery = if is_rolling { ROLLING_RECOVERY } else { RECOVERY };
+    [repeating, length(step, "lasts"), recovery].into_iter().fold(start, sum)
+}
+
+fn sum(a: SimDuration, b: SimDuration) -> SimDuration {
+    SimDuration::from_nanos(a.as_nanos().saturating_add(b.as_nanos()))
+}
+
+fn time(table: &Item, key: &str) -> Option<SimDuration> {
+    parse_duration(table.text(key)?).ok()
+}
+
+fn steps_of(scenario: &Item) -> impl Iterator<Item = &Item> {
+    STEP_LISTS.into_iter().filter_map(|list| scenario.list(list)).flatten()
+}
+
+fn kinds_of(list: &str) -> Kinds {
+    match list {
+        "faults" => FAULTS,
+        "changes" => CHANGES,
+        _ => &[],
+    }
+}
+
+fn shape_of(list: &str, kind: &str) -> Option<&'static Shape> {
+    kinds_of(list).iter().find(|(name, _)| *name == kind).map(|(_, shape)| *shape)
+}

@@ -1,0 +1,115 @@
+//! Questions without a scenario file: `steady-state`, `--fault`, `--change` and `--objective`.
+
+use crate::support::Place;
+use ekssim::Simulation;
+use serde_json::Value;
+use sim_eks::Model;
+use sim_eks::plan::Change;
+
+fn load(scenario: &str, sets: &[&str]) -> Model {
+    let simulation = sets.iter().fold(Simulation::new(scenario), |simulation, set| simulation.set(*set));
+    simulation.load().unwrap_or_else(|errors| panic!("{errors}"))
+}
+
+fn manifest(name: &str, replicas: u32, cpu: &str) -> String {
+    format!(
+        "apiVersion: apps/v1\nkind: Deployment\nmetadata: {{ name: {name} }}\nspec:\n  replicas: {replicas}\n  \
+         selector: {{ matchLabels: {{ app: {name} }} }}\n  template:\n    metadata: {{ labels: {{ app: {name} }} }}\n    \
+         spec: {{ containers: [{{ name: main, image: app, resources: {{ requests: {{ cpu: {cpu} }} }} }}] }}\n---\n"
+    )
+}
+
+#[test]
+fn added_steps_equal_those_of_a_file() {
+    let fault = "faults=[{ kind = 'zone.cut_off', zone = 'b', at = '5m', lasts = '10m' }]";
+    let change = "changes=[{ kind = 'deployment.scale', deployment = 'web', replicas = 20, at = '2m' }]";
+    let written = load("steady-state", &[fault, change]);
+    let change = "changes+=deployment.scale,name=web,replicas=20";
+    let added = load("steady-state", &["faults+=zone.cut_off,zone=b,at=5m,lasts=10m", change]);
+    assert_eq!(added.steps, written.steps);
+    assert_eq!(added.duration.as_secs_f64(), 35.0 * 60.0);
+    assert_eq!(added.title, "Steady state, with zone.cut_off and deployment.scale");
+    let keys = ["faults.0.kind=zone.cut_off", "faults.0.zone=b", "faults.0.at=5m", "faults.0.lasts=10m", change];
+    assert_eq!(load("steady-state", &keys).steps, written.steps);
+}
+
+#[test]
+fn added_steps_keep_a_set_duration_and_outlast_a_replaced_list() {
+    let model = load("az-failure", &["faults+=node.terminate,count=1", "faults=null", "duration=4m", "warm_up=0s"]);
+    assert_eq!((model.steps.len(), model.steps[0].at.as_secs_f64(), model.duration.as_secs_f64()), (1, 120.0, 240.0));
+}
+
+#[test]
+fn variants_get_an_added_step_once() {
+    let (plain, model) = (load("rollout-by-preStop", &[]), load("rollout-by-preStop", &["faults+=pod.kill,name=web"]));
+    for (before, after) in plain.variants.iter().zip(&model.variants) {
+        assert_eq!((after.plan.steps.len(), after.plan.duration), (before.plan.steps.len() + 1, model.duration));
+    }
+}
+
+#[test]
+fn set_changes_the_kind_of_a_step() {
+    let model = load("az-failure", &["faults.0.zone=b", "faults.0.kind=zone.cut_off"]);
+    assert!(matches!(model.steps[0].change, Change::ZoneCut { lasts: Some(_), .. }));
+    // This kind has no `lasts`.
+    assert_eq!(load("az-failure", &["faults.0.zone=b", "faults.0.kind=node.terminate"]).steps.len(), 1);
+}
+
+#[test]
+fn errors_name_the_flag_and_the_nearest_name() {
+    let place = Place::new();
+    for (flag, value, expected) in [
+        ("--fault", "zone.cutoff", "did you mean zone.cut_off"),
+        ("--fault", "zone.cut_off,last=10m", "did you mean lasts"),
+        ("--fault", "zone.cut_off,zone=b,zone=c", "zone is given twice"),
+        ("--fault", "zone=b", "expected a kind"),
+        ("--fault", "deployment.scale", "deployment.scale needs --change"),
+        ("--change", "deployment.update,name=wbe", "did you mean web"),
+        ("--objective", "workload.recovry<=1m", "did you mean workload.recovery"),
+        ("--objective", "workload.recovery", "expected a metric, a comparison and a value"),
+    ] {
+        let (code, _, error) = place.run(&format!("check steady-state {flag} {value}"));
+        assert!(code == 2 && error.contains(flag) && error.contains(expected), "{value}: {error}");
+    }
+}
+
+#[test]
+fn the_recorded_command_reproduces_a_run_with_flags() {
+    let place = Place::new();
+    let flags = "--fault pod.kill,name=web --objective 'workload.recovery<=1s' --set duration=3m --replications 2";
+    let (code, record, _) = place.run(&format!("run steady-state {flags} --format json --quiet"));
+    assert_eq!(code, 99);
+    let json: Value = serde_json::from_str(&record).expect("JSON");
+    let command = json["command"].as_str().and_then(|line| line.strip_prefix("ekssim ")).expect("a command");
+    assert!(command.contains("--fault pod.kill,name=web --objective 'workload.recovery<=1s'"), "{command}");
+    assert_eq!(place.run(&format!("{command} --format json --quiet")).1, record);
+}
+
+#[test]
+fn steady_state_is_met_only_by_healthy_workloads() {
+    let place = Place::new();
+    place.write("healthy.yaml", &manifest("api", 2, "100m"));
+    place.write("pending.yaml", &(manifest("api", 2, "100m") + &manifest("large", 1, "64")));
+    let code = |flags: &str| place.run(&format!("run steady-state {flags} --set duration=4m --replications 2 -q")).0;
+    assert_eq!(code("-f healthy.yaml"), 0);
+    assert_eq!(code("-f pending.yaml"), 99);
+    assert_eq!(code("-f healthy.yaml --traffic api=10/s"), 0);
+    assert_eq!(
+        code(
+            "-f healthy.yaml --traffic api=10/s --set deployments.api.workers=1 --set deployments.api.service_time=1s"
+        ),
+        99
+    );
+}
+
+#[test]
+fn a_scenario_with_a_target_tests_the_users_entry_without_traffic_flag() {
+    let place = Place::new();
+    let service = "apiVersion: v1\nkind: Service\nmetadata: { name: front }\n\
+                   spec: { type: LoadBalancer, selector: { app: front }, ports: [{ port: 80 }] }\n";
+    place.write("shop.yaml", &(manifest("worker", 5, "100m") + &manifest("front", 2, "100m") + service));
+    let (code, out, _) = place.run("check rollout -f shop.yaml");
+    assert!(code == 0 && out.contains("only front is tested, at an assumed 200/s"), "{out}");
+    let (_, shown, _) = place.run("show rollout -f shop.yaml");
+    assert!(!shown.split(|letter: char| !letter.is_alphanumeric()).any(|word| word == "web"), "{shown}");
+}
