@@ -34,4 +34,4 @@ pub use scenario::{
 };
 pub use schema::schema;
 pub use show::{show, show_model};
-pub use written::{Written, size_of_group};
+pub use written::{Written, place_of_pool_key, size_of_group};

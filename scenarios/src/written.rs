@@ -48,9 +48,28 @@ pub fn size_of_group(request: &Request<'_>, extras: Extras<'_>, group: &str) -> 
         return in_scenario(imported.tables(), file, group);
     }
     let path = Path::new(request.scenario);
-    let own = built_in(request.scenario).is_none().then(|| source::read(path, MIB_MAX, "a scenario").ok()).flatten();
-    let tree = own.and_then(|text| tree::parse(&text).ok());
-    tree.map_or_else(Vec::new, |tree| in_scenario(&tree, |_| Some(path.to_owned()), group))
+    own_scenario(request).map_or_else(Vec::new, |tree| in_scenario(&tree, |_| Some(path.to_owned()), group))
+}
+
+/// The file and line of a key of a NodePool, such as `cpu_limit`, if a file of the user's sets it.
+pub fn place_of_pool_key(request: &Request<'_>, extras: Extras<'_>, pool: &str, key: &str) -> Option<String> {
+    let line_in = |tables: &Item| {
+        let found = tables.list("node_pools")?.iter().find(|found| found.text("name") == Some(pool))?;
+        found.entry(key).map(|entry| entry.line).filter(|line| line.number > 0)
+    };
+    if let Some((imported, line)) = extras.imported.and_then(|imported| Some((imported, line_in(imported.tables())?))) {
+        let file = imported.files().get((line.file as usize).checked_sub(1)?)?;
+        return Some(format!("{}:{}", file.display(), line.number));
+    }
+    line_in(&own_scenario(request)?).map(|line| format!("{}:{}", request.scenario, line.number))
+}
+
+/// The scenario's tables, if it is a file of the user's.
+fn own_scenario(request: &Request<'_>) -> Option<Item> {
+    if built_in(request.scenario).is_some() {
+        return None;
+    }
+    tree::parse(&source::read(Path::new(request.scenario), MIB_MAX, "a scenario").ok()?).ok()
 }
 
 fn in_scenario(tables: &Item, file: impl Fn(u32) -> Option<PathBuf>, group: &str) -> Vec<Written> {

@@ -3,6 +3,7 @@
 
 use crate::problem::did_you_mean;
 use crate::scenario::sets::{NODES, Set, several_groups};
+use crate::scenario::tree;
 use crate::yaml::{Entry, Node, Value, shortened};
 
 /// What a scenario calls the fields of a file.
@@ -152,8 +153,25 @@ fn put(node: &mut Node, path: &[&str], value: &str) -> Result<(), String> {
 /// A value as the file would have it.
 fn written(field: &str, value: &str, line: usize) -> Node {
     let scalar = |text: &str| Node::new(line, Value::Scalar { text: text.trim().to_owned(), plain: true });
+    let parsed = value.starts_with('[').then(|| tree::parse(&format!("list = {value}")).ok()).flatten();
+    if let Some(list) = parsed.as_ref().and_then(|parsed| parsed.get("list")) {
+        return from_toml(list, line);
+    }
     match LISTS.contains(&field) {
         true => Node::new(line, Value::List(value.trim_matches(['{', '}']).split(',').map(scalar).collect())),
         false => scalar(value),
     }
+}
+
+/// A value that is written as in a scenario, such as a list of Fargate profiles.
+fn from_toml(item: &tree::Item, line: usize) -> Node {
+    let entry = |entry: &tree::Entry| Entry { key: entry.key.clone(), line, node: from_toml(&entry.item, line) };
+    let value = match &item.node {
+        tree::Node::List(items) => Value::List(items.iter().map(|item| from_toml(item, line)).collect()),
+        tree::Node::Table(entries) => Value::Map(entries.iter().map(entry).collect()),
+        tree::Node::Text(text) | tree::Node::Date(text) => Value::Scalar { text: text.clone(), plain: false },
+        tree::Node::Integer(text) | tree::Node::Float(text) => Value::Scalar { text: text.clone(), plain: true },
+        tree::Node::Flag(flag) => Value::Scalar { text: flag.to_string(), plain: true },
+    };
+    Node::new(line, value)
 }

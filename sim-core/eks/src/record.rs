@@ -7,6 +7,7 @@ mod dependency;
 mod details;
 mod event_kind;
 mod last_pod;
+mod node_groups;
 mod paths;
 mod traffic;
 mod ways;
@@ -24,6 +25,7 @@ pub use dependency::{
 pub use details::{Baseline, DetailedRecord, Details, EventDetails, UnschedulablePods};
 pub use event_kind::EventKind;
 pub use last_pod::LastPod;
+pub use node_groups::NodeGroupUse;
 pub use paths::{Flow, NodesAt, Path};
 use serde::{Deserialize, Serialize};
 use sim_kernel::{Digest, SimTime};

@@ -230,7 +230,7 @@ impl Run {
         let (timeline, facts_dropped) = std::mem::take(&mut world.probes.timeline).into_facts();
         let lacked_capacity = timeline.iter().any(|event| event.is(EventKind::GroupNoCapacity));
         let details = Details {
-            baseline: self.baseline.map(|census| census.named(&world.plan, &timeline, &events)),
+            baseline: self.baseline.map(|census| census.named(&world, &timeline, &events)),
             fitting_groups: if lacked_capacity {
                 groups_of_last_pods(&world.plan, &last_pods)
             } else {

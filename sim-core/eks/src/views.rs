@@ -1,5 +1,6 @@
 //! Views of a world from outside, which change nothing: its flows, its ways to the API, the cluster that it has created.
 
+pub(crate) mod capacity;
 mod cpu;
 mod creation;
 mod last_pod;

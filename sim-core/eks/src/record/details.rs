@@ -67,6 +67,9 @@ pub struct Baseline {
     /// The pods that the scheduler had rejected, by workload.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unschedulable: Vec<UnschedulablePods>,
+    /// The nodes of each node group and NodePool, in the order of the cluster.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub node_groups: Vec<super::NodeGroupUse>,
 }
 
 /// The unschedulable pods of one workload.

@@ -1,9 +1,9 @@
 //! The baseline: how the pods stand just before the first fault or change. Problems that exist then are not its effects.
 
-use crate::ids::DeploymentId;
+use crate::ids::{DeploymentId, NodeId};
 use crate::model::Model;
-use crate::plan::Plan;
-use crate::record::{Baseline, EventDetails, EventKind, Fact, UnschedulablePods};
+use crate::record::{Baseline, EventDetails, EventKind, Fact, NodeGroupUse, UnschedulablePods};
+use crate::stations::compute::node::Ready;
 use crate::world::World;
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
@@ -14,6 +14,7 @@ pub(super) struct PodCensus {
     at: SimTime,
     pods_by_zone: Vec<u32>,
     unschedulable: BTreeMap<DeploymentId, u32>,
+    node_groups: Vec<NodeGroupUse>,
 }
 
 /// The last instant before the first fault or change, or the end of the warm-up if there is neither.
@@ -24,10 +25,30 @@ pub(super) fn baseline_time(model: &Model) -> Option<SimTime> {
     before.filter(|_| model.creation.is_none() && !model.modes.probes_off)
 }
 
+/// The Ready nodes of each node group. Fargate's micro-VMs belong to none.
+fn ready_nodes(world: &World) -> Vec<NodeGroupUse> {
+    let (cluster, placement) = (&world.plan.cluster, &world.cluster.placement);
+    let names = cluster.node_groups.iter().map(|group| group.name.clone());
+    let mut groups: Vec<NodeGroupUse> = names.map(|name| NodeGroupUse { name, ..NodeGroupUse::default() }).collect();
+    for (id, node) in (0..).map(NodeId).zip(&world.cluster.nodes) {
+        let Some(group) = groups.get_mut(node.group.index()).filter(|_| node.ready() == Some(Ready::True)) else {
+            continue;
+        };
+        *group.types.entry(cluster.offering(node.offering).instance_type.clone()).or_default() += 1;
+        *group.zones.entry(cluster.zones[node.zone.index()].name.clone()).or_default() += 1;
+        for (kind, (capacity, free)) in placement.capacity_of(id).into_iter().zip(placement.free_on(id)).enumerate() {
+            group.allocatable[kind] += capacity;
+            group.requested[kind] += capacity - free;
+        }
+    }
+    groups
+}
+
 impl PodCensus {
     pub(super) fn of(world: &World, at: SimTime) -> PodCensus {
         let pods_by_zone = vec![0; world.plan.cluster.zones.len()];
-        let mut census = PodCensus { at, pods_by_zone, unschedulable: BTreeMap::new() };
+        let mut census =
+            PodCensus { at, pods_by_zone, unschedulable: BTreeMap::new(), node_groups: ready_nodes(world) };
         for pod in world.cluster.pods.iter().filter(|pod| pod.is_served() && pod.is_active()) {
             match pod.node {
                 Some(node) => census.pods_by_zone[world.cluster.zone_of(node).index()] += 1,
@@ -38,8 +59,10 @@ impl PodCensus {
         census
     }
 
-    /// The census with names in the place of ids.
-    pub(super) fn named(&self, plan: &Plan, timeline: &[Fact], events: &[EventDetails]) -> Baseline {
+    /// The census with names in the place of ids, and the peak of each node group in the finished run.
+    pub(super) fn named(&self, world: &World, timeline: &[Fact], events: &[EventDetails]) -> Baseline {
+        let plan = &world.plan;
+        let groups = self.node_groups.iter().zip(&world.cluster.groups);
         let zones = plan.cluster.zones.iter().zip(&self.pods_by_zone).filter(|(zone, _)| zone.in_cluster);
         let unschedulable = self.unschedulable.iter().map(|(workload, pods)| {
             let workload = plan.workload_full_name(workload.index());
@@ -50,6 +73,7 @@ impl PodCensus {
             at: self.at,
             pods_by_zone: zones.map(|(zone, pods)| (zone.name.clone(), *pods)).collect(),
             unschedulable: unschedulable.collect(),
+            node_groups: groups.map(|(before, group)| NodeGroupUse { peak: group.peak(), ..before.clone() }).collect(),
         }
     }
 

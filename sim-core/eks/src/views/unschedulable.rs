@@ -68,13 +68,13 @@ pub fn unschedulable_at_start(model: &Model) -> Vec<Unschedulable> {
 }
 
 /// The nodes that each group has or can launch, emptied.
-struct EmptyGroups {
-    placement: Placement,
-    nodes: Vec<Vec<EmptyNode>>,
+pub(super) struct EmptyGroups {
+    pub(super) placement: Placement,
+    pub(super) nodes: Vec<Vec<EmptyNode>>,
 }
 
 impl EmptyGroups {
-    fn of(model: &Model) -> EmptyGroups {
+    pub(super) fn of(model: &Model) -> EmptyGroups {
         let cluster = &model.cluster;
         let mut placement = Placement::of_model(model);
         let mut nodes = vec![Vec::new(); cluster.node_groups.len()];

@@ -72,6 +72,8 @@ pub struct NodeGroup {
     failed_launch: Option<SimTime>,
     launches: u64,
     leavings: u64,
+    /// The most instances that it has had.
+    peak: u32,
 }
 
 impl NodeGroup {
@@ -94,6 +96,7 @@ impl NodeGroup {
             kubelet,
             launches: 0,
             leavings: 0,
+            peak: 0,
         }
     }
 
@@ -219,6 +222,12 @@ impl NodeGroup {
     pub fn launched(&mut self, zone: ZoneId) {
         self.launches += 1;
         *self.staying(zone) += 1;
+        self.peak = self.peak.max(self.has());
+    }
+
+    /// The most instances that it has had at a time, without those that are being terminated.
+    pub(crate) fn peak(&self) -> u32 {
+        self.peak
     }
 
     /// An instance in a zone was terminated, or is on its way out.
@@ -298,6 +307,7 @@ mod tests {
             moving: 0,
             will_look: false,
             looks: 0,
+            peak: 0,
             to_replace: VecDeque::new(),
             retries: false,
             failed_launch: None,

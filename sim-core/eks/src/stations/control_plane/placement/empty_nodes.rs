@@ -1,7 +1,7 @@
 //! Whether a pod could run on a node that holds nothing but its DaemonSet pods.
 
 use super::filters::{Candidate, Filters, Rejection};
-use super::templates::Template;
+use super::templates::{Template, Topology};
 use super::{Placement, SystemTaints, amounts};
 use crate::ids::{DeploymentId, NodeId, OfferingId};
 use crate::plan::{Offering, ZoneId};
@@ -31,8 +31,8 @@ pub(crate) struct EmptyNode {
     /// How many of the cluster's nodes it stands for in a message.
     pub(crate) count: usize,
     class: u32,
-    zone: ZoneId,
-    free: Amounts,
+    pub(crate) zone: ZoneId,
+    pub(crate) free: Amounts,
     free_extras: Vec<i64>,
 }
 
@@ -81,6 +81,12 @@ impl Placement {
         let template = self.without_pod_terms(workload);
         let filters = Filters::new(self, &template, None);
         nodes.iter().any(|node| filters.check(&node.candidate()).is_ok())
+    }
+
+    /// Whether required anti-affinity keeps the pods of a workload on separate nodes.
+    pub(crate) fn avoids_own_pods(&self, workload: DeploymentId) -> bool {
+        let terms = &self.templates[workload.index()].anti_affinity;
+        terms.iter().any(|term| term.matches_self && term.topology == Topology::Host)
     }
 
     /// The scheduler's message for a pod that fits none of the nodes, and its main obstacle.

@@ -1,0 +1,30 @@
+//! The nodes that each node group and NodePool actually ran.
+
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The Ready nodes of one node group or NodePool just before the first fault or change, and its largest size in the run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct NodeGroupUse {
+    /// The name of the node group or NodePool.
+    pub name: String,
+    /// The nodes, by instance type.
+    pub types: BTreeMap<String, u32>,
+    /// The nodes, by the name of their zone.
+    pub zones: BTreeMap<String, u32>,
+    /// Their allocatable millicores, MiB, GPUs and pod slots.
+    pub allocatable: [i64; 4],
+    /// How much of each their pods request, DaemonSets included.
+    pub requested: [i64; 4],
+    /// The most instances at a time, without those that are being terminated.
+    pub peak: u32,
+}
+
+impl NodeGroupUse {
+    /// The number of Ready nodes before the first fault or change.
+    pub fn nodes(&self) -> u32 {
+        self.types.values().sum()
+    }
+}
