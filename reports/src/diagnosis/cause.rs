@@ -107,6 +107,16 @@ pub enum Cause {
     DeadConnections,
     /// A keep-alive timeout is shorter than that of the load balancer or client.
     IdleTimeout,
+    /// A load balancer cuts open connections after its deregistration delay.
+    DeregistrationDelay,
+    /// A load balancer has not grown enough for the traffic.
+    LoadBalancerCapacity,
+    /// Requests stay in a zone with too few pods: cross-zone load balancing is off, or `trafficDistribution` is set.
+    ZonalRouting,
+    /// The round trips of the network.
+    NetworkLatency,
+    /// A node's network bandwidth.
+    NodeBandwidth,
     /// CoreDNS is down or overloaded.
     ClusterDns,
     /// A dependency is down, and has no standby.
@@ -123,6 +133,16 @@ pub enum Cause {
     SecurityGroup,
     /// A client's requests overload the API servers or a priority level.
     ApiClientLoad,
+    /// The cluster's own components overload the control plane.
+    ControlPlaneCapacity,
+    /// A client keeps an address of the API endpoint that DNS no longer publishes.
+    ClientDnsCache,
+    /// Nodes run an older version than the control plane.
+    VersionSkew,
+    /// Traffic between zones, which AWS charges for.
+    CrossZoneTraffic,
+    /// Another item of the bill.
+    Price,
     /// API servers or etcd members fail over.
     ControlPlaneFailover,
     /// The etcd database is full.
@@ -169,6 +189,16 @@ impl Cause {
             Cause::SpotInterruption => "Spot interruption",
             Cause::SingleNatGateway => "NAT gateway has failed",
             Cause::MissingVpcEndpoint => "missing VPC endpoint",
+            Cause::CpuLimit => "CPU limit",
+            Cause::NodeCpu => "node CPU saturated",
+            Cause::CpuCredits => "no CPU credits",
+            Cause::HpaMaximum => "HPA at maxReplicas",
+            Cause::HpaDelay => "HPA scales too late",
+            Cause::PreStop => "preStop too short",
+            Cause::ZoneInDns => "failed zone still in DNS",
+            Cause::ClusterDns => "CoreDNS",
+            Cause::ApiClientLoad => "API overloaded by a client",
+            Cause::ClientDnsCache => "cached API address",
             Cause::Fault => "the fault itself",
             _ => return self.name().replace('-', " "),
         };
