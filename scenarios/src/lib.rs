@@ -22,7 +22,7 @@ mod yaml;
 pub use explain::explain;
 pub use import::{AddressFinder, Filenames, Imported, import, import_into, trim_istio_config, trim_object};
 pub use library::{
-    ARCHITECTURES, Architecture, BuiltIn, SUITE, applications, change_of, fitted, is_application, library, suite,
+    ARCHITECTURES, Architecture, BuiltIn, SUITE, Suite, applications, change_of, fitted, is_application, library, suite,
 };
 pub use lint::{Finding, findings};
 pub use problem::{InputError, InputErrors};

@@ -3,7 +3,7 @@
 mod studies;
 
 pub(crate) use studies::OF_THE_CLUSTER;
-pub use studies::{ARCHITECTURES, Architecture, SUITE, applications, change_of, fitted, is_application};
+pub use studies::{ARCHITECTURES, Architecture, SUITE, Suite, applications, change_of, fitted, is_application};
 
 /// A built-in scenario.
 #[derive(Clone, Copy, Debug)]
@@ -360,7 +360,7 @@ pub fn library() -> &'static [BuiltIn] {
 
 /// Looks up a built-in scenario by its exact name.
 pub fn built_in(name: &str) -> Option<&'static BuiltIn> {
-    let of_studies = studies::SUITE_1.iter().chain(studies::INCIDENTS.iter());
+    let of_studies = studies::SUITE_1.iter().chain(studies::SUITE_2.iter()).chain(studies::INCIDENTS.iter());
     LIBRARY.iter().chain(of_studies).find(|built_in| built_in.name == name)
 }
 

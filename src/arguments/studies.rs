@@ -102,6 +102,10 @@ pub struct Benchmark {
     #[arg(value_name = "FILE|NAME", value_hint = ValueHint::AnyPath)]
     pub architectures: Vec<PathBuf>,
 
+    /// The questions: suite 2 judges the requests of your users, suite 1 pods and the Kubernetes API
+    #[arg(long, value_name = "N", default_value_t = scenarios::SUITE)]
+    pub suite: u32,
+
     /// What runs on all of them.
     #[command(flatten)]
     pub asked: Asked,

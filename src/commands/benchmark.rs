@@ -6,7 +6,7 @@ use crate::arguments::{Benchmark, Inputs, variables};
 use crate::exit::{Ended, Failure};
 use ekssim::studies;
 use scenarios::problem::did_you_mean;
-use scenarios::{ARCHITECTURES, Filenames, Imported, import, import_into};
+use scenarios::{Filenames, Imported, Suite, import, import_into};
 use std::path::{Path, PathBuf};
 
 /// Columns of a scorecard, at most.
@@ -18,15 +18,17 @@ const ARCHITECTURES_MAX: usize = 24;
 /// If the input is wrong, a signal came, or the system fails.
 pub fn benchmark(arguments: &Benchmark) -> Result<Ended, Failure> {
     let question = arguments.asked.of("");
+    let suite = Suite::numbered(arguments.suite)
+        .ok_or_else(|| Failure::Usage(format!("--suite: expected 1 or 2, found {}", arguments.suite)))?;
     let columns = match &arguments.architectures[..] {
-        [] => ARCHITECTURES.iter().map(|architecture| PathBuf::from(architecture.name)).collect(),
+        [] => suite.architectures.iter().map(|architecture| PathBuf::from(architecture.name)).collect(),
         named => named.to_vec(),
     };
     check(&columns, &question.inputs)?;
     let askers = columns.iter().map(|column| Asker::about(&question, Some(architecture(column, &question.inputs)?)));
     let askers = askers.collect::<Result<Vec<_>, Failure>>()?;
     let architectures: Vec<_> = names(&columns).into_iter().zip(askers.iter().map(Asker::source)).collect();
-    inquire(&arguments.asked, &studies::Benchmark::of(&architectures)?)
+    inquire(&arguments.asked, &studies::Benchmark::of_suite(suite, &architectures)?)
 }
 
 fn check(columns: &[PathBuf], inputs: &Inputs) -> Result<(), Failure> {
@@ -61,10 +63,11 @@ fn architecture(column: &Path, inputs: &Inputs) -> Result<Imported, Failure> {
         recursive: inputs.given.recursive,
         variables: variables(inputs.env),
     };
-    if let Some(architecture) = ARCHITECTURES.iter().find(|architecture| column.as_os_str() == architecture.name) {
+    let built_in = Suite::second().architectures;
+    if let Some(architecture) = built_in.iter().find(|architecture| column.as_os_str() == architecture.name) {
         return Ok(import_into(architecture, &given)?);
     }
-    let (name, known) = (column.to_string_lossy(), ARCHITECTURES.iter().map(|architecture| architecture.name));
+    let (name, known) = (column.to_string_lossy(), built_in.iter().map(|architecture| architecture.name));
     if !column.exists() {
         let (hint, all) = (did_you_mean(&name, known.clone()), known.collect::<Vec<_>>().join(", "));
         return Err(Failure::Usage(format!(

@@ -6,7 +6,7 @@ use crate::trial::{Task, Trial};
 use crate::{Runs, Study, Work};
 use reports::chart::{Diagram, Grid, Tile};
 use reports::{Answer, Cell, Column, Row, Sentence, judge_all};
-use scenarios::{BuiltIn, InputErrors, SUITE, suite};
+use scenarios::{BuiltIn, InputErrors, Suite};
 use serde_json::json;
 use sim_eks::quantity::counted;
 use sim_eks::{Model, Plan};
@@ -15,6 +15,7 @@ use std::sync::Arc;
 
 /// Asks each architecture every question of the suite, and looks for what would mend each miss.
 pub struct Benchmark<'s> {
+    suite: Suite,
     names: Vec<String>,
     /// Question by question, each for all architectures.
     cases: Vec<Case<'s>>,
@@ -35,24 +36,32 @@ const AUDITION: u32 = 2;
 const FINALISTS: usize = 3;
 
 impl<'s> Benchmark<'s> {
-    /// The suite for some architectures, each by its name.
+    /// Suite 1 for some architectures, each by its name.
     ///
     /// # Errors
     /// All that is wrong with the first architecture that cannot be read.
     pub fn of(architectures: &[(String, Source<'s>)]) -> Result<Self, InputErrors> {
+        Benchmark::of_suite(Suite::first(), architectures)
+    }
+
+    /// Any suite for some architectures, each by its name.
+    ///
+    /// # Errors
+    /// All that is wrong with the first architecture that cannot be read.
+    pub fn of_suite(suite: Suite, architectures: &[(String, Source<'s>)]) -> Result<Self, InputErrors> {
         let mut cases = Vec::new();
-        for (at, question) in suite().iter().enumerate() {
+        for (at, question) in suite.questions.iter().enumerate() {
             for (_, source) in architectures {
                 let plan = match source.model(question.name, &[]) {
                     Ok(plan) => Ok(Arc::new(plan)),
-                    // Every cluster can lose a zone, so what keeps it from the first question is wrong with its files.
+                    // The first question applies to every cluster, so an error there is one of the user's files.
                     Err(errors) if at == 0 => return Err(errors),
                     Err(errors) => Err(errors.0.first().map(|error| error.problem.clone()).unwrap_or_default()),
                 };
                 cases.push(Case { source: *source, question, plan });
             }
         }
-        Ok(Benchmark { names: architectures.iter().map(|(name, _)| name.clone()).collect(), cases })
+        Ok(Benchmark { suite, names: architectures.iter().map(|(name, _)| name.clone()).collect(), cases })
     }
 
     fn tasks(&self, study: &Study<'_>) -> Vec<Task> {
@@ -100,30 +109,31 @@ impl Inquiry for Benchmark<'_> {
     fn answer(&self, study: &Study<'_>) -> Result<Answer, StudyError> {
         let (cells, prices): (Vec<Cell>, Vec<Cell>) = self.cells(&Runner::new(study)?)?.into_iter().unzip();
         let row = |name: &str, cells: &[Cell]| Row { name: name.to_owned(), cells: cells.to_vec(), ..Row::default() };
-        let by_question = suite().iter().zip(cells.chunks(self.names.len().max(1)));
+        let Suite { number, questions, legend, .. } = self.suite;
+        let by_question = questions.iter().zip(cells.chunks(self.names.len().max(1)));
         let mut rows: Vec<Row> = by_question.map(|(question, cells)| row(question.title, cells)).collect();
         let sentences = self.sentences(&rows);
         rows.push(row("a month", &prices[..self.names.len()]));
-        let title = format!("Scorecard, suite {SUITE}");
+        let title = format!("Scorecard, suite {number}");
         let tiles = |row: &Row| (row.name.clone(), row.cells.iter().map(|cell| Tile::of(cell, 0.25)).collect());
         let grid = Grid { title: title.clone(), columns: self.names.clone(), rows: rows.iter().map(tiles).collect() };
         let asked = |of: &BuiltIn| row(of.title, &[Cell::words(of.question), Cell::words(of.name)]);
         let answer = Answer {
             title,
             sentences,
-            named: [("suite".to_owned(), json!(SUITE))].into(),
+            named: [("suite".to_owned(), json!(number))].into(),
             heading: "when …".to_owned(),
             columns: self.names.iter().map(|name| Column::new(name, name)).collect(),
             rows,
             details: vec![reports::Detail {
                 heading: "the suite".to_owned(),
                 columns: ["question", "scenario"].map(|name| Column::new(name, name)).into(),
-                rows: suite().iter().map(|question| Row { is_minor: true, ..asked(question) }).collect(),
+                rows: questions.iter().map(|question| Row { is_minor: true, ..asked(question) }).collect(),
             }],
             notes: vec![format!(
-                "✓ met, ✗ missed, ? too close to call. Suite {SUITE}, {}; times are until all pods serve, shares are \
-                 availabilities. Each verdict has its own 95 % interval, so 1 close call in 20 may be wrong.",
-                counted(suite().len(), "question")
+                "✓ met, ✗ missed, ? too close to call. Suite {number}, {}; {legend}. \
+                 Each verdict has its own 95 % interval, so 1 close call in 20 may be wrong.",
+                counted(questions.len(), "question")
             )],
             pictures: vec![Diagram::Grid(grid)],
             ..study.answer("benchmark")

@@ -2,34 +2,43 @@
 //! compare with. Each is a scenario like the others; `ekssim run suite-1/zone-lost` runs one alone.
 
 mod fitting;
+mod node_steps;
+mod suites;
 
 pub(crate) use fitting::OF_THE_CLUSTER;
 pub use fitting::{applications, change_of, fitted, is_application};
+pub use suites::Suite;
 
 use super::BuiltIn;
 use std::sync::LazyLock;
 
-/// The version of the benchmark's suite. Its questions do not change within a version, so that results stay comparable.
+/// The suite that the benchmark runs unless another [`Suite`] is chosen.
 pub const SUITE: u32 = 1;
 
 /// The scenarios of a folder, each on the cluster that they share.
 macro_rules! scenarios {
-    ($prefix:literal in $folder:literal: $($name:literal)*) => {
+    ($prefix:literal in $folder:literal on $shared:literal: $($name:literal)*) => {
         LazyLock::new(|| vec![$(built_in(
             concat!($prefix, "/", $name),
-            concat!(include_str!(concat!("../../", $folder, "/", $name, ".toml")), include_str!("../../suite/1/cluster.toml")),
+            concat!(include_str!(concat!("../../", $folder, "/", $name, ".toml")), include_str!(concat!("../../", $shared))),
         )),*])
     };
 }
 
-/// The questions of the suite, each with one objective.
-pub(super) static SUITE_1: LazyLock<Vec<BuiltIn>> = scenarios!("suite-1" in "suite/1":
+/// The questions of suite 1, each with one objective.
+pub(super) static SUITE_1: LazyLock<Vec<BuiltIn>> = scenarios!("suite-1" in "suite/1" on "suite/1/cluster.toml":
     "zone-lost" "zone-lost-no-capacity" "two-zones-lost" "nodes-lost" "zone-grey" "nat-lost"
     "spike" "rollout" "people-outside" "allow-list" "api-server-lost" "upgrade"
 );
 
+/// The questions of suite 2, each with one objective on requests.
+pub(super) static SUITE_2: LazyLock<Vec<BuiltIn>> = scenarios!("suite-2" in "suite/2" on "suite/2/shop.toml":
+    "node-lost" "zone-lost" "zone-lossy" "two-zones-lost" "spot-wave" "node-upgrade"
+    "peak-sold-out" "peak-nat-lost" "peak-allow-list"
+);
+
 /// What may happen in a year.
-pub(super) static INCIDENTS: LazyLock<Vec<BuiltIn>> = scenarios!("incidents" in "incidents":
+pub(super) static INCIDENTS: LazyLock<Vec<BuiltIn>> = scenarios!("incidents" in "incidents" on "suite/1/cluster.toml":
     "none" "zone-lost" "zone-lost-no-capacity" "two-zones-lost" "zone-cut-off" "no-new-nodes" "node-lost"
 );
 
@@ -49,7 +58,7 @@ pub struct Architecture {
     pub text: &'static str,
 }
 
-/// The architectures that the program brings along.
+/// The reference architectures of suite 1. [`Suite::second`] has more.
 pub static ARCHITECTURES: &[Architecture] = &[
     Architecture {
         name: "two-zones",

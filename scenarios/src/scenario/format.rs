@@ -215,6 +215,12 @@ const SCENARIO_KEYS: &[Key] = &[
         Then("none"),
         "The name of the workload and the traffic that it is about. The workload that --traffic names takes its place, or else the largest one of -f that has a load balancer or a route.",
     ),
+    key(
+        "example_workloads",
+        Flag,
+        Default("false"),
+        "Whether its Deployments, with their Services, load balancers and calls, are left out when -f gives workloads.",
+    ),
     key("traffic", Tables(&TRAFFIC), Then("none"), "The requests that applications get."),
     key("services", Tables(&SERVICE), Then("none"), "Services, as far as traffic needs them."),
     key("load_balancers", Tables(&LOAD_BALANCER), Then("none"), "The load balancers that traffic goes through."),

@@ -57,12 +57,18 @@ const BELOW: [&str; 2] = ["network", "parameters"];
 /// What runs on a cluster. If any of it is given, the scenario's own pods, which stand for it, are left out.
 const WORKLOADS: [&str; 3] = ["deployments", "jobs", "daemon_sets"];
 
+/// What a scenario with `example_workloads` leaves out then, even if other parts of it refer to them.
+const OF_EXAMPLES: [&str; 4] = ["deployments", "services", "load_balancers", "calls"];
+
 /// The scenario with what is given in it.
 pub(crate) fn under(scenario: &Item, given: &Item) -> Item {
     let (Node::Table(own), Node::Table(theirs)) = (&scenario.node, &given.node) else { return scenario.clone() };
     let brings_workloads = theirs.iter().any(|entry| WORKLOADS.contains(&entry.key.as_str()));
+    let has_examples = scenario.get("example_workloads").is_some_and(|item| matches!(item.node, Node::Flag(true)));
+    let is_kept = |entry: &&Entry| !(brings_workloads && has_examples && OF_EXAMPLES.contains(&entry.key.as_str()));
+    let own: Vec<&Entry> = own.iter().filter(is_kept).collect();
     let mut laid: Vec<Entry> = Vec::new();
-    for entry in own {
+    for &entry in &own {
         let given = theirs.iter().find(|given| given.key == entry.key);
         let item = match (entry.key.as_str(), given) {
             ("deployments", _) if brings_workloads => Some(deployments(scenario, &entry.item, given)),

@@ -1,7 +1,7 @@
 //! How a question of the suite is fitted to a cluster: its changes are about the user's own workloads, and its objective is
 //! the suite's, whatever the user's files say.
 
-use super::SUITE_1;
+use super::{SUITE_1, SUITE_2, node_steps};
 use sim_eks::Plan;
 use sim_eks::plan::{Deployment, WorkloadKind};
 
@@ -22,7 +22,9 @@ pub fn applications(plan: &Plan) -> impl Iterator<Item = &Deployment> {
 
 /// The values of `--set` that fit a question of the suite to the cluster of its plan; none for any other scenario.
 pub fn fitted(scenario: &str, plan: &Plan) -> Vec<String> {
-    let Some(question) = SUITE_1.iter().find(|question| question.name == scenario) else { return Vec::new() };
+    let Some(question) = SUITE_1.iter().chain(&*SUITE_2).find(|question| question.name == scenario) else {
+        return Vec::new();
+    };
     let mut largest: Vec<&Deployment> = applications(plan).collect();
     largest.sort_by_key(|workload| std::cmp::Reverse(workload.replicas));
     largest.truncate(CHANGED);
@@ -37,6 +39,7 @@ pub fn fitted(scenario: &str, plan: &Plan) -> Vec<String> {
     let objective =
         question.text.lines().skip_while(|line| *line != "[objectives]").nth(1).expect("it has an objective");
     let changes = (!changes.is_empty()).then(|| format!("changes=[{}]", changes.join(", ")));
+    let changes = changes.or_else(|| node_steps::steps(scenario, plan));
     changes.into_iter().chain([format!("objectives={{ {objective} }}")]).collect()
 }
 

@@ -1,0 +1,61 @@
+//! The faults and changes of suite 2 that depend on what kind of nodes a cluster has. A cluster that a fault cannot reach,
+//! such as one without Spot Instances, runs without it.
+
+use serde_json::Value;
+use sim_eks::Plan;
+
+/// The `--set` argument with the steps of a question of suite 2; `None` if its file has them all.
+pub(super) fn steps(scenario: &str, plan: &Plan) -> Option<String> {
+    let (list, steps) = match scenario {
+        "suite-2/spot-wave" => ("faults", spot_wave(plan)),
+        "suite-2/node-upgrade" => ("changes", node_upgrade(plan)),
+        "suite-2/peak-sold-out" => ("faults", sold_out(plan)),
+        "suite-2/peak-allow-list" => ("changes", allow_list(plan)),
+        _ => return None,
+    };
+    let tables: Vec<String> = steps.iter().map(|step| format!(r#"{{ {step}, at = "2m" }}"#)).collect();
+    Some(format!("{list}=[{}]", tables.join(", ")))
+}
+
+fn spot_wave(plan: &Plan) -> Vec<String> {
+    if !plan.cluster.offerings().any(|(_, offering)| offering.spot) {
+        return Vec::new();
+    }
+    // The shortage comes first, or replacements would launch in the instant before it.
+    let steps = [r#"kind = "capacity.shortage", spot = true"#, r#"kind = "spot.reclaim", share = "75%""#];
+    steps.map(str::to_owned).into()
+}
+
+/// EKS replaces the nodes of managed groups, Karpenter those of NodePools, and Fargate evicts its pods.
+fn node_upgrade(plan: &Plan) -> Vec<String> {
+    let (pools, groups): (Vec<_>, Vec<_>) = plan.cluster.node_groups.iter().partition(|group| group.pool.is_some());
+    let mut steps = Vec::new();
+    for group in groups.iter().filter(|group| group.desired > 0) {
+        let name = Value::from(group.name.as_str());
+        steps.push(match group.managed {
+            true => format!(r#"kind = "node_group.update", node_group = {name}"#),
+            false => format!(r#"kind = "node.drain", node_group = {name}"#),
+        });
+    }
+    if !pools.is_empty() {
+        steps.push(r#"kind = "node_pool.new_ami""#.to_owned());
+    }
+    if !plan.cluster.fargate_profiles.is_empty() {
+        steps.push(r#"kind = "fargate.patch""#.to_owned());
+    }
+    steps
+}
+
+fn sold_out(plan: &Plan) -> Vec<String> {
+    let first = plan.cluster.offerings().next().map(|(_, offering)| Value::from(offering.instance_type.as_str()));
+    first.map(|name| format!(r#"kind = "capacity.shortage", instance_type = {name}"#)).into_iter().collect()
+}
+
+fn allow_list(plan: &Plan) -> Vec<String> {
+    let access = &plan.cluster.network.access;
+    if !access.public {
+        return Vec::new();
+    }
+    let mode = if access.private { "public-and-private" } else { "public" };
+    vec![format!(r#"kind = "endpoint.access", access = "{mode}", public_access_cidrs = ["198.51.100.7/32"]"#)]
+}

@@ -1,0 +1,58 @@
+//! The suites of the benchmark. A released suite never changes, so that its results stay comparable.
+
+use super::{ARCHITECTURES, Architecture, BuiltIn, SUITE_1, SUITE_2};
+
+/// A fixed list of questions, and the reference architectures that they compare by default.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Suite {
+    /// Its number, as `--suite` takes it.
+    pub number: u32,
+    /// Its questions, each with one objective.
+    pub questions: &'static [BuiltIn],
+    /// Its reference architectures.
+    pub architectures: Vec<&'static Architecture>,
+    /// What the figures of its scorecard are.
+    pub legend: &'static str,
+}
+
+/// The reference architectures that suite 2 adds.
+static WITH_SPOT: [Architecture; 2] = [
+    Architecture {
+        name: "spot",
+        about: "A managed node group of Spot Instances of one type",
+        text: include_str!("../../../architectures/spot.toml"),
+    },
+    Architecture {
+        name: "karpenter-spot",
+        about: "Karpenter launches Spot Instances, and On-Demand Instances when there are none",
+        text: include_str!("../../../architectures/karpenter-spot.toml"),
+    },
+];
+
+impl Suite {
+    /// Suite 1, which judges pods and the Kubernetes API.
+    pub fn first() -> Suite {
+        Suite {
+            number: 1,
+            questions: &SUITE_1,
+            architectures: ARCHITECTURES.iter().collect(),
+            legend: "times are until all pods serve, shares are availabilities",
+        }
+    }
+
+    /// Suite 2, which judges the requests of users. It has every reference architecture.
+    pub fn second() -> Suite {
+        Suite {
+            number: 2,
+            questions: &SUITE_2,
+            architectures: ARCHITECTURES.iter().chain(&WITH_SPOT).collect(),
+            legend: "shares are requests that succeed, counts are requests that fail",
+        }
+    }
+
+    /// The suite with this number, if there is one.
+    pub fn numbered(number: u32) -> Option<Suite> {
+        [Suite::first(), Suite::second()].into_iter().find(|suite| suite.number == number)
+    }
+}
