@@ -3,9 +3,12 @@
 //! A file of them is a header in JSON on the first line; then, for each run, a line with the hash of its plan, its replication
 //! and a length, and the record with its details as compressed JSON of that length. The last line is a checksum of all runs.
 
+mod journal;
+
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
+use journal::Journal;
 use serde::{Deserialize, Serialize};
 use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
@@ -16,7 +19,8 @@ use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 /// Runs by their plans and replications.
 #[derive(Debug)]
@@ -27,12 +31,15 @@ pub struct Store {
     added: AtomicUsize,
     /// Beyond so many of them further runs are not kept.
     bytes_max: AtomicUsize,
+    /// Where new runs are appended.
+    journal: Mutex<Option<Journal>>,
 }
 
 impl Default for Store {
     /// An empty store that keeps every run.
     fn default() -> Store {
-        Store { runs: Mutex::default(), added: AtomicUsize::new(0), bytes_max: AtomicUsize::new(usize::MAX) }
+        let (added, bytes_max) = (AtomicUsize::new(0), AtomicUsize::new(usize::MAX));
+        Store { runs: Mutex::default(), added, bytes_max, journal: Mutex::default() }
     }
 }
 
@@ -98,12 +105,39 @@ impl Store {
         self.len() == 0
     }
 
+    /// Adds the runs in the journal files whose paths begin with `stem`, and returns how many are new. From now on each run is
+    /// appended to such a file as it finishes. Runs that finish within `delay` are not kept at all.
+    pub fn open_journal(&self, stem: &Path, delay: Duration) -> usize {
+        let before = self.len();
+        self.runs().extend(journal::read(stem));
+        *self.journal() = Some(Journal::new(stem, delay));
+        self.len() - before
+    }
+
+    /// Stops appending runs. The files stay.
+    ///
+    /// # Errors
+    /// Why some runs could not be written.
+    pub fn close_journal(&self) -> Result<(), String> {
+        let journal = self.journal().take();
+        journal.as_ref().and_then(Journal::failure).map_or(Ok(()), |problem| Err(problem.to_owned()))
+    }
+
+    /// Removes the journal files of `stem` that no running command writes. Returns whether there were any.
+    pub fn remove_journals(stem: &Path) -> bool {
+        journal::remove(stem)
+    }
+
+    fn journal(&self) -> MutexGuard<'_, Option<Journal>> {
+        self.journal.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// The runs of one plan.
     pub(crate) fn of(&self, model: &Model, seed: u64) -> OfPlan<'_> {
         OfPlan { store: self, key: format!("{}-{seed}", model.hash()) }
     }
 
-    fn runs(&self) -> std::sync::MutexGuard<'_, BTreeMap<(String, u32), Vec<u8>>> {
+    fn runs(&self) -> MutexGuard<'_, BTreeMap<(String, u32), Vec<u8>>> {
         self.runs.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -207,7 +241,8 @@ impl Finished<DetailedRecord> for OfPlan<'_> {
 
     fn keep(&self, replication: u32, record: &DetailedRecord) {
         let Store { added, bytes_max, .. } = self.store;
-        if added.load(Ordering::Relaxed) >= bytes_max.load(Ordering::Relaxed) {
+        let is_early = self.store.journal().as_ref().is_some_and(|journal| !journal.has_begun());
+        if is_early || added.load(Ordering::Relaxed) >= bytes_max.load(Ordering::Relaxed) {
             return;
         }
         let json = serde_json::to_vec(&(&record.record, &record.details)).expect("a record is plain data");
@@ -215,6 +250,9 @@ impl Finished<DetailedRecord> for OfPlan<'_> {
         let mut packed = packer.write_all(&json).and_then(|()| packer.finish()).expect("memory takes it");
         packed.shrink_to_fit();
         added.fetch_add(packed.len(), Ordering::Relaxed);
+        if let Some(journal) = &mut *self.store.journal() {
+            journal.append(&self.key, replication, &packed);
+        }
         self.store.runs().insert((self.key.clone(), replication), packed);
     }
 }

@@ -4,7 +4,7 @@ use super::advise::follow_up;
 use super::alternatives::plans;
 use super::asker::Asker;
 use super::studying::Execution;
-use crate::arguments::{Checking, Run, Switch, Timer};
+use crate::arguments::{Checking, Inputs, Run, Switch, Timer};
 use crate::exit::{Ended, Failure};
 use crate::run_log::{RunLog, Stopwatch};
 use crate::signals::Signals;
@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// A run that is interrupted so soon leaves nothing behind.
-const BRIEF: Duration = Duration::from_secs(2);
+const BRIEF: Duration = Duration::from_millis(500);
 
 /// Runs a scenario, writes the files and prints the summary.
 ///
@@ -110,13 +110,21 @@ fn default_out(plan: &Model, arguments: &Run, is_as_written: bool) -> PathBuf {
 
 /// The command that gives the same record again, without what does not matter to it.
 fn command_of(arguments: &Run) -> String {
-    let (asked, inputs) = (&arguments.asked, &arguments.asked.inputs);
+    let asked = &arguments.asked;
     let seed = asked.seed.to_string();
     let counts = [("--replications", asked.replications), ("--max-replications", asked.max_replications)];
     let counts = counts.map(|(flag, count)| Some((flag, count?.to_string())));
     let precision = asked.precision.map(|share| format!("{}%", share * 100.0));
+    let mut words = vec!["--seed", &seed];
+    words.extend(counts.iter().flatten().flat_map(|(flag, count)| [*flag, count]));
+    words.extend(precision.iter().flat_map(|precision| ["--precision", precision]));
+    format!("{} {}", command_about(&arguments.scenario, &asked.inputs), shell::line(words))
+}
+
+/// The command that runs a scenario on these inputs.
+pub(super) fn command_about(scenario: &str, inputs: &Inputs) -> String {
     let cluster = inputs.cluster.as_ref().map(|path| path.to_string_lossy());
-    let mut words = vec!["ekssim", "run", &arguments.scenario];
+    let mut words = vec!["ekssim", "run", scenario];
     let given: Vec<_> = inputs.given.filenames.iter().map(|path| path.to_string_lossy()).collect();
     words.extend(given.iter().flat_map(|path| ["-f", path]));
     if inputs.given.recursive {
@@ -144,9 +152,6 @@ fn command_of(arguments: &Run) -> String {
     if inputs.still {
         words.push("--still");
     }
-    words.extend(["--seed", &seed]);
-    words.extend(counts.iter().flatten().flat_map(|(flag, count)| [*flag, count]));
-    words.extend(precision.iter().flat_map(|precision| ["--precision", precision]));
     shell::line(words)
 }
 

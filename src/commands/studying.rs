@@ -3,7 +3,6 @@
 use crate::arguments::Asked;
 use crate::exit::{Ended, Failure};
 use crate::progress::Progress;
-use crate::run_log::Stopwatch;
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
 use ekssim::studies::{Answer, Inquiry};
@@ -14,12 +13,13 @@ use sim_study::StudyError;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// Where the runs of interrupted studies are kept, and where shards go without `--out`.
+/// Where runs are kept until their study has written its result, and where shards go without `--out`.
 const UNFINISHED: &str = "ekssim-out/unfinished";
 const SHARDS: &str = "ekssim-out/shards";
-/// Memory for finished runs in case of an interruption: some 50,000 runs of a small cluster.
+/// Memory and disk space for finished runs: some 50,000 runs of a small cluster.
 const KEPT_BYTES: usize = 1 << 30;
 
 /// Carries out a study, writes its files and prints its answer.
@@ -62,6 +62,8 @@ pub(super) struct Execution<'a> {
     pub study: Study<'a>,
     work: Work,
     hash: String,
+    /// Whether all runs have finished.
+    is_complete: AtomicBool,
 }
 
 impl<'a> Execution<'a> {
@@ -80,7 +82,7 @@ impl<'a> Execution<'a> {
             let command = shell::again(&merged.header.arguments);
             return Err(Failure::Usage(format!("the input of `{command}` has changed since its shards were run")));
         }
-        Ok(Execution { asked, signals, study, work, hash })
+        Ok(Execution { asked, signals, study, work, hash, is_complete: AtomicBool::new(false) })
     }
 
     /// Carries out the whole study. Runs that end within `brief` of its start are not worth keeping.
@@ -91,10 +93,8 @@ impl<'a> Execution<'a> {
     ) -> Result<T, Failure> {
         let own = Store::default();
         let store = self.asked.merged.as_ref().map_or(&own, |merged| &merged.store);
-        let started = Stopwatch::start();
-        let open = || store.limit(if started.elapsed() >= brief { KEPT_BYTES } else { 0 });
-        open();
-        self.resumable(Shard::WHOLE, store, &open, run)
+        store.limit(KEPT_BYTES);
+        self.resumable(store, brief, run)
     }
 
     /// Runs one shard, and writes its runs into a directory that all shards may share.
@@ -105,7 +105,7 @@ impl<'a> Execution<'a> {
             ));
         }
         let out = self.asked.out.clone().unwrap_or_else(|| PathBuf::from(SHARDS));
-        let (place, header) = (out.join(file_name("shard", shard)), self.header(shard));
+        let (place, header) = (out.join(numbered("shard", shard) + ".runs"), self.header(shard));
         fs::create_dir_all(&out).map_err(|error| Failure::System(format!("{}: {error}", out.display())))?;
         let done = match Store::default().read(&place) {
             Ok(found) if found == header => "is there already".to_owned(),
@@ -115,7 +115,7 @@ impl<'a> Execution<'a> {
             }
             Err(_) => {
                 let store = Store::default();
-                self.resumable(shard, &store, &|| (), |study| self.work.run(shard, &store, study))?;
+                self.resumable(&store, Duration::ZERO, |study| self.work.run(shard, &store, study))?;
                 self.signals.hold();
                 store.write(&header, &place).map_err(|error| Failure::System(error.to_string()))?;
                 format!("holds {}", counted(store.len(), "run"))
@@ -125,44 +125,36 @@ impl<'a> Execution<'a> {
         Ok(Ended::Fine)
     }
 
-    /// Takes up the runs that an interrupted forerunner left, and leaves its own if it is interrupted.
+    /// Resumes from the journals of earlier attempts, and appends to one of its own.
     fn resumable<T>(
         &self,
-        shard: Shard,
         store: &Store,
-        after_a_run: &(dyn Fn() + Sync),
+        brief: Duration,
         run: impl FnOnce(&Study<'_>) -> Result<T, StudyError>,
     ) -> Result<T, Failure> {
-        let place = Path::new(UNFINISHED).join(file_name(&self.hash, shard));
-        if store.read(&place).is_ok() {
-            self.note(&format!("resuming with {} from {}", counted(store.len(), "finished run"), place.display()));
+        let resumed = store.open_journal(&self.journal(), brief);
+        if resumed > 0 {
+            self.note(&format!("resuming with {} from {UNFINISHED}", counted(resumed, "finished run")));
         }
         let bar = Progress::new(self.asked.quiet);
-        let progress = |done, of| {
-            after_a_run();
-            bar.done(done, of);
-        };
+        let progress = |done, of| bar.done(done, of);
         let found = run(&Study { progress: &progress, finished: Some(store), ..self.study });
         drop(bar);
-        match &found {
-            Err(StudyError::Interrupted) if !store.is_empty() => self.keep(shard, store, &place),
-            // A file that stays does no harm.
-            Ok(_) => drop(fs::remove_file(&place).and_then(|()| fs::remove_dir(UNFINISHED))),
-            Err(_) => {}
+        let closed = store.close_journal();
+        if matches!(found, Err(StudyError::Interrupted)) && !store.is_empty() {
+            let runs = counted(store.len(), "finished run");
+            terminal::tell(&match closed {
+                Ok(()) => format!("{runs} kept in {UNFINISHED}: the same command goes on from there"),
+                Err(problem) => format!("{runs} could not be kept: {problem}"),
+            });
         }
+        self.is_complete.store(found.is_ok(), Ordering::Relaxed);
         found.map_err(|error| failure(&error, self.signals))
     }
 
-    fn keep(&self, shard: Shard, store: &Store, place: &Path) {
-        self.signals.hold();
-        let runs = counted(store.len(), "finished run");
-        let made = fs::create_dir_all(UNFINISHED).map_err(|error| format!("{UNFINISHED}: {error}"));
-        terminal::tell(&match made
-            .and_then(|()| store.write(&self.header(shard), place).map_err(|error| error.to_string()))
-        {
-            Ok(()) => format!("{runs} kept in {}: the same command goes on from there", place.display()),
-            Err(problem) => format!("{runs} could not be kept: {problem}"),
-        });
+    /// What the paths of this study's journal files begin with.
+    fn journal(&self) -> PathBuf {
+        Path::new(UNFINISHED).join(numbered(&self.hash, self.asked.shard.unwrap_or(Shard::WHOLE)))
     }
 
     /// The arguments that decide what the study finds.
@@ -182,8 +174,19 @@ impl<'a> Execution<'a> {
     }
 }
 
-fn file_name(stem: &str, Shard { number, of }: Shard) -> String {
-    format!("{stem}-{number:0width$}-of-{of}.runs", width = of.to_string().len())
+impl Drop for Execution<'_> {
+    /// Removes the journals only now, so that a signal while the result is being written costs no run.
+    fn drop(&mut self) {
+        let is_done = *self.is_complete.get_mut() && self.signals.failure().is_none();
+        if is_done && Store::remove_journals(&self.journal()) {
+            // A folder that holds anything else stays.
+            let _ = Path::new(UNFINISHED).ancestors().try_for_each(fs::remove_dir);
+        }
+    }
+}
+
+fn numbered(stem: &str, Shard { number, of }: Shard) -> String {
+    format!("{stem}-{number:0width$}-of-{of}", width = of.to_string().len())
 }
 
 /// How the program ends after a study that did not.

@@ -1,0 +1,176 @@
+//! Runs on disk as soon as they finish, so that they outlive a process that is killed.
+//!
+//! Each process appends to a file of its own, `STEM.N.journal`, and locks it while it lives. An entry is a line with the plan, the
+//! replication, a length and a checksum, followed by the compressed record. Nothing is synced: the kernel keeps what a killed
+//! process has written, and an entry that a power loss has damaged fails its checksum and is run again.
+
+use super::line;
+use sim_kernel::Digest;
+use std::fs::{self, File};
+use std::io::{self, BufReader, ErrorKind, Read, Write};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+const EXTENSION: &str = "journal";
+/// The most files of one study. Each interruption and each concurrent command adds one.
+const FILES_MAX: u32 = 10_000;
+
+/// A plan, a replication and its compressed record.
+pub(super) type Entry = ((String, u32), Vec<u8>);
+
+/// The journal file of this process.
+#[derive(Debug)]
+pub(super) struct Journal {
+    stem: PathBuf,
+    /// Runs that finish earlier are not worth keeping.
+    begins: Instant,
+    state: State,
+}
+
+#[derive(Debug)]
+enum State {
+    /// The file is created with the first run.
+    Unopened,
+    Open(File),
+    /// Nothing more is written, since an entry after a torn one would not be read.
+    Failed(String),
+}
+
+#[expect(clippy::disallowed_methods, reason = "wall time decides only whether a run is kept, never its result")]
+fn now() -> Instant {
+    Instant::now()
+}
+
+impl Journal {
+    pub fn new(stem: &Path, delay: Duration) -> Journal {
+        Journal { stem: stem.to_owned(), begins: now() + delay, state: State::Unopened }
+    }
+
+    pub fn has_begun(&self) -> bool {
+        now() >= self.begins
+    }
+
+    /// Why runs could not be written, if they could not.
+    pub fn failure(&self) -> Option<&str> {
+        if let State::Failed(problem) = &self.state { Some(problem) } else { None }
+    }
+
+    /// Appends a run. A failure does not end the study.
+    pub fn append(&mut self, plan: &str, replication: u32, record: &[u8]) {
+        let failed = |error: io::Error| State::Failed(format!("{}: {error}", folder_of(&self.stem).display()));
+        if let State::Unopened = self.state {
+            self.state = create(&self.stem).map_or_else(failed, State::Open);
+        }
+        let State::Open(file) = &mut self.state else { return };
+        let head = format!("{plan} {replication} {} {}\n", record.len(), checksum(plan, replication, record));
+        if let Err(error) = file.write_all(&[head.as_bytes(), record].concat()) {
+            self.state = failed(error);
+        }
+    }
+}
+
+fn checksum(plan: &str, replication: u32, record: &[u8]) -> String {
+    Digest::of_bytes(format!("{plan} {replication} {}", Digest::of_bytes(record)).as_bytes()).to_string()
+}
+
+fn folder_of(stem: &Path) -> &Path {
+    stem.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+/// Creates and locks the first file whose number is free.
+fn create(stem: &Path) -> io::Result<File> {
+    for number in 1..=FILES_MAX {
+        fs::create_dir_all(folder_of(stem))?;
+        let mut path = stem.as_os_str().to_owned();
+        path.push(format!(".{number}.{EXTENSION}"));
+        match File::create_new(path) {
+            Ok(file) => {
+                // Without locks, a concurrent command that succeeds removes the file. Its runs are then no longer needed.
+                let _ = file.lock();
+                return Ok(file);
+            }
+            // Another command may have removed the empty folder meanwhile.
+            Err(error) if matches!(error.kind(), ErrorKind::AlreadyExists | ErrorKind::NotFound) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Err(io::Error::other("holds too many journals; remove it"))
+}
+
+/// The journal files of a study.
+fn files(stem: &Path) -> Vec<PathBuf> {
+    let is_own = |path: &PathBuf| {
+        path.extension().is_some_and(|extension| extension == EXTENSION)
+            && path.file_stem().and_then(|numbered| Path::new(numbered).file_stem()) == stem.file_name()
+            && path.is_file()
+    };
+    fs::read_dir(folder_of(stem)).into_iter().flatten().flatten().map(|entry| entry.path()).filter(is_own).collect()
+}
+
+/// The runs in all journals of a study. Each file is read up to its first torn or damaged entry.
+pub(super) fn read(stem: &Path) -> Vec<Entry> {
+    let opened = files(stem).into_iter().filter_map(|path| File::open(path).ok()).map(BufReader::new);
+    opened.flat_map(|mut file| std::iter::from_fn(move || next_entry(&mut file))).collect()
+}
+
+fn next_entry(file: &mut BufReader<File>) -> Option<Entry> {
+    let head = line(file).ok()??;
+    let [plan, replication, length, sum] = head.split(' ').collect::<Vec<_>>()[..] else { return None };
+    let (replication, mut record) = (replication.parse().ok()?, Vec::new());
+    file.take(length.parse().ok()?).read_to_end(&mut record).ok()?;
+    (checksum(plan, replication, &record) == sum).then(|| ((plan.to_owned(), replication), record))
+}
+
+/// Removes the journals of a study, except those that a running command writes. Returns whether there were any.
+pub(super) fn remove(stem: &Path) -> bool {
+    let is_locked = |file: File| matches!(file.try_lock(), Err(fs::TryLockError::WouldBlock));
+    let unused = files(stem).into_iter().filter(|path| !File::open(path).is_ok_and(is_locked));
+    unused.filter(|path| fs::remove_file(path).is_ok()).count() > 0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn replications(stem: &Path) -> Vec<u32> {
+        let mut found: Vec<u32> = read(stem).iter().map(|((_, replication), _)| *replication).collect();
+        found.sort_unstable();
+        found
+    }
+
+    #[test]
+    fn journal_is_read_up_to_a_torn_or_damaged_entry() {
+        let folder = tempfile::tempdir().expect("a temporary directory");
+        let (stem, path) = (folder.path().join("study"), folder.path().join("study.1.journal"));
+        let mut journal = Journal::new(&stem, Duration::ZERO);
+        journal.append("plan", 0, b"first\nrecord");
+        let first = fs::read(&path).expect("written at once").len();
+        journal.append("plan", 1, b"second");
+        let whole = fs::read(&path).expect("written at once");
+        assert_eq!(replications(&stem), [0, 1]);
+        for at in first..whole.len() {
+            fs::write(&path, &whole[..at]).expect("writable");
+            assert_eq!(read(&stem), [(("plan".to_owned(), 0), b"first\nrecord".to_vec())], "cut at {at}");
+            let mut damaged = whole.clone();
+            damaged[at] ^= 1;
+            fs::write(&path, damaged).expect("writable");
+            assert_eq!(replications(&stem), [0], "damaged at {at}");
+        }
+    }
+
+    #[test]
+    fn concurrent_commands_keep_their_own_journals() {
+        let folder = tempfile::tempdir().expect("a temporary directory");
+        let stem = folder.path().join("study");
+        let [mut first, mut second] = [(); 2].map(|()| Journal::new(&stem, Duration::ZERO));
+        first.append("plan", 0, b"a");
+        second.append("plan", 1, b"b");
+        first.append("plan", 2, b"c");
+        Journal::new(&folder.path().join("other"), Duration::ZERO).append("plan", 3, b"d");
+        assert_eq!(replications(&stem), [0, 1, 2]);
+        drop(first);
+        assert!(remove(&stem));
+        assert_eq!(replications(&stem), [1]);
+        assert_eq!(replications(&folder.path().join("other")), [3]);
+    }
+}
