@@ -76,10 +76,25 @@ pub fn deliver(
     quiet: bool,
     signals: &Signals,
 ) -> Result<Ended, Failure> {
+    deliver_stored(answer, &answer.to_json(), format, out, quiet, signals)
+}
+
+/// The same with the text of its `result.json`.
+///
+/// # Errors
+/// As [`deliver`].
+pub fn deliver_stored(
+    answer: &Answer,
+    result: &str,
+    format: Format,
+    out: Option<&Path>,
+    quiet: bool,
+    signals: &Signals,
+) -> Result<Ended, Failure> {
     terminal::print(&formatted(answer, format))?;
     if let Some(out) = out {
         signals.hold();
-        let files = reports::write_answer(answer, out, Writing { log: None, stop: Some(&signals.stop) });
+        let files = answer.write_with_result(result, out, Writing { log: None, stop: Some(&signals.stop) });
         let files = files.map_err(|error| signals.failure().unwrap_or_else(|| failure(error)))?;
         if !quiet {
             terminal::tell(reports::where_the_files_are(out, &files).trim_end());

@@ -7,6 +7,7 @@ pub use follow_up::{Figure, Fix, FollowUp, Tried};
 
 use crate::reason::{cause_of_verdict, why_in};
 use crate::story;
+use crate::text::json_problem;
 use serde::{Deserialize, Serialize};
 use sim_eks::record::{DetailedRecord, Fact, Weight};
 use sim_eks::{Plan, Record};
@@ -68,7 +69,7 @@ pub struct VariantFindings {
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// Not JSON, or JSON of another kind.
-    #[error("not a record of ekssim: {0}")]
+    #[error("not a record of ekssim: {}", json_problem(.0))]
     NotARecord(serde_json::Error),
     /// A record in another version of the format.
     #[error("a record of schema {found}, written by {program}: this program reads schema {}", Document::SCHEMA)]
@@ -79,7 +80,7 @@ pub enum ReadError {
         program: String,
     },
     /// A record of this schema with something wrong in it.
-    #[error("a damaged record: {0}")]
+    #[error("a damaged record: {}", json_problem(.0))]
     Damaged(serde_json::Error),
 }
 
@@ -94,8 +95,11 @@ struct Head {
 impl Document {
     /// The version of the format that this program writes and reads.
     pub const SCHEMA: u32 = 2;
-    /// Most bytes that the JSON of a document may have.
+    /// The size above which the JSON of a document is thinned. The metrics of thousands of services can exceed it all the same.
     pub const BYTES_MAX: usize = 20_000_000;
+
+    /// The largest `record.json` or `result.json` that is written, and so the largest that has to be read, in MiB.
+    pub const FILE_MIB_MAX: u64 = 1024;
 
     /// Notes on the input that even a document far beyond its limit keeps.
     const NOTES_MIN: usize = 1_000;
@@ -136,8 +140,8 @@ impl Document {
         self.variants.push(VariantFindings { name: name.to_owned(), findings, differences, timeline, why, reasons });
     }
 
-    /// The document as JSON, a line per entry of the top level, at most [`Document::BYTES_MAX`] bytes: a larger one is
-    /// thinned as [`Document::fitted`] says.
+    /// The document as JSON, a line per entry of the top level, at most [`Document::BYTES_MAX`] bytes where possible: a
+    /// larger one is thinned as [`Document::fitted`] says.
     pub fn to_json(&self) -> String {
         self.fitted().1
     }
@@ -155,7 +159,7 @@ impl Document {
             return (Cow::Borrowed(self), json);
         }
         let mut thinned = self.clone();
-        let mut json = json;
+        let (whole, mut json) = (json.clone(), json);
         for thin in THINNING {
             if let Some(said) = thin(&mut thinned) {
                 thinned.left_out.push(said);
@@ -164,6 +168,10 @@ impl Document {
             if json.len() <= bytes_max {
                 break;
             }
+        }
+        // Where metrics make up most of it, losing the timelines would not be worth the bytes.
+        if json.len() > bytes_max.max(whole.len() / 2) {
+            return (Cow::Borrowed(self), whole);
         }
         (Cow::Owned(thinned), json)
     }

@@ -3,7 +3,7 @@
 mod place;
 
 use crate::chart::{Figure, PngError, png, svg};
-use crate::{Answer, Report, Style, figures, story};
+use crate::{Answer, Document, Report, Style, figures, story};
 pub use place::check_place;
 use place::replace_directory;
 use std::fs;
@@ -156,9 +156,28 @@ impl Report {
 /// # Errors
 /// `WriteError`; then nothing was changed.
 pub fn write_answer(answer: &Answer, out: &Path, writing: Writing<'_>) -> Result<Vec<PathBuf>, WriteError> {
+    answer.write_with_result(&answer.to_json(), out, writing)
+}
+
+impl Answer {
+    /// Like [`write_answer`], for an answer that was read from the text `result`, which becomes `result.json` unchanged.
+    ///
+    /// # Errors
+    /// `WriteError`; then nothing was changed.
+    pub fn write_with_result(
+        &self,
+        result: &str,
+        out: &Path,
+        writing: Writing<'_>,
+    ) -> Result<Vec<PathBuf>, WriteError> {
+        write_study(self, result, out, writing)
+    }
+}
+
+fn write_study(answer: &Answer, result: &str, out: &Path, writing: Writing<'_>) -> Result<Vec<PathBuf>, WriteError> {
     replace_directory(out, |directory| {
         let mut files = Files { directory, writing, written: Vec::new() };
-        files.write("result.json", answer.to_json().as_bytes())?;
+        files.write("result.json", result.as_bytes())?;
         files.write("report.html", answer.to_html().as_bytes())?;
         files.write("summary.txt", answer.to_text(Style { colour: false, width: SUMMARY_WIDTH }).as_bytes())?;
         files.directory("plots")?;
@@ -233,6 +252,10 @@ impl Files<'_> {
     fn write(&mut self, name: &str, bytes: &[u8]) -> Result<(), WriteError> {
         self.writing.go_on()?;
         let path = self.directory.join(name);
+        if name.ends_with(".json") && bytes.len() as u64 > Document::FILE_MIB_MAX << 20 {
+            let problem = format!("it would be larger than {} MiB; run fewer variants at once", Document::FILE_MIB_MAX);
+            return Err(WriteError::File { path, problem: io::Error::new(io::ErrorKind::FileTooLarge, problem) });
+        }
         let written = fs::File::create_new(&path).and_then(|mut file| {
             file.write_all(bytes)?;
             // A full disk or a dead one may say so only now.

@@ -11,8 +11,7 @@ use serde::de::IgnoredAny;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// Largest record that is read, in MiB; those that are written are smaller.
-const MIB_MAX: u64 = 32;
+const MIB_MAX: u64 = reports::Document::FILE_MIB_MAX;
 const RESULT: &str = "result.json";
 
 /// Renders the report of a stored record again. The record itself stays as it is.
@@ -22,13 +21,13 @@ const RESULT: &str = "result.json";
 pub fn report(arguments: &Report) -> Result<Ended, Failure> {
     let signals = Signals::listen()?;
     if let Some(file) = result_file(&arguments.record) {
-        let answer = read_result(&file)?;
+        let (answer, text) = read_result_and_text(&file)?;
         // The result of a run is a part of its record, and must not replace that.
         let out = arguments
             .out
             .as_deref()
             .or(Some(folder_of(&file)).filter(|_| answer.study != "run" && file.ends_with(RESULT)));
-        return output::deliver(&answer, arguments.format, out, false, &signals);
+        return output::deliver_stored(&answer, &text, arguments.format, out, false, &signals);
     }
     let Stored { file, text, report } = read(&arguments.record)?;
     let beside = folder_of(&file);
@@ -75,10 +74,15 @@ pub(super) fn result_file(named: &Path) -> Option<PathBuf> {
 
 /// Reads the stored result of a study, by its directory or itself.
 pub(super) fn read_result(named: &Path) -> Result<Answer, Failure> {
+    read_result_and_text(named).map(|(answer, _)| answer)
+}
+
+fn read_result_and_text(named: &Path) -> Result<(Answer, String), Failure> {
     let file = if named.is_dir() { named.join(RESULT) } else { named.to_owned() };
     let wrong = |problem: Unreadable| InputError::new(&file, problem.line, "", problem.why);
     let text = source::read(&file, MIB_MAX, "the result.json of a study").map_err(wrong)?;
-    Answer::from_json(&text).map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))
+    let answer = Answer::from_json(&text).map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?;
+    Ok((answer, text))
 }
 
 fn folder_of(file: &Path) -> &Path {
