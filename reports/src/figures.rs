@@ -212,6 +212,7 @@ fn marks(report: &Report) -> Vec<Mark> {
         let label = "warm-up".to_owned();
         marks.push(Mark { from_s: 0.0, to_s: warm_up.min(end), label, kind: MarkKind::WarmUp });
     }
+    let mut steps = Vec::new();
     for step in report.schedule() {
         let from_s = step.at.as_secs_f64();
         let to_s = match step.lasts {
@@ -219,7 +220,30 @@ fn marks(report: &Report) -> Vec<Mark> {
             None if step.is_fault => end,
             None => from_s,
         };
-        marks.push(Mark { from_s, to_s, label: step.description, kind: MarkKind::Fault });
+        steps.push(Mark { from_s, to_s, label: step.description, kind: MarkKind::Fault });
     }
+    marks.extend(if steps.len() > MARKS_MAX { joined(steps, end / MARKS_MAX as f64) } else { steps });
     marks
+}
+
+/// Steps of one chart that a reader can tell apart. Hundreds of dashed edges also take seconds to draw.
+const MARKS_MAX: usize = 24;
+
+/// Joins marks that are less than `gap_s` apart into one span, which has the label of the first. They come in the order of time.
+fn joined(marks: Vec<Mark>, gap_s: f64) -> Vec<Mark> {
+    let mut spans: Vec<(Mark, usize)> = Vec::new();
+    for mark in marks {
+        match spans.last_mut() {
+            Some((span, steps)) if mark.from_s < span.to_s + gap_s => {
+                span.to_s = span.to_s.max(mark.to_s);
+                *steps += 1;
+            }
+            _ => spans.push((mark, 1)),
+        }
+    }
+    let labelled = |(span, steps): (Mark, usize)| match steps {
+        1 => span,
+        _ => Mark { label: format!("{steps} steps: {}, ...", span.label), ..span },
+    };
+    spans.into_iter().map(labelled).collect()
 }
