@@ -28,6 +28,8 @@ use std::path::Path;
 const SOURCES_MAX: usize = 100;
 /// The most requests and calls of a run, at peak rates: some hours of CPU time.
 const REQUESTS_MAX: f64 = 5e10;
+/// The most requests that may wait for their timeouts at once. Each takes about 200 bytes, and a lost zone holds a third of them.
+const WAITING_MAX: f64 = 3e7;
 /// The objective of traffic that has none.
 const USUAL_OBJECTIVE: (&str, &str) = ("traffic.availability", ">= 99.9%");
 
@@ -135,6 +137,7 @@ fn check_limits(file: &Fields, plan: &Model, errors: &mut Errors) {
     let per_second: f64 =
         peaks.filter(|(server, _)| !plan.traffic.is_shared_service(*server)).map(|(_, rate)| rate).sum();
     let requests = per_second * plan.duration.as_secs_f64();
+    let waiting = most_waiting(plan);
     if let Err(error) = plan.check_traffic() {
         errors.add(file.line_of("traffic"), "traffic", error.to_string());
     } else if requests > REQUESTS_MAX {
@@ -142,7 +145,25 @@ fn check_limits(file: &Fields, plan: &Model, errors: &mut Errors) {
             "makes up to {requests:.1e} requests and calls in a run; at most {REQUESTS_MAX:e} are allowed: lower the rate or the duration"
         );
         errors.add(file.line_of("traffic"), "traffic", problem);
+    } else if waiting > WAITING_MAX {
+        let problem = format!(
+            "{waiting:.1e} requests could wait at once during a fault, and at most {WAITING_MAX:e} fit into memory. Lower the rate or the timeout"
+        );
+        errors.add(file.line_of("traffic"), "traffic", problem);
     }
+}
+
+/// The requests in flight if a fault leaves all of them unanswered: each source's peak rate times its timeouts.
+fn most_waiting(plan: &Model) -> f64 {
+    let usual = &plan.parameters.app_client;
+    let waiting = |source: &Source| {
+        let timeout_s = source.client.timeout.unwrap_or(usual.timeout).as_secs_f64();
+        let attempts = 1.0 + source.client.retries.map_or(usual.retries as f64, f64::from);
+        let wait_s = (timeout_s * attempts).min(plan.duration.as_secs_f64().max(timeout_s));
+        source.demand.rates(wait_s)[1] * wait_s
+    };
+    let has_fault = plan.objects.schedule(plan).iter().any(|step| step.is_fault);
+    if has_fault { plan.traffic.sources.iter().map(waiting).sum() } else { 0.0 }
 }
 
 fn check_objectives(file: &Fields, plan: &Model, errors: &mut Errors) {
