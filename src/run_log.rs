@@ -40,7 +40,7 @@ pub struct RunLog {
 impl fmt::Display for RunLog {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "program       {}", ekssim::PROGRAM)?;
-        writeln!(f, "command       {}", self.command)?;
+        writeln!(f, "command       {}", reports::harmless(&self.command))?;
         writeln!(f, "plan          {}", self.plan)?;
         writeln!(f, "seed          {}", self.seed)?;
         writeln!(f, "replications  {}", self.replications)?;

@@ -192,7 +192,7 @@ fn kind(object: &Node) -> Option<&str> {
 fn wrong_kind(file: &Path, object: &Node, wanted: &str) -> InputErrors {
     let (line, found) = match object.get("kind") {
         Some(entry) => (entry.line, format!("kind {}", entry.node.shown())),
-        None if object.entries().is_empty() => (object.line, object.shown()),
+        None if object.entries().is_empty() => (object.line, object.described()),
         None => (object.line, "no kind".to_owned()),
     };
     let near = did_you_mean(kind(object).unwrap_or_default(), ["ClusterConfig"].into_iter());

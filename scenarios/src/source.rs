@@ -45,6 +45,12 @@ pub fn read(path: &Path, mib_max: u64, wanted: &str) -> Result<String, Unreadabl
     })
 }
 
+/// Whether a character steers a terminal or the direction of writing, so that files must hold it as an escape sequence.
+pub(crate) fn needs_escape(letter: char) -> bool {
+    letter.is_control()
+        || matches!(letter, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
 /// Why the system does not let a file be read.
 pub(crate) fn why_unreadable(error: &io::Error) -> String {
     match error.kind() {

@@ -15,6 +15,9 @@ const NODES_MAX: usize = 200_000;
 /// Deepest nesting with all aliases resolved: far beyond any real file, and safe for recursion.
 const DEPTH_MAX: usize = 100;
 
+const CLOUDFORMATION_TAGS: [&str; 8] =
+    ["!Ref", "!Sub", "!GetAtt", "!Join", "!If", "!Select", "!ImportValue", "!FindInMap"];
+
 /// A value and the line on which it begins, from 1.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Node {
@@ -168,6 +171,11 @@ impl Node {
             Value::Map(_) => "a mapping".to_owned(),
         }
     }
+
+    /// The same without quoting a scalar, for values that may be secret.
+    pub fn described(&self) -> String {
+        if self.text().is_some() { "plain text".to_owned() } else { self.shown() }
+    }
 }
 
 /// `2.0` and `2e3`, as far as every whole number has a float of its own.
@@ -219,11 +227,16 @@ fn read(text: &str, mut builder: Builder<'_>) -> Result<Documents, InputError> {
     Ok(Documents { roots: builder.roots, repeated: builder.repeated })
 }
 
-/// The first `{{ ... }}` or `{% ... %}` of a line. The rest of the line is never quoted, since it may be a Secret's value.
-fn template_action(line: &str) -> Option<&str> {
+/// The first `{{ ... }}` or `{% ... %}` of a line, up to its first string. Strings and the rest of the line are never quoted, since
+/// they may be a Secret's value.
+pub(crate) fn template_action(line: &str) -> Option<String> {
     [("{{", "}}"), ("{%", "%}")].into_iter().find_map(|(open, close)| {
         let rest = &line[line.find(open)?..];
-        Some(&rest[..rest.find(close)? + close.len()])
+        let action = &rest[..rest.find(close)? + close.len()];
+        Some(match action.split_once(['"', '\'', '`']) {
+            Some((start, _)) => format!("{start}... {close}"),
+            None => action.to_owned(),
+        })
     })
 }
 
@@ -294,7 +307,7 @@ impl<'a> Builder<'a> {
         let source = text.lines().nth(at).unwrap_or_default();
         let line = at + 1 + self.lines_before;
         if let Some(action) = template_action(source) {
-            let found = shortened(action);
+            let found = shortened(&action);
             return self.error(line, format!("found the template {found}; a template must be rendered first"));
         }
         // What is wrong with a key may be seen on the next line only.
@@ -415,8 +428,12 @@ impl<'a> Builder<'a> {
             Some(_) => Ok(Tagged::Other),
             None if self.takes_any_tag || tag.suffix().is_empty() => Ok(Tagged::Text),
             None => {
-                let shown = tag.original();
-                Err(self.error(line, format!("found the tag {shown}; only plain YAML is read, write the value itself")))
+                // Any other tag may be a password that begins with `!`.
+                let written = tag.original().to_string();
+                let is_known = CLOUDFORMATION_TAGS.contains(&written.as_str());
+                let found =
+                    if is_known { format!("the tag {written}") } else { "a tag, which begins with !".to_owned() };
+                Err(self.error(line, format!("found {found}; only plain YAML is read, write the value itself")))
             }
         }
     }

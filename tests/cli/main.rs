@@ -12,6 +12,7 @@ mod hostile;
 mod import;
 mod inputs;
 mod network;
+mod no_lost_work;
 mod paths;
 mod reasons;
 mod shards;

@@ -216,7 +216,13 @@ fn check_value(node: &Node, kind: &Kind, path: &str, walk: Walk, findings: &mut 
         }
         (Kind::Named(of), Value::Map(_)) => check_named(node, of, path, walk, findings),
         (Kind::Taints, Value::Map(_)) => check_named(node, &Kind::String(Vec::new()), path, walk, findings),
-        _ => findings.error(node.line, path, format!("found {}; wanted is {}", node.shown(), kind.wanted())),
+        _ => {
+            // Scripts and tags may hold credentials.
+            let is_free_form =
+                matches!(kind, Kind::Named(_)) || matches!(kind, Kind::List(of) if matches!(**of, Kind::Text));
+            let found = if is_free_form { node.described() } else { node.shown() };
+            findings.error(node.line, path, format!("found {found}; wanted is {}", kind.wanted()));
+        }
     }
 }
 

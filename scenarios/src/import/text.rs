@@ -1,6 +1,7 @@
 //! Writes the tables of a scenario as TOML, as a person would: plain keys first, then tables under headers of their own.
 
 use crate::scenario::tree::{Entry, Item, Node};
+use crate::source::needs_escape;
 use std::fmt::Write;
 
 /// The text of a table, which [`crate::scenario::tree::parse`] reads as the same table.
@@ -86,7 +87,7 @@ fn quoted(text: &str) -> String {
             '"' | '\\' => quoted.extend(['\\', letter]),
             '\n' => quoted.push_str("\\n"),
             '\t' => quoted.push_str("\\t"),
-            letter if letter.is_control() => _ = write!(quoted, "\\u{:04X}", u32::from(letter)),
+            letter if needs_escape(letter) => _ = write!(quoted, "\\u{:04X}", u32::from(letter)),
             letter => quoted.push(letter),
         }
     }

@@ -76,9 +76,10 @@ pub(crate) fn parse_file(text: &str, file: u32) -> Result<Item, NotToml> {
         Err(error) => {
             let why = error.message().lines().collect::<Vec<_>>().join(", ");
             let Some(span) = error.span() else { return Err(NotToml { line: 0, why }) };
-            let rest = text.get(span.start..).and_then(|rest| rest.lines().next()).unwrap_or("").trim();
-            let why = if rest.is_empty() { why } else { format!("{why}, at {}", quoted(rest)) };
             let line = lines.at(span.start);
+            // The text itself is not quoted: a file of credentials looks much like TOML.
+            let before = text.get(lines.starts[line - 1]..span.start).unwrap_or_default();
+            let why = format!("{why}, at column {}", before.chars().count() + 1);
             let hint = hint_of_copy(text.lines().nth(line - 1).unwrap_or_default());
             Err(NotToml { line, why: why + hint })
         }

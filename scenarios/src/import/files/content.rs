@@ -1,7 +1,7 @@
 //! What a file is, as its content says, and what to do with one that cannot be read as it is.
 
 use crate::problem::InputError;
-use crate::yaml::{Entry, Node, Value, shortened};
+use crate::yaml::{Entry, Node, Value, shortened, template_action};
 use std::path::Path;
 
 /// What a text is written in.
@@ -99,7 +99,9 @@ pub(super) fn template_error(path: &Path, text: &str) -> Option<InputError> {
     let is_outside = |line: &str| !line.starts_with("    ") && !line.trim_start().starts_with('#');
     let mut lines = (1..).zip(text.lines()).filter(|(_, line)| is_outside(line));
     let (number, found) = lines.find(|(_, line)| is_instruction(line) || is_value(line))?;
-    let shown = shortened(found.trim());
+    let key = found.trim_start().split_once(": {{").map(|(key, _)| key).filter(|key| !key.contains(": "));
+    let action = template_action(found).unwrap_or_else(|| "{{".to_owned());
+    let shown = shortened(&key.map_or_else(|| action.clone(), |key| format!("{key}: {action}")));
     let why =
         format!("is a template of Helm, it has {shown}; render its chart first: helm template CHART | ekssim ... -f -");
     Some(InputError::new(path, number, "", why))
@@ -208,7 +210,7 @@ pub(super) fn check_object(path: &Path, node: &Node) -> Result<(), InputError> {
     let wrong = |line: usize, field: &str, why: String| Err(InputError::new(path, line, field, why));
     if node.peek_entries().is_empty() {
         // The text is not quoted: it may be a key or a password.
-        let found = if node.text().is_some() { "plain text".to_owned() } else { node.shown() };
+        let found = node.described();
         return wrong(node.line, "", format!("expected a Kubernetes object, found {found}"));
     }
     let text = |key: &str| node.get(key).and_then(|entry| entry.node.text());

@@ -32,6 +32,11 @@ fn not_json(error: &serde_json::Error, objects: &Objects<'_>) -> InputError {
     let why = match error.classify() {
         Category::Eof => "the file ends here, in the middle of its JSON: the rest is missing".to_owned(),
         Category::Io => reason.to_owned(),
+        // serde quotes the value, which may be a password.
+        _ if reason.starts_with("invalid type: ") => {
+            let expected = reason.rsplit_once(", expected ").map_or("an object", |(_, expected)| expected);
+            format!("not JSON: expected {expected}, found another kind of value")
+        }
         _ => format!("not JSON: {reason}"),
     };
     InputError::new(objects.path, error.line(), "", why)

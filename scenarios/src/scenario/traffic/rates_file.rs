@@ -27,8 +27,13 @@ pub(super) fn read(path: &Path, duration: SimDuration, errors: &mut Errors) -> O
     let table = Table::open(&text, |name| TIMES.iter().chain(&RATES).any(|known| *known == plain(name)));
     let column = |names: [&str; 4]| table.names.iter().position(|name| names.contains(&plain(name).as_str()));
     let (Some(time), Some(rate)) = (column(TIMES), column(RATES)) else {
-        let problem =
-            format!("found the columns {}; wanted are time_s and requests_per_s", quoted(&table.names.join(", ")));
+        // The first line of a file that is no table of rates may hold a password.
+        let is_of_rates = table.names.len() > 1 && column(TIMES).or(column(RATES)).is_some();
+        let found = match is_of_rates {
+            true => format!("the columns {}", quoted(&table.names.join(", "))),
+            false => "no known column".to_owned(),
+        };
+        let problem = format!("found {found}; wanted are time_s and requests_per_s");
         errors.add_for(path, table.line, "", problem);
         return None;
     };

@@ -1,0 +1,111 @@
+//! Finished runs outlive the process, stored results open and stay as they are, and messages keep secrets to themselves.
+
+use crate::studies::{BY_HAND, by_hand};
+use crate::support::Place;
+use std::fs;
+
+#[test]
+#[cfg(unix)]
+fn killed_study_resumes_with_the_same_bytes() {
+    use std::process::{Command, Stdio};
+    let study = "sweep hand.toml nodes=8..9 --replications 12 --threads 1 --format json --out out";
+    let expected = by_hand().run(study).1;
+    for signal in ["KILL", "HUP"] {
+        let place = by_hand();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_ekssim"));
+        command.args(study.split(' ')).current_dir(place.path()).stdout(Stdio::null()).stderr(Stdio::null());
+        let mut child = command.spawn().expect("the program starts");
+        let journal = loop {
+            let files = fs::read_dir(place.path().join("ekssim-out/unfinished")).into_iter().flatten().flatten();
+            if let Some(path) = files.map(|file| file.path()).find(|path| path.metadata().is_ok_and(|it| it.len() > 0))
+            {
+                break path;
+            }
+            assert!(child.try_wait().expect("it can be asked").is_none(), "no run was written before the end");
+            std::thread::sleep(std::time::Duration::from_millis(1));
+        };
+        Command::new("kill").args(["-s", signal, &child.id().to_string()]).status().expect("kill runs");
+        if child.wait().expect("it ends").code().is_some() {
+            // It has finished first, or the tests run under nohup.
+            continue;
+        }
+        let torn = [fs::read(&journal).expect("it stays"), b"plan 3 900 sum\nhalf a rec".to_vec()].concat();
+        fs::write(&journal, torn).expect("it can be written");
+        let (_, resumed, err) = place.run(study);
+        assert!(err.contains("resuming with"), "{signal}: {err}");
+        assert_eq!(resumed, expected, "{signal}");
+        assert_eq!(place.entries(), ["hand.toml", "out"].map(std::path::PathBuf::from));
+    }
+}
+
+#[test]
+fn report_opens_large_files_and_leaves_them_unchanged() {
+    let place = by_hand();
+    place.run("sweep hand.toml nodes=9 --replications 1 --out study");
+    // Another version may write fields that this one does not know.
+    let padded = format!("\"padding\": \"{}\",\n  \"study\"", "x".repeat(33 << 20));
+    let stored = place.read("study/result.json").replacen("\"study\"", &padded, 1);
+    place.write("study/result.json", &stored);
+    let (code, _, err) = place.run("report study");
+    assert_eq!(code, 0, "{err}");
+    assert!(place.read("study/result.json") == stored);
+}
+
+#[test]
+fn errors_do_not_quote_secret_values() {
+    const SECRET: &str = "apiVersion: v1\nkind: Secret\nmetadata: {name: db}\nstringData:\n";
+    const EKSCTL: &str =
+        "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {name: a, region: eu-west-1}\n";
+    let place = by_hand();
+    place.write("rates.toml", &format!("{BY_HAND}[[traffic]]\nname = \"web\"\nfile = \"input\"\n"));
+    for (text, commands) in [
+        (format!("{SECRET}  p: !hunter2\n"), &["check az-failure --cluster input"][..]),
+        (format!("{SECRET}  p: hunter2 {{{{ .Values.a }}}}: {{{{ .Values.b }}}}\n"), &["check -f input"]),
+        (format!("{SECRET}  p: {{{{ .Values.p | default \"hunter2\" }}}}\n"), &["check -f input"]),
+        (format!("{EKSCTL}nodeGroups:\n- name: a\n  preBootstrapCommands: login hunter2\n"), &["check -f input"]),
+        ("PASSWORD=hunter2\n".to_owned(), &["check -f input", "check az-failure --cluster input", "check rates.toml"]),
+        ("[default]\naws_secret_access_key = hunter2\n".to_owned(), &["import -f input"]),
+        ("export password=\"hunter2\"\n".to_owned(), &["import -f input"]),
+        ("bob,hunter2\n".to_owned(), &["check az-failure --cluster input", "check rates.toml"]),
+        ("[\"hunter2\"]".to_owned(), &["import -f input", "report input"]),
+        ("{\"study\": \"size\", \"schema\": \"hunter2\"}".to_owned(), &["report input"]),
+    ] {
+        place.write("input", &text);
+        for command in commands {
+            let (code, out, err) = place.run(command);
+            assert!(code == 2 && !(out + &err).contains("hunter2"), "{command} on {text}: {err}");
+        }
+    }
+}
+
+#[test]
+fn run_log_and_import_hold_no_terminal_controls() {
+    let (place, name) = (Place::new(), "a\u{1b}[31m\u{202e}b.yaml");
+    let labels = "metadata: {labels: {team: \"x\u{202e}y\"}}";
+    let template = format!("{{{labels}, spec: {{containers: [{{name: web, image: \"a\u{2066}b\"}}]}}}}");
+    place.write(name, &format!("kind: Deployment\nmetadata: {{name: web}}\nspec: {{template: {template}}}\n"));
+    let (_, imported, _) = place.run(&format!("import -f {name}"));
+    assert!(imported.contains("a\\u2066b"), "{imported}");
+    place.run(&format!("run az-failure -f {name} --replications 1 --out out"));
+    for text in [imported, place.read("out/run.log")] {
+        assert!(!text.contains(['\u{1b}', '\u{202e}', '\u{2066}']), "{text:?}");
+    }
+}
+
+#[test]
+fn rate_whose_waiting_requests_exceed_memory_is_refused() {
+    let place = by_hand();
+    let (code, _, err) = place.run("run hand.toml --traffic web=10000000/s");
+    assert!(code == 2 && err.contains("3.0e8 requests could wait at once"), "{err}");
+}
+
+#[test]
+fn repeated_fault_is_one_mark_in_a_chart() {
+    let place = Place::new();
+    let kills = "[[faults]]\nkind = \"pod.kill\"\ndeployment = \"web\"\nat = \"3m\"\nrepeat = 300\nevery = \"1s\"\n";
+    let cluster = &BY_HAND[..BY_HAND.find("[[faults]]").expect("it has faults")];
+    place.write("kills.toml", &format!("{}{kills}", cluster.replace("replicas = 12", "replicas = 1")));
+    place.run("run kills.toml --replications 1 --out out");
+    let chart = place.read("out/plots/pods.svg");
+    assert!(chart.contains("300 steps: ") && chart.len() < 40_000, "{} bytes", chart.len());
+}
