@@ -468,7 +468,7 @@ fn resolve(
         duration,
         warm_up,
     };
-    let steps = steps::resolve(file, &stage, &mut notes, errors);
+    let (steps, every_zone) = steps::resolve(file, &stage, &mut notes, errors);
     note_upgrades(&cluster, &steps, &mut notes);
     let pod_trace = pods.and_then(|pods| read_trace(&pods, duration, &mut deployments, &mut notes, errors));
     let title = file.text("title").unwrap_or(&source.name).clone();
@@ -502,6 +502,7 @@ fn resolve(
     };
     let mut model = Model::from(plan);
     (model.objects.nodes, model.objects.node_autoscaling.second) = (nodes, second);
+    model.objects.every_zone = every_zone;
     if asked.cluster.is_none() {
         model.objects.kubelet_versions = cluster::kubelet_versions(file, &model.cluster, errors);
     }

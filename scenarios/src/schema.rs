@@ -9,7 +9,7 @@ use sim_eks::measures;
 use sim_eks::quantity::Tier;
 use sim_eks::record::{
     AUTO_MODE_MEASURES, BALANCED_MEASURES, CLIENT_MEASURES, FARGATE_MEASURES, MEASURES, MEMORY_MEASURES,
-    WORKLOAD_MEASURES,
+    SERVICE_MEASURES, WORKLOAD_MEASURES,
 };
 use sim_eks::{DECLARATIONS, Declaration};
 use std::collections::BTreeSet;
@@ -128,7 +128,7 @@ fn objectives(prefix: &str) -> Value {
         schema["patternProperties"] = json!({
             (quoted("client", &CLIENT_MEASURES)): threshold,
             (format!("^(traffic|(traffic|service|call)\\..+)\\.({})$", of_requests.join("|"))): threshold,
-            (quoted("workload", &WORKLOAD_MEASURES)): threshold,
+            (quoted("workload", &[&WORKLOAD_MEASURES[..], &SERVICE_MEASURES].concat())): threshold,
         });
         let rows = measures::all().map(|(_, row)| row).chain(measures::dependency::rows());
         for name in rows.map(|row| row.name).filter(|name| needs_own_pattern(name)) {
@@ -141,8 +141,11 @@ fn objectives(prefix: &str) -> Value {
     }
     if prefix == "workload." {
         let threshold = json!({ "type": "string", "pattern": THRESHOLD });
-        let own: Map<String, Value> =
-            WORKLOAD_MEASURES.iter().map(|measure| ((*measure).to_owned(), threshold.clone())).collect();
+        let own: Map<String, Value> = WORKLOAD_MEASURES
+            .iter()
+            .chain(&SERVICE_MEASURES)
+            .map(|measure| ((*measure).to_owned(), threshold.clone()))
+            .collect();
         schema["additionalProperties"] = json!({ "type": "object", "properties": own, "additionalProperties": false });
     }
     schema

@@ -62,7 +62,9 @@ pub fn show_model(model: &Model) -> String {
     page.section("Faults and changes");
     let steps = model.objects.schedule(plan).into_iter().map(|step| vec![show_time(step.at), step.description]);
     let stops = plan.stop_conditions.iter().map(|stop| vec!["stop if".to_owned(), stop.describe()]);
-    page.rows(&steps.chain(stops).collect::<Vec<_>>());
+    let zones =
+        model.judges_every_zone().then(|| vec![String::new(), "the same in each other zone in turn".to_owned()]);
+    page.rows(&steps.chain(zones).chain(stops).collect::<Vec<_>>());
     page.section("Objectives");
     let objectives = plan.objectives.iter().map(|objective| vec![objective.measure.clone(), objective.text.clone()]);
     page.rows(&objectives.collect::<Vec<_>>());
@@ -215,7 +217,8 @@ fn subnet(index: usize, cluster: &Cluster) -> Vec<String> {
 fn show_objects(page: &mut Page, model: &Model) {
     let mut objects = model.named_objects();
     // These have sections of their own.
-    let is_shown = |kind: &str| ["dependencies", "dependency_calls", "faults", "traffic"].contains(&kind);
+    let is_shown =
+        |kind: &str| ["dependencies", "dependency_calls", "faults", "service_map", "traffic"].contains(&kind);
     objects.retain(|(name, _)| !name.split(' ').next().is_some_and(is_shown));
     if objects.is_empty() {
         return;

@@ -35,6 +35,11 @@ impl Errors {
         Errors { files: files.to_vec(), found: Vec::new(), more: 0 }
     }
 
+    /// An empty list for the same files, to read something whose errors do not count.
+    pub fn scratch(&self) -> Errors {
+        Errors::new(&self.files)
+    }
+
     /// Notes an error at a line (0 is the whole file) and a field (may be empty).
     pub fn add(&mut self, line: impl Into<Line>, field: impl Into<String>, problem: impl Into<String>) {
         let line = line.into();

@@ -7,7 +7,7 @@ use sim_eks::plan::{Bound, Client, Deployment, Objective, WorkloadClient};
 use sim_eks::quantity::parse_duration;
 use sim_eks::record::{
     AUTO_MODE_MEASURES, BALANCED_MEASURES, FARGATE_MEASURES, MEASURES, MEMORY_MEASURES, Unit, WORKLOAD_MEASURES,
-    client_measures, is_about_dependencies, is_about_requests, unit_of, workload_measures,
+    client_measures, is_about_dependencies, is_about_requests, service_metric, unit_of, workload_measures,
 };
 
 /// The end of an objective that applies only to a run that has its metric.
@@ -45,12 +45,15 @@ pub(crate) fn resolve(
     let measures: Vec<&str> = names.into_iter().chain(of_clients.iter().map(String::as_str)).collect();
     let mut objectives: Vec<Objective> = Vec::with_capacity(leaves.len());
     for leaf in leaves {
-        let is_known =
-            if is_of_workload(&leaf.path) || is_about_requests(&leaf.path) || is_about_dependencies(&leaf.path) {
-                Ok(())
-            } else {
-                check_measure(&leaf.path, &measures)
-            };
+        let is_known = if is_of_workload(&leaf.path)
+            || service_metric(&leaf.path).is_some()
+            || is_about_requests(&leaf.path)
+            || is_about_dependencies(&leaf.path)
+        {
+            Ok(())
+        } else {
+            check_measure(&leaf.path, &measures)
+        };
         match is_known.and_then(|()| objective(&leaf.path, &leaf.text)) {
             Ok(objective) => objectives.push(objective),
             Err(problem) => errors.add(leaf.line, format!("objectives.{}", shortened(&leaf.path)), problem),

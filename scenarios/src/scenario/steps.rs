@@ -3,6 +3,7 @@
 mod chaos;
 mod control_plane;
 mod disturbances;
+mod every_zone;
 mod network;
 pub(super) mod objects;
 pub(super) mod other_names;
@@ -46,16 +47,25 @@ pub(crate) struct Stage<'a> {
 }
 
 /// A step, and where it was written.
+#[derive(Clone)]
 struct Written {
     step: Step,
     line: Line,
     field: String,
     /// Whether it changes the access and leaves the ranges of the public endpoint as they are.
     keeps_ranges: bool,
+    /// Whether its zone is written as "every".
+    is_in_every_zone: bool,
 }
 
 /// Reads faults and changes, in the order of their times; what is wrong is noted.
-pub(crate) fn resolve(file: &Fields, stage: &Stage<'_>, notes: &mut Vec<Note>, errors: &mut Errors) -> Vec<Step> {
+/// Also returns the indices of those that studies run in every zone.
+pub(crate) fn resolve(
+    file: &Fields,
+    stage: &Stage<'_>,
+    notes: &mut Vec<Note>,
+    errors: &mut Errors,
+) -> (Vec<Step>, Vec<usize>) {
     let mut steps = Vec::new();
     let tables = tables(file);
     let times = times::resolve(&tables, errors);
@@ -66,14 +76,17 @@ pub(crate) fn resolve(file: &Fields, stage: &Stage<'_>, notes: &mut Vec<Note>, e
         for (at, change) in beginnings.into_iter().filter_map(|at| Some((at, change.clone()?))) {
             let keeps_ranges = !fields.has("public_access_cidrs");
             let (line, field) = (fields.line, fields.path.clone());
-            steps.push(Written { step: Step { at, change }, line, field, keeps_ranges });
+            let is_in_every_zone = every_zone::is_meant(fields);
+            steps.push(Written { step: Step { at, change }, line, field, keeps_ranges, is_in_every_zone });
         }
     }
     refuse_overlaps(&steps, errors);
+    every_zone::refuse_overlaps_in_other_zones(&steps, stage.cluster, errors);
     refuse_lost_rules(&steps, stage.cluster, errors);
     steps.sort_by_key(|written| written.step.at);
     keep_ranges(&mut steps, stage.cluster, notes, errors);
-    steps.into_iter().map(|written| written.step).collect()
+    let every_zone = (0..steps.len()).filter(|index| steps[*index].is_in_every_zone).collect();
+    (steps.into_iter().map(|written| written.step).collect(), every_zone)
 }
 
 /// The tables of all faults and changes.

@@ -9,6 +9,7 @@ mod names;
 mod proxies;
 mod rates_file;
 mod servers;
+mod service_map;
 pub(super) mod stand_in;
 mod tails;
 pub(super) mod values;
@@ -33,8 +34,9 @@ const WAITING_MAX: f64 = 3e7;
 /// The objective of traffic that has none.
 const USUAL_OBJECTIVE: (&str, &str) = ("traffic.availability", ">= 99.9%");
 
-/// Adds a scenario's traffic to its plan; what is wrong is noted. Without traffic, Services, load balancers and calls are unused.
+/// Adds a scenario's traffic to its plan; what is wrong is noted. Without traffic, load balancers and calls are unused.
 pub(super) fn resolve(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
+    service_map::resolve(file, plan, errors);
     let listed = tables(file, "traffic");
     if listed.len() > SOURCES_MAX {
         let problem = format!("found {}; at most {SOURCES_MAX} are allowed", listed.len());

@@ -6,6 +6,7 @@ mod fargate;
 mod initial;
 mod karpenter;
 mod latency;
+mod outages;
 mod probe;
 mod reach;
 mod recovery;
@@ -53,6 +54,8 @@ use crate::stations::services::replica_set::ReplicaSet;
 use crate::stations::services::service::Service;
 use crate::stations::services::stateful_set::StatefulSet;
 use latency::PodLatency;
+pub(crate) use outages::Loss;
+use outages::Outages;
 use probe::ClusterProbe;
 pub(crate) use recovery::Wait;
 use scaling::ScalingProbe;
@@ -121,6 +124,8 @@ pub struct ClusterState {
     /// When the queues of nodes to taint are looked at next.
     pub(crate) taint_alarm: Option<SimTime>,
     pub(crate) probe: ClusterProbe,
+    /// How long each service is down or degraded.
+    pub(crate) outages: Outages,
     /// The pod with which the longest wait of each kind ended.
     pub(crate) last_pods: std::collections::BTreeMap<Wait, LastPod>,
     pub(crate) latency: PodLatency,
@@ -230,6 +235,7 @@ impl ClusterState {
             marking: Vec::new(),
             taint_alarm: None,
             probe: ClusterProbe::new(plan),
+            outages: Outages::default(),
             last_pods: std::collections::BTreeMap::new(),
             latency: PodLatency::new(plan),
             autoscaler: NodeAutoscaler::default(),
@@ -246,6 +252,7 @@ impl ClusterState {
             gone: 0,
         };
         state.fill(plan, key, joins);
+        state.outages = Outages::new(plan, &state.deployments);
         state
     }
 

@@ -298,6 +298,12 @@ pub(crate) const ALWAYS: &[&[Declared]] = &[
         "cost.incident.saved" => Usd, Up, List, "saved by faults and changes of the run", "What the faults and changes of the run take off its bill, compared with the same time of the cluster as it stands before them: instances that were missing, for example.";
     },
     COST_OF_MONTH,
+    rows! {
+        "workload.downtime" => Seconds, Down, List, "downtime of the worst service", "Longest total time for which any one service was completely down: it wanted replicas and none served. A service is a Service over several workloads, or else a Deployment or StatefulSet. An outage that is not over counts up to the end.";
+        "workload.replicated_downtime" => Seconds, Down, List, "downtime of the worst replicated service", "As workload.downtime, of the services with at least two replicas.";
+        "workload.degraded" => Seconds, Down, List, "degraded time of the worst service", "Longest total time for which any one service lacked a replica that it had lost, including the time in which it was down. Scaling up and rolling updates lose no replica, unless they take the service down.";
+        "workload.down" => Count, Down, List, "services that go down", "Services that were completely down at some time.";
+    },
 ];
 
 /// The priority levels, each with its rows, after the row of all of them.
@@ -338,6 +344,11 @@ const EACH_WORKLOAD: &[Declared] = rows! {
     "workload.*.quorum" => Share, Up, List, "time with a quorum", "Share of the time in which more than half of the workload's wanted pods served. Measured of StatefulSets, and of Deployments that an objective names.";
 };
 
+const EACH_MONITORED_SERVICE: &[Declared] = rows! {
+    "workload.*.downtime" => Seconds, Down, List, "downtime", "Total time for which no pod of this workload, or of the Service over several workloads with this name, served. Outages of its gateway or its dependencies do not count.";
+    "workload.*.degraded" => Seconds, Down, List, "degraded time", "As workload.degraded, of this workload or Service alone.";
+};
+
 /// What a run has in a cluster with Fargate profiles.
 pub(crate) const FARGATE: &[&[Declared]] = &[ON_FARGATE, FARGATE_COST, FARGATE_COST_OF_MONTH];
 /// What it has in a cluster with EKS Auto Mode.
@@ -355,7 +366,7 @@ pub const TABLE: &[(Exists, &[&[Declared]])] = &[
     (Exists::AutoMode, AUTO_MODE),
     (Exists::MemoryUse, MEMORY),
     (Exists::Balanced, BALANCED),
-    (Exists::EachWorkload, &[EACH_WORKLOAD]),
+    (Exists::EachWorkload, &[EACH_WORKLOAD, EACH_MONITORED_SERVICE]),
     (Exists::Traffic, traffic::TOTAL),
     (Exists::EachTraffic, traffic::EACH_SOURCE),
     (Exists::EachCall, traffic::EACH_CALL),

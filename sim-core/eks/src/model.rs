@@ -3,6 +3,8 @@
 mod calls;
 mod cpu;
 mod dependencies;
+mod every_zone;
+mod monitored_services;
 mod node_labels;
 mod observed_nodes;
 mod proxies;
@@ -57,7 +59,11 @@ impl Model {
     }
 
     /// The same faults in each other zone, with the name of the zone. See [`Plan::elsewhere`].
+    /// Empty if studies judge every zone anyway.
     pub fn elsewhere(&self) -> Vec<(String, Model)> {
+        if self.judges_every_zone() {
+            return Vec::new();
+        }
         self.plan.elsewhere().into_iter().map(|(zone, plan)| (zone, self.with_plan(plan))).collect()
     }
 
@@ -83,7 +89,8 @@ impl Model {
     /// The plan alone, with a warning if objects are lost.
     pub fn into_plan(self) -> Plan {
         let mut plan = self.plan;
-        if !self.objects.is_empty() || !self.variant_objects.iter().all(Objects::is_empty) {
+        let mut all = std::iter::once(&self.objects).chain(&self.variant_objects);
+        if !all.all(|objects| objects.without_sources().is_empty()) {
             let text =
                 "a Plan cannot hold all Kubernetes objects of this input; load a Model to simulate them".to_owned();
             plan.notes.push(Note { kind: NoteKind::Warning, place: String::new(), field: "objects".to_owned(), text });
@@ -93,7 +100,13 @@ impl Model {
 
     /// How another model differs from this one, in its plan and in its objects. See [`Plan::differences`].
     pub fn differences(&self, other: &Model) -> Vec<String> {
-        let mut differences = self.plan.differences(&other.plan);
+        // Which zone came out worst is a result, not a difference between the models.
+        let moved = self.struck_zone().filter(|_| self.judges_every_zone() && other.judges_every_zone()).map(|zone| {
+            let mut moved = other.clone();
+            moved.move_faults_to(zone);
+            moved
+        });
+        let mut differences = self.plan.differences(&moved.as_ref().unwrap_or(other).plan);
         differences.extend(Plan::object_differences(self.named_objects(), other.named_objects()));
         differences
     }
@@ -119,11 +132,11 @@ impl Model {
 
     /// The hash of everything that decides the results. Without objects it is that of the plan.
     pub fn hash(&self) -> Digest {
-        let all: Vec<&Objects> = std::iter::once(&self.objects).chain(&self.variant_objects).collect();
-        if all.iter().all(|objects| objects.is_empty()) {
+        let all = std::iter::once(&self.objects).chain(&self.variant_objects);
+        let all: Vec<Objects> = all.map(Objects::without_sources).collect();
+        if all.iter().all(Objects::is_empty) {
             return self.plan.hash();
         }
-        let all: Vec<Objects> = all.into_iter().map(Objects::without_sources).collect();
         Digest::of_bytes(&serde_json::to_vec(&(self.plan.hash(), all)).expect("objects are plain data"))
     }
 

@@ -61,6 +61,12 @@ pub struct Objects {
     /// Services.
     #[serde(skip_serializing_if = "is_default")]
     pub services: Vec<Service>,
+    /// The workloads behind Services and gateways.
+    #[serde(skip_serializing_if = "is_default")]
+    pub service_map: ServiceMap,
+    /// The indices of the [`crate::Plan::steps`] that studies run in each zone in turn.
+    #[serde(skip_serializing_if = "is_default")]
+    pub every_zone: Vec<usize>,
     /// Settings of traffic.
     #[serde(skip_serializing_if = "is_default")]
     pub traffic: TrafficSettings,
@@ -108,9 +114,9 @@ impl Objects {
         is_default(self)
     }
 
-    /// A copy without file names and lines, which decide no result.
+    /// A copy without what decides no result of a run: file names and lines, and the zones that studies go on to.
     pub(crate) fn without_sources(&self) -> Objects {
-        let mut objects = self.clone();
+        let mut objects = Objects { every_zone: Vec::new(), ..self.clone() };
         let sources = (objects.workloads.values_mut().map(|each| &mut each.source))
             .chain(objects.disruption_budgets.iter_mut().map(|each| &mut each.source))
             .chain(objects.pod_autoscalers.iter_mut().map(|each| &mut each.source))

@@ -8,6 +8,7 @@ mod details;
 mod event_kind;
 mod last_pod;
 mod node_groups;
+mod outage;
 mod paths;
 mod traffic;
 mod ways;
@@ -26,6 +27,10 @@ pub use details::{Baseline, DetailedRecord, Details, EventDetails, Unschedulable
 pub use event_kind::EventKind;
 pub use last_pod::LastPod;
 pub use node_groups::NodeGroupUse;
+pub use outage::{
+    DEGRADED, DOWNTIME, LostReplica, REPLICATED_DOWNTIME, ReplicaLoss, SERVICE_MEASURES, SERVICES_DOWN, ServiceImpact,
+    ServiceOutage, service_measures_of, service_metric,
+};
 pub use paths::{Flow, NodesAt, Path};
 use serde::{Deserialize, Serialize};
 use sim_kernel::{Digest, SimTime};
@@ -89,12 +94,21 @@ pub fn workload_measures(deployments: &[Deployment]) -> Vec<String> {
     workload_names(deployments).flat_map(|name| workload_measures_of(&name)).collect()
 }
 
-/// The workloads of which a run of a plan tells by themselves, by their indices and names. Shapes of a trace's pods are none.
+/// The Deployments and StatefulSets of a plan, by their indices and their names in metrics.
+pub(crate) fn served_workloads(plan: &Plan) -> impl Iterator<Item = (usize, String)> {
+    let listed = listed_workloads(plan);
+    (0..listed.len()).filter(|index| is_served(&&listed[*index])).zip(workload_names(listed))
+}
+
+/// The workloads without the shapes of a trace's pods.
+fn listed_workloads(plan: &Plan) -> &[Deployment] {
+    &plan.deployments[..plan.pod_trace.as_ref().map_or(plan.deployments.len(), |trace| trace.first_shape as usize)]
+}
+
+/// The workloads of which a run of a plan tells by themselves, by their indices and names.
 pub(crate) fn told_workloads(plan: &Plan) -> Vec<(usize, String)> {
-    let count = plan.pod_trace.as_ref().map_or(plan.deployments.len(), |trace| trace.first_shape as usize);
-    let served = (0..count).filter(|index| is_served(&&plan.deployments[*index]));
-    let named = served.zip(workload_names(&plan.deployments[..count]));
-    named.filter(|(_, name)| count <= WORKLOADS_TOLD || has_objective(plan, name)).collect()
+    let are_few = listed_workloads(plan).len() <= WORKLOADS_TOLD;
+    served_workloads(plan).filter(|(_, name)| are_few || has_objective(plan, name)).collect()
 }
 
 /// Whether an objective names a workload.

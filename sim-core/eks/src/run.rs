@@ -203,6 +203,8 @@ impl Run {
         let mut cost = RunCost::of(&world.bill, world.standing.as_deref(), &world.plan, now);
         let traffic = world.traffic_results(now, &mut cost, &mut balances, &mut digest);
         measures.extend(cost.measures(&world.plan));
+        let outages = world.cluster.outages.results(&world.plan, now);
+        measures.extend(outages.totals);
         measures.extend(world.probes.clients.measures(&world.plan));
         if !world.plan.cluster.fargate_profiles.is_empty() {
             measures.extend(world.cluster.fargate.measures());
@@ -214,6 +216,7 @@ impl Run {
             measures.extend(world.cluster.karpenter.refused.measures(now, counted_from));
         }
         measures.extend(world.cluster.probe.own_measures(now, &world.cluster.pods));
+        measures.extend(outages.named);
         let open_waits = world.count_open_waits(now, &mut measures);
         let mut last_pods = world.last_pods(now);
         measures.extend(traffic.measures);
@@ -244,6 +247,7 @@ impl Run {
             calls: calls::notable_calls(&world.plan),
             cpu,
             dependencies: dependencies.records,
+            services: outages.impacts,
         };
         let record = Record {
             replication: self.replication,
@@ -259,8 +263,14 @@ impl Run {
             measures,
             last_pod: last_pods.remove("workload.recovery"),
             last_pods,
-            unfinished: [world.cluster.probe.unfinished(), &open_waits, &traffic.unfinished, &dependencies.unfinished]
-                .concat(),
+            unfinished: [
+                world.cluster.probe.unfinished(),
+                &open_waits,
+                &traffic.unfinished,
+                &dependencies.unfinished,
+                &outages.unfinished,
+            ]
+            .concat(),
             failed_requests: traffic.failed,
             series,
             balances,

@@ -119,7 +119,7 @@ impl Traffic {
             self.services.iter().filter_map(|(name, service)| Some((name, service.workloads(name, all, told)?)));
         let served: Served<'_> = served.collect();
         self.note_daemon_endpoints(&served, workloads, told);
-        let services = served.iter().filter_map(|(name, homes)| self.services[*name].table(name, homes)).collect();
+        let services = self.service_tables(&served);
         let cluster = entry::Cluster { traffic: self, served: &served, workloads, homes: all };
         let mut tables = self.entries.tables(&cluster, told);
         let calls = calls::tables(self, &served, (workloads, all), &tables.proxies, told);
@@ -131,6 +131,17 @@ impl Traffic {
             *tables = tables.drain(..).map(|table| table.shaped(list).0).collect();
         }
         tables
+    }
+
+    /// A Service with the name of its only workload needs no table, unless another Service shares that workload.
+    fn service_tables(&self, served: &Served<'_>) -> Vec<Table> {
+        let several = served.iter().filter(|(_, homes)| homes.len() > 1);
+        let shared: BTreeSet<(&String, &String)> =
+            several.flat_map(|(name, homes)| homes.iter().map(|home| (&name.0, &home.name))).collect();
+        let table = |(name, homes): (&&Name, &Vec<&Home>)| {
+            self.services[*name].table(name, homes, shared.contains(&(&name.0, &name.1)))
+        };
+        served.iter().filter_map(table).collect()
     }
 
     /// Reports the Services whose endpoints include the pods of a DaemonSet, which get no requests in a run.
@@ -206,11 +217,11 @@ impl Service {
     }
 
     /// Its table, unless the name of its only workload says it all.
-    fn table(&self, (namespace, name): &Name, homes: &[&Home]) -> Option<Table> {
+    fn table(&self, (namespace, name): &Name, homes: &[&Home], is_shared: bool) -> Option<Table> {
         let (line, mut table) = (self.line, Table::new(self.line));
         table.text("name", line, name).text("namespace", line, namespace);
         match homes {
-            [only] if only.name == *name && self.distribution.is_none() => return None,
+            [only] if only.name == *name && self.distribution.is_none() && !is_shared => return None,
             [only] => table.text("deployment", line, &only.name),
             _ => table.text_map("selector", line, self.selector.clone()),
         };

@@ -50,9 +50,14 @@ pub(super) static STOP_CONDITION: Shape = Shape {
     ],
 };
 
-const ZONE: Key =
-    key("zone", Text, Refused, "The zone: a letter, a name, or \"first\" or \"second\" for the cluster's own.");
-const ANY_ZONE: Key = key("zone", Text, Then("every zone"), "The zone.");
+const ZONE: Key = key(
+    "zone",
+    Text,
+    Refused,
+    "The zone: a letter, a name, \"first\" or \"second\" for the cluster's own, or \"every\" to judge each zone in turn.",
+);
+const ANY_ZONE: Key =
+    key("zone", Text, Then("all zones at once"), "The zone, or \"every\" to judge each zone in turn.");
 const ANY_GROUP: Key = key("node_group", Text, Then("every node group"), "The node group or NodePool.");
 const WORKLOAD: Key =
     key("deployment", Text, Refused, "The Deployment or StatefulSet, with its namespace where its name is not unique.");

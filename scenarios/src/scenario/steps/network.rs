@@ -69,7 +69,7 @@ pub(super) fn nat_loss(
         None => None,
     };
     let gateways = &cluster.network.nat_gateways;
-    let is_meant = |nat: &NatGateway| zone.is_none_or(|zone| zone == nat.zone);
+    let is_meant = |nat: &NatGateway| super::every_zone::is_meant(fields) || zone.is_none_or(|zone| zone == nat.zone);
     if !stage.column.finds(&cluster.network, |network| network.nat_gateways.iter().any(is_meant)) {
         let names: Vec<&str> = gateways.iter().map(|nat| cluster.zones[nat.zone.index()].name.as_str()).collect();
         let problem = match zone {

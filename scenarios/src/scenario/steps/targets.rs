@@ -1,5 +1,6 @@
 //! What a step is aimed at: a zone, a node group, a workload, a webhook, or a share of them.
 
+use super::every_zone;
 use crate::scenario::fields::{Errors, Fields, not_one_of};
 use crate::scenario::settings::zone_names;
 use crate::scenario::tree::quoted;
@@ -20,9 +21,12 @@ pub(super) fn instances(
     Some((at.flatten(), group.flatten()))
 }
 
-/// A zone by letter, by name, or `first`, among the first `among` of the plan's zones.
+/// A zone by letter, by name, `first` or `every`, among the first `among` of the plan's zones.
 pub(super) fn zone(fields: &Fields, cluster: &Cluster, among: usize, errors: &mut Errors) -> Option<ZoneId> {
     let name = fields.text("zone")?;
+    if every_zone::is_meant(fields) && among >= cluster.zones.len() {
+        return Some(every_zone::first_zone(cluster));
+    }
     let found = cluster.zone(name).filter(|zone| zone.index() < among);
     if found.is_none() {
         let zones = &cluster.zones[..among.min(cluster.zones.len())];

@@ -128,6 +128,13 @@ impl Directory {
         Some(target)
     }
 
+    /// Each listed Service as `namespace/name`, with its target.
+    pub fn all_services(&self) -> impl Iterator<Item = (String, usize)> {
+        let by_name = self.services.0.iter();
+        by_name
+            .flat_map(|(name, all)| all.iter().map(move |(namespace, target)| (format!("{namespace}/{name}"), *target)))
+    }
+
     /// The workloads of a shared Service; none for a Deployment.
     pub fn members(&self, target: usize) -> &[usize] {
         self.shared.get(&target).map_or(&[], |service| &service.workloads)

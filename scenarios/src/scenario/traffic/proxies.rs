@@ -97,6 +97,11 @@ impl<'f> Proxies<'f> {
         all
     }
 
+    /// The workload of each route's gateway, with each target of that route.
+    pub fn routed_targets(&self) -> impl Iterator<Item = (usize, usize)> {
+        self.routes.iter().flat_map(|route| route.backends.iter().map(|backend| (route.workload, backend.target)))
+    }
+
     fn route(&self, fields: &'f Fields, directory: &Directory, errors: &mut Errors) -> Option<Route<'f>> {
         let (keys, mut backends) = (policy::read(fields, errors), backends(fields, directory, errors));
         if fields.has("backends") {

@@ -3,6 +3,7 @@
 pub mod fargate;
 pub mod fargate_patch;
 pub mod image_pull;
+mod outages;
 pub mod pod;
 pub mod pod_changes;
 pub mod pod_gc;

@@ -53,6 +53,9 @@ pub struct Details {
     /// The dependencies outside the cluster, with their outages.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub dependencies: Vec<super::DependencyRecord>,
+    /// The services that were down or degraded.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub services: Vec<super::ServiceImpact>,
 }
 
 /// The pods of Deployments and StatefulSets just before the first fault or change, or after the warm-up if there is neither.

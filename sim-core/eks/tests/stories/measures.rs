@@ -1,7 +1,7 @@
 //! What a record measures is what the list says that objectives may bound.
 
 use crate::story::story;
-use sim_eks::record::{MEASURES, client_measures, unit_of, workload_measures};
+use sim_eks::record::{MEASURES, client_measures, service_measures_of, unit_of, workload_measures};
 use sim_study::Unit;
 
 #[test]
@@ -12,7 +12,9 @@ fn a_record_has_exactly_the_listed_measures_in_their_order() {
         story.plan.deployments[0].control.kind = sim_eks::plan::WorkloadKind::StatefulSet;
         let of_clients = client_measures(&story.plan.clients, &story.plan.workloads);
         let of_workloads = workload_measures(&story.plan.deployments);
-        let own = of_clients.iter().chain(&of_workloads).map(String::as_str);
+        let of_services: Vec<String> =
+            story.plan.deployments.iter().flat_map(|planned| service_measures_of(&planned.name)).collect();
+        let own = of_clients.iter().chain(&of_workloads).chain(&of_services).map(String::as_str);
         let listed: Vec<&str> = MEASURES.iter().copied().chain(own).collect();
         let record = story.record();
         let names: Vec<&str> = record.measures.iter().map(|measure| measure.name.as_str()).collect();

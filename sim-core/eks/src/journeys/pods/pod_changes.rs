@@ -96,6 +96,9 @@ impl World {
         if probe.standing_changes(now, deployment, deployments, before, after, is_planned) {
             self.note_whole(now, cause);
         }
+        if after.serving != before.serving {
+            self.on_serving_change(now, pod, after.serving);
+        }
         if after.serving && !before.serving {
             self.waits_may_end(now, pod);
         }

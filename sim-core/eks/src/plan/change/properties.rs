@@ -123,7 +123,17 @@ impl Change {
 
     /// The same in another zone: what it does to `a` it does to `b`, and the other way round.
     pub fn exchanged(mut self, a: ZoneId, b: ZoneId) -> Change {
-        let zone = match &mut self {
+        match self.zone_mut() {
+            Some(zone) if *zone == a => *zone = b,
+            Some(zone) if *zone == b => *zone = a,
+            _ => {}
+        }
+        self
+    }
+
+    /// The zone that it is limited to, if any.
+    pub(crate) fn zone_mut(&mut self) -> Option<&mut ZoneId> {
+        match self {
             Change::ZonePowerLoss { zone, .. }
             | Change::NodeLoss { zone, .. }
             | Change::ZoneImpairment { zone, .. }
@@ -142,13 +152,7 @@ impl Change {
             Change::Disturbance { what, .. } => what.zone_mut(),
             Change::TaintNodes { nodes, .. } => nodes.zone.as_mut(),
             _ => None,
-        };
-        match zone {
-            Some(zone) if *zone == a => *zone = b,
-            Some(zone) if *zone == b => *zone = a,
-            _ => {}
         }
-        self
     }
 
     /// Whether it is a fault, rather than a planned change.

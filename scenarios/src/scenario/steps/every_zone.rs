@@ -1,0 +1,32 @@
+//! `zone = "every"`: steps that a study runs in each zone in turn.
+
+use super::Written;
+use super::sequence::refuse_overlaps;
+use crate::scenario::fields::{Errors, Fields};
+use sim_eks::plan::{Cluster, ZoneId};
+
+/// Whether a fault or change is written with `zone = "every"`.
+pub(super) fn is_meant(fields: &Fields) -> bool {
+    fields.text("zone").is_some_and(|zone| zone.eq_ignore_ascii_case("every"))
+}
+
+/// The zone that such a step has until a study moves it.
+pub(super) fn first_zone(cluster: &Cluster) -> ZoneId {
+    ZoneId(cluster.zones.iter().position(|zone| zone.in_cluster).unwrap_or(0) as u8)
+}
+
+/// Refuses steps that would overlap with a step that names its zone, once they are moved there.
+pub(super) fn refuse_overlaps_in_other_zones(steps: &[Written], cluster: &Cluster, errors: &mut Errors) {
+    if !steps.iter().any(|written| written.is_in_every_zone) {
+        return;
+    }
+    for zone in (0..cluster.zones.len() as u8).map(ZoneId) {
+        let mut moved = steps.to_vec();
+        for written in moved.iter_mut().filter(|written| written.is_in_every_zone) {
+            written.step.change = written.step.change.clone().exchanged(first_zone(cluster), zone);
+        }
+        if errors.are_none() {
+            refuse_overlaps(&moved, errors);
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! Which workloads stand behind which Services and gateways. The downtime of services needs this also without traffic.
+
+use super::names::Directory;
+use super::proxies::Proxies;
+use super::tables;
+use crate::problem::did_you_mean;
+use crate::scenario::fields::{Errors, Fields};
+use crate::scenario::tree::shortened;
+use sim_eks::Model;
+use sim_eks::record::{service_measures_of, service_metric};
+use std::collections::BTreeSet;
+
+/// Stores the map in the model, and checks the objectives that name a service.
+pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
+    if !tables(file, "services").is_empty() || !tables(file, "routes").is_empty() {
+        // Services and routes that are wrong are errors only where traffic needs them.
+        let ignored = &mut errors.scratch();
+        let directory = Directory::of(file, model, ignored);
+        add_services(&directory, model);
+        for (gateway, target) in Proxies::read(file, &directory, model, ignored).routed_targets() {
+            let behind: Vec<String> = names_of(&directory.workloads_of(target), model);
+            let gateway = model.workload_full_name(gateway);
+            model.objects.service_map.routed.entry(gateway).or_default().extend(behind);
+        }
+    }
+    check_objectives(file, model, errors);
+}
+
+fn add_services(directory: &Directory, model: &mut Model) {
+    let members: BTreeSet<usize> = directory.shared.values().flat_map(|it| it.workloads.iter().copied()).collect();
+    for (name, target) in directory.all_services() {
+        let mut workloads = directory.workloads_of(target);
+        workloads.sort_unstable();
+        if workloads.iter().any(|workload| members.contains(workload)) {
+            let names = names_of(&workloads, model);
+            model.objects.service_map.selected.insert(name, names);
+        }
+    }
+}
+
+fn names_of(workloads: &[usize], model: &Model) -> Vec<String> {
+    workloads.iter().map(|workload| model.workload_full_name(*workload)).collect()
+}
+
+fn check_objectives(file: &Fields, model: &Model, errors: &mut Errors) {
+    for leaf in file.leaves("objectives").into_iter().flatten().filter(|leaf| service_metric(&leaf.path).is_some()) {
+        let services = model.monitored_services();
+        let metrics: Vec<String> = services.iter().flat_map(|it| service_measures_of(&it.metric_name)).collect();
+        if !metrics.contains(&leaf.path) {
+            let near = did_you_mean(&leaf.path, metrics.iter().map(String::as_str));
+            let problem = format!("names no Deployment, StatefulSet or Service over several of them{near}");
+            errors.add(leaf.line, format!("objectives.{}", shortened(&leaf.path)), problem);
+        }
+    }
+}

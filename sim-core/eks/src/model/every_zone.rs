@@ -1,0 +1,63 @@
+//! Faults that are written with `zone = "every"`, which studies run in each zone in turn.
+
+use super::Model;
+use crate::objects::InstanceZone;
+use crate::plan::ZoneId;
+
+impl Model {
+    /// Whether studies judge the model in every zone. A single run strikes the zone that its steps name.
+    pub fn judges_every_zone(&self) -> bool {
+        self.moving_zone().is_some()
+    }
+
+    /// The zone that the faults strike, if they strike exactly one or are moved from zone to zone.
+    pub fn struck_zone(&self) -> Option<ZoneId> {
+        let mut struck = self.steps.iter().filter_map(|step| step.change.zone());
+        self.moving_zone().or_else(|| struck.next().filter(|first| struck.all(|other| other == *first)))
+    }
+
+    /// The number of zones that a study runs the model in, at least 1.
+    pub fn zones_judged(&self) -> usize {
+        if self.judges_every_zone() { self.zones_in_use().len().max(1) } else { 1 }
+    }
+
+    /// The model with its faults in each zone, and the name of that zone; empty unless it judges every zone.
+    /// Each of these judges every zone as well, and has no variants.
+    pub fn in_every_zone(&self) -> Vec<(String, Model)> {
+        let zones = if self.judges_every_zone() { self.zones_in_use() } else { Vec::new() };
+        let in_zone = |zone: ZoneId| {
+            let mut model = self.clone().without_variants();
+            model.move_faults_to(zone);
+            (self.cluster.zones[zone.index()].name.clone(), model)
+        };
+        zones.into_iter().map(in_zone).collect()
+    }
+
+    /// The same model, judged only in the zone that its faults are in now.
+    pub fn in_this_zone(mut self) -> Model {
+        self.objects.every_zone.clear();
+        self
+    }
+
+    /// Moves the steps that are written with `zone = "every"` to a zone.
+    pub fn move_faults_to(&mut self, zone: ZoneId) {
+        for &index in &self.objects.every_zone {
+            if let Some(own) = self.plan.steps.get_mut(index).and_then(|step| step.change.zone_mut()) {
+                *own = zone;
+            }
+        }
+    }
+
+    fn moving_zone(&self) -> Option<ZoneId> {
+        self.steps.get(*self.objects.every_zone.first()?)?.change.clone().zone_mut().copied()
+    }
+
+    /// The zones with a subnet of the cluster, a NAT gateway or the primary of a dependency.
+    fn zones_in_use(&self) -> Vec<ZoneId> {
+        let has_gateway = |zone| self.cluster.network.nat_gateways.iter().any(|gateway| gateway.zone == zone);
+        let has_primary =
+            |zone| self.objects.dependencies.iter().any(|each| each.primary == Some(InstanceZone::Planned(zone)));
+        let zones = (0..).map(ZoneId).zip(&self.cluster.zones);
+        zones.filter(|(id, zone)| zone.in_cluster || has_gateway(*id) || has_primary(*id)).map(|(id, _)| id).collect()
+    }
+}

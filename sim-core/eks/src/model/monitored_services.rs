@@ -1,0 +1,56 @@
+//! The services whose downtime is measured.
+
+use super::Model;
+use crate::objects::MonitoredService;
+use crate::record::served_workloads;
+use std::collections::{BTreeMap, BTreeSet};
+
+impl Model {
+    /// Every Deployment and StatefulSet, then the Services that select several of them. A Service takes the place of
+    /// the workload of the same name.
+    pub fn monitored_services(&self) -> Vec<MonitoredService> {
+        let selected = &self.objects.service_map.selected;
+        let members: BTreeSet<&String> = selected.values().flatten().collect();
+        let gets_traffic = |index| self.traffic.servers.iter().any(|server| server.deployment == index);
+        let of_workload = |(index, metric_name): (usize, String)| {
+            let name = self.workload_full_name(index);
+            let is_placeholder = self.priority(index) < 0 && !gets_traffic(index);
+            let is_service = !members.contains(&name) && !is_placeholder;
+            MonitoredService { name, metric_name, workloads: vec![index], is_service }
+        };
+        let mut all: Vec<MonitoredService> = served_workloads(self).map(of_workload).collect();
+        if !selected.is_empty() {
+            let services = self.selecting_services(&all);
+            all.retain(|workload| !selected.contains_key(&workload.name));
+            all.extend(services);
+        }
+        all
+    }
+
+    fn selecting_services(&self, workloads: &[MonitoredService]) -> Vec<MonitoredService> {
+        let selected = &self.objects.service_map.selected;
+        let by_name: BTreeMap<&String, &MonitoredService> = workloads.iter().map(|each| (&each.name, each)).collect();
+        let mut namesakes: BTreeMap<&str, BTreeSet<&String>> = BTreeMap::new();
+        for name in by_name.keys().copied().chain(selected.keys()) {
+            namesakes.entry(without_namespace(name)).or_default().insert(name);
+        }
+        let mut seen = BTreeSet::new();
+        let mut services = Vec::new();
+        for (name, members) in selected {
+            let metric_name = match by_name.get(name) {
+                Some(workload) => workload.metric_name.clone(),
+                None if namesakes[without_namespace(name)].len() > 1 => name.clone(),
+                None => without_namespace(name).to_owned(),
+            };
+            let mut indices: Vec<usize> = members.iter().filter_map(|it| Some(by_name.get(it)?.workloads[0])).collect();
+            indices.sort_unstable();
+            let is_service = seen.insert(indices.clone());
+            services.push(MonitoredService { name: name.clone(), metric_name, workloads: indices, is_service });
+        }
+        services
+    }
+}
+
+fn without_namespace(name: &str) -> &str {
+    name.split_once('/').map_or(name, |(_, name)| name)
+}

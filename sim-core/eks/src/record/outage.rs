@@ -1,0 +1,136 @@
+//! The blast radius of one run: which services were down or degraded, and for how long.
+
+use super::Details;
+use serde::{Deserialize, Serialize};
+use sim_kernel::{SimDuration, SimTime};
+
+/// The longest time for which any service is completely down.
+pub const DOWNTIME: &str = "workload.downtime";
+/// The same of services with at least two replicas.
+pub const REPLICATED_DOWNTIME: &str = "workload.replicated_downtime";
+/// The number of services that go down completely.
+pub const SERVICES_DOWN: &str = "workload.down";
+/// The longest time for which any service lacks a replica.
+pub const DEGRADED: &str = "workload.degraded";
+/// What is measured of each service by its name: `workload.web.downtime`.
+pub const SERVICE_MEASURES: [&str; 2] = ["downtime", "degraded"];
+
+/// What happened to one service that lost a replica or never had one.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct ServiceImpact {
+    /// The Service, or else the workload, as `namespace/name`.
+    pub service: String,
+    /// Its name in metrics such as `workload.NAME.downtime`.
+    pub metric_name: String,
+    /// The workloads whose pods serve it, as `namespace/name`.
+    pub workloads: Vec<String>,
+    /// The replicas that it wanted when its longest outage began, or else when it first lost one.
+    pub replicas: u32,
+    /// Whether it counts in the metrics of all services. See [`crate::objects::MonitoredService::is_service`].
+    pub is_service: bool,
+    /// The total time in which none of its pods served.
+    pub down: SimDuration,
+    /// The total time in which it lacked a replica, including the time in which it was down.
+    pub degraded: SimDuration,
+    /// Whether none of its pods served when the run ended.
+    pub is_down_at_end: bool,
+    /// Whether it lacked a replica when the run ended.
+    pub is_degraded_at_end: bool,
+    /// Its longest outages, in the order of their times.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub outages: Vec<ServiceOutage>,
+}
+
+/// A time in which a service wanted replicas and none served.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct ServiceOutage {
+    /// When it began.
+    pub from: SimTime,
+    /// When a pod served again; `None` if none did at the end of the run.
+    pub until: Option<SimTime>,
+    /// Whether the service was not running in the first place, so that no fault took it down.
+    pub never_served: bool,
+    /// The last replicas that it lost, in order. The last one took it down.
+    pub lost: Vec<LostReplica>,
+}
+
+/// A pod that stopped serving.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct LostReplica {
+    /// Its workload, as `namespace/name`.
+    pub workload: String,
+    /// Its node, by its number in the run.
+    pub node: u32,
+    /// The name of that node's zone.
+    pub zone: String,
+    /// When it stopped serving.
+    pub at: SimTime,
+    /// Why it did.
+    pub how: ReplicaLoss,
+    /// The [`super::Fact::id`] of the latest event that had affected the pod or its node.
+    pub event: Option<u32>,
+}
+
+/// Why a pod stopped serving.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum ReplicaLoss {
+    /// Its node lost power or was terminated.
+    NodeDown,
+    /// Its zone was cut off from the others.
+    ZoneCutOff,
+    /// It hung, or no packet reached it.
+    Unresponsive,
+    /// A rollout replaced it.
+    Replaced,
+    /// It was evicted, preempted or deleted.
+    Deleted,
+    /// Its containers stopped.
+    Crashed,
+    /// It ran on, but was removed from the endpoints.
+    #[default]
+    #[serde(other)]
+    NotReady,
+}
+
+impl ServiceImpact {
+    /// Whether no fault took it down, because it was not running in the first place.
+    pub fn never_served(&self) -> bool {
+        self.outages.first().is_some_and(|outage| outage.never_served)
+    }
+}
+
+impl Details {
+    /// The service whose downtime or degraded time is the value of a metric; `None` if that is zero, or another metric.
+    /// For the number of services that go down it is the one that is down longest.
+    pub fn deciding_service(&self, metric: &str) -> Option<&ServiceImpact> {
+        let named = service_metric(metric);
+        let time = |impact: &ServiceImpact| match (metric, named) {
+            (DOWNTIME | SERVICES_DOWN, _) if impact.is_service => impact.down,
+            (REPLICATED_DOWNTIME, _) if impact.is_service && impact.replicas > 1 => impact.down,
+            (DEGRADED, _) if impact.is_service => impact.degraded,
+            (_, Some((name, "downtime"))) if name == impact.metric_name => impact.down,
+            (_, Some((name, _))) if name == impact.metric_name => impact.degraded,
+            _ => SimDuration::ZERO,
+        };
+        self.services.iter().rev().filter(|impact| time(impact) > SimDuration::ZERO).max_by_key(|impact| time(impact))
+    }
+}
+
+/// The service and the entry of [`SERVICE_MEASURES`] in a metric such as `workload.web.downtime`.
+pub fn service_metric(metric: &str) -> Option<(&str, &str)> {
+    let (name, measure) = metric.strip_prefix("workload.")?.rsplit_once('.')?;
+    (!name.is_empty() && SERVICE_MEASURES.contains(&measure)).then_some((name, measure))
+}
+
+/// The names of the metrics of one service, in the order of [`SERVICE_MEASURES`].
+pub fn service_measures_of(name: &str) -> [String; 2] {
+    SERVICE_MEASURES.map(|measure| format!("workload.{name}.{measure}"))
+}
