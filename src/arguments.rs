@@ -82,7 +82,7 @@ pub enum Command {
     /// Run a scenario with a range of values of one thing or several, and name where it tips over
     #[command(after_help = help::SWEEP_HELP)]
     Sweep(Sweep),
-    /// Ask several architectures the twelve questions of a fixed suite, side by side
+    /// Ask several architectures the questions of a fixed suite, side by side
     #[command(after_help = help::BENCHMARK_HELP)]
     Benchmark(Benchmark),
     /// Work out how much of a year a cluster loses, the chance to keep an objective, and what costs most of it

@@ -25,7 +25,7 @@ pub const EXAMPLES: &str = concat!(
   ekssim run az-failure --cluster my.yaml       the same on your own eksctl file
   ekssim run az-failure --replications 200      case by case, with confidence intervals
   ekssim size az-failure --nodes 4..9           the cheapest cluster that survives it
-  ekssim benchmark today.yaml three-zones       a scorecard over twelve incidents
+  ekssim benchmark --suite 2 a.yaml karpenter   a scorecard over nine incidents
   ekssim paths az-failure                       who reaches whom in the VPC, and why not
   ekssim explain node_lifecycle.grace_period    where a figure comes from, how sure it is
 
@@ -159,14 +159,15 @@ the workloads stay as they are where only the cluster changes."
 
 pub const BENCHMARK_HELP: &str = concat!(
     heading!("Examples:"),
-    "  ekssim benchmark                                     the architectures that are built in
-  ekssim benchmark today.yaml tomorrow.yaml -f manifests/
-  ekssim benchmark today.yaml three-zones karpenter --format markdown
+    "  ekssim benchmark --suite 2                           the architectures that are built in
+  ekssim benchmark --suite 2 today.yaml tomorrow.yaml -f manifests/ --traffic frontend=50/s
+  ekssim benchmark --suite 2 today.yaml three-zones karpenter --format markdown
 
 ",
     heading!("Built in:"),
-    "  two-zones, three-zones, single-nat, private, karpenter, auto-mode, fargate.
-  Each question is a scenario: `ekssim run suite-1/zone-lost -f today.yaml`.
+    "  two-zones, three-zones, single-nat, private, karpenter, auto-mode, fargate, spot,
+  karpenter-spot.
+  Each question is a scenario: `ekssim run suite-2/zone-lost -f today.yaml`.
   `ekssim compare DIR DIR` shows what changed between two scorecards."
 );
 
