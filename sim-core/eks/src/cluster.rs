@@ -7,6 +7,7 @@ mod initial;
 mod karpenter;
 mod latency;
 mod outages;
+mod pod_waits;
 mod probe;
 mod reach;
 mod recovery;
@@ -56,6 +57,8 @@ use crate::stations::services::stateful_set::StatefulSet;
 use latency::PodLatency;
 pub(crate) use outages::Loss;
 use outages::Outages;
+use pod_waits::PodWaitProbe;
+pub(crate) use pod_waits::WaitingPod;
 use probe::ClusterProbe;
 pub(crate) use recovery::Wait;
 use scaling::ScalingProbe;
@@ -128,6 +131,8 @@ pub struct ClusterState {
     pub(crate) outages: Outages,
     /// The pod with which the longest wait of each kind ended.
     pub(crate) last_pods: std::collections::BTreeMap<Wait, LastPod>,
+    /// What the replicas that do not serve wait for.
+    pub(crate) pod_waits: PodWaitProbe,
     pub(crate) latency: PodLatency,
     /// The autoscaler of the nodes, if there is one, whichever it is.
     pub(crate) autoscaler: NodeAutoscaler,
@@ -237,6 +242,7 @@ impl ClusterState {
             probe: ClusterProbe::new(plan),
             outages: Outages::default(),
             last_pods: std::collections::BTreeMap::new(),
+            pod_waits: PodWaitProbe::new(plan),
             latency: PodLatency::new(plan),
             autoscaler: NodeAutoscaler::default(),
             karpenter: Karpenter::default(),

@@ -10,6 +10,7 @@ mod last_pod;
 mod node_groups;
 mod outage;
 mod paths;
+mod pod_waits;
 mod traffic;
 mod ways;
 
@@ -32,6 +33,7 @@ pub use outage::{
     ServiceOutage, service_measures_of, service_metric,
 };
 pub use paths::{Flow, NodesAt, Path};
+pub use pod_waits::{DecidingFilter, PodWait, SchedulingFailure, Shortage, WaitPhase, WaitStep, WorkloadWaits};
 use serde::{Deserialize, Serialize};
 use sim_kernel::{Digest, SimTime};
 pub use sim_study::Unit;

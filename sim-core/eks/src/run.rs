@@ -241,6 +241,7 @@ impl Run {
             },
             events,
             unreachable_tolerations: tolerations_of_last_pods(&world.plan, &last_pods),
+            pod_waits: world.finish_pod_waits(now),
             closed_by_nat_gateway: world.closed_by_nat_gateway(),
             private_clients: world.private_clients(),
             gateways: world.plan.gateways(),

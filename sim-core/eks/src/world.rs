@@ -129,6 +129,7 @@ impl World {
             let left = self.key.draw(SEATS_PHASE, u64::from(server.0), 0).uniform();
             self.api.servers[server.index()].flow_control.is_in_its_rounds(left);
         }
+        self.begin_pod_waits();
         self.address_pools_begin(future);
         self.nat_gateways_begin();
         self.bill_begins();

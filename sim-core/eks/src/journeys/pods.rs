@@ -11,3 +11,4 @@ pub mod preemption;
 pub mod scheduling;
 mod start_probes;
 pub mod volumes;
+mod waits;

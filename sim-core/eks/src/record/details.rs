@@ -35,6 +35,10 @@ pub struct Details {
     /// How long the pods of each of those workloads stay on an unreachable node; `None` if they are never evicted.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub unreachable_tolerations: BTreeMap<String, Option<SimDuration>>,
+    /// What the missing replicas of each workload waited for, in the order of the workloads. `None` in the records of
+    /// earlier versions.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pod_waits: Option<Vec<super::WorkloadWaits>>,
     /// The zone of the failed NAT gateway that closed each of [`Record::closed_ways`], by its index, where one did.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub closed_by_nat_gateway: BTreeMap<usize, String>,

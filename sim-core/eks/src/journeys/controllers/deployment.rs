@@ -69,6 +69,7 @@ impl World {
         let before = state.wanted();
         state.want(replicas);
         state.story = cause;
+        self.observe_wanted(now, deployment, cause);
         self.cluster.outages.update(now, deployment, &self.cluster.deployments, None);
         if self.cluster.probe.wants(now, deployment, before, &self.cluster.deployments) {
             self.note_whole(now, cause);

@@ -54,6 +54,7 @@ impl World {
         self.cluster.placement.set_open(node, false);
         self.topology_changes(now, future);
         self.cluster.probe.node_is_deleted(now, was);
+        self.observe_pods_on(now, node);
         let zone = self.cluster.zone_of(node);
         let name = self.zone_name(zone);
         let state = &self.cluster.nodes[node.index()];

@@ -283,6 +283,7 @@ impl World {
         self.cluster.probe.node_is_given_up(now, node, &self.cluster.nodes[node.index()], was);
         let story = self.note_given_up(now, node, lives, cause);
         self.cluster.nodes[node.index()].story = story;
+        self.observe_pods_on(now, node);
         if self.cluster.nodes[node.index()].is_tainted_no_execute() {
             self.sync_condition_taint(now, node, future);
         }
@@ -379,6 +380,7 @@ impl World {
         };
         let story = self.probes.timeline.record(now, weight, cause, kind, zone, || text);
         self.cluster.nodes[node.index()].story = story.or(cause);
+        self.observe_pods_on(now, node);
         self.sync_condition_taint(now, node, future);
     }
 
@@ -394,6 +396,7 @@ impl World {
     /// The taints of a node are gone: what had not been evicted stays.
     pub(crate) fn node_is_untainted(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
         self.cluster.nodes[node.index()].is_untainted();
+        self.observe_pods_on(now, node);
         self.sync_condition_taint(now, node, future);
         self.node_may_open(now, node, future);
     }
@@ -405,6 +408,7 @@ impl World {
         }
         let is_open = self.cluster.nodes[node.index()].is_schedulable();
         if self.cluster.placement.set_open(node, is_open) && is_open {
+            self.cluster.pod_waits.on_node_opened(now, node);
             self.node_opens(now, future);
             self.daemons_may_come(now, node, future);
         }

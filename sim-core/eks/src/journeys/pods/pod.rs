@@ -12,7 +12,7 @@ use crate::cluster::Watcher;
 use crate::event::PodStep;
 use crate::events::{Event, Future};
 use crate::ids::{NodeId, PodId};
-use crate::record::{EventKind, Weight};
+use crate::record::{EventKind, WaitPhase, Weight};
 use crate::stations::services::pod::{Containers, Object, Pod, PodChange};
 use crate::world::World;
 use sim_kernel::{Purpose, SimDuration, SimTime};
@@ -145,6 +145,7 @@ impl World {
         let life = state.life();
         self.start_needs_no_more(pod);
         let sandbox = (now + self.start_times(pod).sandbox).max(self.node_has_cpu_for_start(now, node));
+        self.observe_start(now, pod, WaitPhase::ImagePull);
         match self.has_all_images(pod, node) {
             true => self.own_container_starts(sandbox, pod, future),
             false => future.schedule(sandbox, Event::Pod(pod, life, PodStep::NeedsImage)),
@@ -165,6 +166,7 @@ impl World {
 
     /// A pod's own container begins to start at `from`.
     pub(crate) fn own_container_starts(&mut self, from: SimTime, pod: PodId, future: &mut Future) {
+        self.observe_start(from, pod, WaitPhase::Starting);
         let times = self.start_times(pod);
         let state = &self.cluster.pods[pod.index()];
         let (life, started) = (state.life(), from + times.start);

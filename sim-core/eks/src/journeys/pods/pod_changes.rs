@@ -73,6 +73,8 @@ impl World {
         state.is_cut_off = self.cluster.cut_off.contains(zone);
         state.is_unresponsive = is_unresponsive;
         let after = state.standing();
+        self.observe_pod(now, pod);
+        let state = &self.cluster.pods[pod.index()];
         let timeouts = (self.plan.parameters.connection.syn_retry, self.plan.parameters.app_client.connect_timeout);
         let unconnected = if state.is_daemon() { 0.0 } else { link.failing_connections(timeouts) };
         self.cluster.probe.link_changes(now, pod, (zone, after), unconnected);

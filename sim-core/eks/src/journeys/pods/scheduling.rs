@@ -45,6 +45,7 @@ impl World {
 
     /// A pod without a node is created: the scheduler will hear of it.
     pub(crate) fn scheduler_hears(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+        self.observe_pod(now, pod);
         if self.is_for_fargate(pod) {
             return self.fargate_hears(now, pod, future);
         }
@@ -218,6 +219,7 @@ impl World {
             let alarm = self.cluster.scheduler.park(now, waiting, reasons);
             self.await_queues(alarm, future);
             self.note_no_room(now, pod, deployment, future);
+            self.observe_rejection(now, pod);
             if let Some(candidate) = self.cluster.candidate.take() {
                 self.preempt(now, pod, &candidate, future);
             }

@@ -13,6 +13,7 @@
 mod admits;
 mod blocks;
 mod classes;
+mod deciding_filter;
 mod empty_nodes;
 mod filters;
 mod pod_groups;

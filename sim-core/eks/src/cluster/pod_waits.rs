@@ -1,0 +1,324 @@
+//! Follows every replica that does not serve through the phases of its wait.
+//!
+//! A wait passes from a deleted pod to the next pod that its workload creates. In between it is a vacancy.
+
+use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::plan::{Plan, ZoneId};
+use crate::record::{PodWait, SchedulingFailure, Shortage, WaitPhase, WaitStep, WorkloadWaits};
+use sim_kernel::{SimDuration, SimTime};
+use std::collections::{BTreeMap, VecDeque};
+
+/// The waits and the shortages that are kept of each workload: the longest.
+const KEPT: usize = 24;
+/// A wait with this many phases, such as one whose pods are evicted over and over, stays in the last.
+const STEPS_MAX: usize = 32;
+/// A phase that is shorter than this counts as part of the next one.
+const SHORTEST_STEP: SimDuration = SimDuration::from_millis(500);
+
+/// A pod that does not serve, as it is now.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct WaitingPod {
+    pub(crate) id: PodId,
+    pub(crate) workload: DeploymentId,
+    pub(crate) phase: WaitPhase,
+    pub(crate) node: Option<(NodeId, ZoneId)>,
+    /// When the instance of its node was launched, if that was during the run.
+    pub(crate) node_launched: Option<SimTime>,
+    pub(crate) volume_zone: Option<ZoneId>,
+    /// The latest event about the pod or its node.
+    pub(crate) event: Option<u32>,
+    /// The latest event that held up its start.
+    pub(crate) held_up_by: Option<u32>,
+}
+
+/// The waits of all workloads but DaemonSets.
+#[derive(Clone, Debug)]
+pub(crate) struct PodWaitProbe {
+    counted_from: SimTime,
+    /// By pod: whether it serves.
+    serves: Vec<bool>,
+    open: BTreeMap<PodId, PodWait>,
+    /// Empty if probes are off.
+    workloads: Vec<Replicas>,
+    /// When each node that was launched during the run first took pods.
+    opened: BTreeMap<NodeId, SimTime>,
+}
+
+/// The replicas of one workload.
+#[derive(Clone, Debug, Default)]
+struct Replicas {
+    wanted: u32,
+    serving: u32,
+    /// Its pods that have an open wait.
+    waiting: u32,
+    /// The waits without a pod, each with the deleted pod that it followed.
+    vacancies: VecDeque<(Option<PodId>, PodWait)>,
+    shortage: Option<Shortage>,
+    /// Since when how many replicas are missing.
+    missing: (SimTime, u32),
+    /// When the scheduler's filters were last run for the record, and what they found.
+    last_rejection: Option<(SimTime, Option<ZoneId>, SchedulingFailure)>,
+    /// The node groups whose new nodes fit its pods, with their zones, once that was asked.
+    fitting: Option<Vec<(usize, ZoneId)>>,
+    record: WorkloadWaits,
+}
+
+impl PodWaitProbe {
+    pub(crate) fn new(plan: &Plan) -> Self {
+        let count = if plan.modes.probes_off { 0 } else { plan.deployments.len() };
+        PodWaitProbe {
+            counted_from: SimTime::ZERO + plan.warm_up,
+            serves: Vec::new(),
+            open: BTreeMap::new(),
+            workloads: vec![Replicas::default(); count],
+            opened: BTreeMap::new(),
+        }
+    }
+
+    /// Whether it follows the pods of a workload.
+    pub(crate) fn follows(&self, workload: DeploymentId) -> bool {
+        workload.index() < self.workloads.len()
+    }
+
+    /// The phase of a pod that waits.
+    pub(crate) fn phase_of(&self, pod: PodId) -> Option<WaitPhase> {
+        Some(self.open.get(&pod)?.steps.last()?.phase)
+    }
+
+    pub(crate) fn on_wanted(&mut self, now: SimTime, workload: DeploymentId, wanted: u32, event: Option<u32>) {
+        if let Some(replicas) = self.workloads.get_mut(workload.index()) {
+            replicas.wanted = wanted;
+            replicas.balance(now, self.counted_from, event);
+        }
+    }
+
+    pub(crate) fn on_node_opened(&mut self, now: SimTime, node: NodeId) {
+        self.opened.entry(node).or_insert(now);
+    }
+
+    /// A pod serves, or runs if no Service stands in front of it.
+    pub(crate) fn on_serving(&mut self, now: SimTime, pod: PodId, workload: DeploymentId, held_up_by: Option<u32>) {
+        if self.set_serves(pod, true) {
+            return;
+        }
+        let replicas = &mut self.workloads[workload.index()];
+        replicas.serving += 1;
+        if let Some(mut wait) = self.open.remove(&pod) {
+            replicas.waiting -= 1;
+            note_obstacle(&mut wait, held_up_by);
+            replicas.close(now, wait);
+        }
+        replicas.balance(now, self.counted_from, None);
+    }
+
+    /// A pod that its controller counts does not serve.
+    pub(crate) fn on_waiting(&mut self, now: SimTime, pod: &WaitingPod) {
+        let served = self.set_serves(pod.id, false);
+        let replicas = &mut self.workloads[pod.workload.index()];
+        let wait = self.open.entry(pod.id).or_insert_with(|| {
+            replicas.waiting += 1;
+            if served {
+                replicas.serving -= 1;
+                return after_loss(pod);
+            }
+            let vacancy = replicas.vacancies.pop_front().map(|(_, wait)| wait).unwrap_or_default();
+            PodWait { origin: vacancy.origin.max(pod.event), ..vacancy }
+        });
+        let opened = pod.node.and_then(|(node, _)| self.opened.get(&node));
+        if let Some((launched, opened)) = pod.node_launched.zip(opened).filter(|_| pod.phase > WaitPhase::NodeLaunch) {
+            insert_node_launch(wait, launched, *opened);
+        }
+        advance(wait, now, pod);
+        replicas.balance(now, self.counted_from, None);
+    }
+
+    /// A pod that waits takes the next step of its start at a time, which may be a moment ahead.
+    pub(crate) fn on_start(&mut self, at: SimTime, pod: &WaitingPod) {
+        if let Some(wait) = self.open.get_mut(&pod.id) {
+            advance(wait, at, pod);
+        }
+    }
+
+    /// A pod is deleted, has finished or is gone. Its phase is that of the vacancy that it leaves.
+    pub(crate) fn on_leaving(&mut self, now: SimTime, pod: &WaitingPod) {
+        let served = self.set_serves(pod.id, false);
+        let replicas = &mut self.workloads[pod.workload.index()];
+        if served {
+            replicas.serving -= 1;
+            replicas.vacancies.push_back((Some(pod.id), after_loss(pod)));
+        } else if let Some(wait) = self.open.remove(&pod.id) {
+            replicas.waiting -= 1;
+            replicas.vacancies.push_back((Some(pod.id), wait));
+        }
+        if let Some((_, wait)) = replicas.vacancies.iter_mut().rfind(|(left, _)| *left == Some(pod.id)) {
+            advance(wait, now, pod);
+        }
+        replicas.balance(now, self.counted_from, None);
+    }
+
+    /// What the filters found for a workload's pods, if they were run no longer ago than `age`.
+    pub(crate) fn recent_rejection(
+        &self,
+        now: SimTime,
+        pod: &WaitingPod,
+        age: SimDuration,
+    ) -> Option<&SchedulingFailure> {
+        let (at, volume_zone, failure) = self.workloads[pod.workload.index()].last_rejection.as_ref()?;
+        (now < *at + age && *volume_zone == pod.volume_zone).then_some(failure)
+    }
+
+    pub(crate) fn remember_rejection(&mut self, now: SimTime, pod: &WaitingPod, failure: SchedulingFailure) {
+        self.workloads[pod.workload.index()].last_rejection = Some((now, pod.volume_zone, failure));
+    }
+
+    /// The cache of the node groups that fit a workload.
+    pub(crate) fn fitting_groups(&mut self, workload: DeploymentId) -> &mut Option<Vec<(usize, ZoneId)>> {
+        &mut self.workloads[workload.index()].fitting
+    }
+
+    /// The scheduler has found no node for a pod.
+    pub(crate) fn on_rejected(&mut self, now: SimTime, pod: &WaitingPod, failure: SchedulingFailure) {
+        self.on_waiting(now, pod);
+        let known = &mut self.workloads[pod.workload.index()].record.rejections;
+        let is_alike = |other: &SchedulingFailure| {
+            (other.filter, other.rejects_empty_nodes, other.limited_group, &other.groups)
+                == (failure.filter, failure.rejects_empty_nodes, failure.limited_group, &failure.groups)
+        };
+        let index = known.iter().position(is_alike).unwrap_or(known.len());
+        if index == known.len() {
+            known.push(failure);
+        }
+        let Some(wait) = self.open.get_mut(&pod.id) else { return };
+        let has_other = wait.steps.last().is_some_and(|step| step.rejection.is_some_and(|other| other != index));
+        if has_other && wait.steps.len() < STEPS_MAX {
+            wait.steps.push(WaitStep::new(now, WaitPhase::Unschedulable, None));
+        }
+        if let Some(step) = wait.steps.last_mut().filter(|step| step.phase == WaitPhase::Unschedulable) {
+            step.rejection = Some(index);
+        }
+    }
+
+    /// The pods that still wait.
+    pub(crate) fn waiting_pods(&self) -> Vec<PodId> {
+        self.open.keys().copied().collect()
+    }
+
+    /// The records of the workloads that had any wait. `workload_of` names the workload of a pod that still waits.
+    pub(crate) fn finish(&mut self, end: SimTime, workload_of: impl Fn(PodId) -> DeploymentId) -> Vec<WorkloadWaits> {
+        for (pod, wait) in std::mem::take(&mut self.open) {
+            self.workloads[workload_of(pod).index()].close(end, PodWait { is_unfinished: true, ..wait });
+        }
+        let mut records = Vec::new();
+        for (workload, mut replicas) in std::mem::take(&mut self.workloads).into_iter().enumerate() {
+            for (_, wait) in std::mem::take(&mut replicas.vacancies) {
+                replicas.close(end, PodWait { is_unfinished: true, ..wait });
+            }
+            replicas.wanted = 0;
+            replicas.count_missing(end, self.counted_from);
+            let mut record = WorkloadWaits { workload, ..replicas.record };
+            record.waits.sort_by_key(|wait| (wait.from(), wait.until));
+            record.shortages.sort_by_key(|shortage| shortage.from);
+            records.extend((!record.waits.is_empty()).then_some(record));
+        }
+        records
+    }
+
+    /// Sets whether a pod serves, and returns whether it did before.
+    fn set_serves(&mut self, pod: PodId, serves: bool) -> bool {
+        if self.serves.len() <= pod.index() {
+            self.serves.resize(pod.index() + 1, false);
+        }
+        std::mem::replace(&mut self.serves[pod.index()], serves)
+    }
+}
+
+impl Replicas {
+    /// Keeps one vacancy for each wanted replica that has no pod. `event` is what asked for more replicas.
+    fn balance(&mut self, now: SimTime, counted_from: SimTime, event: Option<u32>) {
+        let needed = self.wanted.saturating_sub(self.serving + self.waiting) as usize;
+        while self.vacancies.len() > needed {
+            if let Some((_, wait)) = self.vacancies.pop_back() {
+                self.close(now, wait);
+            }
+        }
+        while self.vacancies.len() < needed {
+            let steps = vec![WaitStep::new(now, WaitPhase::Creation, None)];
+            self.vacancies.push_back((None, PodWait { steps, origin: event, ..PodWait::default() }));
+        }
+        self.count_missing(now, counted_from);
+    }
+
+    fn count_missing(&mut self, now: SimTime, counted_from: SimTime) {
+        let (serving, wanted) = (self.serving, self.wanted);
+        let (since, missing) = std::mem::replace(&mut self.missing, (now, wanted.saturating_sub(serving)));
+        self.record.missing_s += f64::from(missing) * now.saturating_since(since.max(counted_from)).as_secs_f64();
+        if serving < wanted {
+            let current = Shortage { from: now, until: now, worst_at: now, serving, wanted };
+            let shortage = self.shortage.get_or_insert(current);
+            if u64::from(serving) * u64::from(shortage.wanted) < u64::from(shortage.serving) * u64::from(wanted) {
+                *shortage = Shortage { from: shortage.from, ..current };
+            }
+        } else if let Some(shortage) = self.shortage.take().filter(|shortage| now > shortage.from) {
+            let length = |shortage: &Shortage| shortage.until.saturating_since(shortage.from);
+            keep_if_long(&mut self.record.shortages, Shortage { until: now, ..shortage }, length);
+        }
+    }
+
+    fn close(&mut self, now: SimTime, wait: PodWait) {
+        if wait.steps.first().is_some_and(|first| first.at < now) {
+            let length = |wait: &PodWait| wait.until.saturating_since(wait.from());
+            let is_one_dropped = keep_if_long(&mut self.record.waits, PodWait { until: now, ..wait }, length);
+            self.record.unlisted += u64::from(is_one_dropped);
+        }
+    }
+}
+
+/// Adds an item to a list of at most [`KEPT`], in the place of the shortest if need be. Returns whether one was dropped.
+fn keep_if_long<T>(kept: &mut Vec<T>, item: T, length: impl Fn(&T) -> SimDuration) -> bool {
+    if kept.len() < KEPT {
+        kept.push(item);
+        return false;
+    }
+    if let Some(shortest) =
+        kept.iter_mut().min_by_key(|other| length(other)).filter(|other| length(other) < length(&item))
+    {
+        *shortest = item;
+    }
+    true
+}
+
+fn after_loss(pod: &WaitingPod) -> PodWait {
+    PodWait { origin: pod.event, lost_on: pod.node.map(|(node, zone)| (node.0, zone)), ..PodWait::default() }
+}
+
+/// Notes what has held up the start of a pod in its current phase.
+fn note_obstacle(wait: &mut PodWait, held_up_by: Option<u32>) {
+    if let Some(step) = wait.steps.last_mut().filter(|step| step.phase >= WaitPhase::Attachment) {
+        step.event = held_up_by.or(step.event);
+    }
+}
+
+fn advance(wait: &mut PodWait, now: SimTime, pod: &WaitingPod) {
+    note_obstacle(wait, pod.held_up_by);
+    wait.volume_zone = pod.volume_zone.or(wait.volume_zone);
+    // The start of a container is reported a moment before it is due.
+    let now = wait.steps.last().map_or(now, |last| last.at.max(now));
+    let step = WaitStep::new(now, pod.phase, pod.event.filter(|_| pod.phase.is_on_failed_node()));
+    let count = wait.steps.len();
+    match wait.steps.last_mut() {
+        Some(last) if last.phase == pod.phase || count >= STEPS_MAX => {}
+        // The first phase stays however short it is, since it says how the pod was lost.
+        Some(last) if count > 1 && now < last.at + SHORTEST_STEP => *last = WaitStep { at: last.at, ..step },
+        _ => wait.steps.push(step),
+    }
+}
+
+/// If an unschedulable pod has just been bound to a node that opened while it waited, it has waited for that launch.
+fn insert_node_launch(wait: &mut PodWait, launched: SimTime, opened: SimTime) {
+    let unschedulable = wait.steps.iter().rev().take_while(|step| step.phase == WaitPhase::Unschedulable).count();
+    let first = wait.steps.len() - unschedulable;
+    let Some(since) = wait.steps.get(first).map(|step| step.at).filter(|since| *since < opened) else { return };
+    let begins = launched.max(since);
+    wait.steps.retain(|step| step.at < begins || step.phase != WaitPhase::Unschedulable);
+    wait.steps.push(WaitStep::new(begins, WaitPhase::NodeLaunch, None));
+}

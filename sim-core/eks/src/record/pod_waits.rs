@@ -1,0 +1,201 @@
+//! What each missing replica waited for, from the loss of a pod until it or its replacement served.
+
+use crate::plan::ZoneId;
+use serde::{Deserialize, Serialize};
+use sim_kernel::SimTime;
+
+/// The waits of one workload's pods.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct WorkloadWaits {
+    /// Its index in [`crate::Plan::deployments`].
+    pub workload: usize,
+    /// Its longest waits, in the order in which they began.
+    pub waits: Vec<PodWait>,
+    /// The number of shorter waits that are not listed.
+    pub unlisted: u64,
+    /// The longest times in which fewer replicas served than it wanted, in the order in which they began.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub shortages: Vec<Shortage>,
+    /// The sum over its replicas of the time in which each was missing after the warm-up, in seconds.
+    pub missing_s: f64,
+    /// Its pods that were Pending when the run ended.
+    pub pending_at_end: u32,
+    /// Whether a PodDisruptionBudget selects it.
+    pub has_disruption_budget: bool,
+    /// Why its pods were unschedulable. Steps refer to these by index.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub rejections: Vec<SchedulingFailure>,
+}
+
+/// A time in which fewer replicas served than a workload wanted.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Shortage {
+    /// When it began.
+    pub from: SimTime,
+    /// When it ended, or the run did.
+    pub until: SimTime,
+    /// When the fewest replicas served.
+    pub worst_at: SimTime,
+    /// The replicas that served then.
+    pub serving: u32,
+    /// The replicas that it wanted then.
+    pub wanted: u32,
+}
+
+/// The wait for one replica. It follows the lost pod and then each pod that is created in its place.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct PodWait {
+    /// Its phases in order. Each lasts until the next one begins.
+    pub steps: Vec<WaitStep>,
+    /// When the replica served or was no longer wanted, or the run ended.
+    pub until: SimTime,
+    /// Whether the run ended first.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_unfinished: bool,
+    /// The timeline event that cost the pod, or that asked for it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub origin: Option<u32>,
+    /// The node, by its number in the run, and the zone in which the replica had served; `None` for an added one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lost_on: Option<(u32, ZoneId)>,
+    /// The zone of its EBS volume.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub volume_zone: Option<ZoneId>,
+}
+
+/// One phase of a wait.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct WaitStep {
+    /// When it began.
+    pub at: SimTime,
+    /// What the replica waited for.
+    pub phase: WaitPhase,
+    /// The latest timeline event about the pod's node while that had failed, or else about what held the pod up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub event: Option<u32>,
+    /// The index in [`WorkloadWaits::rejections`], while the pod was unschedulable.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rejection: Option<usize>,
+}
+
+/// What a replica that does not serve waits for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum WaitPhase {
+    /// Its node has failed, and is still Ready in the API.
+    Detection,
+    /// Its node is NotReady, and has no NoExecute taint.
+    TaintQueue,
+    /// It tolerates that taint.
+    Toleration,
+    /// Its Node is deleted, and the pod garbage collector has yet to delete it.
+    Orphaned,
+    /// Its kubelet has evicted it, or is shutting down.
+    Stopping,
+    /// It is deleted, and its controller creates no replacement until it is gone.
+    Terminating,
+    /// No pod exists for it.
+    Creation,
+    /// It has a scheduling gate.
+    Gated,
+    /// The scheduler has yet to try it, or to bind it.
+    Queued,
+    /// The scheduler has found no node for it.
+    Unschedulable,
+    /// The instance or Fargate micro-VM that it will run on is being launched.
+    NodeLaunch,
+    /// It has a node, and waits for its volume or IP address.
+    Attachment,
+    /// Its images are pulled, and its init containers run.
+    ImagePull,
+    /// Its containers start.
+    Starting,
+    /// Its containers were killed, and start again.
+    Restarting,
+    /// It runs, and hangs or is cut off from the network.
+    Unresponsive,
+    /// It runs, and fails its readiness probe or waits for its readiness gate.
+    Unready,
+    /// It runs, and a zonal shift keeps it out of the endpoints.
+    ShiftedAway,
+    /// It runs, and has yet to become an endpoint. Also the phases of later versions.
+    #[serde(other)]
+    Endpoint,
+}
+
+/// Why the scheduler found no node for a pod, and whether nodes could be added for it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct SchedulingFailure {
+    /// The filter that decides.
+    pub filter: DecidingFilter,
+    /// Whether that filter would reject every node even if all were empty.
+    pub rejects_empty_nodes: bool,
+    /// kube-scheduler's message: `0/6 nodes are available: 6 Insufficient cpu`.
+    pub message: String,
+    /// The indices of the node groups and NodePools whose new nodes would fit the pod in a zone that is up.
+    pub groups: Vec<usize>,
+    /// Whether a node autoscaler manages any of them.
+    pub is_autoscaled: bool,
+    /// One of those, if each is a node group at its maximum size or a NodePool with limits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub limited_group: Option<usize>,
+}
+
+/// The scheduler's filter that keeps a pod off the nodes that come closest to taking it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum DecidingFilter {
+    /// No node is Ready and uncordoned.
+    NoNodes,
+    /// Node selectors, node affinity and taints.
+    Labels,
+    /// No node is available in the zone of its volume.
+    VolumeZone,
+    /// A `DoNotSchedule` topology spread constraint.
+    TopologySpread,
+    /// Required pod affinity or anti-affinity.
+    PodAffinity,
+    /// Its CPU request.
+    Cpu,
+    /// Its memory request.
+    Memory,
+    /// Its GPU request.
+    Gpus,
+    /// The nodes' `maxPods`.
+    PodSlots,
+    /// Host ports, volume attachments and extended resources. Also the filters of later versions.
+    #[default]
+    #[serde(other)]
+    OtherResource,
+}
+
+impl WaitStep {
+    /// A phase that begins at a time.
+    pub fn new(at: SimTime, phase: WaitPhase, event: Option<u32>) -> WaitStep {
+        WaitStep { at, phase, event, rejection: None }
+    }
+}
+
+impl PodWait {
+    /// When it began.
+    pub fn from(&self) -> SimTime {
+        self.steps.first().map_or(self.until, |step| step.at)
+    }
+}
+
+impl WaitPhase {
+    /// Whether the pod is on a node that has failed, or that the control plane takes for failed.
+    pub fn is_on_failed_node(self) -> bool {
+        self <= WaitPhase::Orphaned
+    }
+}

@@ -1,0 +1,62 @@
+//! Which filter a user would have to satisfy so that an unschedulable pod finds a node.
+
+use super::filters::{Candidate, Filters, Rejection};
+use super::{Placement, PodKey};
+use crate::ids::NodeId;
+use crate::plan::ZoneId;
+use crate::record::DecidingFilter;
+use std::collections::BTreeMap;
+
+/// The filters of the basic resources, in the order of a pod's requests.
+const RESOURCES: [DecidingFilter; 4] =
+    [DecidingFilter::Cpu, DecidingFilter::Memory, DecidingFilter::Gpus, DecidingFilter::PodSlots];
+
+impl Placement {
+    /// The filter that keeps a pod off the nodes that come closest to taking it, and whether it would do so even if all
+    /// nodes were empty. kube-scheduler's message counts only the first filter that rejects each node.
+    pub(crate) fn deciding_filter(&self, pod: PodKey, volume_zone: Option<ZoneId>) -> (DecidingFilter, bool) {
+        let filters = Filters::new(self, self.template(pod), volume_zone);
+        let unlimited_extras = vec![i64::MAX; self.classes.extras.len()];
+        let mut lacking: BTreeMap<DecidingFilter, u32> = BTreeMap::new();
+        let (mut constraint, mut constraint_beside_room, mut has_open_node) = (None, None, false);
+        for index in (0..self.nodes.len()).filter(|index| self.nodes[*index].exists) {
+            let node = self.candidate(index);
+            has_open_node |= self.is_open(NodeId(index as u32));
+            let emptied = Candidate { free: &[i64::MAX; 4], free_extras: &unlimited_extras, ..node };
+            match filters.check(&emptied).map_err(constraint_of) {
+                Ok(()) => {
+                    let requests = filters.template.requests;
+                    let short = (0..requests.len()).find(|kind| requests[*kind] > node.free[*kind].max(0));
+                    *lacking.entry(short.map_or(DecidingFilter::OtherResource, |kind| RESOURCES[kind])).or_default() +=
+                        1;
+                }
+                Err(Some(filter)) => {
+                    constraint = constraint.or(Some(filter));
+                    let has_room = filters.check_resources(&node).is_ok();
+                    constraint_beside_room = constraint_beside_room.or(has_room.then_some(filter));
+                }
+                Err(None) => {}
+            }
+        }
+        match lacking.into_iter().max_by_key(|(_, nodes)| *nodes) {
+            Some((resource, _)) => (constraint_beside_room.unwrap_or(resource), false),
+            None => match (constraint, volume_zone, has_open_node) {
+                (Some(constraint), ..) => (constraint, true),
+                (None, Some(_), _) => (DecidingFilter::VolumeZone, true),
+                (None, None, true) => (DecidingFilter::Labels, true),
+                (None, None, false) => (DecidingFilter::NoNodes, true),
+            },
+        }
+    }
+}
+
+/// The filter of a rejection that depends on where other pods run.
+fn constraint_of(rejection: Rejection) -> Option<DecidingFilter> {
+    match rejection {
+        Rejection::MaxSkew | Rejection::MissingTopologyLabel => Some(DecidingFilter::TopologySpread),
+        Rejection::PodAffinity | Rejection::PodAntiAffinity | Rejection::ExistingAntiAffinity => {
+            Some(DecidingFilter::PodAffinity)
+        }
+        _ => None,
+    }
+}
