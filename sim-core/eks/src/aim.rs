@@ -8,6 +8,7 @@ pub use flow::{FlowSchema, Level, User};
 
 use crate::ids::{ApiServerId, Component, Controller, DeploymentId, NodeId, PodId, ReplicaSetId, VolumeId};
 use crate::plan::ExternalClient;
+use serde::{Deserialize, Serialize};
 
 /// Who sends a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -182,7 +183,8 @@ pub enum Work {
 }
 
 /// The classes of clients that reports tell apart.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum ClientClass {
     /// Kubelets.
     Kubelet,
@@ -370,7 +372,8 @@ impl Aim {
 }
 
 /// How a request ended for its client.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Outcome {
     /// Success.
     Succeeded,

@@ -1,6 +1,7 @@
 //! Probes look at journeys and stations and keep what reports need. They schedule nothing and change nothing.
 
 pub mod addresses;
+pub(crate) mod api_causes;
 pub(crate) mod bursts;
 pub mod clients;
 pub mod coredns;
@@ -14,6 +15,7 @@ mod inner;
 pub mod limits;
 pub(crate) mod proxies;
 pub mod requests;
+pub(crate) mod servers;
 pub mod slo;
 pub mod struck_zone;
 pub mod timeline;
@@ -51,6 +53,10 @@ pub use ways::WayProbe;
 pub struct Probes {
     /// The failed requests of each source of traffic.
     pub(crate) bursts: Vec<bursts::Bursts>,
+    /// The pods behind each Service over time.
+    pub(crate) servers: servers::ServerProbe,
+    /// What failed API requests ran into, and who loads the API servers.
+    pub(crate) api_causes: api_causes::ApiCauseProbe,
     /// What happened, and why.
     pub timeline: Timeline,
     /// What clients saw.
@@ -86,6 +92,8 @@ impl Probes {
         let counted_from = SimTime::ZERO + plan.warm_up;
         Probes {
             bursts: vec![bursts::Bursts::default(); plan.traffic.sources.len()],
+            servers: servers::ServerProbe::new(plan.traffic.servers.len()),
+            api_causes: api_causes::ApiCauseProbe::new(plan),
             timeline: Timeline::new(off),
             requests: RequestProbe::new(plan.window(), counted_from, off),
             clients: ClientProbe::new(plan),

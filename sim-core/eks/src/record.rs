@@ -11,6 +11,7 @@ mod node_groups;
 mod outage;
 mod paths;
 mod pod_waits;
+mod requests;
 mod traffic;
 mod ways;
 
@@ -34,6 +35,10 @@ pub use outage::{
 };
 pub use paths::{Flow, NodesAt, Path};
 pub use pod_waits::{DecidingFilter, PodWait, SchedulingFailure, Shortage, WaitPhase, WaitStep, WorkloadWaits};
+pub use requests::{
+    ApiFailures, ApiUser, Blockage, BusyWindow, FailureEpisode, FlowRecord, PodExit, RequestDetails, RunPhase,
+    ServerLoad, ServerState,
+};
 use serde::{Deserialize, Serialize};
 use sim_kernel::{Digest, SimTime};
 pub use sim_study::Unit;

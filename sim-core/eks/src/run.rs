@@ -248,6 +248,7 @@ impl Run {
             calls: calls::notable_calls(&world.plan),
             cpu,
             dependencies: dependencies.records,
+            requests: world.probes.api_causes.added_to(traffic.details, &world.plan),
             services: outages.impacts,
         };
         let record = Record {
@@ -408,8 +409,7 @@ impl World {
         digest.handled(end, &stream.flows());
         cost.add_traffic(&self.plan, stream.flows(), self.standing.as_ref().map(|standing| standing.end), end);
         balances.push(traffic::balance(stream.flows(), stream.in_flight()));
-        let mut results =
-            TrafficResults::of(&self.plan, &mut serving.stream, &self.probes.bursts, serving.last_change, end);
+        let mut results = TrafficResults::of(&self.plan, &mut serving.stream, &self.probes, serving.last_change, end);
         crate::probes::proxies::add_measures(&self.plan, serving.stream.at(end), end, &mut results.measures);
         results
     }

@@ -4,9 +4,11 @@
 
 use super::{Aim, Caller, Resource, Verb};
 use crate::ids::Component;
+use serde::{Deserialize, Serialize};
 
 /// A priority level.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Level {
     /// `exempt`: never waits.
     Exempt,

@@ -53,6 +53,7 @@ impl World {
         stream.change(now, Change::Settled);
         stream.take_moments(now);
         self.traffic_follows_surroundings(now);
+        self.observe_servers(now, true);
     }
 
     /// Something is due between the cluster and its traffic.
@@ -78,6 +79,7 @@ impl World {
         self.overloaded_containers_are_killed(now, future);
         self.cpu_syncs(now, future);
         self.kubelets_probe(now, future);
+        self.observe_servers(now, self.plan.traffic.load_balancers.is_empty() || self.lb_controller_works());
         future.schedule(now + self.plan.parameters.server.sync_period, Event::Traffic(TrafficStep::Sync));
     }
 

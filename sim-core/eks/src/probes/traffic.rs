@@ -1,13 +1,14 @@
 //! What became of the requests of applications: measures, series and failures from the stream's counts.
 
-use super::bursts::Bursts;
+use super::Probes;
+use super::servers::{Circumstances, joined};
 use crate::balance::Balance;
 use crate::cause::FactId;
 use crate::measures::measure;
 use crate::measures::traffic::TOTAL;
 use crate::model::Model;
 use crate::plan::Plan;
-use crate::record::{FailedRequests, request_measures, senders};
+use crate::record::{FailedRequests, RequestDetails, RunPhase, request_measures, senders};
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::{Measure, Series, Unit};
 use sim_traffic::{Counts, Flow, Symptom, Traffic};
@@ -21,13 +22,15 @@ pub(crate) struct TrafficResults {
     pub unfinished: Vec<String>,
     pub series: Vec<Series>,
     pub failed: Vec<FailedRequests>,
+    /// Without the parts about the Kubernetes API.
+    pub details: RequestDetails,
 }
 
 impl TrafficResults {
     /// The results of a run that ends at `end`. The flows are those of the plan's sources, then those of the calls of
     /// [`Model::full_traffic`].
     /// No server or target has changed since `settled`.
-    pub fn of(plan: &Model, stream: &mut Traffic, bursts: &[Bursts], settled: SimTime, end: SimTime) -> Self {
+    pub fn of(plan: &Model, stream: &mut Traffic, probes: &Probes, settled: SimTime, end: SimTime) -> Self {
         let drained = stream.drained_flows(end);
         let open = |flow: &Flow| flow.windows.iter().map(|all| all.sent - all.answered() - all.failed()).sum();
         let flows: Vec<(&Flow, u64)> = drained.iter().zip(stream.at(end).flows().iter().map(open)).collect();
@@ -35,9 +38,19 @@ impl TrafficResults {
         let all = Requests::of(plan, flows[..plan.traffic.sources.len()].iter().copied(), settled, end);
         let mut results = TrafficResults { series: all.series(), ..TrafficResults::default() };
         results.measure("traffic", &all);
+        let circumstances = Circumstances {
+            servers: &probes.servers,
+            flows: &drained,
+            window: plan.window(),
+            counted: all.counted.clone(),
+            phases: RunPhase::ALL.into_iter().filter_map(|phase| Some((phase, all.phase(phase.name())?))).collect(),
+            sync_period: plan.parameters.server.sync_period,
+            quiet_time: plan.parameters.app_client.quiet_time,
+        };
         for (index, (sender, &(flow, open))) in senders(&traffic).zip(&flows).enumerate() {
             let requests = Requests::of(plan, [(flow, open)], settled, end);
             results.measure(&sender, &requests);
+            results.add_details(&circumstances, index, &requests);
             results.failed.extend(requests.total.losses.iter().map(|loss| {
                 FailedRequests {
                     sender: sender.clone(),
@@ -48,7 +61,8 @@ impl TrafficResults {
                     count: loss.count,
                     first: loss.first,
                     last: loss.last,
-                    fact: bursts
+                    fact: probes
+                        .bursts
                         .get(index)
                         .and_then(|seen| seen.fact((loss.failure.cause, loss.failure.at)))
                         .map(FactId::index),
@@ -60,6 +74,21 @@ impl TrafficResults {
             results.measure(&format!("service.{}", server.name), &Requests::of(plan, own, settled, end));
         }
         results
+    }
+
+    /// Adds the circumstances of a flow's requests, before its failures are added.
+    fn add_details(&mut self, circumstances: &Circumstances<'_>, sender: usize, requests: &Requests<'_>) {
+        let metrics = || requests.plan.objectives.iter().map(|objective| objective.measure.as_str());
+        // Calls may be hundreds, and their failures reach the sources too.
+        let is_split = sender < requests.plan.traffic.sources.len()
+            || metrics().any(|metric| metric.starts_with("call.") || metric.starts_with("service."));
+        for (index, loss) in (self.failed.len()..).zip(&requests.total.losses) {
+            let episodes = circumstances.episodes(&circumstances.flows[sender], loss.failure, index);
+            self.details.episodes.extend(if is_split { episodes } else { Vec::from_iter(joined(&episodes)) });
+        }
+        let is_named = |phase: &RunPhase| metrics().any(|metric| RunPhase::of_metric(metric) == Some(*phase));
+        let phases = std::iter::once(None).chain(RunPhase::ALL.into_iter().filter(is_named).map(Some));
+        self.details.flows.extend(phases.map(|phase| circumstances.flow(sender, phase)));
     }
 
     /// Adds all measures of sources. Of services and calls, which may be hundreds: the main ones, and those with an objective.

@@ -57,6 +57,9 @@ pub struct Details {
     /// The dependencies outside the cluster, with their outages.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub dependencies: Vec<super::DependencyRecord>,
+    /// The circumstances in which requests failed or waited.
+    #[serde(skip_serializing_if = "super::RequestDetails::is_empty")]
+    pub requests: super::RequestDetails,
     /// The services that were down or degraded.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub services: Vec<super::ServiceImpact>,

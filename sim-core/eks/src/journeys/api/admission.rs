@@ -16,6 +16,7 @@ use crate::events::Future;
 use crate::fault::{Effect, Target};
 use crate::ids::{ApiServerId, DeploymentId, PodId};
 use crate::plan::{WebhookRules, WebhookTrouble};
+use crate::probes::timeline::Message;
 use crate::record::{EventKind, Weight};
 use crate::stations::control_plane::webhooks::{Backend, Reply};
 use crate::stations::network::SiteId;
@@ -129,7 +130,7 @@ impl World {
             .or(behind)
             .or(self.network.vpc_story);
         let name = self.plan.webhooks[webhook].name.clone();
-        let note = || format!("webhook {name} does not answer an API server");
+        let note = || Message::from(format!("webhook {name} does not answer an API server")).with_reason(name.as_str());
         self.probes
             .timeline
             .record(now, Weight::Step, cause, EventKind::WebhookUnanswered, webhook as u64, note)

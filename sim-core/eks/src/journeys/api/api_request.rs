@@ -280,6 +280,9 @@ impl World {
         let connection = request.connection;
         let of = self.connections.at(connection);
         let (trouble, place) = (request.trouble.or(of.cause).or(cause), of.origin.place);
+        if outcome.is_error() {
+            self.count_api_failure(now, slot, outcome, trouble);
+        }
         self.requests.free_if_over(slot);
         if matches!(caller, Caller::External(_)) || self.connections.is_over(connection) {
             self.connections.remove(connection); // the command's process ends, or a retired connection

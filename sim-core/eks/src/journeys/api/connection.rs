@@ -345,6 +345,7 @@ impl World {
     fn address_silent(&mut self, now: SimTime, slot: u32, future: &mut Future) {
         let ConnectionState::Dialing { since, address, rest, .. } = self.connections.at(slot).state else { return };
         let origin = self.connections.at(slot).origin;
+        self.probes.api_causes.silent_addresses.insert(origin.site, address);
         let is_closed = !self.admits(origin.site, address);
         let cause = if is_closed { self.closing_story(origin.site) } else { self.cause_at(origin, address) };
         self.connections.at_mut(slot).cause = cause;

@@ -60,7 +60,9 @@ impl World {
         }
         let runs = (object, containers) == (Object::Bound, Containers::Running);
         if was_up && !runs {
-            self.serving().stories[server] = self.why_pod_leaves(pod, node);
+            let (exit, cause) = (self.exit_of(pod, node), self.why_pod_leaves(pod, node));
+            self.serving().stories[server] = cause;
+            self.probes.servers.add_exit(now, server, exit, cause);
         }
         // These two leave the EndpointSlice without a change of their Ready condition.
         if endpoint == Endpoint::Gated && !runs || endpoint == Endpoint::Terminating && process == Process::Gone {

@@ -1,0 +1,151 @@
+//! The state of each Service's pods over time, and the circumstances of its failed and delayed requests.
+
+use crate::cause::{Cause, FactId};
+use crate::record::{BusyWindow, FailureEpisode, FlowRecord, PodExit, RunPhase, ServerLoad, ServerState};
+use sim_kernel::{SimDuration, SimTime};
+use sim_traffic::{Caller, Counts, Failure, Flow};
+use std::ops::Range;
+
+/// The history of the plan's servers.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ServerProbe {
+    /// By server: each state and since when it holds.
+    states: Vec<Vec<(SimTime, ServerState)>>,
+    /// By server: how and why its last pod stopped, and when.
+    exits: Vec<Option<(SimTime, PodExit, Cause)>>,
+}
+
+/// The requests of a finished run, with what is needed to put them in context.
+pub(super) struct Circumstances<'r> {
+    pub servers: &'r ServerProbe,
+    pub flows: &'r [Flow],
+    pub window: SimDuration,
+    /// The windows after the warm-up.
+    pub counted: Range<usize>,
+    /// The windows of each phase, if the run has faults or changes.
+    pub phases: Vec<(RunPhase, Range<usize>)>,
+    /// A change of state shows in the history at most this much later.
+    pub sync_period: SimDuration,
+    /// The pause that ends a burst of failures.
+    pub quiet_time: SimDuration,
+}
+
+impl ServerProbe {
+    pub fn new(servers: usize) -> Self {
+        ServerProbe { states: vec![Vec::new(); servers], exits: vec![None; servers] }
+    }
+
+    /// A pod of a server has stopped serving.
+    pub fn add_exit(&mut self, now: SimTime, server: usize, exit: PodExit, cause: Cause) {
+        self.exits[server] = Some((now, exit, cause));
+    }
+
+    /// Notes the state of a server, whose pods are those of `backends`.
+    pub fn observe(&mut self, now: SimTime, server: usize, backends: &[usize], mut state: ServerState) {
+        let exit = backends.iter().filter_map(|backend| self.exits[*backend]).max_by_key(|(at, ..)| *at);
+        state.last_exit = exit.map(|(_, exit, _)| exit);
+        state.exit_event = exit.and_then(|(.., cause)| cause).map(FactId::index);
+        let states = &mut self.states[server];
+        if states.last().is_none_or(|(_, last)| *last != state) {
+            states.push((now, state));
+        }
+    }
+
+    /// The state with the fewest usable pods between two times; of equal ones the last.
+    fn worst(&self, server: usize, from: SimTime, until: SimTime) -> Option<ServerState> {
+        let states = self.states.get(server)?;
+        let first = states.partition_point(|(since, _)| *since <= from).saturating_sub(1);
+        let end = states.partition_point(|(since, _)| *since <= until);
+        let usable = |state: &ServerState| (state.answering, state.targets);
+        states[first..end].iter().rev().map(|(_, state)| *state).min_by_key(usable)
+    }
+}
+
+impl Circumstances<'_> {
+    /// Splits the requests of a flow that failed in one way. `index` is that of their entry in the record.
+    pub fn episodes(&self, flow: &Flow, failure: Failure, index: usize) -> Vec<FailureEpisode> {
+        let mut episodes: Vec<FailureEpisode> = Vec::new();
+        for window in self.counted.clone() {
+            let losses = flow.windows.get(window).map_or(&[][..], |counts| &counts.losses);
+            let Some(loss) = losses.iter().find(|loss| loss.failure == failure) else { continue };
+            let episode = FailureEpisode {
+                failure: index,
+                count: loss.count,
+                first: loss.first,
+                last: loss.last,
+                phase: self.phases.iter().find(|(_, windows)| windows.contains(&window)).map(|(phase, _)| *phase),
+                server: self.servers.worst(failure.at.index(), loss.first, loss.last + self.sync_period),
+                load: self.load(failure.at.index(), window),
+            };
+            let continues = |last: &&mut FailureEpisode| {
+                (last.phase, last.server) == (episode.phase, episode.server)
+                    && episode.first < last.last + self.quiet_time
+            };
+            match episodes.last_mut().filter(continues) {
+                Some(last) => extend(last, &episode),
+                None => episodes.push(episode),
+            }
+        }
+        episodes
+    }
+
+    /// Sums a flow over the whole run or over one phase.
+    pub fn flow(&self, sender: usize, phase: Option<RunPhase>) -> FlowRecord {
+        let of_phase = self.phases.iter().find(|(known, _)| Some(*known) == phase);
+        let windows = of_phase.map_or(&self.counted, |(_, windows)| windows);
+        let flow = &self.flows[sender];
+        let counts = || flow.windows.iter().enumerate().take(windows.end).skip(windows.start);
+        let sum = |value: fn(&Counts) -> u64| counts().map(|(_, counts)| value(counts)).fold(0, u64::saturating_add);
+        let waited = counts().filter(|(_, counts)| counts.queued + counts.throttled > 0);
+        let busiest = waited.max_by_key(|(_, counts)| (counts.queued_us, counts.throttled)).and_then(|(window, _)| {
+            let (from, server) = (SimTime::ZERO + self.window * window as u64, flow.service.index());
+            let state = self.servers.worst(server, from, from + self.window)?;
+            Some(BusyWindow { from, server: state, load: self.load(server, window) })
+        });
+        FlowRecord {
+            sender,
+            phase,
+            sent: sum(|counts| counts.sent),
+            retries: sum(|counts| counts.retries),
+            queued: sum(|counts| counts.queued),
+            queued_s: sum(|counts| counts.queued_us) as f64 / 1e6,
+            throttled: sum(|counts| counts.throttled),
+            busiest,
+        }
+    }
+
+    fn load(&self, server: usize, window: usize) -> ServerLoad {
+        // By server: its attempts, and those without retries. The flows of a caller come before those of its callees.
+        let mut totals = vec![(0.0, 0.0); server + 1];
+        for flow in self.flows.iter().filter(|flow| flow.service.index() <= server) {
+            let Some(counts) = flow.windows.get(window) else { continue };
+            let of_caller = match flow.caller {
+                Caller::Source(_) => None,
+                Caller::Service(caller) => totals.get(caller.index()).filter(|(attempts, _)| *attempts > 0.0),
+            };
+            let original = of_caller.map_or(1.0, |(attempts, original)| original / attempts);
+            let total = &mut totals[flow.service.index()];
+            total.0 += (counts.sent + counts.retries) as f64;
+            total.1 += counts.sent as f64 * original;
+        }
+        let seconds = self.window.as_secs_f64();
+        ServerLoad { attempts_per_s: totals[server].0 / seconds, without_retries_per_s: totals[server].1 / seconds }
+    }
+}
+
+/// Appends a later episode. The loads are weighted by the failed requests.
+fn extend(episode: &mut FailureEpisode, later: &FailureEpisode) {
+    let weight = later.count as f64 / (episode.count + later.count) as f64;
+    let load = &mut episode.load;
+    load.attempts_per_s += weight * (later.load.attempts_per_s - load.attempts_per_s);
+    load.without_retries_per_s += weight * (later.load.without_retries_per_s - load.without_retries_per_s);
+    episode.count += later.count;
+    episode.last = later.last;
+}
+
+/// Joins episodes into one, with the circumstances of the largest.
+pub(super) fn joined(episodes: &[FailureEpisode]) -> Option<FailureEpisode> {
+    let largest = episodes.iter().max_by_key(|episode| episode.count)?;
+    let count = episodes.iter().map(|episode| episode.count).sum();
+    Some(FailureEpisode { count, first: episodes.first()?.first, last: episodes.last()?.last, ..largest.clone() })
+}

@@ -1,0 +1,228 @@
+//! The circumstances in which requests failed or waited: those of applications, and those to the Kubernetes API.
+
+use crate::aim::{ClientClass, Level, Outcome};
+use crate::stations::network::Closure;
+use serde::{Deserialize, Serialize};
+use sim_kernel::SimTime;
+
+/// What a diagnosis needs to trace failed and slow requests to a setting. All of it is counted after the warm-up.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct RequestDetails {
+    /// The entries of [`super::Record::failed_requests`], split wherever their circumstances changed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub episodes: Vec<FailureEpisode>,
+    /// Each source and call over the whole run, and in each phase that an objective names.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub flows: Vec<FlowRecord>,
+    /// The failed requests to the Kubernetes API.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub api_failures: Vec<ApiFailures>,
+    /// The users of the API servers' CPU, the largest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub api_users: Vec<ApiUser>,
+}
+
+/// A part of a run, relative to its faults and changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum RunPhase {
+    /// Before the first begins.
+    Before,
+    /// Until the last has ended.
+    During,
+    /// After that.
+    After,
+}
+
+/// Requests that failed in the same way and under the same circumstances.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct FailureEpisode {
+    /// An index in [`super::Record::failed_requests`].
+    pub failure: usize,
+    /// The number of requests.
+    pub count: u64,
+    /// When the first was sent.
+    pub first: SimTime,
+    /// When the last was sent.
+    pub last: SimTime,
+    /// The phase; `None` in a run without faults or changes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub phase: Option<RunPhase>,
+    /// The state of the server at which they failed; `None` for a dependency.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub server: Option<ServerState>,
+    /// The load on that server.
+    pub load: ServerLoad,
+}
+
+/// The pods behind a Service at one time.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct ServerState {
+    /// The desired replicas.
+    pub desired: u32,
+    /// The ready endpoints.
+    pub ready: u32,
+    /// Those of them that can be reached and accept requests.
+    pub answering: u32,
+    /// The healthy pod targets of its load balancer, if it has one with `ip` targets.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub targets: Option<u32>,
+    /// Whether it has a load balancer whose controller cannot change targets.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_frozen_targets: bool,
+    /// How its last pod stopped serving, if any has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_exit: Option<PodExit>,
+    /// The timeline event behind that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub exit_event: Option<u32>,
+}
+
+/// How a pod stopped serving.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum PodExit {
+    /// It was deleted or evicted through the API, and ran its preStop hook.
+    Deleted,
+    /// Its container crashed or was killed.
+    Killed,
+    /// Its node stopped.
+    NodeLost,
+}
+
+/// The rate of requests to a server.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct ServerLoad {
+    /// Attempts a second.
+    pub attempts_per_s: f64,
+    /// The same if neither its own clients nor theirs had retried.
+    pub without_retries_per_s: f64,
+}
+
+/// The requests of one source or call.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct FlowRecord {
+    /// Its position among the [`super::senders`] of [`crate::Model::full_traffic`].
+    pub sender: usize,
+    /// The phase; `None` for the whole run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub phase: Option<RunPhase>,
+    /// The number of requests.
+    pub sent: u64,
+    /// Attempts after the first.
+    pub retries: u64,
+    /// Attempts that waited for a worker.
+    pub queued: u64,
+    /// The sum of those waits, in seconds.
+    pub queued_s: f64,
+    /// Attempts that waited for CPU.
+    pub throttled: u64,
+    /// The window in which they waited most, if any waited.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub busiest: Option<BusyWindow>,
+}
+
+/// A window in which requests waited at a server.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct BusyWindow {
+    /// When it began.
+    pub from: SimTime,
+    /// The state of the server.
+    pub server: ServerState,
+    /// The load on it.
+    pub load: ServerLoad,
+}
+
+/// Requests to the Kubernetes API that failed in the same way.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ApiFailures {
+    /// The name of the client, if it is one of the plan's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client: Option<String>,
+    /// Its class.
+    pub class: ClientClass,
+    /// The priority level of the requests.
+    pub level: Level,
+    /// The error that it saw.
+    pub outcome: Outcome,
+    /// The timeline event that the requests ran into, if the run knows one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub event: Option<u32>,
+    /// What blocked the network path, if a setting or a NAT gateway did.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blocked_by: Option<Blockage>,
+    /// The number of requests.
+    pub count: u64,
+    /// When the first began.
+    pub first: SimTime,
+    /// When the last failed.
+    pub last: SimTime,
+}
+
+/// What blocks a client's network path to the API endpoint.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Blockage {
+    /// A rule, a route or the endpoint's access mode.
+    Setting(Closure),
+    /// The client has cached an address that DNS no longer publishes, and that is closed to it.
+    CachedAddress,
+    /// The NAT gateway in the zone of this name is down.
+    NatGateway(String),
+}
+
+/// The load that one client, or one class of Kubernetes components, puts on the API servers.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ApiUser {
+    /// The name of the client, if it is one of the plan's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client: Option<String>,
+    /// Its class.
+    pub class: ClientClass,
+    /// The CPU time of its admitted requests, in seconds.
+    pub cpu_s: f64,
+}
+
+impl RequestDetails {
+    /// Whether there is nothing to store.
+    pub fn is_empty(&self) -> bool {
+        *self == RequestDetails::default()
+    }
+}
+
+impl RunPhase {
+    /// All phases, in order.
+    pub const ALL: [RunPhase; 3] = [RunPhase::Before, RunPhase::During, RunPhase::After];
+
+    /// The last word of its metrics' names.
+    pub fn name(self) -> &'static str {
+        match self {
+            RunPhase::Before => "before",
+            RunPhase::During => "during",
+            RunPhase::After => "after",
+        }
+    }
+
+    /// The phase that a metric of requests is limited to, if any.
+    pub fn of_metric(metric: &str) -> Option<RunPhase> {
+        let (_, last) = metric.rsplit_once('.')?;
+        RunPhase::ALL.into_iter().find(|phase| phase.name() == last)
+    }
+}
