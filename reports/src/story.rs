@@ -284,8 +284,8 @@ const COUNTING_BY_OBJECT: [EventKind; 7] = [
 ];
 
 /// What makes two events repeats of each other: their kind, their workload, node group and zone, and their text
-/// unless it holds a varying count.
-type Likeness<'e> = (&'e str, [Option<&'e str>; 3], Option<&'e str>);
+/// unless it holds a varying count. A scale-in is no repeat of a scale-out.
+type Likeness<'e> = (&'e str, [Option<&'e str>; 3], Option<&'e str>, bool);
 
 /// Events without a cause are steps of the plan, which keep their own counts.
 fn likeness<'e>(fact: &'e Fact, details: Option<&'e Details>) -> Likeness<'e> {
@@ -294,7 +294,7 @@ fn likeness<'e>(fact: &'e Fact, details: Option<&'e Details>) -> Likeness<'e> {
         own.map_or([None; 3], |own| [own.workload.as_deref(), own.node_group.as_deref(), own.zone.as_deref()]);
     let has_count = fact.is_any(&COUNTING) || own.is_some() && fact.is_any(&COUNTING_BY_OBJECT);
     let text = if has_count && fact.cause.is_some() { None } else { Some(fact.text.as_str()) };
-    (fact.kind.as_str(), objects, text)
+    (fact.kind.as_str(), objects, text, own.is_some_and(|own| own.is_scale_in))
 }
 
 /// The events, with repeats merged into the first if they overlap in time or are more than [`TOLD_APART`].

@@ -9,7 +9,7 @@ use sim_eks::measures;
 use sim_eks::quantity::Tier;
 use sim_eks::record::{
     AUTO_MODE_MEASURES, BALANCED_MEASURES, CLIENT_MEASURES, FARGATE_MEASURES, MEASURES, MEMORY_MEASURES,
-    SERVICE_MEASURES, WORKLOAD_MEASURES,
+    REPLICA_MEASURES, SERVICE_MEASURES, WORKLOAD_MEASURES,
 };
 use sim_eks::{DECLARATIONS, Declaration};
 use std::collections::BTreeSet;
@@ -128,7 +128,7 @@ fn objectives(prefix: &str) -> Value {
         schema["patternProperties"] = json!({
             (quoted("client", &CLIENT_MEASURES)): threshold,
             (format!("^(traffic|(traffic|service|call)\\..+)\\.({})$", of_requests.join("|"))): threshold,
-            (quoted("workload", &[&WORKLOAD_MEASURES[..], &SERVICE_MEASURES].concat())): threshold,
+            (quoted("workload", &[&WORKLOAD_MEASURES[..], &SERVICE_MEASURES, &REPLICA_MEASURES].concat())): threshold,
         });
         let rows = measures::all().map(|(_, row)| row).chain(measures::dependency::rows());
         for name in rows.map(|row| row.name).filter(|name| needs_own_pattern(name)) {

@@ -93,6 +93,7 @@ fn steady_state_is_met_only_by_healthy_workloads() {
     let code = |flags: &str| place.run(&format!("run steady-state {flags} --set duration=4m --replications 2 -q")).0;
     assert_eq!(code("-f healthy.yaml"), 0);
     assert_eq!(code("-f pending.yaml"), 99);
+    assert_eq!(code("-f healthy.yaml --fault pod.crash_loop,name=api,count=1,lasts=1m"), 99);
     assert_eq!(code("-f healthy.yaml --traffic api=10/s"), 0);
     assert_eq!(
         code(
@@ -110,6 +111,14 @@ fn a_scenario_with_a_target_tests_the_users_entry_without_traffic_flag() {
     place.write("shop.yaml", &(manifest("worker", 5, "100m") + &manifest("front", 2, "100m") + service));
     let (code, out, _) = place.run("check rollout -f shop.yaml");
     assert!(code == 0 && out.contains("only front is tested, at an assumed 200/s"), "{out}");
-    let (_, shown, _) = place.run("show rollout -f shop.yaml");
-    assert!(!shown.split(|letter: char| !letter.is_alphanumeric()).any(|word| word == "web"), "{shown}");
+    let model = Simulation::new("rollout").file(place.path().join("shop.yaml")).load().expect("valid files");
+    let Change::UpdateDeployment { deployment } = model.steps[0].change else { panic!("a rollout") };
+    assert_eq!(model.deployments[deployment].name, "front");
+    assert!(model.deployments.iter().all(|workload| workload.name != "web"));
+}
+
+#[test]
+fn a_fault_without_a_zone_is_judged_in_every_zone() {
+    assert!(load("steady-state", &["faults+=zone.cut_off"]).judges_every_zone());
+    assert!(!load("steady-state", &["faults+=zone.cut_off,zone=b"]).judges_every_zone());
 }

@@ -6,19 +6,22 @@ use crate::problem::did_you_mean;
 use sim_eks::plan::{Bound, Client, Deployment, Objective, WorkloadClient};
 use sim_eks::quantity::parse_duration;
 use sim_eks::record::{
-    AUTO_MODE_MEASURES, BALANCED_MEASURES, FARGATE_MEASURES, MEASURES, MEMORY_MEASURES, Unit, WORKLOAD_MEASURES,
-    client_measures, is_about_dependencies, is_about_requests, service_metric, unit_of, workload_measures,
+    AUTO_MODE_MEASURES, BALANCED_MEASURES, FARGATE_MEASURES, MEASURES, MEMORY_MEASURES, REPLICA_MEASURES, Unit,
+    WORKLOAD_MEASURES, client_measures, is_about_dependencies, is_about_requests, replica_measures, service_metric,
+    unit_of, workload_measures,
 };
 
 /// The end of an objective that applies only to a run that has its metric.
 const IF_MEASURED: &str = "if measured";
 
-/// Removes the objectives marked "if measured" that are about requests or CPU in a scenario without any, and unmarks the others.
+/// Removes the objectives marked "if measured" that are about requests, CPU or memory use in a scenario without any, and unmarks the others.
 pub(crate) fn settle_conditions(scenario: &mut Item) {
     let has_traffic = scenario.list("traffic").is_some_and(|traffic| !traffic.is_empty());
-    let has_load = scenario.list("deployments").unwrap_or_default().iter().any(|table| table.get("load").is_some());
+    let any_has = |key| scenario.list("deployments").unwrap_or_default().iter().any(|table| table.get(key).is_some());
+    let (has_load, has_memory_use) = (any_has("load"), any_has("memory_used"));
     let is_measured = |metric: &str| match metric.split('.').next() {
         Some("cpu") => has_traffic || has_load,
+        Some("memory") => has_memory_use,
         _ => has_traffic || !is_about_requests(metric),
     };
     let Node::Table(entries) = &mut scenario.node else { return };
@@ -64,7 +67,7 @@ pub(crate) fn resolve(
 
 /// Notes the objectives for workloads that there are not.
 pub(crate) fn check_workloads(leaves: &[Leaf], deployments: &[Deployment], errors: &mut Errors) {
-    let measures = workload_measures(deployments);
+    let measures = [workload_measures(deployments), replica_measures(deployments)].concat();
     let measures: Vec<&str> = measures.iter().map(String::as_str).collect();
     for leaf in leaves.iter().filter(|leaf| is_of_workload(&leaf.path)) {
         if let Err(problem) = check_measure(&leaf.path, &measures) {
@@ -76,7 +79,7 @@ pub(crate) fn check_workloads(leaves: &[Leaf], deployments: &[Deployment], error
 /// Whether a measure is one of a workload by its name, such as `workload.web.recovery`.
 fn is_of_workload(measure: &str) -> bool {
     let of = |what: &&str| measure.strip_prefix("workload.").and_then(|rest| rest.strip_suffix(*what));
-    WORKLOAD_MEASURES.iter().filter_map(of).any(|name| name.len() > 1 && name.ends_with('.'))
+    WORKLOAD_MEASURES.iter().chain(&REPLICA_MEASURES).filter_map(of).any(|name| name.len() > 1 && name.ends_with('.'))
 }
 
 /// Whether a run has such a measure.

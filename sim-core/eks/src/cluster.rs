@@ -7,6 +7,7 @@ mod initial;
 mod karpenter;
 mod latency;
 mod outages;
+mod pod_counts;
 mod pod_waits;
 mod probe;
 mod reach;
@@ -57,6 +58,7 @@ use crate::stations::services::stateful_set::StatefulSet;
 use latency::PodLatency;
 pub(crate) use outages::Loss;
 use outages::Outages;
+use pod_counts::PodCounts;
 use pod_waits::PodWaitProbe;
 pub(crate) use pod_waits::WaitingPod;
 use probe::ClusterProbe;
@@ -129,6 +131,7 @@ pub struct ClusterState {
     pub(crate) probe: ClusterProbe,
     /// How long each service is down or degraded.
     pub(crate) outages: Outages,
+    pub(crate) pod_counts: PodCounts,
     /// The pod with which the longest wait of each kind ended.
     pub(crate) last_pods: std::collections::BTreeMap<Wait, LastPod>,
     /// What the replicas that do not serve wait for.
@@ -241,6 +244,7 @@ impl ClusterState {
             taint_alarm: None,
             probe: ClusterProbe::new(plan),
             outages: Outages::default(),
+            pod_counts: PodCounts::default(),
             last_pods: std::collections::BTreeMap::new(),
             pod_waits: PodWaitProbe::new(plan),
             latency: PodLatency::new(plan),

@@ -259,7 +259,7 @@ pub(crate) const ALWAYS: &[&[Declared]] = &[
         "deployments.rollout" => Seconds, Down, Summary, "longest rollout of a Deployment", "Longest time from a Deployment's new image to the end of its rolling update; one that is not over counts up to the end.";
         "node_groups.update" => Seconds, Down, Summary, "until node groups are updated", "Longest time that an update of a managed node group took; one that has failed or is not over counts up to the end of the run.";
         "control_plane.update" => Seconds, Down, Summary, "until the control plane is updated", "Longest time from the start of an update of the control plane (its version, tier, size or access) until only new API servers were left; one that is not over counts up to the end.";
-        "pods.evicted" => Count, Down, Summary, "pods evicted", "Pods that taint-based eviction deleted.";
+        "pods.evicted" => Count, Down, Summary, "pods evicted by taints", "Pods that taint-based eviction deleted, as from an unreachable node. Drains count in pods.drained.";
         "pods.preempted" => Count, Down, List, "pods preempted", "Pods that the scheduler deleted to make room for one of higher priority.";
         "pods.daemons" => Count, Neither, List, "pods created by DaemonSets", "Pods that DaemonSets created during the run, one for each new node that they match.";
         "pods.recreated" => Count, Neither, List, "pods created by ReplicaSets", "Pods that ReplicaSets created during the run.";
@@ -303,6 +303,8 @@ pub(crate) const ALWAYS: &[&[Declared]] = &[
         "workload.replicated_downtime" => Seconds, Down, List, "downtime of the worst replicated service", "As workload.downtime, of the services with at least two replicas.";
         "workload.degraded" => Seconds, Down, List, "degraded time of the worst service", "Longest total time for which any one service lacked a replica that it had lost, including the time in which it was down. Scaling up and rolling updates lose no replica, unless they take the service down.";
         "workload.down" => Count, Down, List, "services that go down", "Services that were completely down at some time.";
+        "pods.drained" => Count, Neither, Summary, "pods evicted by drains", "Pods that were evicted through the Eviction API, to drain, update, consolidate or remove their node.";
+        "pods.restarts.max" => Count, Down, Summary, "most restarts of one pod", "Most container restarts of any one pod, after crashes, OOM kills and failed probes. Several mean a crash loop.";
     },
 ];
 
@@ -344,6 +346,11 @@ const EACH_WORKLOAD: &[Declared] = rows! {
     "workload.*.quorum" => Share, Up, List, "time with a quorum", "Share of the time in which more than half of the workload's wanted pods served. Measured of StatefulSets, and of Deployments that an objective names.";
 };
 
+const EACH_SCALED_WORKLOAD: &[Declared] = rows! {
+    "workload.*.replicas.peak" => Count, Neither, List, "replicas at the peak", "Most replicas that this workload wanted at any time. Measured of workloads with an autoscaler, and of those that an objective names.";
+    "workload.*.replicas.end" => Count, Neither, List, "replicas at the end", "Replicas that this workload wanted when the run ended. Measured as workload.NAME.replicas.peak.";
+};
+
 const EACH_MONITORED_SERVICE: &[Declared] = rows! {
     "workload.*.downtime" => Seconds, Down, List, "downtime", "Total time for which no pod of this workload, or of the Service over several workloads with this name, served. Outages of its gateway or its dependencies do not count.";
     "workload.*.degraded" => Seconds, Down, List, "degraded time", "As workload.degraded, of this workload or Service alone.";
@@ -366,7 +373,7 @@ pub const TABLE: &[(Exists, &[&[Declared]])] = &[
     (Exists::AutoMode, AUTO_MODE),
     (Exists::MemoryUse, MEMORY),
     (Exists::Balanced, BALANCED),
-    (Exists::EachWorkload, &[EACH_WORKLOAD, EACH_MONITORED_SERVICE]),
+    (Exists::EachWorkload, &[EACH_WORKLOAD, EACH_MONITORED_SERVICE, EACH_SCALED_WORKLOAD]),
     (Exists::Traffic, traffic::TOTAL),
     (Exists::EachTraffic, traffic::EACH_SOURCE),
     (Exists::EachCall, traffic::EACH_CALL),

@@ -72,6 +72,19 @@ pub const MEMORY_MEASURES: [&str; 2] = names(measures::MEMORY);
 /// are measured of StatefulSets, and of the Deployments that an objective names.
 pub const WORKLOAD_MEASURES: [&str; 4] = ["availability", "recovery", "serving", "quorum"];
 
+/// What is measured of a workload that has an autoscaler, or that an objective names: `workload.web.replicas.peak`.
+pub const REPLICA_MEASURES: [&str; 2] = ["replicas.peak", "replicas.end"];
+
+/// The names of those measures of a workload.
+pub(crate) fn replica_measures_of(name: &str) -> [String; 2] {
+    REPLICA_MEASURES.map(|measure| format!("workload.{name}.{measure}"))
+}
+
+/// The names of those measures of all Deployments and StatefulSets, which objectives may bound.
+pub fn replica_measures(deployments: &[Deployment]) -> Vec<String> {
+    workload_names(deployments).flat_map(|name| replica_measures_of(&name)).collect()
+}
+
 /// Workloads of which that is told; of a plan with more, only those that an objective names.
 pub const WORKLOADS_TOLD: usize = 50;
 

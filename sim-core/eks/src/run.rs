@@ -205,6 +205,7 @@ impl Run {
         measures.extend(cost.measures(&world.plan));
         let outages = world.cluster.outages.results(&world.plan, now);
         measures.extend(outages.totals);
+        measures.extend(world.cluster.pod_counts.totals());
         measures.extend(world.probes.clients.measures(&world.plan));
         if !world.plan.cluster.fargate_profiles.is_empty() {
             measures.extend(world.cluster.fargate.measures());
@@ -217,6 +218,7 @@ impl Run {
         }
         measures.extend(world.cluster.probe.own_measures(now, &world.cluster.pods));
         measures.extend(outages.named);
+        measures.extend(world.cluster.pod_counts.replicas(&world.plan, &world.cluster.deployments));
         let open_waits = world.count_open_waits(now, &mut measures);
         let mut last_pods = world.last_pods(now);
         measures.extend(traffic.measures);

@@ -21,8 +21,8 @@ const STEP_LISTS: [&str; 2] = ["faults", "changes"];
 const TARGETS: [&str; 8] =
     ["deployment", "node_group", "node_pool", "daemon_set", "webhook", "dependency", "client", "group"];
 
-/// The zone of a step that needs one and names none.
-const DEFAULT_ZONE: &str = "first";
+/// The zone of a step that needs one and names none: each in turn.
+const DEFAULT_ZONE: &str = "every";
 /// The time from the end of the warm-up to a step without a time, which gives a baseline to compare with.
 const BASELINE: SimDuration = SimDuration::from_secs(60);
 /// The longest default warm-up.

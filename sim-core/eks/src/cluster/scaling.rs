@@ -116,9 +116,16 @@ impl ScalingProbe {
         self.ready.count()
     }
 
-    /// Nodes that were launched in the run and have become Ready.
-    pub(crate) fn nodes_ready(&self) -> u64 {
-        self.arrivals[Arrival::Ready as usize].count()
+    /// Nodes that were launched in the run and have come so far.
+    pub(crate) fn nodes_arrived(&self, so_far: Arrival) -> u64 {
+        self.arrivals[so_far as usize].count()
+    }
+
+    /// The mean wait for an order of nodes, if these open waits ended now; `None` if none is open or none has ended.
+    pub(crate) fn mean_order_with(&self, open: &[SimDuration]) -> Option<SimDuration> {
+        let ended = self.ordered.mean().filter(|_| !open.is_empty())?.as_secs_f64() * self.ordered.count() as f64;
+        let total = ended + open.iter().map(|wait| wait.as_secs_f64()).sum::<f64>();
+        Some(SimDuration::from_secs_f64(total / (self.ordered.count() as f64 + open.len() as f64)))
     }
 
     /// Whether nodes were ordered for any pod.

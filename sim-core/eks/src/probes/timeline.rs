@@ -20,12 +20,18 @@ pub(crate) struct Involved {
     group: Option<GroupId>,
     zone: Option<ZoneId>,
     client: Option<ClientClass>,
+    is_scale_in: bool,
 }
 
 impl Involved {
     /// Adds a zone.
     pub(crate) fn in_zone(self, zone: impl Into<Option<ZoneId>>) -> Involved {
         Involved { zone: zone.into(), ..self }
+    }
+
+    /// Says whether the object is scaled in rather than out.
+    pub(crate) fn scaling_in(self, is_scale_in: bool) -> Involved {
+        Involved { is_scale_in, ..self }
     }
 
     /// Adds a number that keeps events about the same objects apart. It is not reported.
@@ -242,6 +248,7 @@ impl Timeline {
             zone: involved.zone.map(zone_name),
             client: involved.client.map(|class| class.name().to_owned()),
             reason: values.reason.clone(),
+            is_scale_in: involved.is_scale_in,
             nat_gateway: values.nat_gateway.map(zone_name),
         });
         named.filter(|details| *details != EventDetails { id: details.id, ..EventDetails::default() }).collect()

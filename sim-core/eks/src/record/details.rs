@@ -124,6 +124,9 @@ pub struct EventDetails {
     /// The zone of the failed NAT gateway that blocked the request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub nat_gateway: Option<String>,
+    /// Whether the workload or the node group is scaled in rather than out.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_scale_in: bool,
 }
 
 impl Details {

@@ -2,6 +2,7 @@
 
 use crate::aim::{Outcome, Verb, Work};
 use crate::plan::Plan;
+use crate::stations::control_plane::Standing;
 use crate::world::World;
 use sim_kernel::SimTime;
 
@@ -22,6 +23,11 @@ impl World {
         // An outage begins with the first request that fails.
         hung.sort_by_key(|request| request.begun);
         for request in hung {
+            // The service levels are measured at the API server, so they count what a running one still works on.
+            let is_inside = !matches!(request.standing, Standing::Outside | Standing::Arriving);
+            if is_inside && self.api.servers[request.server.index()].is_up() {
+                self.probes.slo.answered(end, request.arrived, request.aim);
+            }
             self.probes.requests.ends(end, request.begun, request.aim, Outcome::TimedOut);
             self.note_outage(end, request.begun, request.caller, request.aim, Outcome::TimedOut);
         }

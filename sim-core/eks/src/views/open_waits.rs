@@ -1,10 +1,10 @@
 //! Waits for a leader, a node, an image or a start that are not over when the run ends: their measures are "never", not the time of those that ended.
 
 use crate::ids::{Component, PodId};
-use crate::stations::compute::node::Instance;
+use crate::stations::compute::node::{Arrival, Instance, Node};
 use crate::stations::services::pod::Object;
 use crate::world::World;
-use sim_kernel::SimTime;
+use sim_kernel::{SimDuration, SimTime};
 use sim_study::Measure;
 
 impl World {
@@ -26,7 +26,7 @@ impl World {
             measures.iter_mut().find(|measure| measure.name == name && measure.value <= lasted)?.value = lasted;
             Some(name.to_owned())
         };
-        waits.into_iter().chain(self.open_pod_waits()).chain(self.open_node_waits()).filter_map(count).collect()
+        waits.into_iter().chain(self.open_pod_waits()).chain(self.open_node_waits(end)).filter_map(count).collect()
     }
 
     /// For each percentile of scheduling, image and startup latency: the start of the open wait that decides it, if any.
@@ -61,23 +61,38 @@ impl World {
     }
 
     /// The same for the launch of nodes and the wait for an autoscaler. A metric without a finished sample stays empty.
-    fn open_node_waits(&self) -> [(&'static str, Option<SimTime>); 3] {
+    fn open_node_waits(&self, end: SimTime) -> [(&'static str, Option<SimTime>); 6] {
         let is_counted = |since: &SimTime| *since >= SimTime::ZERO + self.plan.warm_up;
-        let nodes = self.cluster.nodes.iter();
-        let coming = nodes.filter(|node| !node.has_been_ready() && node.instance() != Instance::Terminated);
-        let mut launched: Vec<SimTime> = coming.filter_map(|node| node.launched).filter(is_counted).collect();
-        launched.sort_unstable();
-        let ready = self.cluster.scaling.nodes_ready();
-        let start = |rank| beyond_percentile(rank, &launched, ready).filter(|_| ready > 0);
+        let start = |so_far: Arrival, rank| {
+            let is_short_of = |node: &&Node| match so_far {
+                Arrival::Registered => node.ready().is_none(),
+                Arrival::Initialised => !node.has_network(),
+                Arrival::Ready => true,
+            };
+            let nodes = self.cluster.nodes.iter();
+            let coming = nodes.filter(|node| !node.has_been_ready() && node.instance() != Instance::Terminated);
+            let launched = coming.filter(is_short_of).filter_map(|node| node.launched);
+            let mut launched: Vec<SimTime> = launched.filter(is_counted).collect();
+            launched.sort_unstable();
+            let arrived = self.cluster.scaling.nodes_arrived(so_far);
+            beyond_percentile(rank, &launched, arrived).filter(|_| arrived > 0)
+        };
         let unordered = self.cluster.autoscaler.unschedulable.iter().filter(|(_, pod, is_ordered)| {
             let pod = &self.cluster.pods[pod.index()];
             !is_ordered && pod.is_unschedulable && pod.object() == Object::Pending
         });
-        let oldest = unordered.map(|(since, _, _)| *since).filter(is_counted).min();
+        let unordered: Vec<SimTime> = unordered.map(|(since, _, _)| *since).filter(is_counted).collect();
+        let waits: Vec<SimDuration> = unordered.iter().map(|since| end.saturating_since(*since)).collect();
+        // A mean has no single start, so this is the start of a wait that is as long.
+        let mean = self.cluster.scaling.mean_order_with(&waits);
+        let mean_since = mean.map(|mean| SimTime::from_nanos(end.as_nanos().saturating_sub(mean.as_nanos())));
         [
-            ("nodes.start.p50", start(50)),
-            ("nodes.start.p99", start(99)),
-            ("autoscaler.latency.max", oldest.filter(|_| self.cluster.scaling.has_ordered())),
+            ("nodes.start.registered", start(Arrival::Registered, 50)),
+            ("nodes.start.initialised", start(Arrival::Initialised, 50)),
+            ("nodes.start.p50", start(Arrival::Ready, 50)),
+            ("nodes.start.p99", start(Arrival::Ready, 99)),
+            ("autoscaler.latency.mean", mean_since),
+            ("autoscaler.latency.max", unordered.into_iter().min().filter(|_| self.cluster.scaling.has_ordered())),
         ]
     }
 

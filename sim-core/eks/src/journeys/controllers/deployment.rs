@@ -51,7 +51,7 @@ impl World {
         let before = self.cluster.deployments[deployment.index()].wanted();
         let note =
             || format!("the autoscaler of {name} wants {} instead of {before}", counted(replicas as usize, "pod"));
-        let subject = Involved::from(deployment).with_key(u64::from(replicas));
+        let subject = Involved::from(deployment).with_key(u64::from(replicas)).scaling_in(replicas < before);
         let story =
             self.probes.timeline.record(now, Weight::Step, cause, EventKind::DeploymentAutoscaled, subject, note);
         self.deployment_wants(now, deployment, replicas, story.or(cause), future);
@@ -70,6 +70,7 @@ impl World {
         state.want(replicas);
         state.story = cause;
         self.observe_wanted(now, deployment, cause);
+        self.cluster.pod_counts.on_scale(deployment, before);
         self.cluster.outages.update(now, deployment, &self.cluster.deployments, None);
         if self.cluster.probe.wants(now, deployment, before, &self.cluster.deployments) {
             self.note_whole(now, cause);

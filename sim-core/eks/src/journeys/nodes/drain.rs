@@ -77,6 +77,9 @@ impl World {
     /// An eviction is in etcd, unless another took the last place in the budget meanwhile.
     pub(crate) fn pod_is_evicted(&mut self, now: SimTime, pod: PodId, cause: Cause, future: &mut Future) {
         if !self.budget_refuses(Aim::EvictPod(pod)) {
+            if self.cluster.pods[pod.index()].is_active() {
+                self.cluster.pod_counts.on_drain_eviction();
+            }
             self.pod_is_deleted(now, pod, cause, future);
         }
     }

@@ -197,6 +197,7 @@ impl World {
 
     /// A pod's container is killed; its kubelet starts it again, after a pause that doubles each time.
     pub(crate) fn container_restarts(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+        self.cluster.pod_counts.on_restart(self.cluster.pods[pod.index()].entity());
         self.change_pod(now, pod, Pod::crashes);
         let parameters = &self.plan.parameters.pod;
         let (base, max) = (parameters.restart_backoff_base, parameters.restart_backoff_max);

@@ -60,7 +60,7 @@ impl World {
         let before = state.wanted();
         state.want(desired);
         let wanted = state.wanted();
-        let subject = Involved::from(group).with_key(u64::from(wanted));
+        let subject = Involved::from(group).with_key(u64::from(wanted)).scaling_in(wanted < before);
         let note = || format!("node group {name} is scaled from {before} to {}", counted(wanted as usize, "instance"));
         let story = self.probes.timeline.record(now, Weight::Turn, cause, EventKind::GroupScaled, subject, note);
         self.cluster.groups[group.index()].story = story;
