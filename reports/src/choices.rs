@@ -9,6 +9,7 @@ pub use frontier::{by_interest, frontiers};
 use crate::answer::{Answer, Cell, Column, Difference, Row};
 use crate::numbers::NONE;
 use crate::reason::cause_of_verdict;
+use crate::variants::survivors;
 use crate::{Document, Report, VariantFindings, Verdict, story};
 use sim_eks::Plan;
 use sim_eks::record::DetailedRecord;
@@ -88,10 +89,19 @@ pub(crate) fn beside<'v>(
     measure: &str,
 ) -> Vec<Cell> {
     let others = variants.map(|variant| Cell {
-        difference: story::measure(&variant.differences, measure).and_then(Difference::of),
+        difference: difference(measure, &document.findings, &variant.findings, &variant.differences),
         ..Cell::measured(&variant.findings, measure)
     });
     std::iter::once(Cell::measured(&document.findings, measure)).chain(others).collect()
+}
+
+/// How a metric of `other` differs from that of `base`, with a remark if survivor bias may explain it.
+fn difference(metric: &str, base: &Findings, other: &Findings, differences: &[Estimate]) -> Option<Difference> {
+    let mut difference = Difference::of(story::measure(differences, metric)?)?;
+    if difference.is_significant && survivors::is_biased(metric, base, other) {
+        difference.text.push_str(if difference.value < 0.0 { ", but more fail" } else { ", but fewer fail" });
+    }
+    Some(difference)
 }
 
 fn judged(objectives: &[Objective], findings: &Findings) -> Row {
@@ -103,7 +113,7 @@ fn judged(objectives: &[Objective], findings: &Findings) -> Row {
 /// The row of `other`, each figure with its difference from `base`.
 fn against(objectives: &[Objective], base: &Findings, other: &Findings, differences: &[Estimate]) -> Row {
     let mut row = judged(objectives, other);
-    let of_objectives = objectives.iter().map(|of| story::measure(differences, &of.measure).and_then(Difference::of));
+    let of_objectives = objectives.iter().map(|of| difference(&of.measure, base, other, differences));
     let of_price = month(other).zip(month(base)).map(|(other, base)| Difference::usd(other - base));
     for (cell, difference) in row.cells.iter_mut().zip(of_objectives.chain([of_price])) {
         cell.difference = difference;

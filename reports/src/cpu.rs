@@ -1,15 +1,15 @@
 //! The CPU of nodes and pods: its tables, what held a workload back, and the ceilings that a run went beyond.
 
+use crate::Report;
 use crate::numbers::{NONE, show, significant};
 use crate::reason::Reason;
 use crate::story::counted;
 use crate::text::harmless;
-use crate::{Report, Sentence};
 use sim_eks::Plan;
 use sim_eks::record::{
     CpuRecord, DetailedRecord, EventKind, FailedRequests, FailureCause, NodeLoad, WorkloadLoad, is_about_requests,
 };
-use sim_study::{Judged, Unit};
+use sim_study::Unit;
 use std::collections::BTreeMap;
 
 /// The headings and rows of a table.
@@ -270,9 +270,8 @@ fn overload(cpu: &CpuRecord) -> Option<String> {
     Some(format!("{name} has no CPU to spare, so its requests queue and a longer run may fail them: {why}"))
 }
 
-/// What a run found that could change its verdict or its cost, and that its objectives do not show: one text of each kind.
-pub(crate) fn warnings(report: &Report) -> Vec<Sentence> {
-    let plan = &report.plan;
+/// What a run found that could change its verdict or its cost, and that its objectives do not show: each kind with one text.
+pub(crate) fn warnings(plan: &Plan, runs: &[&CpuRecord], is_missed: bool) -> Vec<(&'static str, String)> {
     let beyond_bandwidth = |cpu: &CpuRecord| {
         let node =
             cpu.nodes.iter().max_by(|one, other| one.network_utilization().total_cmp(&other.network_utilization()))?;
@@ -294,11 +293,14 @@ pub(crate) fn warnings(report: &Report) -> Vec<Sentence> {
         ))
     };
     // The reason for a missed objective names the shortage already.
-    let is_missed = crate::verdict(report).outcome() == Some(Judged::Missed);
     let hidden_overload = |cpu: &CpuRecord| overload(cpu).filter(|_| !is_missed);
-    let kinds: [Finding<'_>; 4] = [&hidden_overload, &beyond_bandwidth, &surplus, &unserved_load];
-    let texts = kinds.into_iter().filter_map(|kind| runs(report).find_map(kind));
-    texts.map(|text| Sentence { label: Some(crate::warnings::LABEL), text, outcome: None }).collect()
+    let kinds: [(&str, Finding<'_>); 4] = [
+        ("cpu_overload", &hidden_overload),
+        ("bandwidth", &beyond_bandwidth),
+        ("cpu_credits", &surplus),
+        ("cpu_shortage", &unserved_load),
+    ];
+    kinds.into_iter().filter_map(|(kind, find)| Some((kind, runs.iter().copied().find_map(find)?))).collect()
 }
 
 /// The busiest nodes.

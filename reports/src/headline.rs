@@ -22,7 +22,7 @@ impl Report {
     /// | --- | --- |
     /// | none | the verdict and the figure that decides it; without objectives, the effects |
     /// | `unhealthy` | pods that could not run even before the first fault, unless `why` says so |
-    /// | `Warning` | something about the input that could change the verdict |
+    /// | `Warning` | something about the input, or found by the runs, that could change the verdict |
     /// | `but` | the verdict is worse if the fault strikes another zone, or no objective covers a dependency that fails |
     /// | `why` | the reason for the verdict, and the margin of an objective that is met |
     /// | `also missed` | a further missed objective with its reason |
@@ -35,7 +35,7 @@ impl Report {
     pub fn headline(&self) -> Vec<Sentence> {
         let verdict = verdict(self);
         let deciding = verdict.deciding();
-        let warnings = [crate::cpu::warnings(self), warnings::sentences(&self.plans())].concat();
+        let warnings = self.warning_sentences();
         let Some(first) = deciding.first() else {
             let mut sentences = effects::without_objectives(self);
             let after_answer = sentences.len().min(1);

@@ -17,28 +17,75 @@ pub fn show(unit: Unit, value: f64) -> String {
     }
 }
 
-/// A measure with its 95 % interval where it has one: `99.93 % ±0.02`, `8m12s ±31s`; `> 7m` where a wait was not over in
-/// some runs, `never` where it was over in none.
+/// A measure with its 95 % interval where it has one: `99.93 % ±0.02`, `8m12s ±31s`. An interval that holds impossible values
+/// gives way to the range of the runs: `5 % [0–31]`. A wait that was not over in some runs is `> 7m`. One that was over in none
+/// is `never`, or `> 7m, ongoing` if the metric is the length of an outage.
 pub fn show_estimate(estimate: &Estimate) -> String {
-    // "Never" would read as if no request had failed.
-    let is_burst = estimate.name.ends_with(".error_burst");
-    if estimate.unfinished > 0 && estimate.unfinished >= estimate.n && !is_burst {
-        return "never".to_owned();
+    if estimate.unfinished > 0 && estimate.unfinished >= estimate.n {
+        return show_unfinished(estimate, estimate.mean);
     }
     let at_least = if estimate.unfinished > 0 { "> " } else { "" };
-    match (estimate.mean, estimate.half_width) {
-        (None, _) => NONE.to_owned(),
-        (Some(mean), Some(half)) if half.is_finite() && mean.is_finite() => {
-            format!("{at_least}{}", with_interval(estimate.unit, mean, half))
+    let Some(mean) = estimate.mean else { return NONE.to_owned() };
+    let [least, most] = possible_values(estimate);
+    let shown = match (estimate.half_width.filter(|half| half.is_finite() && mean.is_finite()), estimate.range) {
+        (Some(half), Some(range)) if range[0] < range[1] && (mean - half < least || mean + half > most) => {
+            with_range(estimate.unit, mean, range)
         }
-        (Some(mean), _) => format!("{at_least}{}", show(estimate.unit, mean)),
+        (Some(half), _) => with_interval(estimate.unit, mean, half),
+        (None, _) => show(estimate.unit, mean),
+    };
+    format!("{at_least}{shown}")
+}
+
+/// The least and the most that a metric can be. A difference can be negative, and demand can exceed all that there is.
+pub(crate) fn possible_values(estimate: &Estimate) -> [f64; 2] {
+    let [low, high] = estimate.range.unwrap_or([0.0, 1.0]);
+    let is_demand = estimate.name.starts_with("limit.") || estimate.name == "dns.utilization.peak";
+    let is_share = estimate.unit == Unit::Share && high <= 1.0 && !is_demand;
+    [if low < 0.0 { f64::NEG_INFINITY } else { 0.0 }, if is_share { 1.0 } else { f64::INFINITY }]
+}
+
+/// Whether a metric is the length of something bad. If that does not end, "never" would read as if it had not happened.
+fn is_outage(estimate: &Estimate) -> bool {
+    let kinds = ["error_burst", "outage", "downtime", "degraded", "election", "failover", "alarm"];
+    let last = |name: &str| kinds.iter().any(|kind| name.ends_with(kind));
+    last(&estimate.name)
+        || sim_eks::measures::find(&estimate.name)
+            .is_some_and(|row| row.heading.starts_with("longest") || row.heading.starts_with("mean wait"))
+}
+
+/// A time that was not over at the end of the run, by when it had lasted `so_far`.
+pub(crate) fn show_unfinished(estimate: &Estimate, so_far: Option<f64>) -> String {
+    match so_far.filter(|_| is_outage(estimate)) {
+        Some(so_far) => format!("> {}, ongoing", show(estimate.unit, so_far)),
+        None => "never".to_owned(),
     }
 }
 
 /// In how many runs a wait was not over, if it was in others: `never in 3 of 18 runs`.
 pub fn never_in(estimate: &Estimate) -> Option<String> {
     let Estimate { unfinished, n, .. } = estimate;
-    (*unfinished > 0 && unfinished < n).then(|| format!("never in {unfinished} of {n} runs"))
+    (*unfinished > 0 && unfinished < n).then(|| {
+        let what = if is_outage(estimate) { "ongoing at the end" } else { "never" };
+        format!("{what} in {unfinished} of {n} runs")
+    })
+}
+
+/// A figure as shown, without its interval or range.
+pub(crate) fn amount(shown: &str) -> &str {
+    shown.split(['±', '(', '[']).next().unwrap_or_default().trim_end()
+}
+
+/// A mean with the least and the greatest value of the runs: `99.80 % [99.20–100]`, `41 s [0–4m05s]`.
+fn with_range(unit: Unit, mean: f64, [low, high]: [f64; 2]) -> String {
+    let end = |value: f64| match unit {
+        Unit::Share => share(value),
+        Unit::Usd => fixed(value, 2),
+        _ if value == 0.0 => "0".to_owned(),
+        _ => show(unit, value),
+    };
+    let mean = if unit == Unit::Count && mean < 1.0 { significant(mean, 2) } else { show(unit, mean) };
+    format!("{mean} [{}–{}]", end(low), end(high))
 }
 
 /// A figure and the ends of its interval, with the digits that its width deserves: `5m25s (4m50s to 6m01s)`,
@@ -68,7 +115,8 @@ pub fn probability(p: f64) -> String {
     format!("{} %", significant(p * 100.0, 3))
 }
 
-fn with_interval(unit: Unit, mean: f64, half: f64) -> String {
+/// A figure and half the width of its interval.
+pub(crate) fn with_interval(unit: Unit, mean: f64, half: f64) -> String {
     if half == 0.0 {
         return format!("{} ±0", show(unit, mean));
     }
@@ -231,6 +279,28 @@ mod tests {
             (Unit::Seconds, f64::NAN, NONE),
         ] {
             assert_eq!(show(unit, value), shown, "{unit:?} {value}");
+        }
+    }
+
+    #[test]
+    fn an_interval_with_impossible_values_gives_way_to_the_range() {
+        for (unit, mean, half, range, shown) in [
+            (Unit::Seconds, 0.899, 6.557, [0.012, 5.3], "899 ms [12 ms–5.3 s]"),
+            (Unit::Seconds, 41.0, 109.0, [0.0, 245.0], "41 s [0–4m05s]"),
+            (Unit::Share, 0.996, 0.008, [0.98, 1.0], "99.60 % [98.00–100]"),
+            (Unit::Count, 0.04, 0.06, [0.0, 1.0], "0.04 [0–1]"),
+            (Unit::Share, 0.83, 0.122, [0.5, 1.0], "83 % ±12"),
+        ] {
+            assert_eq!(show_estimate(&Estimate { range: Some(range), ..estimate(unit, mean, Some(half)) }), shown);
+        }
+    }
+
+    #[test]
+    fn an_outage_that_does_not_end_is_ongoing() {
+        for name in ["traffic.error_burst", "etcd.election", "api.outage.admin", "deployments.rollout"] {
+            let open = |unfinished| Estimate { name: name.into(), unfinished, ..estimate(Unit::Seconds, 270.0, None) };
+            assert_eq!(show_estimate(&open(8)), "> 4m30s, ongoing");
+            assert_eq!(never_in(&open(3)).as_deref(), Some("ongoing at the end in 3 of 8 runs"));
         }
     }
 

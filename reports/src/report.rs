@@ -27,6 +27,8 @@ pub struct Report {
     details: BTreeMap<u32, Details>,
     /// The diagnosis of each objective's metric over all replications. Empty in records of earlier versions.
     pub diagnoses: Vec<Diagnosis>,
+    /// The warnings from the runs of the variants, whose records are not kept.
+    pub(crate) variant_warnings: Vec<crate::RunWarning>,
     /// The kind of reason for the verdict on each variant that was added, by name. It is not stored.
     variant_topics: BTreeMap<String, Topic>,
 }
@@ -39,6 +41,7 @@ struct AdditionalKeys {
     /// For each variant, a JSON merge patch that turns `objects` into its own.
     variant_objects: Vec<Value>,
     details: BTreeMap<u32, Details>,
+    run_warnings: Vec<crate::RunWarning>,
     diagnoses: Vec<Diagnosis>,
 }
 
@@ -74,6 +77,8 @@ impl Report {
     pub fn add_variant(&mut self, name: &str, findings: Findings, records: Vec<DetailedRecord>) {
         let planned = self.plan.variants.iter().find(|variant| variant.name == name);
         let reason = reason_for_verdict(planned.map_or(&self.plan, |variant| &variant.plan), &findings, &records);
+        let warnings = crate::RunWarning::of(planned.map_or(&self.plan, |variant| &variant.plan), &findings, &records);
+        self.variant_warnings.extend(warnings.into_iter().map(|warning| warning.in_configuration(name)));
         self.variant_topics.extend(reason.map(|reason| (name.to_owned(), reason.topic)));
         self.document.add_detailed_variant(name, findings, records);
     }
@@ -173,6 +178,11 @@ impl Report {
             let details = serde_json::to_string(&self.details).expect("details are plain data");
             entries.push_str(&format!(",\n\"details\":{details}"));
         }
+        let warnings = self.run_warnings();
+        if !warnings.is_empty() {
+            let warnings = serde_json::to_string(&warnings).expect("warnings are plain data");
+            entries.push_str(&format!(",\n\"run_warnings\":{warnings}"));
+        }
         if !self.diagnoses.is_empty() {
             let diagnoses = serde_json::to_string(&self.diagnoses).expect("diagnoses are plain data");
             entries.push_str(&format!(",\n\"diagnoses\":{diagnoses}"));
@@ -186,13 +196,14 @@ impl Report {
     /// [`ReadError`] if the text is something else, has another schema, or is damaged.
     pub fn from_json(text: &str) -> Result<Report, ReadError> {
         let document = Document::from_json(text)?;
-        let AdditionalKeys { objects, variant_objects, details, diagnoses } =
+        let AdditionalKeys { objects, variant_objects, details, run_warnings, diagnoses } =
             serde_json::from_str(text).map_err(ReadError::Damaged)?;
         let base = serde_json::to_value(&objects).expect("objects are plain data");
         let own = |changes: Value| serde_json::from_str(&patch::apply(base.clone(), changes).to_string());
         let variant_objects = variant_objects.into_iter().map(own).collect::<Result<_, _>>();
         let variant_objects = variant_objects.map_err(ReadError::Damaged)?;
-        Ok(Report { objects, variant_objects, details, diagnoses, ..Report::from(document) })
+        let variant_warnings = run_warnings.into_iter().filter(|warning| warning.configuration.is_some()).collect();
+        Ok(Report { objects, variant_objects, details, variant_warnings, diagnoses, ..Report::from(document) })
     }
 }
 
@@ -204,6 +215,7 @@ impl From<Document> for Report {
             variant_objects: Vec::new(),
             details: BTreeMap::new(),
             diagnoses: Vec::new(),
+            variant_warnings: Vec::new(),
             variant_topics: BTreeMap::new(),
         }
     }

@@ -8,7 +8,7 @@ use crate::places;
 use crate::story::{self, CLASS_FAMILIES};
 use crate::table::{Side, Table, Tone};
 use crate::text::{cut, harmless, width, wrap};
-use crate::variants::{self, Change};
+use crate::variants::{self, Change, survivors};
 use crate::{Document, Judged, Judgement, Report, cost, verdict};
 use sim_eks::objects::ScheduledStep;
 use sim_eks::plan::NoteKind;
@@ -39,7 +39,8 @@ const CASE_MEASURES: usize = 3;
 /// Measures of the cluster that answer a question where an autoscaler orders nodes.
 const OF_SCALING: [&str; 2] = ["nodes.peak", "nodes.start.p50"];
 /// Measures of the cluster that tell nothing new where they are 0: their row is worth more to a turning point.
-const QUIET_AT_ZERO: [&str; 3] = ["nodes.deleted", "nodes.not_ready_falsely.share", "nodes.replaced"];
+const QUIET_AT_ZERO: [&str; 5] =
+    ["nodes.deleted", "nodes.not_ready_falsely.share", "nodes.replaced", "pods.drained", "pods.restarts.max"];
 /// Columns of a case's name.
 const CASE_NAME: usize = 48;
 /// Columns of a turning point's text: two lines, as a rule.
@@ -107,6 +108,15 @@ pub fn comparison(document: &Document, differences: &[Vec<String>], style: Style
     }
     screen.blank();
     screen.side_by_side(document);
+    screen.text
+}
+
+/// The warnings of an answer alone, for a text that is not rendered from it. Empty if there are none.
+pub fn warning_lines(answer: &crate::Answer, style: Style) -> String {
+    let mut screen = Screen::new(style);
+    for sentence in answer.warning_sentences() {
+        wrap(&harmless(&sentence.told()), screen.style.width).iter().for_each(|line| screen.line(Tone::Doubtful, line));
+    }
     screen.text
 }
 
@@ -368,8 +378,15 @@ impl Screen {
             let cells = met.into_iter().map(|met| (Tone::Strong, met));
             table.row(std::iter::once((Tone::Strong, "objectives met".to_owned())).chain(cells).collect());
         }
+        let mut has_bias = false;
         for row in variants::telling_rows(document, VARIANT_ROWS) {
-            let cells = row.cells.into_iter().map(|(shown, change, _)| match change {
+            let is_biased = |variant: &crate::VariantFindings| {
+                survivors::is_biased(&row.name, &document.findings, &variant.findings)
+            };
+            let biases: Vec<bool> = document.variants.iter().map(is_biased).collect();
+            has_bias |= biases.contains(&true);
+            let cells = row.cells.into_iter().zip(biases).map(|((shown, change, _), is_biased)| match change {
+                _ if is_biased => (Tone::Doubtful, format!("{shown} †")),
                 Change::Unsure => (Tone::Plain, format!("{shown}  ")),
                 Change::Better => (Tone::Good, format!("{shown} *")),
                 Change::Worse => (Tone::Bad, format!("{shown} *")),
@@ -383,6 +400,7 @@ impl Screen {
         let note = format!(
             "* differs from {base}: the 95 % interval of the difference, run by run, leaves out 0. Not shown: what differs nowhere"
         );
+        let note = if has_bias { format!("{note}. † {}", survivors::REMARK) } else { note };
         for line in wrap(&note, self.style.width.saturating_sub(2)) {
             self.line(Tone::Quiet, &format!("  {line}"));
         }
@@ -566,5 +584,5 @@ fn remarks(judgement: &Judgement, document: &Document) -> String {
 }
 
 fn interval_note(findings: &Findings) -> String {
-    no_interval(findings.replications).map_or_else(|| "(mean ±95 %)".to_owned(), |note| format!("({note})"))
+    no_interval(findings.replications).map_or_else(|| "(mean ±95 % or [range])".to_owned(), |note| format!("({note})"))
 }

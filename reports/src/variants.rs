@@ -1,7 +1,9 @@
 //! A plan and its variants side by side: which measures are told, and how each variant differs.
 
+pub(crate) mod survivors;
+
 use crate::document::VariantFindings;
-use crate::numbers::{NONE, show, show_estimate};
+use crate::numbers::{NONE, amount, show, show_estimate, with_interval};
 use crate::story;
 use crate::text::harmless;
 use crate::{Document, Judged, Verdict};
@@ -18,7 +20,7 @@ pub enum Change {
     Better,
     /// Surely worse.
     Worse,
-    /// Surely different, of a measure that has no good side.
+    /// Surely different, of a measure that has no good side, or of a latency that leaves out more failures on its faster side.
     Different,
 }
 
@@ -89,7 +91,7 @@ pub fn telling_rows(document: &Document, most: usize) -> Vec<Row> {
 
 fn row(document: &Document, column: usize) -> Option<Row> {
     let base = &document.findings.total[column];
-    let cells: Vec<_> = document.variants.iter().map(|variant| cell(variant, base, column)).collect();
+    let cells: Vec<_> = document.variants.iter().map(|variant| cell(variant, &document.findings, column)).collect();
     let told = base.mean.is_some() || cells.iter().any(|cell| cell.0 != NONE);
     let has_other_figure = |variant: &VariantFindings| {
         let figure = story::measure(&variant.findings.total, &base.name);
@@ -107,19 +109,19 @@ fn row(document: &Document, column: usize) -> Option<Row> {
     })
 }
 
-fn cell(variant: &VariantFindings, base: &Estimate, column: usize) -> (String, Change, String) {
+fn cell(variant: &VariantFindings, findings: &Findings, column: usize) -> (String, Change, String) {
+    let base = &findings.total[column];
     let figure = story::measure(&variant.findings.total, &base.name);
     let difference = variant.differences.get(column).filter(|difference| difference.mean.is_some());
     let shown = figure.map_or_else(|| NONE.to_owned(), show_estimate);
     // A difference that nobody can see is none.
     let is_seen = amount(&shown) != amount(&show_estimate(base));
     let change = difference.filter(|_| is_seen).map_or(Change::Unsure, change);
-    (shown, change, difference.map_or_else(String::new, show_difference))
-}
-
-/// A figure as shown, without its interval.
-fn amount(shown: &str) -> &str {
-    shown.split(" ±").next().unwrap_or(shown)
+    let difference = difference.map_or_else(String::new, show_difference);
+    match change != Change::Unsure && survivors::is_biased(&base.name, findings, &variant.findings) {
+        true => (shown, Change::Different, format!("{difference}, {}", survivors::REMARK)),
+        false => (shown, change, difference),
+    }
 }
 
 /// Whether a comparison has a line for a measure: what summaries tell, and what each class of clients or each of several
@@ -149,9 +151,8 @@ pub(crate) fn show_difference(difference: &Estimate) -> String {
     let sign = if mean < 0.0 { "−" } else { "+" };
     // A run that did not end its wait makes the difference a bound.
     let at_least = if difference.unfinished > 0 { "at least " } else { "" };
-    let size = Estimate { mean: Some(mean.abs()), unfinished: 0, ..difference.clone() };
-    match difference.half_width {
-        Some(_) => format!("{at_least}{sign}{}", show_estimate(&size)),
+    match difference.half_width.filter(|half| half.is_finite() && mean.is_finite()) {
+        Some(half) => format!("{at_least}{sign}{}", with_interval(difference.unit, mean.abs(), half)),
         None => format!("{at_least}{sign}{}", show(difference.unit, mean.abs())),
     }
 }

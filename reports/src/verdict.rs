@@ -1,7 +1,7 @@
 //! Whether the plan's objectives were kept.
 
 use crate::Document;
-use crate::numbers::{NONE, never_in, number_of_runs, show, show_between};
+use crate::numbers::{NONE, never_in, number_of_runs, show, show_between, show_unfinished};
 pub use sim_study::Judged;
 use sim_study::{Decision, Estimate, Findings, Look, Objective, RunRow, Unit};
 
@@ -138,23 +138,50 @@ impl Judgement {
         let unit = if of_runs { Unit::Share } else { estimate.unit };
         let of = if of_runs { " of runs" } else { "" };
         let is_never = estimate.unfinished > 0 && estimate.unfinished >= estimate.n;
+        let at_least = if estimate.unfinished > 0 && !of_runs { "> " } else { "" };
         match (self.decision.value, self.decision.interval) {
-            (None, _) if estimate.unit == Unit::Seconds => "never".to_owned(),
-            (None, _) => NONE.to_owned(),
-            _ if is_never && !of_runs => "never".to_owned(),
+            (None, _) => "no value in any run".to_owned(),
+            _ if is_never && !of_runs => show_unfinished(estimate, estimate.mean),
             _ if self.objective.share_of_runs == Some(1.0) => self.worst(estimate),
+            (Some(value), _) if self.deciding_range().is_some() => {
+                let [low, high] = self.deciding_range().unwrap_or([value; 2]).map(|end| show(unit, end));
+                format!("{at_least}{} (single runs: {low} to {high})", self.against_threshold(unit, value))
+            }
             (Some(value), Some([low, high])) if low < high => {
-                let at_least = if estimate.unfinished > 0 && !of_runs { "> " } else { "" };
                 format!("{at_least}{}", show_between(unit, value, [low, high]).replacen(" (", &format!("{of} ("), 1))
             }
-            (Some(value), _) => format!("{}{of}", show(unit, value)),
+            (Some(value), _) if of_runs => format!("{}{of}", show(unit, value)),
+            (Some(value), _) => format!("{at_least}{}", self.against_threshold(unit, value)),
         }
+    }
+
+    /// The range of the runs, where it decides the verdict and the interval does not: a few runs that all agree, or a bound that
+    /// allows no exception.
+    pub(crate) fn deciding_range(&self) -> Option<[f64; 2]> {
+        let range = self.estimate.as_ref()?.range.filter(|[low, high]| low < high)?;
+        (self.objective.share_of_runs.is_none() && self.is_contradicted_by(self.decision.interval?)).then_some(range)
+    }
+
+    /// Whether the verdict is met or missed although an interval holds values that would give the other one.
+    pub(crate) fn is_contradicted_by(&self, interval: [f64; 2]) -> bool {
+        let is_decided = matches!(self.outcome, Judged::Met | Judged::Missed);
+        is_decided && interval.iter().any(|end| self.objective.keeps(*end) != (self.outcome == Judged::Met))
+    }
+
+    /// A value that does not read as the threshold if it misses it.
+    fn against_threshold(&self, unit: Unit, value: f64) -> String {
+        let (shown, threshold) = (show(unit, value), self.objective.threshold);
+        let side = if value < threshold { "under" } else { "over" };
+        let is_hidden = !self.objective.keeps(value) && value != threshold && shown == show(unit, threshold);
+        if is_hidden { format!("just {side} {shown}") } else { shown }
     }
 
     /// The worst run, which decides a bound on all runs.
     fn worst(&self, estimate: &Estimate) -> String {
         let worst = match estimate.range {
-            _ if estimate.unfinished > 0 && self.objective.is_upper() => "never".to_owned(),
+            range if estimate.unfinished > 0 && self.objective.is_upper() => {
+                show_unfinished(estimate, range.map(|[_, high]| high))
+            }
             Some([low, high]) => show(estimate.unit, if self.objective.is_upper() { high } else { low }),
             None => NONE.to_owned(),
         };

@@ -1,8 +1,12 @@
-//! Warnings about the input that could change a verdict. Every format shows them next to it.
+//! Warnings that could change a verdict, about the input and from the runs. Every format shows them next to it.
+
+mod of_runs;
+
+pub use of_runs::RunWarning;
 
 use crate::story::counted;
-use crate::{Answer, Sentence};
-use serde_json::json;
+use crate::{Answer, Report, Sentence};
+use serde_json::{Value, json};
 use sim_eks::Plan;
 use sim_eks::plan::{Note, NoteKind};
 use std::cmp::Reverse;
@@ -10,17 +14,26 @@ use std::collections::BTreeMap;
 
 /// The label of a warning's sentence.
 pub(crate) const LABEL: &str = "Warning";
+/// The key of all warnings in `result.json`.
+const KEY: &str = "warnings";
 /// Warnings that are shown in full; the others are counted.
 const SHOWN: usize = 3;
-/// The same if all are about what the run assumes of the cluster and its requests.
-const SHOWN_ASSUMPTIONS: usize = 8;
+/// The same, in addition, of those about what the run assumes of its requests.
+const SHOWN_OF_REQUESTS: usize = 6;
+/// The configurations that a warning from the runs names.
+const NAMED: usize = 3;
 /// The field of the warning that the user's files held no workload.
 const NO_WORKLOADS: &str = "workloads";
+/// The field of the note that a scenario's example stands in for the user's cluster or workloads. The report of a run
+/// describes its cluster, but a study does not, so it warns.
+const EXAMPLE: &str = "example";
+/// The field of the warnings about support for a Kubernetes version. They change a price at most.
+const VERSION: &str = "version";
 /// The fields of the warning that no file describes the NAT gateways.
 const ASSUMED_NAT: [&str; 2] = ["network.nat", "network"];
-/// The fields of the warnings that the path of requests is not the real one, the most serious first: an unknown entry,
-/// guessed calls, an undescribed database, service times without a measured spread.
-const ASSUMED_REQUESTS: [&str; 4] = ["entry", "calls", "dependencies", "service_time"];
+/// The fields of the warnings that the requests are not the real ones, the most serious first: a guessed workload and rate, an
+/// unknown entry, guessed calls, an undescribed database, service times without a measured spread.
+const ASSUMED_REQUESTS: [&str; 5] = ["traffic", "entry", "calls", "dependencies", "service_time"];
 
 fn warnings_of(plan: &Plan) -> impl Iterator<Item = &Note> {
     plan.notes.iter().filter(|note| note.kind == NoteKind::Warning)
@@ -42,15 +55,17 @@ struct Warning<'p> {
     plans: usize,
 }
 
-/// The distinct warnings of some plans: first those about the whole cluster or all requests, then the most common ones.
+/// The distinct warnings of some plans: first those about the whole cluster or all requests, then the most common ones, and
+/// last those that cannot change a verdict.
 ///
 /// Plans share a warning if it has the same place and field, since its counts differ between them. The first text is kept.
-fn distinct<'p>(plans: &[&'p Plan]) -> Vec<Warning<'p>> {
+fn distinct<'p>(plans: &[&'p Plan], is_of_study: bool) -> Vec<Warning<'p>> {
+    let is_told = |note: &&Note| note.kind == NoteKind::Warning || is_of_study && note.field == EXAMPLE;
     let mut warnings: Vec<Warning<'p>> = Vec::new();
     let mut positions: BTreeMap<(&str, &str, usize), usize> = BTreeMap::new();
     for &plan in plans {
         let mut seen: BTreeMap<(&str, &str), usize> = BTreeMap::new();
-        for note in warnings_of(plan) {
+        for note in plan.notes.iter().filter(is_told) {
             let (place, field) = (note.place.as_str(), note.field.as_str());
             let occurrence = seen.entry((place, field)).or_default();
             *occurrence += 1;
@@ -64,7 +79,8 @@ fn distinct<'p>(plans: &[&'p Plan]) -> Vec<Warning<'p>> {
     warnings.sort_by_key(|warning| {
         let field = warning.note.field.as_str();
         (
-            field != NO_WORKLOADS,
+            field.rsplit('.').next() == Some(VERSION),
+            ![NO_WORKLOADS, EXAMPLE].contains(&field),
             !ASSUMED_NAT.contains(&field),
             ASSUMED_REQUESTS.iter().position(|assumed| *assumed == field).unwrap_or(usize::MAX),
             Reverse(warning.plans),
@@ -74,26 +90,28 @@ fn distinct<'p>(plans: &[&'p Plan]) -> Vec<Warning<'p>> {
 }
 
 /// A sentence for each of the first few warnings of some plans, then their count. Equal texts share a sentence.
-pub(crate) fn sentences(plans: &[&Plan]) -> Vec<Sentence> {
-    let mut groups: Vec<(Warning<'_>, usize)> = Vec::new();
+fn sentences(warnings: &[Warning<'_>], plans: usize) -> Vec<Sentence> {
+    let is_of_requests = |warning: &Warning<'_>| ASSUMED_REQUESTS.contains(&warning.note.field.as_str());
+    let mut groups: Vec<(&Warning<'_>, usize)> = Vec::new();
     let mut not_shown = 0;
-    for warning in distinct(plans) {
-        let room = if ASSUMED_REQUESTS.contains(&warning.note.field.as_str()) { SHOWN_ASSUMPTIONS } else { SHOWN };
+    for warning in warnings {
+        let alike = groups.iter().filter(|(other, _)| is_of_requests(other) == is_of_requests(warning)).count();
+        let has_room = alike < if is_of_requests(warning) { SHOWN_OF_REQUESTS } else { SHOWN };
         match groups.iter().position(|(first, _)| first.note.text == warning.note.text) {
             Some(index) => groups[index].1 += 1,
-            None if groups.len() < room => groups.push((warning, 0)),
+            None if has_room => groups.push((warning, 0)),
             None => not_shown += 1,
         }
     }
     let shown = groups.into_iter().map(|(warning, others)| {
         let note = warning.note;
         let text = match (note.field.as_str(), others) {
-            ("", _) => note.text.clone(),
+            ("" | EXAMPLE, _) => note.text.clone(),
             (field, 0) => format!("{field}: {}", note.text),
             (field, others) => format!("{field} and {others} more: {}", note.text),
         };
-        match warning.plans < plans.len() {
-            true => format!("in {} of {} configurations, {text}", warning.plans, plans.len()),
+        match warning.plans < plans {
+            true => format!("in {} of {plans} configurations, {text}", warning.plans),
             false => text,
         }
     });
@@ -101,21 +119,116 @@ pub(crate) fn sentences(plans: &[&Plan]) -> Vec<Sentence> {
     shown.chain(rest).map(|text| Sentence { label: Some(LABEL), text, outcome: None }).collect()
 }
 
+/// A sentence for each warning from the runs of a single plan. Of several configurations, one for each kind of warning.
+fn sentences_of_runs(warnings: &[RunWarning]) -> Vec<Sentence> {
+    let mut sentences = Vec::new();
+    for (at, warning) in warnings.iter().enumerate() {
+        let is_alike = |other: &&RunWarning| other.kind == warning.kind && other.configuration.is_some();
+        let Some(first) = &warning.configuration else {
+            let label = if warning.is_about_verdict() { "but" } else { LABEL };
+            sentences.push(Sentence { label: Some(label), text: warning.text.clone(), outcome: None });
+            continue;
+        };
+        if warnings[..at].iter().any(|earlier| is_alike(&earlier)) {
+            continue;
+        }
+        let names = warnings[at..].iter().filter(is_alike).filter_map(|other| other.configuration.as_deref());
+        let mut others: Vec<&str> = names.filter(|name| name != first).collect();
+        others.dedup();
+        let likewise = match others.len() {
+            0 => String::new(),
+            count if count < NAMED => format!(" (likewise with \"{}\")", others.join("\" and \"")),
+            count => format!(" (likewise in {count} more configurations)"),
+        };
+        let text = format!("with \"{first}\", {}{likewise}", warning.text);
+        sentences.push(Sentence { label: Some(LABEL), text, outcome: None });
+    }
+    sentences
+}
+
+impl Report {
+    /// The warnings from its runs and those of its variants.
+    pub fn run_warnings(&self) -> Vec<RunWarning> {
+        let mut warnings = RunWarning::of(&self.plan, &self.findings, &self.detailed_records());
+        let is_there = |name: &String| self.variants.iter().any(|variant| variant.name == *name);
+        let of_variants = self.variant_warnings.iter().filter(|it| it.configuration.as_ref().is_some_and(is_there));
+        warnings.extend(of_variants.cloned());
+        warnings
+    }
+
+    /// The warnings next to the verdict of a run. The notes of a scenario include those of its variants.
+    pub(crate) fn warning_sentences(&self) -> Vec<Sentence> {
+        [sentences_of_runs(&self.run_warnings()), sentences(&distinct(&[&self.plan], false), 1)].concat()
+    }
+}
+
 impl Answer {
     /// Adds the warnings about the input of a study's plans: the first few to its sentences, and all to its JSON.
     #[must_use]
     pub fn with_warnings(mut self, plans: &[&Plan]) -> Answer {
-        self.sentences.extend(sentences(plans));
-        self.list_warnings(plans);
+        let warnings = distinct(plans, true);
+        self.sentences.extend(sentences(&warnings, plans.len()));
+        self.list(warnings.iter().map(entry));
         self
     }
 
-    /// Lists all warnings of some plans in the JSON.
-    pub(crate) fn list_warnings(&mut self, plans: &[&Plan]) {
-        let notes: Vec<&Note> = distinct(plans).into_iter().map(|warning| warning.note).collect();
-        if !notes.is_empty() {
-            let entry = |note: &Note| json!({ "place": note.place, "field": note.field, "text": note.text });
-            self.named.insert("warnings".to_owned(), notes.into_iter().map(entry).collect());
+    /// Adds the warnings from the runs that a study's answer rests on.
+    #[must_use]
+    pub fn with_run_warnings(mut self, warnings: &[RunWarning]) -> Answer {
+        self.sentences.extend(sentences_of_runs(warnings));
+        self.list(warnings.iter().map(entry_of_run));
+        self
+    }
+
+    /// Lists all warnings of a run in the JSON.
+    pub(crate) fn list_warnings_of(&mut self, report: &Report) {
+        self.list(distinct(&[&report.plan], false).iter().map(entry));
+        self.list(report.run_warnings().iter().map(entry_of_run));
+    }
+
+    /// Adds the warnings of a stored answer that this one rests on, unless it has them already.
+    pub(crate) fn adopt_warnings(&mut self, other: &Answer) {
+        let is_new = |sentence: &&Sentence| self.sentences.iter().all(|own| own.told() != sentence.told());
+        let new: Vec<Sentence> = other.warning_sentences().filter(is_new).cloned().collect();
+        self.sentences.extend(new);
+        let new: Vec<Value> = other.listed().iter().filter(|it| !self.listed().contains(it)).cloned().collect();
+        self.list(new.into_iter());
+    }
+
+    /// The sentences that are warnings. In a stored answer the label is part of the text.
+    pub(crate) fn warning_sentences(&self) -> impl Iterator<Item = &Sentence> {
+        self.sentences.iter().filter(|it| it.told().split_once(": ").is_some_and(|(label, _)| label == LABEL))
+    }
+
+    /// The place, the field and the text of every warning.
+    pub(crate) fn all_warnings(&self) -> impl Iterator<Item = [&str; 3]> {
+        self.listed().iter().map(|entry| ["place", "field", "text"].map(|key| entry[key].as_str().unwrap_or_default()))
+    }
+
+    /// The warnings that its sentences only count, for the formats that have room for them.
+    pub(crate) fn further_warnings(&self) -> impl Iterator<Item = String> {
+        let is_shown = |text: &str| self.sentences.iter().any(|sentence| sentence.text.contains(text));
+        let further = self.all_warnings().filter(move |[_, _, text]| !is_shown(text));
+        further.map(|parts| [LABEL].into_iter().chain(parts).filter(|it| !it.is_empty()).collect::<Vec<_>>().join(": "))
+    }
+
+    fn listed(&self) -> &[Value] {
+        self.named.get(KEY).and_then(Value::as_array).map_or(&[], Vec::as_slice)
+    }
+
+    fn list(&mut self, entries: impl Iterator<Item = Value>) {
+        let all: Vec<Value> = self.listed().iter().cloned().chain(entries).collect();
+        if !all.is_empty() {
+            self.named.insert(KEY.to_owned(), all.into());
         }
     }
+}
+
+fn entry(Warning { note, .. }: &Warning<'_>) -> Value {
+    json!({ "place": note.place, "field": note.field, "text": note.text })
+}
+
+fn entry_of_run(warning: &RunWarning) -> Value {
+    let place = warning.configuration.as_deref().unwrap_or_default();
+    json!({ "place": place, "field": warning.kind, "text": warning.text })
 }

@@ -82,6 +82,8 @@ pub(crate) struct Told {
     unread: BTreeMap<String, Unread>,
     /// The entries of `not_modelled` that can change a verdict.
     classes: BTreeMap<String, Class>,
+    /// The warnings, by their text, that lapse once a scenario lists enough dependencies: the note's key, and how many.
+    lapses: BTreeMap<String, (&'static str, u64)>,
     /// The first file without any object, such as an empty list of kubectl.
     empty_file: Option<u32>,
     /// Invalid values, each with the path of its field. With any of them the import fails.
@@ -317,6 +319,11 @@ fn notes(mut told: Told, files: &[PathBuf]) -> (Vec<Note>, Vec<Table>) {
     let mut notes: Vec<Note> =
         of(NoteKind::Warning, told.warnings).chain(of(NoteKind::Filled, told.assumed)).chain(left_out).collect();
     let mut tables: Vec<Table> = notes.iter().map(told::table).collect();
+    for (note, table) in notes.iter().zip(&mut tables) {
+        if let Some(&(key, count)) = told.lapses.get(&note.text) {
+            table.count(key, Line::default(), count);
+        }
+    }
     for (field, Unread { class, text, count, line }) in told.unread {
         let kind = if class == Class::Warn { NoteKind::Warning } else { NoteKind::NotModelled };
         let text = if count == 1 { text } else { format!("{text} ({count} times)") };

@@ -257,6 +257,13 @@ fn load_source(source: &Source, request: &Request<'_>, extras: Extras<'_>, depth
     let mut written = variants::read(&file, &tree, asked.brings_cluster, &mut notes, &mut errors);
     // What is set holds in each variant that has it, whatever the variant says.
     written.iter_mut().for_each(|variant| variant.set(&asked.keys, of_sets));
+    let resolve_and_lint = |file: &Fields, column: &Column<'_>, errors: &mut Errors| {
+        let mut model = resolve(file, column, source, &asked, errors)?;
+        if errors.are_none() {
+            lint::run(&mut model, &Places { file, errors, is_cluster_replaced: asked.cluster.is_some() }, depth);
+        }
+        Some(model)
+    };
     let mut variants = Vec::new();
     let mut variant_objects = Vec::new();
     let mut wrong = Vec::new();
@@ -264,7 +271,7 @@ fn load_source(source: &Source, request: &Request<'_>, extras: Extras<'_>, depth
         let try_with = |tree| {
             let mut errors = Errors::new(&files);
             let file = fields::check(tree, &format::SCENARIO, "", &mut errors);
-            let plan = resolve(&file, &Column::Variant(variant), source, &asked, &mut errors);
+            let plan = resolve_and_lint(&file, &Column::Variant(variant), &mut errors);
             (plan, errors)
         };
         let (mut plan, mut errors) = try_with(&variant.tree);
@@ -282,13 +289,11 @@ fn load_source(source: &Source, request: &Request<'_>, extras: Extras<'_>, depth
         }
         wrong.push((variant, errors));
     }
-    let mut plan = resolve(&file, &Column::Scenario(&variants), source, &asked, &mut errors);
-    if let Some(model) = plan.as_mut().filter(|_| errors.are_none()) {
-        lint::run(model, &Places { file: &file, errors: &errors, is_cluster_replaced: asked.cluster.is_some() }, depth);
-    }
+    let plan = resolve_and_lint(&file, &Column::Scenario(&variants), &mut errors);
     wrong.into_iter().for_each(|(variant, theirs)| errors.adopt_of_variant(&variant.name, theirs));
     let plan = errors.into_result(plan)?;
     let mut plan = plan.expect("what cannot be resolved is an error");
+    notes.extend(asked.note_of_example(&plan).filter(|_| source.is_built_in()));
     plan.notes.extend(notes);
     plan.variant_objects = variant_objects;
     share_default_warm_up(variants.iter_mut().map(|variant| &mut variant.plan).chain([&mut plan.plan]));
@@ -336,6 +341,22 @@ impl<'a> Asked<'a> {
 
     fn brings_workloads(&self) -> bool {
         self.extras.imported.is_some_and(|imported| imported.tables().get("deployments").is_some())
+    }
+
+    /// Says so if the user gives a cluster without workloads, or workloads without a cluster: the scenario's example stands in.
+    fn note_of_example(&self, plan: &Plan) -> Option<Note> {
+        let has_pods = self.brings_workloads() || plan.pod_trace.is_some();
+        let is_warned = plan.notes.iter().any(|note| note.kind == NoteKind::Warning && note.field == "workloads");
+        let text = match (self.brings_cluster, has_pods) {
+            (false, true) => {
+                "no file describes a cluster, so the scenario's example cluster is used; add yours with -f"
+            }
+            (true, false) if !is_warned => {
+                "no file has workloads, so the scenario's example pods run; add yours with -f"
+            }
+            _ => return None,
+        };
+        Some(Note { kind: NoteKind::Filled, place: String::new(), field: "example".to_owned(), text: text.to_owned() })
     }
 
     /// Whether the sizes of the node groups are those of an eksctl file, or chosen.

@@ -8,6 +8,8 @@ use crate::exit::{Ended, Failure};
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
 use reports::{Answer, Document, Style};
+use sim_eks::Plan;
+use sim_eks::plan::Variant;
 use std::path::Path;
 
 /// Shows what several stored results have in another way than the first, and what differs surely.
@@ -39,6 +41,8 @@ pub fn compare(arguments: &Compare) -> Result<Ended, Failure> {
         let report = read(other)?.report;
         is_judged_alike &= objectives(&base) == objectives(&report);
         differences.push(around(&base, &report).chain(model.differences(&report.model())).collect());
+        let plan = Plan { variants: Vec::new(), ..report.plan.clone() };
+        base.document.plan.variants.push(Variant { name: name.clone(), plan });
         base.add_variant(name, report.findings.clone(), report.detailed_records());
     }
     if !is_judged_alike {
@@ -53,7 +57,8 @@ pub fn compare(arguments: &Compare) -> Result<Ended, Failure> {
         return deliver(answer, arguments);
     }
     let style = Style { colour: terminal::stdout_has_color(), width: terminal::width() };
-    terminal::print(&reports::comparison(&base, &differences, style))?;
+    let warnings = reports::warning_lines(&base.compared(), style);
+    terminal::print(&(reports::comparison(&base, &differences, style) + &warnings))?;
     Ok(Ended::Fine)
 }
 

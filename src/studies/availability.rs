@@ -9,7 +9,7 @@ use super::runner::Runner;
 use super::with_objects::OfPlans;
 use crate::trial::{Task, Trial};
 use crate::{Runs, Study, Work};
-use reports::Answer;
+use reports::{Answer, RunWarning};
 use sim_eks::{Model, Plan};
 use sim_kernel::{Purpose, RunKey};
 use sim_study::years::Cause;
@@ -39,8 +39,15 @@ impl OfPlans for Availability {
     }
 
     fn answer_on(&self, models: &[Arc<Model>], study: &Study<'_>) -> Result<Answer, StudyError> {
-        let mut shares =
-            Runner::new(study)?.all(&self.tasks(models, study), |_, trial| self.shares_lost(&trial))?.into_iter();
+        let read = |task: &Task, trial: Trial| {
+            (self.shares_lost(&trial), RunWarning::of(&task.plan, &trial.findings, &trial.records))
+        };
+        let (shares, warnings): (Vec<_>, Vec<_>) =
+            Runner::new(study)?.all(&self.tasks(models, study), read)?.into_iter().unzip();
+        let names = self.incidents.iter().flat_map(|incident| incident.forms.iter().map(|_| &incident.name));
+        let named = names.zip(warnings).flat_map(|(name, all)| all.into_iter().map(|it| it.in_configuration(name)));
+        let warnings: Vec<RunWarning> = named.filter(|warning| !warning.is_about_verdict()).collect();
+        let mut shares = shares.into_iter();
         let usual = shares.as_slice().first().map_or(0.0, |runs| runs.iter().sum::<f64>() / runs.len().max(1) as f64);
         let mut causes = Vec::new();
         for (at, incident) in self.incidents.iter().enumerate() {
@@ -50,7 +57,7 @@ impl OfPlans for Availability {
             });
             causes.push(Cause::from_runs(incident.rate, &forms.collect::<Vec<_>>()));
         }
-        Ok(answer::answer(self, &causes, study.answer("availability")))
+        Ok(answer::answer(self, &causes, study.answer("availability")).with_run_warnings(&warnings))
     }
 }
 

@@ -5,7 +5,7 @@ use super::{Inquiry, Remedy, Source, remedies_for};
 use crate::trial::{Task, Trial};
 use crate::{Runs, Study, Work};
 use reports::chart::{Diagram, Grid, Tile};
-use reports::{Answer, Cell, Column, Row, Sentence, judge_all};
+use reports::{Answer, Cell, Column, Row, RunWarning, Sentence, judge_all};
 use scenarios::{BuiltIn, InputErrors, Suite};
 use serde_json::json;
 use sim_eks::quantity::counted;
@@ -68,10 +68,19 @@ impl<'s> Benchmark<'s> {
         self.cases.iter().filter_map(|case| Some(task(case.plan.as_ref().ok()?, study))).collect()
     }
 
-    /// The cell of each case, and the price of its architecture.
-    fn cells(&self, runner: &Runner<'_>) -> Result<Vec<(Cell, Cell)>, StudyError> {
-        let read = |task: &Task, trial: Trial| (cell(&task.plan, &trial), reports::price(&trial.findings));
-        let mut found = runner.all(&self.tasks(runner.study), read)?.into_iter();
+    /// The cell of each case, and the price of its architecture. It adds what the runs warn of to `warnings`.
+    fn cells(&self, runner: &Runner<'_>, warnings: &mut Vec<RunWarning>) -> Result<Vec<(Cell, Cell)>, StudyError> {
+        let read = |task: &Task, trial: Trial| {
+            let cells = (cell(&task.plan, &trial), reports::price(&trial.findings));
+            (cells, RunWarning::of(&task.plan, &trial.findings, &trial.records))
+        };
+        let (found, warned): (Vec<_>, Vec<_>) = runner.all(&self.tasks(runner.study), read)?.into_iter().unzip();
+        let asked = self.cases.iter().zip(self.names.iter().cycle()).filter(|(case, _)| case.plan.is_ok());
+        for ((case, architecture), own) in asked.zip(warned) {
+            let name = format!("{architecture} when {}", case.question.title);
+            warnings.extend(own.into_iter().map(|warning| warning.in_configuration(&name)));
+        }
+        let mut found = found.into_iter();
         let cells = self.cases.iter().map(|case| match &case.plan {
             Ok(_) => (case, found.next().expect("a task for each plan")),
             Err(why) => (case, (Cell { why: Some(why.clone()), ..Cell::words("n/a") }, Cell::default())),
@@ -92,12 +101,23 @@ impl<'s> Benchmark<'s> {
         };
         let all =
             if let [one] = &self.names[..] { format!("{one} misses") } else { "none meets the objective".to_owned() };
+        let is_undecided = |row: &Row| has(row, Judged::Open) || has(row, Judged::Unknown);
+        let applies_to_all = |row: &Row| row.cells.iter().all(|cell| cell.outcome.is_some());
+        let only_misses = |row: &Row| has(row, Judged::Missed) && !has(row, Judged::Met) && !is_undecided(row);
         let found = [
             when("the architectures differ", &|row| has(row, Judged::Missed) && has(row, Judged::Met)),
-            when(&all, &|row| has(row, Judged::Missed) && !has(row, Judged::Met)),
+            when(&all, &|row| only_misses(row) && applies_to_all(row)),
+            when("all to which the question applies miss", &|row| only_misses(row) && !applies_to_all(row)),
+            when("some miss and the others are undecided", &|row| {
+                has(row, Judged::Missed) && !has(row, Judged::Met) && is_undecided(row)
+            }),
         ];
-        let found: Vec<Sentence> = found.into_iter().flatten().collect();
-        if found.is_empty() { vec![Sentence::answer(None, "no objective of the suite is missed")] } else { found }
+        let mut found: Vec<Sentence> = found.into_iter().flatten().collect();
+        if found.is_empty() {
+            found.push(Sentence::answer(None, "no objective of the suite is missed"));
+        }
+        found.extend(when("undecided for some", &|row| is_undecided(row) && !has(row, Judged::Missed)));
+        found
     }
 }
 
@@ -107,7 +127,9 @@ impl Inquiry for Benchmark<'_> {
     }
 
     fn answer(&self, study: &Study<'_>) -> Result<Answer, StudyError> {
-        let (cells, prices): (Vec<Cell>, Vec<Cell>) = self.cells(&Runner::new(study)?)?.into_iter().unzip();
+        let mut warnings = Vec::new();
+        let (cells, prices): (Vec<Cell>, Vec<Cell>) =
+            self.cells(&Runner::new(study)?, &mut warnings)?.into_iter().unzip();
         let row = |name: &str, cells: &[Cell]| Row { name: name.to_owned(), cells: cells.to_vec(), ..Row::default() };
         let Suite { number, questions, legend, .. } = self.suite;
         let by_question = questions.iter().zip(cells.chunks(self.names.len().max(1)));
@@ -140,7 +162,7 @@ impl Inquiry for Benchmark<'_> {
         };
         // The first question runs every architecture as it is.
         let first = self.cases.iter().take(self.names.len()).filter_map(|case| case.plan.as_ref().ok());
-        Ok(answer.with_warnings(&first.map(|model| &model.plan).collect::<Vec<_>>()))
+        Ok(answer.with_run_warnings(&warnings).with_warnings(&first.map(|model| &model.plan).collect::<Vec<_>>()))
     }
 }
 

@@ -61,7 +61,11 @@ impl Inquiry for Calibration<'_> {
     fn answer(&self, study: &Study<'_>) -> Result<Answer, StudyError> {
         let runner = Runner::new(study)?;
         let base = self.model();
-        let findings = runner.one(&in_full(&base, study))?.findings;
+        let trial = runner.one(&in_full(&base, study))?;
+        let mut warnings = reports::RunWarning::of(&base, &trial.findings, &trial.records);
+        // The scenario's objectives are not what this study judges.
+        warnings.retain(|warning| !warning.is_about_verdict());
+        let findings = trial.findings;
         let model = Cell::measured(&findings, &self.measure);
         let gap = self.mean(&findings).map(|mean| self.measured - mean).filter(|_| !self.agrees(&model));
         let mut explanations = Vec::new();
@@ -79,7 +83,8 @@ impl Inquiry for Calibration<'_> {
                 explanations.push(screen.search(explanations.iter().map(|of| of.influences[0]).collect(), &model)?);
             }
         }
-        Ok(answer::answer(self, &findings, gap, explanations, study.answer("calibrate")).with_warnings(&[&self.plan]))
+        let answer = answer::answer(self, &findings, gap, explanations, study.answer("calibrate"));
+        Ok(answer.with_run_warnings(&warnings).with_warnings(&[&self.plan]))
     }
 }
 

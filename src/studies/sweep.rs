@@ -8,7 +8,7 @@ use super::runner::Runner;
 use super::with_objects::OfPlans;
 use crate::trial::{Among, Task};
 use crate::{Study, Work};
-use reports::{Answer, Cell, Column, Row};
+use reports::{Answer, Cell, Column, Row, RunWarning};
 use sim_eks::{Model, Plan};
 use sim_study::{Objective, StudyError};
 use std::sync::Arc;
@@ -29,6 +29,7 @@ struct Point {
     row: Row,
     /// The measures of a summary.
     measures: Vec<Cell>,
+    warnings: Vec<RunWarning>,
 }
 
 /// The points that differ in one path alone.
@@ -56,6 +57,7 @@ impl OfPlans for Sweep {
         let found = Runner::new(study)?.all(&self.tasks(models, study), |task, trial| Point {
             row: trial.row(&task.plan, &self.measures),
             measures: reports::summary_cells(&task.plan, &trial.findings),
+            warnings: RunWarning::of(&task.plan, &trial.findings, &trial.records),
         })?;
         let named = |(of, point): (&Combination, Point)| Point { row: of.named(point.row), ..point };
         let mut points: Vec<Point> = self.combinations.iter().zip(found).map(named).collect();
@@ -64,7 +66,11 @@ impl OfPlans for Sweep {
             columns.extend(add_what_changes(&mut points));
         }
         let lines = lines(&points, self.axis().0);
-        Ok(Answer {
+        let by_row = |point: &Point| -> Vec<RunWarning> {
+            point.warnings.iter().map(|warning| warning.clone().in_configuration(&point.row.name)).collect()
+        };
+        let warnings: Vec<RunWarning> = points.iter().flat_map(by_row).collect();
+        let answer = Answer {
             title: self.title.clone(),
             heading: self.title.clone(),
             sentences: cliffs::sentences(&lines, &columns),
@@ -77,7 +83,8 @@ impl OfPlans for Sweep {
                     .to_owned(),
             ],
             ..study.answer("sweep")
-        })
+        };
+        Ok(answer.with_run_warnings(&warnings))
     }
 }
 
@@ -115,7 +122,7 @@ fn add_what_changes(points: &mut [Point]) -> Vec<Column> {
     let [first, .., last] = &*points else { return Vec::new() };
     let changes = cliffs::changes(&first.measures, &last.measures);
     let names: Vec<String> = changes.iter().filter_map(|(cell, _)| cell.measure.clone()).take(MEASURES).collect();
-    for Point { row, measures } in points {
+    for Point { row, measures, .. } in points {
         let cell = |name| measures.iter().find(|cell| cell.measure.as_ref() == Some(name)).cloned().unwrap_or_default();
         row.cells.extend(names.iter().map(cell));
     }

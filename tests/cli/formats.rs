@@ -1,5 +1,6 @@
 //! One result in every format: the same verdict in each, and users' text as text.
 
+mod caveats;
 mod objects;
 mod warnings;
 

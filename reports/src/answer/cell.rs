@@ -1,7 +1,7 @@
 //! A cell of an answer's table: a figure with its interval, its verdict, and how it differs from another.
 
 use crate::Judgement;
-use crate::numbers::{NONE, fixed, show_estimate};
+use crate::numbers::{NONE, amount, fixed, possible_values, show_estimate};
 use crate::variants::show_difference;
 use serde::{Deserialize, Serialize};
 use sim_study::{Estimate, Findings, Judged, Unit};
@@ -82,11 +82,12 @@ impl Cell {
         let Some(column) = findings.total.iter().position(|of| of.name == measure) else { return Cell::words(NONE) };
         let estimate = &findings.total[column];
         let is_never = estimate.unfinished > 0 && estimate.unfinished >= estimate.n;
+        let [least, most] = possible_values(estimate);
         Cell {
             measure: Some(measure.to_owned()),
             value: estimate.mean.filter(|_| !is_never),
             unit: Some(estimate.unit),
-            interval: interval(estimate).filter(|_| !is_never),
+            interval: interval(estimate).filter(|_| !is_never).map(|ends| ends.map(|end| end.clamp(least, most))),
             error: findings.mean(column).filter(|_| !is_never && estimate.n > 1).map(|mean| (mean.error, mean.freedom)),
             is_unfinished: estimate.unfinished > 0,
             ..Cell::words(show_estimate(estimate))
@@ -97,10 +98,13 @@ impl Cell {
     pub fn judged(findings: &Findings, judgement: &Judgement) -> Cell {
         let Judgement { objective, decision, outcome, .. } = judgement;
         let mut cell = Cell::measured(findings, &objective.measure);
-        match objective.share_of_runs {
-            // The mean does not decide such an objective.
-            Some(_) => cell.text = judgement.figure(),
-            None => cell.interval = cell.interval.and(decision.interval),
+        // The plain 95 % interval is shown only where it says the same as the one that decides.
+        let agrees = |interval| *outcome != Judged::Open && !judgement.is_contradicted_by(interval);
+        if objective.share_of_runs.is_some() || !cell.interval.is_none_or(agrees) {
+            cell.text = judgement.figure();
+        }
+        if objective.share_of_runs.is_none() {
+            cell.interval = cell.interval.and(judgement.deciding_range().or(decision.interval));
         }
         Cell { wanted: Some(objective.text.clone()), outcome: Some(*outcome), ..cell }
     }
@@ -108,7 +112,7 @@ impl Cell {
     /// The figure without its interval.
     pub fn brief(&self) -> &str {
         match self.unit {
-            Some(_) => self.text.split(['±', '(']).next().unwrap_or_default().trim_end(),
+            Some(_) => amount(&self.text),
             None => &self.text,
         }
     }

@@ -56,7 +56,7 @@ impl Answer {
             0 => format!("no difference in any of {}", counted(all as u64, "cell")),
             _ => format!("{} in {}", counted(changed, "difference"), counted(all as u64, "cell")),
         };
-        Ok(Answer {
+        let mut answer = Answer {
             study: "compare".to_owned(),
             title: format!("{}: what changed", self.title),
             seed: self.seed,
@@ -67,7 +67,10 @@ impl Answer {
             rows,
             notes: notes(before, self, &columns),
             ..Answer::default()
-        })
+        };
+        answer.adopt_warnings(self);
+        answer.adopt_warnings(before);
+        Ok(answer)
     }
 }
 

@@ -1,4 +1,4 @@
-//! An answer as CSV in long form: a line for each cell of each table.
+//! An answer as CSV in long form: a line for each cell of each table, then one for each warning.
 
 use super::{Answer, Cell, Row};
 use crate::text::harmless;
@@ -20,6 +20,9 @@ const OF_A_CELL: [&str; 13] = [
     "fix",
 ];
 
+/// The labels of the sentences, other than warnings, that qualify a verdict.
+const QUALIFYING: [&str; 3] = ["but", "unhealthy", "check"];
+
 impl Answer {
     /// The answer as CSV with a header.
     pub fn to_csv(&self) -> String {
@@ -35,7 +38,26 @@ impl Answer {
                 file.write_record(place.map(text).chain(fields(row, cell))).expect("every line has the same fields");
             }
         }
+        for (name, column, said) in self.caveats() {
+            let place = ["warning", name].into_iter().chain(paths.iter().map(|_| "")).chain([column]);
+            let fields = fields(&Row::default(), &Cell::words(said));
+            file.write_record(place.map(text).chain(fields)).expect("every line has the same fields");
+        }
         String::from_utf8(file.into_inner().expect("memory takes every line")).expect("all fields are UTF-8")
+    }
+
+    /// What qualifies the figures, each with what it is about and its place in the input.
+    fn caveats(&self) -> Vec<(&str, &str, String)> {
+        let mut caveats: Vec<_> =
+            self.all_warnings().map(|[place, field, text]| (field, place, text.to_owned())).collect();
+        for sentence in &self.sentences {
+            let told = sentence.told();
+            let Some((label, said)) = told.split_once(": ") else { continue };
+            let label = QUALIFYING.into_iter().find(|known| known.eq_ignore_ascii_case(label));
+            let label = label.filter(|_| caveats.iter().all(|(_, _, listed)| listed != said));
+            caveats.extend(label.map(|label| (label, "", said.to_owned())));
+        }
+        caveats
     }
 }
 

@@ -37,7 +37,13 @@ impl Answer {
             command: harmless(&self.command),
             failures: count(&[Judged::Missed]),
             skipped: count(&[Judged::Open, Judged::Unknown]),
-            answer: self.sentences.iter().map(|sentence| harmless(&sentence.told())).collect(),
+            answer: self
+                .sentences
+                .iter()
+                .map(Sentence::told)
+                .chain(self.further_warnings())
+                .map(|it| harmless(&it))
+                .collect(),
             cases,
         };
         render("junit.xml", include_str!("../../templates/junit.xml"), &suite) + "\n"

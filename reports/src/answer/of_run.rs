@@ -34,7 +34,8 @@ impl Report {
             notes: vec![format!("{}. Means of {runs}, with 95 % intervals.", self.cluster_line())],
             pictures: Vec::new(),
         };
-        answer.list_warnings(&self.plans());
+        answer.notes.extend(story::warnings(document).iter().map(|warning| format!("Warning: {warning}.")));
+        answer.list_warnings_of(self);
         answer
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{against, beside, columns};
 use crate::answer::{Answer, Cell, Column, Detail, Row, Sentence};
-use crate::{Document, Judged, Report, variants};
+use crate::{Document, Judged, Report, RunWarning, variants};
 use sim_study::{Unit, paired_among};
 
 /// Further measures that the terminal shows with their figures; it names the others.
@@ -27,7 +27,16 @@ impl Report {
             answer.notes.insert(0, format!("These differ too; the page has their figures: {}.", minor.join(", ")));
         }
         answer.details.push(others);
-        answer.with_warnings(&self.plans())
+        answer.with_run_warnings(&self.run_warnings_by_row()).with_warnings(&self.plans())
+    }
+
+    /// The warnings from the runs, each with the name of its row.
+    fn run_warnings_by_row(&self) -> Vec<RunWarning> {
+        let named = |warning: RunWarning| match warning.configuration {
+            Some(_) => warning,
+            None => warning.in_configuration(&self.plan.base),
+        };
+        self.run_warnings().into_iter().map(named).collect()
     }
 }
 

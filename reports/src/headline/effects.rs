@@ -1,7 +1,9 @@
 //! What the faults and changes of a run did, whether an objective asks or not, and what each variant makes of it.
 
 use super::{deciding_run, figure, heading, labelled, named, price};
+use crate::numbers::amount;
 use crate::reason::reason;
+use crate::variants::survivors;
 use crate::{Judged, Report, Sentence, VariantFindings, Verdict, story};
 use sim_eks::Plan;
 use sim_eks::plan::{Change, Disturbance as Fault, StorageChange};
@@ -242,5 +244,7 @@ fn difference(report: &Report, variant: &VariantFindings, name: &str) -> Option<
     let size = if here.unit == Unit::Share && here.better == Better::Up { 1.0 - here.mean? } else { here.mean?.abs() };
     let is_sure = change.mean?.abs() > change.half_width.unwrap_or(0.0).max(0.02 * size);
     let before = figure(here);
-    is_sure.then(|| format!("{} instead of {}", named(there), before.split(" ±").next().unwrap_or_default()))
+    let is_biased = survivors::is_biased(name, &report.findings, &variant.findings);
+    let remark = if is_biased { format!(" ({})", survivors::REMARK) } else { String::new() };
+    is_sure.then(|| format!("{} instead of {}{remark}", named(there), amount(&before)))
 }

@@ -77,7 +77,7 @@ impl Answer {
             pictures: self.pictures.iter().map(|picture| (harmless(picture.title()), picture.inline_svg())).collect(),
             tables: self.sheets().map(|sheet| table(sheet, &knobs)).collect(),
             knobs,
-            notes: self.notes.iter().map(|note| harmless(note)).collect(),
+            notes: self.further_warnings().chain(self.notes.iter().cloned()).map(|note| harmless(&note)).collect(),
         };
         render("study.html", include_str!("../../templates/study.html"), &page)
     }

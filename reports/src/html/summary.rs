@@ -83,7 +83,7 @@ pub fn summary(report: &Report) -> Summary {
         }),
         paths: crate::traffic::proxies::paths(report, SERVICES),
         interval_note: no_interval(findings.replications)
-            .unwrap_or_else(|| "mean over all replications, ± half the 95 % interval".to_owned()),
+            .unwrap_or_else(|| "mean over all replications, ± half the 95 % interval, or [the range of the runs] where that interval would hold impossible values".to_owned()),
         class_heads: CLASS_FAMILIES.iter().map(|(_, heading)| *heading).collect(),
         classes: story::client_rows(&document.plan, &findings.total)
             .into_iter()

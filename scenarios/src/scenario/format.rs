@@ -232,7 +232,7 @@ const SCENARIO_KEYS: &[Key] = &[
         "objectives",
         Objectives,
         Then("none"),
-        "What must hold: a measure and its threshold, such as \">= 99.95%\" or \"<= 1s\". One on requests or CPU that ends in \"if measured\" is left out of a run without any.",
+        "What must hold: a measure and its threshold, such as \">= 99.95%\" or \"<= 1s\". One on requests, CPU or memory use that ends in \"if measured\" is left out of a run without any.",
     ),
     key(
         "parameters",
@@ -316,6 +316,13 @@ static NOTE: Shape = Shape {
         key("place", Text, Then("none"), "The file and the line that it is about."),
         key("about", Text, Refused, "What it is about: an object, a kind of objects, a field."),
         key("text", Text, Refused, "The note."),
+        key(
+            "until_databases",
+            Count(1, MANY),
+            Then("it stays"),
+            "It lapses once `dependencies` lists so many databases.",
+        ),
+        key("until_caches", Count(1, MANY), Then("it stays"), "It lapses once `dependencies` lists so many caches."),
     ],
 };
 

@@ -12,6 +12,12 @@ const KINDS: [(&str, NoteKind); 3] =
 /// The kind of a note about something that only matters to requests.
 const WITH_TRAFFIC: &str = "warning-with-traffic";
 
+/// The keys of a note that lapses once the scenario lists so many databases, or so many caches.
+pub(crate) const UNTIL_LISTED: [&str; 2] = ["until_databases", "until_caches"];
+/// The types of dependencies that are no database, and those that are no cache. A zonal one can stand for either.
+const OTHER_TYPES: [&[&str]; 2] =
+    [&["elasticache", "regional"], &["rds", "rds-multi-az", "rds-multi-az-cluster", "aurora"]];
+
 /// A note as a table of a scenario.
 pub(crate) fn table(note: &Note) -> Table {
     let (kind, _) = KINDS.iter().find(|(_, kind)| *kind == note.kind).expect("every kind has its word");
@@ -50,5 +56,14 @@ pub(super) fn notes(file: &Fields) -> Vec<Note> {
             text: text(fields, "text"),
         })
     };
-    file.tables("notes").into_iter().flatten().filter_map(note).collect()
+    file.tables("notes").into_iter().flatten().filter(|fields| !has_lapsed(fields, file)).filter_map(note).collect()
+}
+
+/// Whether the scenario describes the dependencies that a note misses.
+fn has_lapsed(note: &Fields, file: &Fields) -> bool {
+    let types = || file.tables("dependencies").into_iter().flatten().filter_map(|table| table.text("type"));
+    UNTIL_LISTED.into_iter().zip(OTHER_TYPES).any(|(key, others)| {
+        let listed = types().filter(|kind| !others.contains(&kind.as_str())).count();
+        note.count(key).is_some_and(|needed| listed as u64 >= *needed)
+    })
 }

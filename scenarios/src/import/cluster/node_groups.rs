@@ -158,8 +158,10 @@ fn of_answer(name: &str, group: &DescribedGroup, answers: &Answers, zones: &Zone
         [] => {
             let found =
                 group.instance_types.first().map_or("its launch template has the instance type", String::as_str);
-            let text = format!("{found}: not known here; m5.large is taken");
-            told.assumed.push(Remark { line, about: format!("node group {name}"), text });
+            let text = format!(
+                "{found}: not known here; m5.large is taken, which decides how many pods fit and what the nodes cost"
+            );
+            told.warnings.push(Remark { line, about: format!("node group {name}"), text });
             table.text("instance_type", line, "m5.large");
         }
         [one] => _ = table.text("instance_type", line, one),

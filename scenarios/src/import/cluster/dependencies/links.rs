@@ -3,6 +3,7 @@
 use super::Candidate;
 use crate::import::table::Table;
 use crate::import::{Remark, Told};
+use crate::scenario::told::UNTIL_LISTED;
 use crate::scenario::tree::{Item, Line};
 use sim_eks::objects::DependencyKind;
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,10 +54,14 @@ impl Candidates {
                 by_host.entry(host).or_default().push(index);
             });
         }
-        warn_of_unknown_hosts(hosts.iter().filter(|used| !by_host.contains_key(used.host.as_str())), told);
         let called: BTreeSet<usize> =
             hosts.iter().filter_map(|used| by_host.get(used.host.as_str())).flatten().copied().collect();
         let names = self.names(&called, scenario, told);
+        let is_cache =
+            |index: &&usize| matches!(self.all[**index].kind, DependencyKind::Elasticache | DependencyKind::Regional);
+        let caches = names.keys().filter(is_cache).count();
+        let unknown = hosts.iter().filter(|used| !by_host.contains_key(used.host.as_str()));
+        warn_of_unknown_hosts(unknown, [names.len() - caches, caches], told);
         let dependencies: Vec<Table> = names.iter().map(|(index, name)| table(&self.all[*index], name)).collect();
         let calls = calls(hosts, &by_host, &names, scenario);
         let uncalled = names.iter().filter(|(index, _)| !called.contains(index));
@@ -147,11 +152,15 @@ fn calls(
     tables
 }
 
-/// One warning for each AWS service.
-fn warn_of_unknown_hosts<'h>(hosts: impl Iterator<Item = &'h ExternalHost>, told: &mut Told) {
-    let mut by_advice: BTreeMap<String, (Line, BTreeSet<&str>)> = BTreeMap::new();
+/// One warning for each AWS service. `described` counts the dependencies that the files describe, by service.
+fn warn_of_unknown_hosts<'h>(hosts: impl Iterator<Item = &'h ExternalHost>, described: [usize; 2], told: &mut Told) {
+    let mut by_advice: BTreeMap<String, (Line, usize, BTreeSet<&str>)> = BTreeMap::new();
+    // The writer and the reader endpoint of one database share their first label.
+    let mut unknown: [BTreeSet<&str>; 2] = Default::default();
     for ExternalHost { host, line, .. } in hosts {
-        let Some(commands) = commands_for(host) else { continue };
+        let Some(service) = service_of(host) else { continue };
+        let (_, commands) = SERVICES[service];
+        unknown[service].extend(host.split('.').find(|label| !["master", "replica", "clustercfg"].contains(label)));
         let is_proxy = host.split('.').any(|label| label.starts_with("proxy-")) && host.contains(".rds.");
         let advice = match is_proxy && !host.starts_with("proxy-") {
             true => {
@@ -159,23 +168,26 @@ fn warn_of_unknown_hosts<'h>(hosts: impl Iterator<Item = &'h ExternalHost>, told
             }
             false => format!("add the output of {commands}"),
         };
-        by_advice.entry(advice).or_insert((*line, BTreeSet::new())).1.insert(host);
+        by_advice.entry(advice).or_insert((*line, service, BTreeSet::new())).2.insert(host);
     }
-    for (advice, (line, hosts)) in by_advice {
+    for (advice, (line, service, hosts)) in by_advice {
         let text = format!(
             "no file describes {}, so no fault reaches it unless [[dependencies]] lists it; {advice}",
             some_of(hosts.into_iter())
         );
+        let needed = (described[service] + unknown[service].len()) as u64;
+        told.lapses.insert(text.clone(), (UNTIL_LISTED[service], needed));
         told.warnings.push(Remark { line, about: "dependencies".to_owned(), text });
     }
 }
 
-fn commands_for(host: &str) -> Option<&'static str> {
+/// The index in [`SERVICES`] of the service that a host is an endpoint of.
+fn service_of(host: &str) -> Option<usize> {
     let is_name = host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte));
     let host = host.strip_suffix(".cn").unwrap_or(host);
     // In China the region follows `rds`.
     let is_of = |domain: &str| host.ends_with(domain) || domain.starts_with(".rds") && host.contains(".rds.cn-");
-    SERVICES.iter().find(|(domain, _)| is_name && is_of(domain)).map(|(_, commands)| *commands)
+    SERVICES.iter().position(|(domain, _)| is_name && is_of(domain))
 }
 
 fn names_in(scenario: &Item, lists: &[&str]) -> BTreeSet<String> {

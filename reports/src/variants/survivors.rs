@@ -1,0 +1,62 @@
+//! Survivor bias: a latency counts only what succeeded, so it can fall because the slow requests or pods fail.
+
+use crate::story;
+use sim_study::Findings;
+
+/// What follows a difference that may come from that.
+pub(crate) const REMARK: &str = "not comparable, as the faster side has more failures";
+
+/// The difference in the share of successes from which two latencies are of different populations. Assumed: half of the
+/// tail beyond the 99th percentile.
+const SHARE_GAP: f64 = 0.005;
+
+/// Whether one of two results has both the lower latency and clearly more failures, which that latency leaves out.
+pub(crate) fn is_biased(metric: &str, one: &Findings, other: &Findings) -> bool {
+    let gap = |name: &str| {
+        let mean = |findings: &Findings| story::measure(&findings.total, name)?.mean;
+        Some(mean(other)? - mean(one)?)
+    };
+    let Some(slower) = gap(metric) else { return false };
+    let more_successes = match metric {
+        _ if is_of_started_pods(metric) => gap("pods.pending.end").filter(|pods| pods.abs() >= 1.0).map(|pods| -pods),
+        _ => success_rate_of(metric).and_then(|rate| gap(&rate)).filter(|share| share.abs() >= SHARE_GAP),
+    };
+    more_successes.is_some_and(|more| more * slower > 0.0)
+}
+
+fn is_of_started_pods(metric: &str) -> bool {
+    let families = ["pods.start.", "pods.image.", "pods.ready.", "scheduler.latency.", "autoscaler.latency."];
+    families.iter().any(|family| metric.starts_with(family))
+}
+
+/// The share of successes among the requests whose latency a metric is.
+fn success_rate_of(metric: &str) -> Option<String> {
+    let of_all_calls = ["slo.", "etcd.write.", "etcd.read.", "api.queue_wait.", "api.watch_lag."];
+    if of_all_calls.iter().any(|family| metric.starts_with(family)) {
+        return Some("api.availability".to_owned());
+    }
+    // What follows the percentile is a class of API clients, or a phase of the run.
+    let (whose, percentile) = metric.rsplit_once(".latency.")?;
+    Some(match percentile.split('.').nth(1) {
+        Some(part) => format!("{whose}.availability.{part}"),
+        None => format!("{whose}.availability"),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_latency_has_the_success_rate_of_its_own_requests() {
+        for (metric, rate) in [
+            ("api.latency.p99.kubelet.struck_zone", Some("api.availability.kubelet")),
+            ("client.ci.latency.p99", Some("client.ci.availability")),
+            ("traffic.web.latency.p50.during", Some("traffic.web.availability.during")),
+            ("slo.mutating", Some("api.availability")),
+            ("workload.recovery", None),
+        ] {
+            assert_eq!(success_rate_of(metric).as_deref(), rate);
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! Warnings that only the runs can give: a resource that was exhausted, or a verdict that many runs contradict.
+
+use crate::numbers::show;
+use crate::{Judged, Judgement, Verdict, story};
+use serde::{Deserialize, Serialize};
+use sim_eks::Plan;
+use sim_eks::record::{CpuRecord, DetailedRecord};
+use sim_study::Findings;
+
+/// The share of runs from which their misses qualify an objective that the mean meets. Assumed: one run in five is no outlier.
+const MANY_MISSES: f64 = 0.2;
+/// The kind of the warning about that.
+const MET_ON_AVERAGE: &str = "met_on_average";
+
+/// Something that the runs of a plan have shown, and that could change its verdict or its cost.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RunWarning {
+    /// What it is about, for programs: `cpu_overload`, `bandwidth`, `cpu_credits`, `cpu_shortage` or `met_on_average`.
+    pub kind: String,
+    /// The warning, without a final period.
+    pub text: String,
+    /// The variant or configuration whose runs gave it, if there are several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub configuration: Option<String>,
+}
+
+impl RunWarning {
+    /// The warnings from the runs of a plan. `records` holds one record for each case of the findings.
+    pub fn of(plan: &Plan, findings: &Findings, records: &[DetailedRecord]) -> Vec<RunWarning> {
+        let cpu: Vec<&CpuRecord> = records.iter().filter_map(|record| record.details.cpu.as_ref()).collect();
+        let verdict = Verdict::of(&plan.objectives, findings);
+        // A miss is the answer already, and its reason names a shortage of CPU.
+        let misses = verdict.objectives.iter().filter(|_| !verdict.missed).filter_map(many_misses);
+        let found = misses.map(|text| (MET_ON_AVERAGE, text)).chain(crate::cpu::warnings(plan, &cpu, verdict.missed));
+        found.map(|(kind, text)| RunWarning { kind: kind.to_owned(), text, configuration: None }).collect()
+    }
+
+    /// Whether it qualifies the verdict on an objective, and says nothing else about the runs.
+    pub fn is_about_verdict(&self) -> bool {
+        self.kind == MET_ON_AVERAGE
+    }
+
+    /// The same warning as one of a variant or of a row of a study.
+    #[must_use]
+    pub fn in_configuration(self, name: &str) -> RunWarning {
+        RunWarning { configuration: Some(name.to_owned()), ..self }
+    }
+}
+
+/// Says so if the mean meets an objective that many single runs miss. An incident is one run, not the mean of many.
+fn many_misses(judgement: &Judgement) -> Option<String> {
+    let Judgement { objective, outcome: Judged::Met, estimate: Some(estimate), missed_runs: (missed, runs), .. } =
+        judgement
+    else {
+        return None;
+    };
+    let [low, high] = estimate.range?;
+    let worst = show(estimate.unit, if objective.is_upper() { high } else { low });
+    (objective.share_of_runs.is_none() && f64::from(*missed) >= MANY_MISSES * f64::from(*runs).max(1.0)).then(|| {
+        let (metric, bound) = (story::heading(&objective.measure), &objective.text);
+        format!("{metric} {bound} is met only on average: {missed} of {runs} runs miss it, the worst with {worst}")
+    })
+}

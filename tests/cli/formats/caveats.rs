@@ -1,0 +1,172 @@
+//! Every study carries the caveats in every format, and no statement contradicts its figures.
+
+use crate::support::Place;
+use ekssim::Simulation;
+use serde_json::json;
+
+/// Burstable nodes that run above their baseline, which only a run shows, and a warning about the input.
+const CLUSTER: &str = "
+cluster.node_groups = [{ name = 'general', instance_type = 't3.large', min = 3, desired = 3, max = 6 }]
+deployments = [{ name = 'web', replicas = 3, load = '3' }]
+notes = [{ kind = 'warning', about = 'planted', text = 'the input is doubtful' }]
+";
+const WARNINGS: [&str; 2] = ["the input is doubtful", "surplus credits cost"];
+
+fn one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+fn assert_warns(what: &str, text: &str) {
+    for warning in WARNINGS {
+        assert!(one_line(text).contains(warning), "{what} lacks {warning:?}: {text}");
+    }
+}
+
+#[test]
+fn every_study_warns_in_every_format() {
+    let place = Place::new();
+    place.write("mine.toml", CLUSTER);
+    let short = "steady-state -f mine.toml --set duration=2m --replications 1";
+    let no_incidents = ["zone-lost", "zone-lost-no-capacity", "two-zones-lost", "zone-cut-off", "no-new-nodes"];
+    let no_incidents = no_incidents.map(|name| format!("--rate {name}=0")).join(" ");
+    place.run(&format!("sweep {short} nodes=3,4 --shard 1/1 --out shards"));
+    for (out, command) in [
+        ("run", format!("run {short}")),
+        ("compare", format!("compare {short} --try nodes=4")),
+        ("sweep", format!("sweep {short} nodes=3,4")),
+        ("size", format!("size {short} --nodes 3..4")),
+        ("advise", format!("advise {short}")),
+        ("calibrate", format!("calibrate {short} nodes.end=3")),
+        ("benchmark", "benchmark mine.toml --replications 1".to_owned()),
+        ("availability", format!("availability -f mine.toml --replications 1 {no_incidents}")),
+        ("merge", "merge shards".to_owned()),
+        ("runs", "compare run run/record.json".to_owned()),
+        ("studies", "compare sweep merge".to_owned()),
+    ] {
+        let (_, text, errors) = place.run(&format!("{command} --out {out}"));
+        assert_warns(&format!("{command} ({errors})"), &text);
+        assert!(text.ends_with('\n'), "{command}");
+        for file in ["report.html", "result.json"] {
+            assert_warns(&format!("{out}/{file}"), &place.read(&format!("{out}/{file}")));
+        }
+        let answer = reports::Answer::from_json(&place.read(&format!("{out}/result.json"))).expect("a result");
+        for text in [answer.to_markdown(), answer.to_junit(), answer.to_csv()] {
+            assert_warns(out, &text);
+        }
+    }
+    for format in ["text", "markdown", "csv", "json", "junit"] {
+        assert_warns(format, &place.run(&format!("report run --format {format}")).1);
+    }
+    assert_warns("compare as text", &place.run("compare run run/record.json").1);
+    let csv = place.run("report sweep --format csv").1;
+    let columns = |line: &str| line.split('"').step_by(2).flat_map(|unquoted| unquoted.matches(',')).count();
+    assert!(csv.lines().all(|line| columns(line) == columns(csv.lines().next().expect("a header"))), "{csv}");
+}
+
+#[test]
+fn a_variant_is_linted() {
+    let variants = "variants=[{ name = 'huge', deployments = [{ name = 'web', cpu = '64' }] }]";
+    let model = Simulation::new("steady-state").set("base=usual").set(variants).load().expect("a valid scenario");
+    let is_about_it = |text: &str| text.contains("Insufficient cpu") && text.contains("in the variant \"huge\"");
+    assert!(model.notes.iter().any(|note| is_about_it(&note.text)), "{:?}", model.notes);
+}
+
+#[test]
+fn a_warning_about_a_price_comes_after_those_about_the_verdict() {
+    let place = Place::new();
+    let notes =
+        ["one", "two", "three"].map(|text| format!("{{ kind = 'warning', about = '{text}', text = '{text}' }}"));
+    place.write(
+        "old.toml",
+        &format!("duration = '1m'\ncluster = {{ version = '1.32', node_groups = [{{ name = 'a' }}] }}"),
+    );
+    place.write("notes.toml", &format!("notes = [{}]", notes.join(", ")));
+    let (_, out, errors) = place.run("sweep old.toml -f notes.toml nodes=2,3 --replications 1 --out out");
+    assert!(out.contains("Warning: three: three") && !out.contains("extended support"), "{out}{errors}");
+    assert!(place.read("out/report.html").contains("extended support"));
+}
+
+#[test]
+fn describing_a_database_by_hand_ends_the_warning_about_it() {
+    let place = Place::new();
+    let host = |name: &str| json!({"name": format!("{name}_HOST"), "value": format!("{name}.abc.eu-west-1.rds.amazonaws.com")});
+    let container = json!({"name": "app", "image": "app:1", "env": [host("orders"), host("users")]});
+    let web = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"},
+        "spec": {"replicas": 2, "template": {"spec": {"containers": [container]}}}});
+    place.write("web.json", &web.to_string());
+    let warns = |types: &[&str]| {
+        let tables = types.iter().map(|kind| format!("[[dependencies]]\nname = 'my-{kind}'\ntype = '{kind}'\n"));
+        place.write("db.toml", &tables.collect::<String>());
+        let (code, out, errors) = place.run("check steady-state -f web.json -f db.toml");
+        assert_eq!(code, 0, "{errors}");
+        out.contains("no file describes orders")
+    };
+    assert!(warns(&["rds"]) && warns(&["rds", "elasticache"]));
+    assert!(!warns(&["rds", "aurora"]));
+}
+
+#[test]
+fn a_verdict_of_few_runs_shows_their_range() {
+    let flags =
+        "--fault pod.kill,name=web --set duration=4m --set objectives=null --objective 'workload.recovery<=20s'";
+    let (code, out, _) = Place::new().run(&format!("run steady-state {flags} --replications 2 --format csv"));
+    let line: Vec<&str> = out.lines().nth(1).expect("the objective").split(',').collect();
+    let high: f64 = line[6].parse().expect("the end of an interval");
+    assert!(code == 0 && line[9] == "met" && high <= 20.0, "{out}");
+}
+
+#[test]
+fn a_mean_that_many_runs_miss_is_qualified() {
+    // The single node that is terminated has the pod in one run of two.
+    let scenario = "duration = '8m'
+        cluster.node_groups = [{ name = 'general', desired = 2 }]
+        deployments = [{ name = 'web', replicas = 1 }]
+        faults = [{ kind = 'node.terminate', count = 1, at = '1m' }]
+        objectives = { 'workload.web.availability' = '>= 99%' }";
+    let place = Place::new();
+    place.write("half.toml", scenario);
+    let mut model =
+        Simulation::new(place.path().join("half.toml").to_string_lossy()).replications(24).run().expect("a run");
+    let estimate = model.findings.total.iter().find(|it| it.name == "workload.web.availability").expect("the metric");
+    let [worst, _] = estimate.range.expect("a range");
+    // Between the worst run and the mean.
+    model.document.plan.objectives[0].threshold = worst + (estimate.mean.expect("a mean") - worst) / 2.0;
+    let told: Vec<String> = model.headline().iter().map(reports::Sentence::told).collect();
+    assert!(told[0].starts_with("MET"), "{told:?}");
+    assert!(told.iter().any(|text| text.starts_with("but: ") && text.contains("of 24 runs miss it")), "{told:?}");
+}
+
+#[test]
+fn latency_of_the_survivors_is_no_improvement() {
+    let place = Place::new();
+    let scenario = "duration = '1m'
+        base = 'patient'
+        cluster.node_groups = [{ name = 'general', desired = 2 }]
+        deployments = [{ name = 'web', replicas = 2 }]
+        traffic = [{ name = 'web', rate = '50/s' }]
+        objectives = { 'traffic.latency.p99' = '<= 1s' }
+        variants = [{ name = 'hasty', traffic = [{ name = 'web', timeout = '20ms' }] }]";
+    place.write("hasty.toml", scenario);
+    let (_, out, errors) = place.run("run hasty.toml --replications 4 --out out");
+    let latency = out.lines().find(|line| line.starts_with("  ") && line.contains("p99") && line.ends_with('†'));
+    assert!(latency.is_some() && one_line(&out).contains("† not comparable"), "{out}{errors}");
+    assert!(place.read("out/result.json").contains("but more fail"));
+}
+
+#[test]
+fn drains_restarts_and_replicas_are_counted() {
+    let flags = [
+        "changes+=deployment.scale,name=web,replicas=9,at=70s",
+        "changes+=deployment.scale,name=web,replicas=4,at=100s",
+        "changes+=node.drain,name=general,nodes=6,at=150s",
+        "faults+=container.kill,name=web,at=120s",
+        "objectives+=workload.web.replicas.peak<=8",
+        "duration=4m",
+    ];
+    let simulation = flags.iter().fold(Simulation::new("steady-state"), |simulation, set| simulation.set(*set));
+    let report = simulation.replications(1).run().expect("a run");
+    let value = |name: &str| report.findings.total.iter().find(|it| it.name == name).and_then(|it| it.mean);
+    let names = ["workload.web.replicas.peak", "workload.web.replicas.end", "pods.restarts.max", "pods.evicted"];
+    assert_eq!(names.map(value), [9.0, 4.0, 1.0, 0.0].map(Some));
+    assert!(value("pods.drained") >= Some(6.0), "four web pods and two of CoreDNS");
+}
