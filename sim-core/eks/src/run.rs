@@ -172,7 +172,8 @@ impl Run {
     }
 
     /// Ends the run and returns its record, with the objects of its timeline events.
-    pub fn finish_detailed(self) -> DetailedRecord {
+    pub fn finish_detailed(mut self) -> DetailedRecord {
+        let work = self.work();
         let (now, mut digest) = (self.simulation.now(), self.simulation.digest());
         let mut world = self.simulation.model.0;
         let zone_name = |zone: ZoneId| world.zone_name(zone);
@@ -235,6 +236,7 @@ impl Run {
         let (timeline, facts_dropped) = std::mem::take(&mut world.probes.timeline).into_facts();
         let lacked_capacity = timeline.iter().any(|event| event.is(EventKind::GroupNoCapacity));
         let details = Details {
+            work,
             baseline: self.baseline.map(|census| census.named(&world, &timeline, &events)),
             fitting_groups: if lacked_capacity {
                 groups_of_last_pods(&world.plan, &last_pods)

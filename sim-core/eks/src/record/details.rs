@@ -22,6 +22,8 @@ pub struct DetailedRecord {
 #[serde(default)]
 #[non_exhaustive]
 pub struct Details {
+    /// The work that the run took: see [`crate::Run::work`]. It is 0 in records of earlier versions.
+    pub work: u64,
     /// The objects and values of the timeline events that have any, in the order of their ids.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub events: Vec<EventDetails>,
