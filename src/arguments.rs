@@ -401,6 +401,10 @@ pub struct Advise {
     /// What the scenario is asked about.
     #[command(flatten)]
     pub asked: Asked,
+
+    /// Write the changes into this directory, as kustomize patches and a diff of the eksctl file; the inputs stay as they are
+    #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
+    pub patch: Option<PathBuf>,
 }
 
 /// Where `--env` takes the values of variables from.

@@ -15,6 +15,7 @@ mod explain;
 mod import;
 mod measured;
 mod merge;
+mod patch;
 mod paths;
 mod reference;
 mod report;

@@ -18,6 +18,7 @@ mod workloads;
 use crate::eksctl;
 use crate::environment::{Variables, filled_in};
 use crate::library::Architecture;
+use crate::patch::{Manifest, Manifests};
 use crate::problem::{InputError, InputErrors};
 use crate::scenario::tree::{self, Item, Line};
 use crate::scenario::{given, told};
@@ -88,6 +89,8 @@ pub(crate) struct Told {
     empty_file: Option<u32>,
     /// Invalid values, each with the path of its field. With any of them the import fails.
     pub refused: Vec<Remark>,
+    /// Whole copies of the Kubernetes objects, if they are to be patched.
+    manifests: Option<Vec<Manifest>>,
 }
 
 /// A remark on a line.
@@ -139,12 +142,24 @@ impl Told {
 /// # Errors
 /// All that cannot be read, each with its file and line.
 pub fn import(filenames: &Filenames<'_>) -> Result<Imported, InputErrors> {
+    import_telling(filenames, Told::default()).map(|(imported, _)| imported)
+}
+
+/// Like [`import`], and keeps the Kubernetes objects for [`crate::patch`].
+///
+/// # Errors
+/// All that cannot be read, each with its file and line.
+pub fn import_with_manifests(filenames: &Filenames<'_>) -> Result<(Imported, Manifests), InputErrors> {
+    import_telling(filenames, Told { manifests: Some(Vec::new()), ..Told::default() })
+}
+
+fn import_telling(filenames: &Filenames<'_>, mut told: Told) -> Result<(Imported, Manifests), InputErrors> {
     let mut reading = Reading::default();
-    let mut told = Told::default();
     let mut take = |file, piece| reading.take(file, piece);
     let files = files::read(filenames.paths, filenames.recursive, &mut told, &mut take)?;
+    let manifests = Manifests::new(told.manifests.take().unwrap_or_default());
     reading.told.join(told);
-    reading.finish(files, filenames.variables)
+    Ok((reading.finish(files, filenames.variables)?, manifests))
 }
 
 /// Puts what people have into one of the architectures that the program brings along.
@@ -368,6 +383,11 @@ impl Imported {
     /// The eksctl file that its cluster comes from.
     pub(crate) fn cluster_file(&self) -> Option<&ClusterText> {
         self.cluster.as_ref()
+    }
+
+    /// The path of that file.
+    pub fn eksctl_path(&self) -> Option<&PathBuf> {
+        self.cluster.as_ref().map(|cluster| &cluster.path)
     }
 
     /// The tables of a scenario that stand for it.

@@ -8,6 +8,7 @@ mod explain;
 mod import;
 mod library;
 mod lint;
+pub mod patch;
 pub mod pod_trace;
 pub mod price_file;
 pub mod problem;
@@ -20,7 +21,9 @@ mod written;
 mod yaml;
 
 pub use explain::explain;
-pub use import::{AddressFinder, Filenames, Imported, import, import_into, trim_istio_config, trim_object};
+pub use import::{
+    AddressFinder, Filenames, Imported, import, import_into, import_with_manifests, trim_istio_config, trim_object,
+};
 pub use library::{
     ARCHITECTURES, Architecture, BuiltIn, SUITE, Suite, applications, change_of, fitted, is_application, library, suite,
 };

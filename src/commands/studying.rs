@@ -37,7 +37,8 @@ pub(super) fn carry_out(
     report(asked, runs, |study| Work::of_models(plans, study), answer)
 }
 
-fn report(
+/// The same for any runs, and any way to get an answer from them.
+pub(super) fn report(
     asked: &Asked,
     runs: Runs,
     work: impl FnOnce(&Study<'_>) -> Work,

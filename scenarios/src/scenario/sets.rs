@@ -9,7 +9,7 @@ pub(super) mod related;
 use super::format::{Kind, SCENARIO, Shape};
 use super::tree::{self, Entry, Item, Line, Node, quoted};
 use crate::problem::{did_you_mean, nearest};
-use path::segments;
+pub(crate) use path::segments;
 use sim_eks::parameters::declaration;
 
 /// One `--set` of a key.
@@ -309,7 +309,7 @@ fn listed<'t, 'p>(table: &'t mut Item, list: &str, path: &'p [String]) -> Result
 }
 
 /// Whether a table has a name, alone or as `namespace/name`. Clients without one go by their class, and calls by `FROM-TO`.
-pub(super) fn is_named(item: &Item, wanted: &str) -> bool {
+pub(crate) fn is_named(item: &Item, wanted: &str) -> bool {
     if let (None, Some(from), Some(to)) = (item.text("name"), item.text("from"), item.text("to")) {
         let [short_from, short_to] = [from, to].map(|name| name.rsplit('/').next().unwrap_or(name));
         return wanted == format!("{from}-{to}") || wanted == format!("{short_from}-{short_to}");

@@ -17,6 +17,7 @@ mod many;
 mod metamorphic;
 mod node_autoscalers;
 mod nodes;
+mod patch;
 mod pod_templates;
 mod pod_trace;
 mod price_file;

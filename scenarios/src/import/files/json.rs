@@ -131,7 +131,8 @@ impl<'de> Visitor<'de> for Document<'_, '_, '_> {
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
         let Document { context, objects } = self;
         let (line, mut entries, mut unnamed) = (context.line(), Vec::new(), None);
-        while let Some(key) = map.next_key_seed(Key { context, place: Place::Object })? {
+        let place = if objects.keeps_all_fields() { Place::Elsewhere } else { Place::Object };
+        while let Some(key) = map.next_key_seed(Key { context, place })? {
             match key {
                 Some(key) if key.text == "items" => {
                     unnamed = Some(map.next_value_seed(Items { context, objects: &mut *objects })?);

@@ -3,6 +3,7 @@
 use super::reading::strip_object;
 use super::{OBJECTS_MAX, Piece, content};
 use crate::import::{Remark, Told};
+use crate::patch::Manifest;
 use crate::problem::InputError;
 use crate::scenario::tree::Line;
 use crate::yaml::{Entry, Node, Value};
@@ -100,12 +101,20 @@ impl<'a> Objects<'a> {
         match content::check_object(self.path, &node) {
             Ok(()) if is_eksctl(&node) => self.has_eksctl = true,
             Ok(()) => {
+                if let Some(manifests) = &mut self.told.manifests {
+                    manifests.extend(Manifest::new(self.file, &node));
+                }
                 strip_object(&mut node);
                 (self.take)(self.file, Piece::Object(node));
             }
             Err(error) => self.errors.push(error),
         }
         Ok(())
+    }
+
+    /// Whether the parsers must not drop bulky fields.
+    pub fn keeps_all_fields(&self) -> bool {
+        self.told.manifests.is_some()
     }
 
     /// Hands over what is no object.

@@ -134,7 +134,7 @@ impl Document {
     fn hand_over(&mut self, objects: &mut Objects<'_>) -> Result<(), InputError> {
         self.is_long = true;
         self.bytes = 0;
-        for documents in parsed(objects.path, &self.items) {
+        for documents in parsed(objects.path, &self.items, objects.keeps_all_fields()) {
             for list in told(documents?, objects) {
                 let Value::List(items) = list.value else { continue };
                 for item in items {
@@ -191,8 +191,8 @@ fn told(documents: Documents, objects: &mut Objects<'_>) -> Vec<Node> {
 }
 
 /// Parses items of a list on all cores, in their order.
-fn parsed(path: &Path, items: &[Part]) -> Vec<Result<Documents, InputError>> {
-    let parse = |item: &Part| match plain::read(&item.text, item.line) {
+fn parsed(path: &Path, items: &[Part], keeps_all_fields: bool) -> Vec<Result<Documents, InputError>> {
+    let parse = |item: &Part| match (!keeps_all_fields).then(|| plain::read(&item.text, item.line)).flatten() {
         Some(node) => Ok(Documents { roots: vec![node], repeated: Vec::new() }),
         None => documents_of_part(path, &item.text, item.line - 1),
     };

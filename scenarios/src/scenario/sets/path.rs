@@ -2,7 +2,7 @@
 //! the dot, as in helm. Places in a list may be written as `faults[0]` or `faults.0`.
 
 /// The parts of a path; none of a path that is empty.
-pub(super) fn segments(path: &str) -> Vec<String> {
+pub(crate) fn segments(path: &str) -> Vec<String> {
     let mut parts = vec![String::new()];
     let mut quote = None;
     let mut letters = path.chars().peekable();

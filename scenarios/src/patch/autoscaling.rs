@@ -1,0 +1,115 @@
+//! Edits of a workload's number of replicas, which belongs to its HorizontalPodAutoscaler or ScaledObject if it has one.
+
+use super::editor::{Edit, Editor, Setting, Target, Unpatched};
+use super::value::{Value, map};
+
+/// The default of KEDA's `maxReplicaCount`. Source: kedacore/keda-docs, reference/scaledobject-spec.md.
+const KEDA_MAX: u64 = 100;
+
+impl Editor<'_> {
+    pub fn edit_scaling(&mut self, workload: usize, target: &Target<'_>) -> Edit {
+        let setting = target.setting;
+        let scaler = match (self.scaler_of(workload), target.key) {
+            (None, ["replicas"]) => {
+                self.objects[workload].set(&["spec", "replicas"], setting.count()?);
+                return Ok(());
+            }
+            (None, ["hpa_min" | "hpa_max"]) if !setting.is_null() => self.add_autoscaler(workload),
+            (found, _) => self.editable(found)?,
+        };
+        let scaler = &mut self.objects[scaler];
+        let is_keda = scaler.kind() == "ScaledObject";
+        let [min, max] = if is_keda { ["minReplicaCount", "maxReplicaCount"] } else { ["minReplicas", "maxReplicas"] };
+        let bound = |scaler: &Value, field: &str| scaler.at(&["spec", field]).text().parse::<u64>().ok();
+        match *target.key {
+            ["hpa_min"] => scaler.set(&["spec", min], setting.count()?),
+            ["hpa_max"] => scaler.set(&["spec", max], setting.count()?),
+            ["replicas"] => {
+                // The autoscaler would remove replicas above its minimum.
+                let replicas = setting.count()?.max(bound(scaler, min).unwrap_or(1));
+                scaler.set(&["spec", min], replicas);
+            }
+            ["hpa_target"] => return set_cpu_target(scaler, setting),
+            [direction @ ("hpa_scale_up" | "hpa_scale_down"), ref key @ ..] => {
+                return set_behavior(scaler, direction, key, setting);
+            }
+            _ => return Err(Unpatched::Unclear),
+        }
+        let least = bound(scaler, min).unwrap_or(1);
+        if bound(scaler, max).unwrap_or(KEDA_MAX) < least {
+            scaler.set(&["spec", max], least);
+        }
+        // A workload without `replicas` must stay so: applying that field would reset the autoscaler's work.
+        if target.key == ["replicas"] && self.objects[workload].at(&["spec", "replicas"]).exists() {
+            self.objects[workload].set(&["spec", "replicas"], setting.count()?);
+        }
+        Ok(())
+    }
+
+    /// A ScaledObject comes before the HorizontalPodAutoscaler that KEDA makes of it.
+    fn scaler_of(&self, workload: usize) -> Option<usize> {
+        let workload = &self.objects[workload];
+        let scales_it = |scaler: &Value| {
+            let target = scaler.at(&["spec", "scaleTargetRef"]);
+            scaler.namespace() == workload.namespace()
+                && target.get("name").text() == workload.name()
+                && (target.get("kind").text() == "StatefulSet") == (workload.kind() == "StatefulSet")
+        };
+        let of_kind = |kind: &str| self.find(|object| object.kind() == kind && scales_it(object));
+        of_kind("ScaledObject").or_else(|| of_kind("HorizontalPodAutoscaler"))
+    }
+
+    fn add_autoscaler(&mut self, workload: usize) -> usize {
+        let of = &self.objects[workload];
+        let target =
+            map([("apiVersion", of.get("apiVersion").clone()), ("kind", of.kind().into()), ("name", of.name().into())]);
+        let spec = map([("scaleTargetRef", target), ("minReplicas", 1.into()), ("maxReplicas", 1.into())]);
+        self.add_for(workload, "autoscaling/v2", "HorizontalPodAutoscaler", spec)
+    }
+}
+
+fn set_cpu_target(scaler: &mut Value, setting: &Setting<'_>) -> Edit {
+    let percent: u64 = setting.value.trim_end_matches('%').parse().map_err(|_| Unpatched::Unclear)?;
+    match scaler.get("apiVersion").text() {
+        "autoscaling/v1" => scaler.set(&["spec", "targetCPUUtilizationPercentage"], percent),
+        "autoscaling/v2" | "autoscaling/v2beta2" => {
+            let target = map([("type", "Utilization".into()), ("averageUtilization", percent.into())]);
+            let metric =
+                map([("type", "Resource".into()), ("resource", map([("name", "cpu".into()), ("target", target)]))]);
+            let metrics = scaler.list(&["spec", "metrics"]);
+            match metrics.iter_mut().find(|metric| metric.at(&["resource", "name"]).text() == "cpu") {
+                Some(of_cpu) => *of_cpu = metric,
+                None => metrics.push(metric),
+            }
+        }
+        _ => {
+            let is_utilization = |trigger: &Value| {
+                let types = [trigger.get("metricType").text(), trigger.at(&["metadata", "type"]).text()];
+                trigger.get("type").text() == "cpu" && types.contains(&"Utilization")
+            };
+            let index =
+                scaler.at(&["spec", "triggers"]).items().iter().position(is_utilization).ok_or(Unpatched::Unclear)?;
+            scaler.list(&["spec", "triggers"])[index].set(&["metadata", "value"], Value::Text(percent.to_string()));
+        }
+    }
+    Ok(())
+}
+
+fn set_behavior(scaler: &mut Value, direction: &str, key: &[&str], setting: &Setting<'_>) -> Edit {
+    let mut path = match scaler.get("apiVersion").text() {
+        "autoscaling/v2" | "autoscaling/v2beta2" => vec!["spec", "behavior"],
+        _ if scaler.kind() == "ScaledObject" => vec!["spec", "advanced", "horizontalPodAutoscalerConfig", "behavior"],
+        _ => return Err(Unpatched::Unclear),
+    };
+    path.push(if direction == "hpa_scale_up" { "scaleUp" } else { "scaleDown" });
+    match key {
+        [] if setting.is_null() => scaler.remove(&path),
+        ["stabilization_window"] => {
+            let seconds = setting.seconds()?;
+            scaler.entry(&path).set(&["stabilizationWindowSeconds"], seconds);
+        }
+        ["select_policy"] if !setting.is_null() => scaler.entry(&path).set(&["selectPolicy"], setting.value),
+        _ => return Err(Unpatched::Unclear),
+    }
+    Ok(())
+}

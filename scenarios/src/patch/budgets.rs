@@ -1,0 +1,55 @@
+//! Edits of PodDisruptionBudgets.
+
+use super::editor::{Edit, Editor, Setting, Target, Unpatched};
+use super::value::{Value, map};
+
+const KIND: &str = "PodDisruptionBudget";
+
+impl Editor<'_> {
+    pub fn edit_budget(&mut self, target: &Target<'_>) -> Edit {
+        let is_meant =
+            |it: &Value| it.kind() == KIND && it.namespace() == target.namespace() && it.name() == target.name();
+        let budget = self.editable(self.find(is_meant))?;
+        edit_spec(self.objects[budget].entry(&["spec"]), target.key[0], target.setting)
+    }
+
+    /// The budget of one workload, which is created if there is none.
+    pub fn edit_own_budget(&mut self, workload: usize, target: &Target<'_>) -> Edit {
+        let of = &self.objects[workload];
+        let selects_it = |it: &Value| {
+            it.kind() == KIND
+                && it.namespace() == of.namespace()
+                && it.at(&["spec", "selector"]).selects(of.pod_labels())
+        };
+        let budget = match self.find(selects_it) {
+            None if target.setting.is_null() => return Ok(()),
+            None => {
+                let spec = map([("selector", self.selector_of(workload)?)]);
+                self.add_for(workload, "policy/v1", KIND, spec)
+            }
+            found => self.editable(found)?,
+        };
+        edit_spec(self.objects[budget].entry(&["spec"]), target.key[0].trim_start_matches("pdb_"), target.setting)
+    }
+}
+
+fn edit_spec(spec: &mut Value, key: &str, setting: &Setting<'_>) -> Edit {
+    let (field, other) = match key {
+        "min_available" => ("minAvailable", "maxUnavailable"),
+        "max_unavailable" => ("maxUnavailable", "minAvailable"),
+        "unhealthy_pod_eviction_policy" if !setting.is_null() => {
+            spec.set(&["unhealthyPodEvictionPolicy"], setting.value);
+            return Ok(());
+        }
+        _ => return Err(Unpatched::Unclear),
+    };
+    if !setting.is_null() {
+        spec.remove(&[other]);
+        spec.set(&[field], setting.int_or_percent());
+    } else if !spec.get(other).exists() {
+        // A budget without any limit would block every eviction.
+        spec.remove(&[field]);
+        spec.set(&["minAvailable"], 0);
+    }
+    Ok(())
+}

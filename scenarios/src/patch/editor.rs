@@ -1,0 +1,263 @@
+//! Applies settings to copies of the user's manifests.
+//!
+//! The tables of the import are changed alongside. They say what an index or a shorthand in a setting refers to.
+
+use super::manifests::Manifests;
+use super::value::{Value, map};
+use crate::scenario::sets::{self, is_named, segments};
+use crate::scenario::tree::{Item, Line, Node};
+use sim_eks::Model;
+use sim_eks::quantity::parse_duration;
+
+/// An argument of `--set`.
+pub(super) struct Setting<'s> {
+    pub text: &'s str,
+    path: Vec<String>,
+    pub value: &'s str,
+}
+
+/// Why a setting has no patch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Unpatched {
+    /// No field of a manifest stands for it.
+    NoField,
+    NoManifest,
+    /// A controller has created the object.
+    Owned,
+    /// The manifest has a form that cannot be edited safely.
+    Unclear,
+    /// The patch would repeat a secret value.
+    Secret,
+}
+
+pub(super) type Edit<T = ()> = Result<T, Unpatched>;
+
+impl Unpatched {
+    /// The text of a manual step, followed by this reason.
+    pub fn after(self, text: String) -> String {
+        text + match self {
+            Unpatched::NoField => "",
+            Unpatched::NoManifest => " Its manifest is not among the inputs.",
+            Unpatched::Owned => " Change the resource that owns it, whose controller would undo a patch.",
+            Unpatched::Unclear => " Its manifest cannot be patched safely.",
+            Unpatched::Secret => " A patch would have to repeat a secret value.",
+        }
+    }
+}
+
+impl<'s> Setting<'s> {
+    pub fn parse(text: &'s str) -> Setting<'s> {
+        let (path, value) = text.split_once('=').unwrap_or((text, ""));
+        Setting { text, path: segments(path.trim()), value: value.trim() }
+    }
+
+    pub fn path(&self) -> Vec<&str> {
+        self.path.iter().map(String::as_str).collect()
+    }
+
+    pub fn is_null(&self) -> bool {
+        self.value == "null"
+    }
+
+    pub fn count(&self) -> Edit<u64> {
+        self.value.parse().map_err(|_| Unpatched::Unclear)
+    }
+
+    /// A duration in whole seconds, rounded up.
+    pub fn seconds(&self) -> Edit<u64> {
+        let duration = parse_duration(self.value).map_err(|_| Unpatched::Unclear)?;
+        Ok(duration.as_nanos().div_ceil(1_000_000_000))
+    }
+
+    /// Kubernetes' `IntOrString`: `2` or `25%`.
+    pub fn int_or_percent(&self) -> Value {
+        self.count().map_or_else(|_| self.value.into(), Value::from)
+    }
+
+    /// The items of `a,b`, `{a,b}` or `["a", "b"]`, which hold no commas themselves.
+    pub fn list(&self) -> Vec<&'s str> {
+        let items = self.value.trim_matches(['[', ']', '{', '}']).split(',');
+        items.map(|item| item.trim_matches([' ', '"', '\''])).filter(|item| !item.is_empty()).collect()
+    }
+}
+
+/// A setting of something that the import has a table for.
+pub(super) struct Target<'t> {
+    pub setting: &'t Setting<'t>,
+    /// The path within the table.
+    pub key: &'t [&'t str],
+    pub before: &'t Item,
+    pub after: &'t Item,
+}
+
+impl Target<'_> {
+    pub fn name(&self) -> &str {
+        self.before.text("name").unwrap_or_default()
+    }
+
+    pub fn namespace(&self) -> &str {
+        self.before.text("namespace").unwrap_or("default")
+    }
+
+    /// The texts that the setting removes from a list, and those that it adds.
+    pub fn removed_and_added(&self, key: &str) -> [Vec<&str>; 2] {
+        let [before, after] = [self.before, self.after].map(|table| texts(table, key));
+        [(&before, &after), (&after, &before)]
+            .map(|(these, those)| these.iter().copied().filter(|text| !those.contains(text)).collect())
+    }
+}
+
+fn texts<'t>(table: &'t Item, key: &str) -> Vec<&'t str> {
+    table.list(key).unwrap_or_default().iter().map(text_of).collect()
+}
+
+/// The text of a scalar in a table; empty for anything else.
+pub(super) fn text_of(item: &Item) -> &str {
+    match &item.node {
+        Node::Text(text) | Node::Integer(text) | Node::Float(text) => text,
+        Node::Flag(true) => "true",
+        Node::Flag(false) => "false",
+        _ => "",
+    }
+}
+
+/// The manifests while they are edited.
+pub(super) struct Editor<'a> {
+    manifests: &'a Manifests,
+    /// The user's objects in the order of `manifests`, and then the new ones.
+    pub objects: Vec<Value>,
+    pub tables: Item,
+    /// The model with all changes.
+    pub model: &'a Model,
+    notes: Vec<String>,
+}
+
+/// The objects with all changes, and what to know about them.
+pub(super) struct Edited {
+    pub objects: Vec<Value>,
+    pub notes: Vec<String>,
+}
+
+impl<'a> Editor<'a> {
+    pub fn new(manifests: &'a Manifests, tables: Option<&Item>, model: &'a Model) -> Editor<'a> {
+        let objects = manifests.objects.iter().map(|manifest| manifest.object.clone()).collect();
+        let tables = tables.cloned().unwrap_or(Item { line: Line::default(), node: Node::Table(Vec::new()) });
+        Editor { manifests, objects, tables, model, notes: Vec::new() }
+    }
+
+    pub fn finish(self) -> Edited {
+        Edited { objects: self.objects, notes: self.notes }
+    }
+
+    /// Edits the objects that a setting is about.
+    pub fn edit(&mut self, setting: &Setting<'_>) -> Edit {
+        let path = setting.path();
+        let (list, name, key) = match path[..] {
+            ["services", name, "traffic_distribution"] => return self.set_traffic_distribution(name, setting),
+            ["autoscaler", "kind"] => return Err(Unpatched::NoField),
+            ["autoscaler", _, ..] => ("autoscaler", "", &path[1..]),
+            [list, name, _, ..] => (list, name, &path[2..]),
+            _ => return Err(Unpatched::NoField),
+        };
+        let edit = match list {
+            "deployments" => Editor::edit_deployment,
+            "autoscaler" => Editor::edit_node_autoscaler,
+            "disruption_budgets" => Editor::edit_budget,
+            "resource_quotas" => Editor::edit_quota,
+            "load_balancers" => Editor::edit_load_balancer,
+            "webhooks" => Editor::edit_webhook,
+            "node_pools" => Editor::edit_node_pool,
+            "proxies" => Editor::edit_proxy,
+            _ => return Err(Unpatched::NoField),
+        };
+        let before = self.table(list, name).ok_or(Unpatched::NoManifest)?.clone();
+        if !sets::apply(&mut self.tables, &sets::split(&[setting.text.to_owned()]).0, Line::default()).is_empty() {
+            return Err(Unpatched::NoField);
+        }
+        let after = self.table(list, name).ok_or(Unpatched::NoField)?.clone();
+        edit(self, &Target { setting, key, before: &before, after: &after })
+    }
+
+    /// The table of this name in a list of the import, or the table `list` itself if the name is empty.
+    pub fn table(&self, list: &str, name: &str) -> Option<&Item> {
+        let list = self.tables.get(list)?;
+        if name.is_empty() { Some(list) } else { list.items().iter().find(|item| is_named(item, name)) }
+    }
+
+    /// The index of the first object that matches.
+    pub fn find(&self, is_meant: impl Fn(&Value) -> bool) -> Option<usize> {
+        self.objects.iter().position(is_meant)
+    }
+
+    /// The object that a table was imported from: one that matches, and whose text holds the table's line. Minified JSON has all
+    /// objects on one line; then the longest name decides.
+    pub fn source_of(&self, table: &Item, is_meant: impl Fn(&Value) -> bool) -> Edit<usize> {
+        let lines = || self.manifests.objects.iter().map(|manifest| manifest.line);
+        let start = lines().filter(|line| line.file == table.line.file && *line <= table.line).max();
+        let candidates =
+            lines().enumerate().filter(|(index, line)| Some(*line) == start && is_meant(&self.objects[*index]));
+        let longest = candidates.map(|(index, _)| index).max_by_key(|index| self.objects[*index].name().len());
+        self.editable(longest)
+    }
+
+    /// An object that was looked for, if it exists and no controller owns it.
+    pub fn editable(&self, found: Option<usize>) -> Edit<usize> {
+        match found.filter(|index| !self.objects[*index].name().is_empty()) {
+            None => Err(Unpatched::NoManifest),
+            Some(index) if self.objects[index].is_owned() => Err(Unpatched::Owned),
+            Some(index) => Ok(index),
+        }
+    }
+
+    /// Adds an object for a workload, with its name unless that is taken. Like the workload it may have no namespace.
+    pub fn add_for(&mut self, workload: usize, api_version: &str, kind: &str, spec: Value) -> usize {
+        let of = &self.objects[workload];
+        let is_free = |name: &String| {
+            self.find(|other| other.kind() == kind && other.namespace() == of.namespace() && other.name() == name)
+                .is_none()
+        };
+        let numbered = (2..).map(|number| format!("{}-{number}", of.name()));
+        let name = std::iter::once(of.name().to_owned()).chain(numbered).find(is_free).expect("numbers do not end");
+        let mut metadata = map([("name", Value::Text(name))]);
+        if of.at(&["metadata", "namespace"]).exists() {
+            metadata.set(&["namespace"], of.namespace());
+        }
+        let object =
+            map([("apiVersion", api_version.into()), ("kind", kind.into()), ("metadata", metadata), ("spec", spec)]);
+        self.objects.push(object);
+        self.objects.len() - 1
+    }
+
+    /// A label selector of a workload's pods and no others.
+    pub fn selector_of(&self, workload: usize) -> Edit<Value> {
+        let of = &self.objects[workload];
+        let labels = of.pod_labels();
+        let is_neighbour =
+            |other: &&Value| other.namespace() == of.namespace() && !std::ptr::eq(*other, of) && !other.is_owned();
+        let others: Vec<&Value> = self.objects.iter().filter(is_neighbour).map(Value::pod_labels).collect();
+        let selected_other = |selector: &Value| others.iter().find(|other| other.exists() && selector.selects(other));
+        let own = of.at(&["spec", "selector"]);
+        if own.selects(labels) && selected_other(own).is_none() {
+            return Ok(own.clone());
+        }
+        if labels.entries().is_empty() {
+            return Err(Unpatched::Unclear);
+        }
+        // A canary often has all labels of the stable pods, and one more.
+        let mut selector = map([("matchLabels", labels.clone())]);
+        while let Some(other) = selected_other(&selector) {
+            let (key, _) =
+                other.entries().iter().find(|(key, _)| !labels.get(key).exists()).ok_or(Unpatched::Unclear)?;
+            let lacks = map([("key", key.as_str().into()), ("operator", "DoesNotExist".into())]);
+            selector.list(&["matchExpressions"]).push(lacks);
+        }
+        Ok(selector)
+    }
+
+    pub fn note(&mut self, text: impl Into<String>) {
+        let text = text.into();
+        if !self.notes.contains(&text) {
+            self.notes.push(text);
+        }
+    }
+}

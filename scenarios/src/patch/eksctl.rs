@@ -1,0 +1,167 @@
+//! Edits of the user's eksctl file, as a unified diff.
+
+mod text;
+
+use super::editor::Setting;
+use super::value::Value;
+use super::{EKSCTL_DIFF, SIGNATURE};
+use crate::environment::{Variables, filled_in};
+use crate::library::built_in;
+use crate::scenario::{Extras, Request, tree};
+use crate::source;
+use sim_eks::Model;
+use similar::TextDiff;
+use std::fs;
+use std::path::{Component, Path, PathBuf};
+
+/// Largest scenario that is looked into, in MiB. It was read before.
+const MIB_MAX: u64 = 4;
+
+/// An eksctl file, as it is and as it is edited so far.
+pub(super) struct ClusterFile {
+    path: PathBuf,
+    original: String,
+    edited: String,
+    variables: Option<Variables>,
+}
+
+/// Whether a setting is about something that an eksctl file describes.
+pub(super) fn is_about_cluster(setting: &Setting<'_>) -> bool {
+    matches!(setting.path()[..], ["cluster" | "network", ..] | ["control_plane", "tier"])
+}
+
+impl ClusterFile {
+    /// The file that the cluster comes from, if it is a file on disk in UTF-8.
+    pub fn find(request: &Request<'_>, extras: Extras<'_>) -> Option<ClusterFile> {
+        let path = match (extras.imported.filter(|imported| imported.has_cluster()), request.cluster) {
+            (Some(imported), _) => {
+                imported.check_writable().ok()?;
+                imported.cluster_file()?.path.clone()
+            }
+            (None, Some(path)) => path.to_owned(),
+            (None, None) => named_by_scenario(request.scenario)?,
+        };
+        // A pipe cannot be read again.
+        let original = path.is_file().then(|| fs::read_to_string(&path).ok())??;
+        Some(ClusterFile { path, edited: original.clone(), original, variables: extras.variables })
+    }
+
+    /// Applies a setting; `None` if the file cannot express it.
+    pub fn edit(&mut self, setting: &Setting<'_>, model: &Model) -> Option<()> {
+        let mut config = text::config(&self.edited)?;
+        match setting.path()[..] {
+            ["cluster", "node_groups", name, key] => edit_group(self.group(&mut config, name)?, key, setting, model)?,
+            [section, key] => edit_cluster(&mut config, [section, key], setting, model)?,
+            _ => return None,
+        }
+        self.edited = text::edited(&self.edited, &config)?;
+        Some(())
+    }
+
+    /// A node group, and whether it is managed.
+    fn group<'v>(&self, config: &'v mut Value, name: &str) -> Option<(&'v mut Value, bool)> {
+        let is_meant = |group: &Value| {
+            let written = group.get("name").text();
+            written == name || self.variables.is_some_and(|variables| filled_in(written, variables) == name)
+        };
+        let list = ["managedNodeGroups", "nodeGroups"]
+            .into_iter()
+            .find(|list| config.get(list).items().iter().any(is_meant))?;
+        Some((config.list(&[list]).iter_mut().find(|group| is_meant(group))?, list == "managedNodeGroups"))
+    }
+
+    /// The file's path and the diff, unless nothing has changed.
+    pub fn into_diff(self) -> Option<(PathBuf, String)> {
+        // `git apply` and `patch -p1` find a file below the working directory. Any other has to be named to `patch`.
+        let is_below = self.path.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir));
+        let parts = self.path.components().filter(|part| *part != Component::CurDir);
+        let parts: Vec<_> = parts.map(|part| part.as_os_str().to_string_lossy()).collect();
+        let name = if is_below { parts.join("/") } else { parts.last()?.to_string() };
+        let name = if name.contains(source::needs_escape) { EKSCTL_DIFF.replace("diff", "yaml") } else { name };
+        // The tab ends a name that has spaces.
+        let end = if name.contains(' ') { "\t" } else { "" };
+        let diff = TextDiff::from_lines(&self.original, &self.edited);
+        let hunks = diff.unified_diff().header(&format!("a/{name}{end}"), &format!("b/{name}{end}")).to_string();
+        (self.original != self.edited).then(|| (self.path.clone(), format!("# {SIGNATURE}\n{hunks}")))
+    }
+}
+
+fn named_by_scenario(scenario: &str) -> Option<PathBuf> {
+    let path = Path::new(scenario);
+    let text = built_in(scenario).is_none().then(|| source::read(path, MIB_MAX, "a scenario").ok())??;
+    Some(path.parent()?.join(tree::parse(&text).ok()?.text("cluster")?))
+}
+
+/// The zones of a setting, which may be letters, by their names.
+fn zones(setting: &Setting<'_>, model: &Model) -> Value {
+    let name = |zone: &str| if zone.len() == 1 { format!("{}{zone}", model.cluster.region) } else { zone.to_owned() };
+    setting.list().into_iter().map(|zone| Value::Text(name(zone))).collect()
+}
+
+fn edit_cluster(config: &mut Value, key: [&str; 2], setting: &Setting<'_>, model: &Model) -> Option<()> {
+    let value = Some(setting.value).filter(|_| !setting.is_null())?;
+    // eksctl changes nothing in a VPC that it has not created.
+    let creates_vpc = !config.at(&["vpc", "id"]).exists() && !config.at(&["vpc", "subnets"]).exists();
+    let ranges = || Some(setting.list()).filter(|ranges| ranges.iter().all(|range| range.contains('/')));
+    match key {
+        ["cluster", "zones"] if creates_vpc => config.set(&["availabilityZones"], zones(setting, model)),
+        ["cluster", "zonal_shift"] => config.set(&["zonalShiftConfig", "enabled"], value == "true"),
+        ["network", "nat"] if creates_vpc && value != "Regional" => config.set(&["vpc", "nat", "gateway"], value),
+        ["network", "cidr"] if creates_vpc => config.set(&["vpc", "cidr"], value),
+        ["network", "access"] if config.at(&["privateCluster", "enabled"]).text() != "true" => {
+            config.set(&["vpc", "clusterEndpoints", "publicAccess"], value.contains("public"));
+            config.set(&["vpc", "clusterEndpoints", "privateAccess"], value.contains("private"));
+        }
+        ["network", "public_access_cidrs"] => config.set(&["vpc", "publicAccessCIDRs"], Value::from_iter(ranges()?)),
+        ["network", "extra_cidrs"] => config.set(&["vpc", "extraCIDRs"], Value::from_iter(ranges()?)),
+        ["control_plane", "tier"] => config.set(&["controlPlaneScalingConfig", "tier"], Value::Text(tier(value))),
+        _ => return None,
+    }
+    Some(())
+}
+
+/// The name of a control plane tier in the API of EKS.
+pub(super) fn tier(name: &str) -> String {
+    if name == "standard" { name.to_owned() } else { format!("tier-{name}") }
+}
+
+fn edit_group((group, is_managed): (&mut Value, bool), key: &str, setting: &Setting<'_>, model: &Model) -> Option<()> {
+    let is_mixed = group.get("instancesDistribution").exists();
+    match (key, setting.value) {
+        ("instance_type", "null") => group.remove(&["instanceType"]),
+        ("instance_types", "null") => group.remove(&["instanceTypes"]),
+        ("zones", "null") if !group.get("subnets").exists() => group.remove(&["availabilityZones"]),
+        (_, "null") => return None,
+        ("min", _) => group.set(&["minSize"], setting.count().ok()?),
+        ("desired", _) => group.set(&["desiredCapacity"], setting.count().ok()?),
+        ("max", _) => group.set(&["maxSize"], setting.count().ok()?),
+        ("zones", _) if !group.get("subnets").exists() => group.set(&["availabilityZones"], zones(setting, model)),
+        ("instance_type", instance_type) if !is_mixed => {
+            group.set(&["instanceType"], instance_type);
+            group.remove(&["instanceTypes"]);
+        }
+        ("instance_types", _) => {
+            let path: &[&str] =
+                if is_managed { &["instanceTypes"] } else { &["instancesDistribution", "instanceTypes"] };
+            group.set(path, Value::from_iter(setting.list()));
+            group.remove(&["instanceType"]);
+        }
+        ("spot", flag) if is_managed => group.set(&["spot"], flag == "true"),
+        ("spot", "false") if is_mixed => {
+            group.set(&["instancesDistribution", "onDemandPercentageAboveBaseCapacity"], 100)
+        }
+        ("rebalance", flag) => {
+            group.retain(&["asgSuspendProcesses"], |process| process.text() != "AZRebalance");
+            if flag == "false" {
+                group.list(&["asgSuspendProcesses"]).push("AZRebalance".into());
+            }
+        }
+        ("cpu_credits", mode) if !is_managed => group.set(&["cpuCredits"], mode),
+        ("max_unavailable", _) if is_managed => {
+            group.set(&["updateConfig", "maxUnavailable"], setting.count().ok()?);
+            group.remove(&["updateConfig", "maxUnavailablePercentage"]);
+        }
+        _ => return None,
+    }
+    Some(())
+}

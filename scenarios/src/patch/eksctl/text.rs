@@ -1,0 +1,268 @@
+//! Changes values in the text of an eksctl file, and leaves its comments, line endings and style as they are.
+//!
+//! It makes one edit at a time and parses the text again, until that says what is wanted. So an edit of an anchored value, which
+//! also changes its aliases, is followed by edits that give those their old values back.
+
+use crate::patch::value::{Value, map};
+use crate::yaml::documents_of_part;
+use granit_parser::{Event, Parser, ScalarStyle, Span, StructureStyle};
+use std::ops::Range;
+use std::path::Path;
+
+/// The most edits for one change: each of a thousand node groups may inherit the value.
+const EDITS_MAX: usize = 1_010;
+
+/// A value as it is written, with its bytes in the text.
+struct Written {
+    range: Range<usize>,
+    is_flow: bool,
+    form: Form,
+}
+
+enum Form {
+    /// A scalar's text; empty for an alias.
+    Single(String),
+    List(Vec<Written>),
+    /// Keys and their values.
+    Map(Vec<(Written, Written)>),
+}
+
+/// What replaces some bytes of the text.
+type Replacement = (Range<usize>, String);
+
+fn without_mark(text: &str) -> &str {
+    text.strip_prefix('\u{feff}').unwrap_or(text)
+}
+
+/// The ClusterConfig among the documents of a text.
+pub(super) fn config(text: &str) -> Option<Value> {
+    let documents = documents_of_part(Path::new(""), without_mark(text), 0).ok()?;
+    documents.roots.iter().map(Value::from).find(|root| root.kind() == "ClusterConfig")
+}
+
+/// The text with its ClusterConfig changed into `wanted`; `None` if that fails.
+pub(super) fn edited(original: &str, wanted: &Value) -> Option<String> {
+    let mut text = without_mark(original).to_owned();
+    let mark = &original[..original.len() - text.len()];
+    for _ in 0..EDITS_MAX {
+        let current = config(&text)?;
+        if is_same(&current, wanted) {
+            return Some(format!("{mark}{text}"));
+        }
+        let root = written_config(&text)?;
+        let is_json = root.is_flow && text[root.range.start + 1..].trim_start().starts_with('"');
+        let (range, new) = Source { text: &text, is_json }.first_edit(&root, &current, wanted)?;
+        let new = if text.contains("\r\n") { new.replace('\n', "\r\n") } else { new };
+        text.replace_range(range, &new);
+    }
+    None
+}
+
+/// Whether two values mean the same to eksctl, for which null is absent and keys have no order.
+fn is_same(this: &Value, that: &Value) -> bool {
+    match (this, that) {
+        (Value::Map(these), Value::Map(those)) => {
+            these.iter().chain(those).all(|(key, _)| is_same(this.get(key), that.get(key)))
+        }
+        (Value::List(these), Value::List(those)) => {
+            these.len() == those.len() && these.iter().zip(those).all(|(this, that)| is_same(this, that))
+        }
+        _ => this == that,
+    }
+}
+
+fn written_config(text: &str) -> Option<Written> {
+    let mut events = Parser::new_from_str(text).map_while(Result::ok);
+    while let Some(event) = events.next() {
+        if matches!(event.0, Event::MappingStart(..) | Event::SequenceStart(..)) {
+            let root = read(text, event, &mut events, 0)?;
+            if matches!(root.value_of("kind"), Some((_, Written { form: Form::Single(kind), .. })) if kind == "ClusterConfig")
+            {
+                return Some(root);
+            }
+        }
+    }
+    None
+}
+
+/// Reads the value that begins with `first`. An empty one lies at `previous_end`.
+fn read<'e>(
+    text: &str,
+    (first, span): (Event<'e>, Span),
+    events: &mut dyn Iterator<Item = (Event<'e>, Span)>,
+    previous_end: usize,
+) -> Option<Written> {
+    let Range { start, mut end } = span.byte_range()?;
+    let single = |range, scalar: &str| Some(Written { range, is_flow: true, form: Form::Single(scalar.to_owned()) });
+    let (style, is_map) = match first {
+        Event::Scalar(scalar, ScalarStyle::Plain, ..)
+            if *scalar != text[start..end] && ["", "~"].contains(&&*scalar) || start == end =>
+        {
+            return single(previous_end..previous_end, "");
+        }
+        // A block scalar ends with blank lines.
+        Event::Scalar(scalar, ..) => return single(start..start + text[start..end].trim_end().len(), &scalar),
+        Event::SequenceStart(style, ..) => (style, false),
+        Event::MappingStart(style, ..) => (style, true),
+        _ => return single(start..end, ""),
+    };
+    let (is_flow, mut children) = (style == StructureStyle::Flow, Vec::new());
+    loop {
+        match events.next()? {
+            (Event::SequenceEnd | Event::MappingEnd, _) if !is_flow => break,
+            (Event::SequenceEnd | Event::MappingEnd, span) => {
+                end = span.byte_range()?.start + 1;
+                break;
+            }
+            event @ (Event::Scalar(..) | Event::Alias(_) | Event::SequenceStart(..) | Event::MappingStart(..), _) => {
+                let is_value = is_map && children.len() % 2 == 1;
+                let child = read(text, event, events, if is_value { after_colon(text, end)? } else { end })?;
+                end = child.range.end;
+                children.push(child);
+            }
+            _ => {}
+        }
+    }
+    let mut children = children.into_iter();
+    let form = match is_map {
+        true => Form::Map(std::iter::from_fn(|| children.next().zip(children.next())).collect()),
+        false => Form::List(children.collect()),
+    };
+    Some(Written { range: start..end, is_flow, form })
+}
+
+fn after_colon(text: &str, key_end: usize) -> Option<usize> {
+    Some(key_end + text[key_end..].find(':')? + 1)
+}
+
+impl Written {
+    fn entries(&self) -> &[(Written, Written)] {
+        if let Form::Map(entries) = &self.form { entries } else { &[] }
+    }
+
+    /// The index and value of a key that the mapping has itself, not by `<<`.
+    fn value_of(&self, key: &str) -> Option<(usize, &Written)> {
+        let is_key = |(own, _): &(Written, Written)| matches!(&own.form, Form::Single(text) if text == key);
+        self.entries().iter().position(is_key).map(|index| (index, &self.entries()[index].1))
+    }
+}
+
+/// The text that is edited.
+struct Source<'t> {
+    text: &'t str,
+    is_json: bool,
+}
+
+impl Source<'_> {
+    /// An edit that brings `written`, which says `current`, closer to `wanted`.
+    fn first_edit(&self, written: &Written, current: &Value, wanted: &Value) -> Option<Replacement> {
+        match (&written.form, wanted) {
+            (Form::Map(entries), Value::Map(new)) if !entries.is_empty() && !new.is_empty() => {
+                let mut keys = new.iter().chain(current.entries()).map(|(key, _)| key.as_str());
+                let key = keys.find(|key| !is_same(current.get(key), wanted.get(key)))?;
+                self.edit_entry(written, key, current.get(key), wanted.get(key))
+            }
+            (Form::List(items), Value::List(new)) if (1..=new.len()).contains(&items.len()) => {
+                match (0..items.len()).find(|index| !is_same(&current.items()[*index], &new[*index])) {
+                    Some(index) => self.first_edit(&items[index], &current.items()[index], &new[index]),
+                    None => self.append(written, items.last()?, &Value::List(vec![new.get(items.len())?.clone()])),
+                }
+            }
+            _ if written.is_flow => Some((written.range.clone(), wanted.to_flow(self.is_json))),
+            _ => None,
+        }
+    }
+
+    fn edit_entry(&self, written: &Written, key: &str, current: &Value, wanted: &Value) -> Option<Replacement> {
+        let entries = written.entries();
+        let Some((index, value)) = written.value_of(key) else {
+            return self.append(written, &entries.last()?.1, &map([(key, wanted.clone())]));
+        };
+        if !wanted.exists() {
+            return self.remove(written, index);
+        }
+        let inside = Some(value).filter(|value| !value.range.is_empty());
+        inside.and_then(|value| self.first_edit(value, current, wanted)).or_else(|| {
+            let start = after_colon(self.text, entries[index].0.range.end)?;
+            Some((start..value.range.end, format!(" {}", wanted.to_flow(self.is_json))))
+        })
+    }
+
+    /// Adds the only item or entry of `more` after `last`, the last value of a collection.
+    fn append(&self, collection: &Written, last: &Written, more: &Value) -> Option<Replacement> {
+        if collection.is_flow {
+            let flow = more.to_flow(self.is_json);
+            return Some((last.range.end..last.range.end, format!(", {}", &flow[1..flow.len() - 1])));
+        }
+        let start = collection.entries().last().map_or(last, |(key, _)| key).range.start;
+        let before = &self.text[self.line_start(start)..start];
+        let column = if more.entries().is_empty() { before.rfind('-')? } else { before.len() };
+        let end = self.line_end(last.range.end);
+        let lines: Vec<String> = more.to_block().lines().map(|line| format!("\n{:column$}{line}", "")).collect();
+        Some((end..end, lines.concat()))
+    }
+
+    fn remove(&self, mapping: &Written, index: usize) -> Option<Replacement> {
+        let entries = mapping.entries();
+        let (start, end) = (entries[index].0.range.start, entries[index].1.range.end);
+        let line_start = self.line_start(start);
+        let range = if !mapping.is_flow && self.text[line_start..start].trim().is_empty() {
+            line_start..self.text[end..].find('\n').map_or(self.text.len(), |length| end + length + 1)
+        } else if let Some((next_key, _)) = entries.get(index + 1) {
+            start..next_key.range.start
+        } else {
+            entries[index.checked_sub(1)?].1.range.end..end
+        };
+        Some((range, String::new()))
+    }
+
+    fn line_start(&self, position: usize) -> usize {
+        self.text[..position].rfind('\n').map_or(0, |end| end + 1)
+    }
+
+    fn line_end(&self, position: usize) -> usize {
+        self.text[position..].find(['\r', '\n']).map_or(self.text.len(), |length| position + length)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Gives the first group a new maximum and two instance types in place of one, and the cluster a third zone and NAT gateways.
+    fn changed(text: &str) -> String {
+        let mut wanted = config(text).expect("a ClusterConfig");
+        let group = &mut wanted.list(&["groups"])[0];
+        group.set(&["max"], 9);
+        group.set(&["types"], Value::from_iter(["a", "b"]));
+        group.remove(&["type"]);
+        wanted.list(&["zones"]).push("c".into());
+        wanted.set(&["vpc", "nat"], "HighlyAvailable");
+        edited(text, &wanted).expect(text)
+    }
+
+    #[test]
+    fn comments_line_endings_and_block_style_stay() {
+        let before = "\u{feff}kind: ClusterConfig # é\nvpc:\nzones:\n  - a\n  - b # second\ngroups:\n- type: m5 # old\n  max: 3 # most\n  script: |\n    run\n\n# end\n---\nkind: Other";
+        let after = "\u{feff}kind: ClusterConfig # é\nvpc: {nat: HighlyAvailable}\nzones:\n  - a\n  - b # second\n  - c\ngroups:\n- max: 9 # most\n  script: |\n    run\n  types:\n  - a\n  - b\n\n# end\n---\nkind: Other";
+        assert_eq!(changed(before), after);
+        assert_eq!(changed(&before.replace('\n', "\r\n")), after.replace('\n', "\r\n"));
+    }
+
+    #[test]
+    fn flow_style_and_json_stay() {
+        let after = "kind: ClusterConfig\nzones: [a, \"b\", c]\ngroups: [{ max: 9, types: [a, b] }]\nvpc:\n  nat: HighlyAvailable";
+        assert_eq!(changed("kind: ClusterConfig\nzones: [a, \"b\"]\ngroups: [{ max: '3', type: m5 }]"), after);
+        let before = r#"{"kind": "ClusterConfig", "zones": [], "groups": [{"type": "m5"}]}"#;
+        let after = r#"{"kind": "ClusterConfig", "zones": ["c"], "groups": [{"max": 9, "types": ["a", "b"]}], "vpc": {"nat": "HighlyAvailable"}}"#;
+        assert_eq!(changed(before), after);
+    }
+
+    #[test]
+    fn groups_that_share_an_anchor_keep_their_values() {
+        let before = "kind: ClusterConfig\nzones: &zones [a]\ngroups:\n- &first\n  max: 3\n  type: m5\n- <<: *first\n  zones: *zones\n";
+        let (before, after) = (config(before).expect("valid"), config(&changed(before)).expect("valid"));
+        assert!(is_same(&before.get("groups").items()[1], &after.get("groups").items()[1]));
+        assert_eq!(after.get("groups").items()[0].get("max").text(), "9");
+    }
+}

@@ -1,0 +1,190 @@
+//! Writes the differences between the user's manifests and the edited ones as a kustomize Component.
+//!
+//! Kustomize reads no file outside its folder, so the folder also gets a copy of the manifests to apply the Component to.
+
+use super::manifests::Manifests;
+use super::secrets::redact;
+use super::value::{Value, map};
+use super::{COMPONENT, COPY, Patches, SIGNATURE};
+use sim_eks::quantity::counted;
+
+/// The API groups whose merge keys kustomize and kubectl know. Other objects get a JSON patch, since a merge patch would replace
+/// whole lists, such as the containers of an Argo Rollout.
+const BUILT_IN_GROUPS: [&str; 7] =
+    ["", "apps", "autoscaling", "batch", "policy", "networking.k8s.io", "admissionregistration.k8s.io"];
+/// Lists whose items are merged by name.
+const NAMED_LISTS: [&str; 3] = ["containers", "initContainers", "webhooks"];
+
+/// A patch of a Kubernetes object, or a new object.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ObjectPatch {
+    /// The path of its file in the output folder.
+    pub file: String,
+    /// The object's kind, with its API group if it is a custom resource.
+    pub kind: String,
+    /// The object's name.
+    pub name: String,
+    /// The object's namespace, if its manifest has one.
+    pub namespace: Option<String>,
+    /// The `--type` of `kubectl patch`; `None` for a new object.
+    pub patch_type: Option<&'static str>,
+}
+
+/// Adds the files of the Component, the copy and the kustomization that joins them. `edited` begins with the user's objects.
+pub(super) fn write(manifests: &Manifests, edited: &[Value], patches: &mut Patches) {
+    let mut component = map([("apiVersion", "kustomize.config.k8s.io/v1alpha1".into()), ("kind", "Component".into())]);
+    for (index, after) in edited.iter().enumerate() {
+        let before = manifests.objects.get(index).map(|manifest| &manifest.object);
+        if before != Some(after) {
+            add_object(before, after, &mut component, patches);
+        }
+    }
+    let copy = copy(manifests, patches);
+    if copy.is_empty() {
+        return;
+    }
+    let mut root = map([("apiVersion", "kustomize.config.k8s.io/v1beta1".into()), ("kind", "Kustomization".into())]);
+    root.list(&["resources"]).push(COPY.into());
+    if !patches.objects.is_empty() {
+        root.list(&["components"]).push(COMPONENT.into());
+        patches.files.push((format!("{COMPONENT}/kustomization.yaml"), signed(&component)));
+    }
+    patches.files.push(("kustomization.yaml".to_owned(), signed(&root)));
+    let warning = "# A copy of your manifests without secrets, to preview and simulate the changes. Do not apply it to a cluster.";
+    patches.files.push((COPY.to_owned(), format!("# {SIGNATURE}\n{warning}\n{}", copy.join("---\n"))));
+}
+
+fn signed(value: &Value) -> String {
+    format!("# {SIGNATURE}\n{}", value.to_block())
+}
+
+fn add_object(before: Option<&Value>, after: &Value, component: &mut Value, patches: &mut Patches) {
+    let namespace = Some(after.namespace()).filter(|_| after.at(&["metadata", "namespace"]).exists());
+    let name = file_name(after.kind(), namespace, after.name(), patches);
+    let is_built_in = BUILT_IN_GROUPS.contains(&after.group());
+    let (content, patch_type) = match before {
+        None => {
+            component.list(&["resources"]).push(name.as_str().into());
+            (after.clone(), None)
+        }
+        Some(before) if is_built_in && after.get("apiVersion").exists() => {
+            component.list(&["patches"]).push(map([("path", name.as_str().into())]));
+            (strategic_merge_patch(before, after), Some("strategic"))
+        }
+        Some(before) => {
+            // Kustomize reads the names in a target as regular expressions.
+            let mut target =
+                map([("kind", after.kind().into()), ("name", Value::Text(after.name().replace('.', "\\.")))]);
+            for (field, value) in [("group", Some(after.group())), ("namespace", namespace)] {
+                value.filter(|value| !value.is_empty()).inspect(|value| target.set(&[field], *value));
+            }
+            component.list(&["patches"]).push(map([("path", name.as_str().into()), ("target", target)]));
+            let mut operations = Vec::new();
+            add_operations("", before, after, &mut operations);
+            (Value::List(operations), Some("json"))
+        }
+    };
+    let file = format!("{COMPONENT}/{name}");
+    let kind = if is_built_in { after.kind().to_owned() } else { format!("{}.{}", after.kind(), after.group()) };
+    let (name, namespace) = (after.name().to_owned(), namespace.map(str::to_owned));
+    patches.files.push((file.clone(), signed(&content)));
+    patches.objects.push(ObjectPatch { file, kind, name, namespace, patch_type });
+}
+
+/// A name that is free, and safe whatever the object is called.
+fn file_name(kind: &str, namespace: Option<&str>, name: &str, patches: &Patches) -> String {
+    let words: Vec<&str> = [Some(kind), namespace, Some(name)].into_iter().flatten().collect();
+    let safe = |letter: char| if letter.is_ascii_alphanumeric() { letter.to_ascii_lowercase() } else { '-' };
+    let stem: String = words.join("-").chars().map(safe).take(120).collect();
+    let mut names = std::iter::once(format!("{stem}.yaml")).chain((2..).map(|number| format!("{stem}-{number}.yaml")));
+    let is_free = |name: &String| patches.objects.iter().all(|other| other.file != format!("{COMPONENT}/{name}"));
+    names.find(is_free).expect("numbers do not end")
+}
+
+fn strategic_merge_patch(before: &Value, after: &Value) -> Value {
+    let mut patch = map([("apiVersion", after.get("apiVersion").clone()), ("kind", after.kind().into())]);
+    for field in ["name", "namespace"].into_iter().filter(|field| after.at(&["metadata", field]).exists()) {
+        patch.set(&["metadata", field], after.at(&["metadata", field]).clone());
+    }
+    add_differences(before, after, &mut patch);
+    patch
+}
+
+/// Adds to a strategic merge patch what turns one mapping into another.
+fn add_differences(before: &Value, after: &Value, patch: &mut Value) {
+    for (key, _) in before.entries().iter().filter(|(key, old)| old.exists() && !after.get(key).exists()) {
+        patch.set(&[key], Value::Null);
+    }
+    for (key, new) in after.entries().iter().filter(|(key, new)| before.get(key) != new) {
+        let (old, target) = (before.get(key), patch.entry(&[key]));
+        match (old, new) {
+            (Value::Map(_), Value::Map(_)) => add_differences(old, new, target),
+            // All items are named, because kustomize moves those of a patch to the front.
+            (Value::List(old), Value::List(new)) if NAMED_LISTS.contains(&key.as_str()) => {
+                let item_patch = |(old, new): (&Value, &Value)| {
+                    let mut patch = map([("name", new.get("name").clone())]);
+                    add_differences(old, new, &mut patch);
+                    patch
+                };
+                *target = old.iter().zip(new).map(item_patch).collect();
+            }
+            // Its merge key does not identify an item, and a merge could not remove one.
+            (Value::List(_), Value::List(new)) if key == "topologySpreadConstraints" => {
+                *target = new.iter().cloned().chain([map([("$patch", "replace".into())])]).collect();
+            }
+            _ => *target = new.clone(),
+        }
+    }
+}
+
+/// Adds the operations of a JSON patch (RFC 6902) that turn one value into another.
+fn add_operations(pointer: &str, before: &Value, after: &Value, operations: &mut Vec<Value>) {
+    let operation = |name: &str, path: &str, value: &Value| {
+        map([("op", name.into()), ("path", path.into()), ("value", value.clone())])
+    };
+    let below = |key: &str| format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1"));
+    match (before, after) {
+        _ if before == after => {}
+        (Value::Map(old), Value::Map(new)) => {
+            for (key, _) in old.iter().filter(|(key, old)| old.exists() && !after.get(key).exists()) {
+                operations.push(map([("op", "remove".into()), ("path", Value::Text(below(key)))]));
+            }
+            for (key, value) in new.iter().filter(|(_, value)| value.exists()) {
+                add_operations(&below(key), before.get(key), value, operations);
+            }
+        }
+        (Value::List(old), Value::List(new)) if old.len() == new.len() => {
+            for (index, (old, new)) in old.iter().zip(new).enumerate().filter(|(_, (old, new))| old != new) {
+                let item = below(&index.to_string());
+                // The patch fails, and changes no other item, if the list is reordered later.
+                let identity = ["name", "key"].into_iter().find(|field| old.get(field).exists());
+                operations.extend(identity.map(|field| operation("test", &format!("{item}/{field}"), old.get(field))));
+                add_operations(&item, old, new, operations);
+            }
+        }
+        _ => operations.push(operation(if before.exists() { "replace" } else { "add" }, pointer, after)),
+    }
+}
+
+/// The user's objects as YAML documents, without Secrets and secret values.
+fn copy(manifests: &Manifests, patches: &mut Patches) -> Vec<String> {
+    let (mut documents, mut unnamed) = (Vec::new(), 0);
+    for object in manifests.objects.iter().map(|manifest| &manifest.object) {
+        if object.kind() == "Secret" {
+            patches.secrets_left_out += 1;
+        } else if object.name().is_empty() {
+            unnamed += 1;
+        } else {
+            let mut object = object.clone();
+            patches.secrets_left_out += redact(&mut object);
+            documents.push(object.to_block());
+        }
+    }
+    if unnamed > 0 {
+        patches
+            .notes
+            .push(format!("{COPY} lacks {} without a name, which kustomize refuses.", counted(unnamed, "object")));
+    }
+    documents
+}

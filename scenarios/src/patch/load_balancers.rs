@@ -1,0 +1,157 @@
+//! Edits of Services and Ingresses, whose annotations set up load balancers, and of the namespace label for readiness gates.
+//!
+//! Sources: kubernetes-sigs/aws-load-balancer-controller, docs/guide/{ingress,service}/annotations.md and
+//! docs/deploy/pod_readiness_gate.md; kubernetes/cloud-provider-aws, pkg/providers/v1/aws.go.
+
+use super::editor::{Edit, Editor, Setting, Target, Unpatched};
+use super::value::{Value, map};
+
+const ALB: &str = "alb.ingress.kubernetes.io/";
+const SERVICE: &str = "service.beta.kubernetes.io/aws-load-balancer-";
+const LEGACY_CROSS_ZONE: &str = "cross-zone-load-balancing-enabled";
+
+/// An annotation without its prefix, the attribute in it if it is a list of those, and the value.
+type Annotation = (String, Option<&'static str>, String);
+
+impl Editor<'_> {
+    pub fn edit_load_balancer(&mut self, target: &Target<'_>) -> Edit {
+        if target.key == ["readiness_gate"] && target.setting.value == "true" {
+            return self.enable_readiness_gates(target.namespace());
+        }
+        let kind = target.before.text("type").unwrap_or("alb");
+        let object_kind = if kind == "alb" { "Ingress" } else { "Service" };
+        let is_meant = |it: &Value| {
+            it.kind() == object_kind && it.namespace() == target.namespace() && target.name().starts_with(it.name())
+        };
+        let source = self.source_of(target.before, is_meant)?;
+        if kind != "alb" {
+            for annotation in of_service(&self.objects[source], kind, target.key[0], target.setting)? {
+                annotate(&mut self.objects[source], SERVICE, &annotation);
+            }
+            return Ok(());
+        }
+        let annotation = of_ingress(target.key[0], target.setting)?;
+        annotate(&mut self.objects[source], ALB, &annotation);
+        // The same annotation on the backend's Service would win.
+        let (backend, name) = (target.before.text("service"), format!("{ALB}{}", annotation.0));
+        let overrides = |it: &Value| {
+            it.kind() == "Service"
+                && backend == Some(&format!("{}/{}", it.namespace(), it.name()))
+                && it.at(&["metadata", "annotations", &name]).exists()
+        };
+        if let Some(service) = self.find(overrides) {
+            annotate(&mut self.objects[service], ALB, &annotation);
+        }
+        Ok(())
+    }
+
+    fn enable_readiness_gates(&mut self, namespace: &str) -> Edit {
+        let group = if self.has_auto_mode_balancers() { "eks.amazonaws.com" } else { "elbv2.k8s.aws" };
+        let label = format!("{group}/pod-readiness-gate-inject");
+        let index = self.find(|it| it.kind() == "Namespace" && it.name() == namespace).unwrap_or_else(|| {
+            let metadata = map([("name", namespace.into())]);
+            self.objects.push(map([("apiVersion", "v1".into()), ("kind", "Namespace".into()), ("metadata", metadata)]));
+            self.note(format!(
+                "No input has the Namespace {namespace}, so it is a new resource. If it is managed elsewhere, give it the label {label}=enabled there instead."
+            ));
+            self.objects.len() - 1
+        });
+        self.objects[index].set(&["metadata", "labels", &label], "enabled");
+        self.note(format!(
+            "Only pods that are created after the namespace {namespace} has its label get a readiness gate."
+        ));
+        Ok(())
+    }
+
+    fn has_auto_mode_balancers(&self) -> bool {
+        let has = |is_meant: &dyn Fn(&Value) -> bool| self.find(is_meant).is_some();
+        let names_auto_mode = |it: &Value| {
+            let mut classes =
+                ["loadBalancerClass", "controller"].into_iter().map(|field| it.at(&["spec", field]).text());
+            classes.any(|class| class.starts_with("eks.amazonaws.com/"))
+        };
+        let is_auto_mode = self.model.autoscaler.as_ref().is_some_and(|autoscaler| autoscaler.deployment.is_none());
+        has(&names_auto_mode) || is_auto_mode && !has(&|it| it.name().contains("aws-load-balancer-controller"))
+    }
+
+    /// `name` is that of a Service, or of the workload behind it.
+    pub fn set_traffic_distribution(&mut self, name: &str, setting: &Setting<'_>) -> Edit {
+        let workload = self.table("deployments", name).and_then(|table| self.workload_of(table).ok());
+        let is_meant = |service: &Value| match workload.map(|index| &self.objects[index]) {
+            Some(workload) => {
+                let selector = service.at(&["spec", "selector"]);
+                service.namespace() == workload.namespace()
+                    && !selector.entries().is_empty()
+                    && workload.pod_labels().has_labels(selector)
+            }
+            None => service.name() == name || format!("{}/{}", service.namespace(), service.name()) == name,
+        };
+        let services = (0..self.objects.len())
+            .filter(|index| self.objects[*index].kind() == "Service" && is_meant(&self.objects[*index]));
+        let services = services.map(|index| self.editable(Some(index))).collect::<Edit<Vec<usize>>>()?;
+        for service in &services {
+            let (service, path) = (&mut self.objects[*service], ["spec", "trafficDistribution"]);
+            if setting.is_null() { service.remove(&path) } else { service.set(&path, setting.value) }
+        }
+        if services.is_empty() { Err(Unpatched::NoManifest) } else { Ok(()) }
+    }
+}
+
+fn of_ingress(key: &str, setting: &Setting<'_>) -> Edit<Annotation> {
+    let seconds = || setting.seconds().map(|seconds| seconds.to_string());
+    let value = setting.value.to_owned();
+    let (name, attribute, value) = match key {
+        _ if setting.is_null() => return Err(Unpatched::Unclear),
+        "check_interval" => ("healthcheck-interval-seconds", None, seconds()?),
+        "check_timeout" => ("healthcheck-timeout-seconds", None, seconds()?),
+        "healthy_threshold" => ("healthy-threshold-count", None, value),
+        "unhealthy_threshold" => ("unhealthy-threshold-count", None, value),
+        "target_type" => ("target-type", None, value),
+        "idle_timeout" => ("load-balancer-attributes", Some("idle_timeout.timeout_seconds"), seconds()?),
+        "zonal_shift" => ("load-balancer-attributes", Some("zonal_shift.config.enabled"), value),
+        "cross_zone" => ("target-group-attributes", Some("load_balancing.cross_zone.enabled"), value),
+        "algorithm" => ("target-group-attributes", Some("load_balancing.algorithm.type"), value),
+        "slow_start" => ("target-group-attributes", Some("slow_start.duration_seconds"), seconds()?),
+        "deregistration_delay" => ("target-group-attributes", Some("deregistration_delay.timeout_seconds"), seconds()?),
+        _ => return Err(Unpatched::Unclear),
+    };
+    Ok((name.to_owned(), attribute, value))
+}
+
+fn of_service(service: &Value, kind: &str, key: &str, setting: &Setting<'_>) -> Edit<Vec<Annotation>> {
+    let seconds = || setting.seconds().map(|seconds| seconds.to_string());
+    let value = setting.value.to_owned();
+    let has = |name: &str| service.at(&["metadata", "annotations", &format!("{SERVICE}{name}")]).exists();
+    let (name, attribute, value) = match (key, kind) {
+        _ if setting.is_null() => return Err(Unpatched::Unclear),
+        ("check_interval", _) => ("healthcheck-interval", None, seconds()?),
+        ("check_timeout", _) => ("healthcheck-timeout", None, seconds()?),
+        ("healthy_threshold", _) => ("healthcheck-healthy-threshold", None, value),
+        ("unhealthy_threshold", _) => ("healthcheck-unhealthy-threshold", None, value),
+        ("target_type", "nlb") => ("nlb-target-type", None, value),
+        ("zonal_shift", "nlb") => ("attributes", Some("zonal_shift.config.enabled"), value),
+        ("cross_zone", "nlb") if !has(LEGACY_CROSS_ZONE) => {
+            ("attributes", Some("load_balancing.cross_zone.enabled"), value)
+        }
+        ("cross_zone", _) => (LEGACY_CROSS_ZONE, None, value),
+        ("idle_timeout", "classic" | "classic-http") => ("connection-idle-timeout", None, seconds()?),
+        ("idle_timeout", "nlb") => {
+            let ports =
+                service.at(&["spec", "ports"]).items().iter().filter(|port| port.get("protocol").text() != "UDP");
+            let name = |port: &Value| format!("listener-attributes.TCP-{}", port.get("port").text());
+            return ports.map(|port| Ok((name(port), Some("tcp.idle_timeout.seconds"), seconds()?))).collect();
+        }
+        _ => return Err(Unpatched::Unclear),
+    };
+    Ok(vec![(name.to_owned(), attribute, value)])
+}
+
+/// Sets an annotation, or one attribute among those that it lists.
+fn annotate(object: &mut Value, prefix: &str, (name, attribute, value): &Annotation) {
+    let annotation = object.entry(&["metadata", "annotations", &format!("{prefix}{name}")]);
+    let Some(attribute) = attribute else { return *annotation = value.as_str().into() };
+    let others = annotation.text().split(',').map(str::trim);
+    let others = others.filter(|pair| !pair.is_empty() && pair.split('=').next().map(str::trim) != Some(attribute));
+    let pairs: Vec<String> = others.map(str::to_owned).chain([format!("{attribute}={value}")]).collect();
+    *annotation = Value::Text(pairs.join(","));
+}

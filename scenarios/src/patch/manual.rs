@@ -1,0 +1,268 @@
+//! What to do by hand for a setting, and the command that does it.
+//!
+//! Sources of the commands: the AWS CLI's reference for `eks`, `ecr`, `rds` and `autoscaling`, and the EKS user guide on the VPC CNI.
+
+use super::ManualStep;
+use super::editor::Setting;
+use super::eksctl::tier;
+use sim_eks::Model;
+
+/// What to do, and the words of a command for it.
+type Step = (String, Vec<String>);
+
+/// The step for a setting of the change with this name. `model` has all changes.
+pub(super) fn step(change: &str, setting: &Setting<'_>, model: &Model) -> ManualStep {
+    let (path, value) = (setting.path(), setting.value);
+    let known = match path[..] {
+        ["cluster", "node_groups", group, key] => node_group(group, key, setting, model),
+        ["cluster" | "network" | "control_plane" | "vpc_cni", key, ..] => cluster(key, setting, model),
+        ["deployments", "kube-system/coredns", key, ..] => coredns(key, value, model),
+        ["deployments", workload, key] => application(workload, key, value).map(without_command),
+        ["traffic", name, key] => {
+            client(key, value).map(|what| without_command(format!("In the clients of {name}, {what}.")))
+        }
+        ["calls", name, key] => client(key, value).map(|what| without_command(format!("For the call {name}, {what}."))),
+        ["routes", name, key] => {
+            client(key, value).map(|what| without_command(format!("In the proxy's route {name}, {what}.")))
+        }
+        ["dependencies", name, key] => dependency(name, key, value).map(without_command),
+        ["clients", name, key] => {
+            api_client(key, value).map(|what| without_command(format!("Make the API client {name} {what}.")))
+        }
+        _ => add_on(&path, value).map(without_command),
+    };
+    let (text, command) = known.unwrap_or_else(|| without_command(in_general(&path, value)));
+    ManualStep { change: change.to_owned(), text, command, sets: vec![setting.text.to_owned()] }
+}
+
+fn without_command(text: String) -> Step {
+    (text, Vec::new())
+}
+
+fn in_general(path: &[&str], value: &str) -> String {
+    let what = match path {
+        [_, name, key @ ..] if !key.is_empty() => format!("{} of {name}", key.join(".")),
+        _ => path.join("."),
+    };
+    if value == "null" { format!("Remove {what}.") } else { format!("Set {what} to {value}.") }
+}
+
+fn words(parts: &[&str]) -> Vec<String> {
+    parts.iter().map(|word| (*word).to_owned()).collect()
+}
+
+/// A command of `aws eks` for the cluster, whose name is given with `name_flag`.
+fn eks(command: &str, name_flag: &str, rest: &[&str], model: &Model) -> Vec<String> {
+    let cluster = &model.cluster;
+    words(&[&["aws", "eks", command, "--region", &cluster.region, name_flag, &cluster.name], rest].concat())
+}
+
+fn node_group(name: &str, key: &str, setting: &Setting<'_>, model: &Model) -> Option<Step> {
+    let group = model.cluster.node_groups.iter().find(|group| group.name == name)?;
+    let update = |flag: &str, value: &str| match group.managed {
+        true => eks("update-nodegroup-config", "--cluster-name", &["--nodegroup-name", name, flag, value], model),
+        false => Vec::new(),
+    };
+    let replace = |what: &str| without_command(format!("Replace the node group {name} by a new one with {what}."));
+    let (min, desired, max) = (group.min, group.desired, group.max);
+    Some(match key {
+        "min" | "desired" | "max" => {
+            let text = format!(
+                "Scale the node group {name} to {desired} nodes, with a minimum of {min} and a maximum of {max}."
+            );
+            if group.managed {
+                return Some((
+                    text,
+                    update("--scaling-config", &format!("minSize={min},maxSize={max},desiredSize={desired}")),
+                ));
+            }
+            let (cluster, [min, desired, max]) = (&model.cluster, [min, desired, max].map(|size| size.to_string()));
+            let place = [
+                "eksctl",
+                "scale",
+                "nodegroup",
+                "--region",
+                &cluster.region,
+                "--cluster",
+                &cluster.name,
+                "--name",
+                name,
+            ];
+            (text, words(&[&place[..], &["--nodes", &desired, "--nodes-min", &min, "--nodes-max", &max]].concat()))
+        }
+        "max_unavailable" => (
+            format!("Let updates of the node group {name} replace {} nodes at a time.", setting.value),
+            update("--update-config", &format!("maxUnavailable={}", setting.value)),
+        ),
+        "instance_type" | "instance_types" => {
+            let types: Vec<&str> = group.offerings.iter().map(|offering| offering.instance_type.as_str()).collect();
+            replace(&format!("the instance types {}", types.join(", ")))
+        }
+        "zones" if setting.is_null() => replace("subnets in all zones"),
+        "zones" => replace(&format!("subnets in the zones {}", setting.list().join(", "))),
+        "spot" => replace(if setting.value == "true" { "Spot instances" } else { "On-Demand instances" }),
+        "rebalance" => {
+            let verb = if setting.value == "false" { "suspend" } else { "resume" };
+            let command = ["aws", "autoscaling", &format!("{verb}-processes"), "--region", &model.cluster.region];
+            let rest = ["--scaling-processes", "AZRebalance", "--auto-scaling-group-name", "GROUP"];
+            (
+                format!("In the Auto Scaling GROUP of the node group {name}, {verb} AZRebalance."),
+                words(&[&command[..], &rest].concat()),
+            )
+        }
+        "cpu_credits" => without_command(format!(
+            "Set the CPU credits to {} in the launch template of the node group {name}.",
+            setting.value
+        )),
+        _ => return None,
+    })
+}
+
+fn cluster(key: &str, setting: &Setting<'_>, model: &Model) -> Option<Step> {
+    let (value, listed) = (setting.value, setting.list().join(", "));
+    let update = |flag: &str, value: &str| eks("update-cluster-config", "--name", &[flag, value], model);
+    let region = model.cluster.region.as_str();
+    let cni = |variable: &str| {
+        let assignment = format!("{variable}={value}");
+        let command = words(&["kubectl", "set", "env", "daemonset", "aws-node", "-n", "kube-system", &assignment]);
+        (
+            format!("Set {assignment} in the VPC CNI. If it is an EKS add-on, do so in its configuration values."),
+            command,
+        )
+    };
+    Some(match key {
+        "zonal_shift" => ("Enable zonal shift for the cluster, and zonal autoshift in ARC.".to_owned(), update("--zonal-shift-config", &format!("enabled={value}"))),
+        "tier" => (format!("Move the control plane to the tier {value}."), update("--control-plane-scaling-config", &format!("tier={}", tier(value)))),
+        "access" => {
+            let (public, private) = (value.contains("public"), value.contains("private"));
+            let config = format!("endpointPublicAccess={public},endpointPrivateAccess={private}");
+            (format!("Set the access to the API endpoint to {value}."), update("--resources-vpc-config", &config))
+        }
+        "public_access_cidrs" => {
+            let text = format!("Allow {listed} on the public API endpoint.");
+            let are_ranges = setting.list().iter().all(|range| range.contains('/'));
+            let config = format!("publicAccessCidrs={}", setting.list().join(","));
+            (text, if are_ranges { update("--resources-vpc-config", &config) } else { Vec::new() })
+        }
+        "nat" => (
+            "Create a NAT gateway in a public SUBNET of each zone, with an Elastic IP address, and route the zone's private subnets to it.".to_owned(),
+            words(&["aws", "ec2", "create-nat-gateway", "--region", region, "--subnet-id", "SUBNET", "--allocation-id", "ADDRESS"]),
+        ),
+        "vpc_endpoints" => {
+            let service = format!("com.amazonaws.{region}.SERVICE");
+            let command = ["aws", "ec2", "create-vpc-endpoint", "--region", region, "--vpc-id", "VPC", "--service-name", &service];
+            let rest = ["--vpc-endpoint-type", "Interface", "--private-dns-enabled", "--subnet-ids", "SUBNETS"];
+            (format!("Give the VPC an endpoint for each SERVICE of {listed}. That of s3 is a gateway endpoint."), words(&[&command[..], &rest].concat()))
+        }
+        "zones" => without_command(format!("Give the cluster and its node groups subnets in the zones {listed}. That takes a new cluster if one of them is new to it.")),
+        "cidr" => without_command(format!("Give the VPC the addresses of {value}. A running cluster needs a secondary range and new subnets for that.")),
+        "extra_cidrs" => without_command(format!("Allow port 443 from {listed} in the control plane's security group.")),
+        "security_groups" => without_command(format!("Give the security group {} the rules: {listed}.", setting.path().get(2)?)),
+        "warm_ip_target" => cni("WARM_IP_TARGET"),
+        "minimum_ip_target" => cni("MINIMUM_IP_TARGET"),
+        "prefix_delegation" => cni("ENABLE_PREFIX_DELEGATION"),
+        _ => return None,
+    })
+}
+
+/// CoreDNS as the EKS add-on.
+fn coredns(key: &str, value: &str, model: &Model) -> Option<Step> {
+    let field = match key {
+        "replicas" => {
+            let values = format!("{{\"replicaCount\":{value}}}");
+            let command = eks(
+                "update-addon",
+                "--cluster-name",
+                &["--addon-name", "coredns", "--configuration-values", &values],
+                model,
+            );
+            return Some((
+                format!(
+                    "Run {value} CoreDNS replicas. The command replaces all configuration values of the add-on, so add yours."
+                ),
+                command,
+            ));
+        }
+        "evicted_after" => format!("tolerations for not-ready and unreachable nodes that last {value}"),
+        "spread_zones" | "topology_spread" => "topologySpreadConstraints over topology.kubernetes.io/zone".to_owned(),
+        _ => return None,
+    };
+    Some(without_command(format!("Add {field} to the configuration values of the CoreDNS add-on.")))
+}
+
+/// What only the application's own code or configuration decides.
+fn application(workload: &str, key: &str, value: &str) -> Option<String> {
+    Some(match key {
+        "keep_alive" => format!("Make the server in {workload} keep idle connections for {value}."),
+        "on_sigterm" if value == "drain" => {
+            format!("Make the server in {workload} finish its open requests after SIGTERM.")
+        }
+        "on_sigterm" if value == "ignore" => {
+            format!("Make the server in {workload} keep accepting requests after SIGTERM.")
+        }
+        "workers" => format!("Let the server in {workload} handle {value} requests at once in each pod."),
+        "max_connection_age" => format!("Make the server in {workload} close connections after {value}."),
+        "drops_abandoned" => format!("Make the server in {workload} drop requests whose clients have timed out."),
+        "registry" => {
+            format!("Copy the images of {workload} to ECR, or use its pull-through cache, and change the image names.")
+        }
+        _ => return None,
+    })
+}
+
+fn client(key: &str, value: &str) -> Option<String> {
+    Some(match key {
+        "retries" => format!("set the number of retries to {value}"),
+        "timeout" => format!("set the timeout of each attempt to {value}"),
+        "retry_budget" => format!("limit retries to {value} of the requests"),
+        "balancing" => format!("use {value} load balancing in the client, with a headless Service"),
+        _ => return None,
+    })
+}
+
+fn dependency(name: &str, key: &str, value: &str) -> Option<String> {
+    Some(match key {
+        "type" => format!("Run {name} as {value}."),
+        "standbys" => format!("Give {name} a standby in another zone (Multi-AZ)."),
+        "client_dead_after" => format!(
+            "Make the clients of {name} close a silent connection after {value}, with a socket timeout or TCP keep-alive."
+        ),
+        "client_dns_cache" => format!("Make the clients of {name} cache its address for at most {value}."),
+        _ => return None,
+    })
+}
+
+fn api_client(key: &str, value: &str) -> Option<String> {
+    Some(match key {
+        "own_node" => "list only the pods of its own node".to_owned(),
+        "back_off" => "back off after failures".to_owned(),
+        "qps" => format!("send at most {value} requests a second"),
+        "burst" => format!("send bursts of at most {value} requests"),
+        "does" => format!("use {value} requests"),
+        _ => return None,
+    })
+}
+
+fn add_on(path: &[&str], value: &str) -> Option<String> {
+    Some(match path {
+        ["autoscaler"] | ["autoscaler", "kind"] if value.contains("karpenter") => {
+            "Install Karpenter, with a NodePool, in place of any other node autoscaler.".to_owned()
+        }
+        ["autoscaler", "kind"] if value == "cluster-autoscaler" => "Install the Cluster Autoscaler.".to_owned(),
+        ["autoscaler", "max_nodes_total"] if value == "null" => {
+            "Remove the Cluster Autoscaler's --max-nodes-total.".to_owned()
+        }
+        ["autoscaler", "interruption_queue"] => {
+            "Give Karpenter an SQS queue for interruption notices (settings.interruptionQueue).".to_owned()
+        }
+        ["karpenter", "node_repair"] => "Enable Karpenter's feature gate NodeRepair.".to_owned(),
+        ["capacity_buffers"] => format!("Create these CapacityBuffers for Karpenter: {value}."),
+        ["app_client", "dead_after"] => {
+            format!("Make gRPC clients send keep-alive pings, and close a connection that is silent for {value}.")
+        }
+        ["node_lifecycle", "toleration"] => {
+            format!("Let all pods tolerate not-ready and unreachable nodes for only {value}.")
+        }
+        _ => return None,
+    })
+}

@@ -1,0 +1,139 @@
+//! Edits of ResourceQuotas, admission webhooks and Karpenter's NodePools.
+
+use super::editor::{Edit, Editor, Target, Unpatched};
+use super::value::{Value, map};
+use sim_eks::objects::{ZONE_LABEL, canonical_label};
+
+const REQUIREMENTS: [&str; 4] = ["spec", "template", "spec", "requirements"];
+
+impl Editor<'_> {
+    pub fn edit_quota(&mut self, target: &Target<'_>) -> Edit {
+        let names: &[&str] = match *target.key {
+            ["pods"] => &["pods", "count/pods"],
+            ["cpu"] => &["requests.cpu", "cpu"],
+            ["memory"] => &["requests.memory", "memory"],
+            ["cpu_limit"] => &["limits.cpu"],
+            ["memory_limit"] => &["limits.memory"],
+            ["gpus"] => &["requests.nvidia.com/gpu"],
+            _ => return Err(Unpatched::Unclear),
+        };
+        let quota = self.editable(self.find(|it| {
+            it.kind() == "ResourceQuota" && it.namespace() == target.namespace() && it.name() == target.name()
+        }))?;
+        let hard = self.objects[quota].entry(&["spec", "hard"]);
+        let given: Vec<&str> = names.iter().copied().filter(|name| hard.get(name).exists()).collect();
+        for name in if given.is_empty() { &names[..1] } else { &given[..] } {
+            if target.setting.is_null() { hard.remove(&[name]) } else { hard.set(&[name], target.setting.value) }
+        }
+        Ok(())
+    }
+
+    pub fn edit_webhook(&mut self, target: &Target<'_>) -> Edit {
+        // The import adds a number to a name that another configuration has too.
+        let index_in = |configuration: &Value| {
+            let names = configuration.get("webhooks").items().iter().map(|webhook| webhook.get("name").text());
+            let prefixes = names.enumerate().filter(|(_, name)| !name.is_empty() && target.name().starts_with(name));
+            prefixes.max_by_key(|(_, name)| name.len()).map(|(index, _)| index)
+        };
+        let configuration = self.source_of(target.before, |object| index_in(object).is_some())?;
+        let index = index_in(&self.objects[configuration]).ok_or(Unpatched::Unclear)?;
+        let (path, value): (&[&str], Value) = match (target.key, target.setting.value) {
+            (["failure_policy"], policy @ ("Fail" | "Ignore")) => (&["failurePolicy"], policy.into()),
+            (["timeout"], _) => (&["timeoutSeconds"], target.setting.seconds()?.into()),
+            (["exempts_itself"], "true") => {
+                let path = &["objectSelector", "matchExpressions"];
+                let known = self.objects[configuration].get("webhooks").items()[index].at(path).items();
+                (path, known.iter().cloned().chain([self.exemption(target)?]).collect())
+            }
+            _ => return Err(Unpatched::Unclear),
+        };
+        self.objects[configuration].list(&["webhooks"])[index].set(path, value);
+        Ok(())
+    }
+
+    /// A selector requirement that excludes the webhook's own pods, and no others.
+    fn exemption(&self, webhook: &Target<'_>) -> Edit<Value> {
+        let table = webhook.before.text("deployment").and_then(|name| self.table("deployments", name));
+        let own = &self.objects[self.workload_of(table.ok_or(Unpatched::Unclear)?)?];
+        let others = || self.objects.iter().filter(|other| !std::ptr::eq(*other, own) && !other.is_owned());
+        let is_unique = |(key, value): &&(String, Value)| others().all(|other| other.pod_labels().get(key) != value);
+        // The labels of the selector cannot change.
+        let labels = own.at(&["spec", "selector", "matchLabels"]).entries().iter().chain(own.pod_labels().entries());
+        let (key, value) = { labels }.find(is_unique).ok_or(Unpatched::Unclear)?;
+        Ok(requirement(key, "NotIn", &[value.text()]))
+    }
+
+    pub fn edit_node_pool(&mut self, target: &Target<'_>) -> Edit {
+        let setting = target.setting;
+        let pool = self.editable(self.find(|it| it.kind() == "NodePool" && it.name() == target.name()))?;
+        let pool = &mut self.objects[pool];
+        let (path, value): ([&str; 3], Value) = match (target.key[0], setting.value) {
+            ("requirements", _) => return edit_requirements(pool, target),
+            ("zones", "null") if target.before.get("zones").is_none() => {
+                pool.retain(&REQUIREMENTS, |it| canonical_label(it.get("key").text()) != ZONE_LABEL);
+                return Ok(());
+            }
+            ("cpu_limit", value) => (["spec", "limits", "cpu"], value.into()),
+            ("memory_limit", value) => (["spec", "limits", "memory"], value.into()),
+            ("node_limit", value) => (["spec", "limits", "nodes"], value.into()),
+            ("gpu_limit", value) => (["spec", "limits", "nvidia.com/gpu"], value.into()),
+            ("consolidation", value) => {
+                let policy = match value {
+                    "when-empty" => "WhenEmpty",
+                    "balanced" => "Balanced",
+                    _ => "WhenEmptyOrUnderutilized",
+                };
+                (["spec", "disruption", "consolidationPolicy"], policy.into())
+            }
+            ("consolidate_after", _) => {
+                (["spec", "disruption", "consolidateAfter"], Value::Text(format!("{}s", setting.seconds()?)))
+            }
+            _ => return Err(Unpatched::Unclear),
+        };
+        if setting.is_null() {
+            pool.remove(&path)
+        } else {
+            pool.set(&path, value)
+        }
+        // Karpenter's schema requires this field in a `disruption`, whose default is 0s.
+        if pool.at(&["spec", "disruption"]).exists()
+            && !pool.at(&["spec", "disruption", "consolidateAfter"]).exists()
+            && path[1] == "disruption"
+        {
+            pool.set(&["spec", "disruption", "consolidateAfter"], "0s");
+        }
+        Ok(())
+    }
+}
+
+fn requirement(key: &str, operator: &str, values: &[&str]) -> Value {
+    let mut requirement = map([("key", key.into()), ("operator", operator.into())]);
+    if !values.is_empty() {
+        requirement.set(&["values"], values.iter().copied().collect::<Value>());
+    }
+    requirement
+}
+
+/// Reads `key in a,b`.
+fn parse_requirement(text: &str) -> Edit<Value> {
+    let mut words = text.split([' ', ',']).filter(|word| !word.is_empty());
+    let (key, written) = words.next().zip(words.next()).ok_or(Unpatched::Unclear)?;
+    let operators = ["In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt"];
+    let operator = operators.into_iter().find(|it| it.eq_ignore_ascii_case(written)).ok_or(Unpatched::Unclear)?;
+    Ok(requirement(key, operator, &words.collect::<Vec<_>>()))
+}
+
+fn edit_requirements(pool: &mut Value, target: &Target<'_>) -> Edit {
+    let [removed, added] = target
+        .removed_and_added("requirements")
+        .map(|texts| texts.into_iter().map(parse_requirement).collect::<Edit<Vec<Value>>>());
+    let (removed, added) = (removed?, added?);
+    // The import writes Gte as Gt, and Lte as Lt.
+    let identity = |it: &Value| {
+        (canonical_label(it.get("key").text()).into_owned(), it.get("operator").text().trim_end_matches('e').to_owned())
+    };
+    let requirements = pool.list(&REQUIREMENTS);
+    requirements.retain(|it| removed.iter().all(|gone| identity(gone) != identity(it)));
+    requirements.extend(added);
+    Ok(())
+}

@@ -1,0 +1,182 @@
+//! Finds the secret values that manifests hold outside of Secrets, by the names they have or by their form.
+
+use super::value::Value;
+
+const REDACTED: &str = "REDACTED";
+
+/// Words that mark the name of a secret wherever they are in it.
+const ANYWHERE: [&str; 7] = ["password", "passwd", "passphrase", "secret", "credentials", "apikey", "authorization"];
+/// Words that do so at its end.
+const AT_THE_END: [&str; 10] = ["token", "tokens", "key", "keys", "pass", "pwd", "pw", "salt", "cookie", "credential"];
+/// Last words of names whose values only say where a secret is, or how it is used.
+const REFERENCES: [&str; 17] = [
+    "name",
+    "names",
+    "namespace",
+    "ref",
+    "file",
+    "path",
+    "dir",
+    "arn",
+    "url",
+    "host",
+    "addr",
+    "port",
+    "endpoint",
+    "provider",
+    "class",
+    "store",
+    "type",
+];
+/// How well-known kinds of token begin: AWS, GitHub, GitLab, Slack, Stripe and JWTs.
+const TOKEN_PREFIXES: [&str; 10] =
+    ["AKIA", "ASIA", "ghp_", "gho_", "github_pat_", "glpat-", "xoxb-", "xoxp-", "sk_live_", "eyJ"];
+/// Fields that hold labels, which must stay for selectors to match, or the name of one.
+const LABEL_FIELDS: [&str; 7] =
+    ["labels", "matchLabels", "nodeSelector", "selector", "topologyKey", "matchLabelKeys", "key"];
+
+/// Replaces the secret values in an object. Returns how many there were.
+pub(super) fn redact(value: &mut Value) -> usize {
+    match value {
+        Value::Null | Value::Literal(_) => 0,
+        Value::Text(text) => {
+            let redacted = redacted_text(text);
+            usize::from(std::mem::replace(text, redacted) != *text)
+        }
+        Value::List(items) => {
+            let mut is_secret = false;
+            let redact_item = |item: &mut Value| {
+                // The argument after a flag such as `--password`.
+                let is_flag = item.text().starts_with('-');
+                let is_secret_flag = is_flag && !item.text().contains('=') && is_secret_name(item.text());
+                if std::mem::replace(&mut is_secret, is_secret_flag) && !is_flag { hide(item) } else { redact(item) }
+            };
+            items.iter_mut().map(redact_item).sum()
+        }
+        Value::Map(entries) => {
+            // An environment variable or an HTTP header.
+            let is_secret_pair = entries.iter().any(|(key, name)| key == "name" && is_secret_name(name.text()));
+            let fields = entries.iter_mut().filter(|(key, _)| !LABEL_FIELDS.contains(&key.as_str()));
+            let redact_field =
+                |(key, value): &mut (String, Value)| match is_secret_name(key) || is_secret_pair && key == "value" {
+                    true => hide(value),
+                    false => redact(value),
+                };
+            fields.map(redact_field).sum()
+        }
+    }
+}
+
+pub(super) fn holds_secret(value: &Value) -> bool {
+    redact(&mut value.clone()) > 0
+}
+
+/// Replaces a scalar whose name is that of a secret.
+fn hide(value: &mut Value) -> usize {
+    if is_harmless(value.text()) {
+        return redact(value);
+    }
+    *value = REDACTED.into();
+    1
+}
+
+/// Whether a value is a switch, a path, or a reference to a variable.
+fn is_harmless(text: &str) -> bool {
+    let is_variable = |text: &str| text.starts_with("$(") || text.starts_with("${") || text.starts_with("{{");
+    let is_shell_variable = |name: &str| name.chars().all(|letter| letter.is_ascii_uppercase() || letter == '_');
+    ["", "true", "false", "0", "1"].iter().any(|word| word.eq_ignore_ascii_case(text))
+        || ["/etc/", "/var/", "/run/", "/mnt/"].iter().any(|folder| text.starts_with(folder))
+        || is_variable(text)
+        || text.strip_prefix('$').is_some_and(is_shell_variable)
+}
+
+/// Whether `DB_PASSWORD`, `apiKey` or `--auth-token` names a secret.
+fn is_secret_name(name: &str) -> bool {
+    let mut spaced = String::new();
+    let mut follows_lower_case = false;
+    for letter in name.chars() {
+        if follows_lower_case && letter.is_ascii_uppercase() {
+            spaced.push(' ');
+        }
+        follows_lower_case = letter.is_ascii_lowercase();
+        spaced.push(if letter.is_ascii_alphabetic() { letter.to_ascii_lowercase() } else { ' ' });
+    }
+    let last = spaced.split_whitespace().next_back().unwrap_or_default();
+    let is_marked =
+        AT_THE_END.contains(&last) && spaced.trim() != "key" || ANYWHERE.iter().any(|word| spaced.contains(word));
+    is_marked && !REFERENCES.contains(&last) && !spaced.starts_with("checksum")
+}
+
+/// A text without private keys, passwords in URLs, well-known tokens, and the values of `password=...` or `password: ...`.
+fn redacted_text(text: &str) -> String {
+    if text.contains("PRIVATE KEY-----") {
+        return REDACTED.to_owned();
+    }
+    let mut redacted = String::with_capacity(text.len());
+    let mut position = 0;
+    while position < text.len() {
+        let (before, rest) = text.split_at(position);
+        let (kept, hidden) = secret_at(before, rest).unwrap_or((rest.chars().next().map_or(1, char::len_utf8), 0));
+        redacted.push_str(&rest[..kept]);
+        if hidden > 0 {
+            redacted.push_str(REDACTED);
+        }
+        position += kept + hidden;
+    }
+    redacted
+}
+
+/// If `rest` begins with a secret or leads to one: the bytes up to it, and its own.
+fn secret_at(before: &str, rest: &str) -> Option<(usize, usize)> {
+    let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || "_-.".contains(letter);
+    let length = |text: &str, ends: &str| text.find(|letter| ends.contains(letter)).unwrap_or(text.len());
+    if let Some(authority) = rest.strip_prefix("://") {
+        let (user, password) = authority[..length(authority, " \n\"'")].rsplit_once('@')?.0.split_once(':')?;
+        return (!user.contains('/') && !is_harmless(password)).then_some((user.len() + 4, password.len()));
+    }
+    if !before.ends_with(is_in_name) && TOKEN_PREFIXES.iter().any(|prefix| rest.starts_with(prefix)) {
+        let token = rest.find(|letter| !is_in_name(letter)).unwrap_or(rest.len());
+        return (token >= 20).then_some((0, token));
+    }
+    let is_assignment = rest.starts_with('=') || rest.starts_with(": ") || rest.starts_with(":\"");
+    if !is_assignment && !rest.starts_with(' ') {
+        return None;
+    }
+    let name = if is_assignment { before.trim_end_matches([' ', '"', '\'']) } else { before };
+    let name = &name[name.trim_end_matches(is_in_name).len()..];
+    if !(is_assignment || name.starts_with("--")) || !is_secret_name(name) {
+        return None;
+    }
+    let value = rest[1..].trim_start_matches(' ');
+    let (value, ends) = match value.strip_prefix(['"', '\'']) {
+        Some(quoted) => (quoted, &value[..1]),
+        None => (value, if rest.starts_with(':') { "\n" } else { " \n&;\"'" }),
+    };
+    let secret = &value[..length(value, ends)];
+    (!is_harmless(secret) && !secret.starts_with("--")).then_some((rest.len() - value.len(), secret.len()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn secrets_in_text_are_replaced_and_addresses_stay() {
+        for (text, redacted) in [
+            (
+                "postgres://app:p@ss@db:5432/shop?password=x&ssl=on",
+                "postgres://app:REDACTED@db:5432/shop?password=REDACTED&ssl=on",
+            ),
+            ("--db-password=x --api-token y --port 80", "--db-password=REDACTED --api-token REDACTED --port 80"),
+            ("user: a\npassword: two words\nhost: db", "user: a\npassword: REDACTED\nhost: db"),
+            ("{\"apiKey\":\"x y\",\"é\":1}", "{\"apiKey\":\"REDACTED\",\"é\":1}"),
+            ("id AKIAIOSFODNN7EXAMPLE.", "id REDACTED"),
+        ] {
+            assert_eq!(redacted_text(text), redacted);
+        }
+        for text in ["http://token:8080/a", "--tls-key=/etc/tls/tls.key", "--password=$(PASSWORD)", "--secret-name=tls"]
+        {
+            assert_eq!(redacted_text(text), text);
+        }
+    }
+}

@@ -1,0 +1,244 @@
+//! A YAML value that can be edited and written again. Keys keep their order, and scalars their spelling.
+
+use crate::source::needs_escape;
+use crate::yaml::{self, Node};
+use std::fmt::Write;
+
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Value {
+    Null,
+    Text(String),
+    /// An unquoted scalar that may be a number or a Boolean, as it was written: `1.30`, `0644`, `yes`.
+    Literal(String),
+    List(Vec<Value>),
+    Map(Vec<(String, Value)>),
+}
+
+/// A mapping of these entries.
+pub(super) fn map<const N: usize>(entries: [(&str, Value); N]) -> Value {
+    Value::Map(entries.into_iter().map(|(key, value)| (key.to_owned(), value)).collect())
+}
+
+impl From<&str> for Value {
+    fn from(text: &str) -> Value {
+        Value::Text(text.to_owned())
+    }
+}
+
+impl From<u64> for Value {
+    fn from(number: u64) -> Value {
+        Value::Literal(number.to_string())
+    }
+}
+
+impl From<bool> for Value {
+    fn from(flag: bool) -> Value {
+        Value::Literal(flag.to_string())
+    }
+}
+
+impl<T: Into<Value>> FromIterator<T> for Value {
+    fn from_iter<I: IntoIterator<Item = T>>(items: I) -> Value {
+        Value::List(items.into_iter().map(Into::into).collect())
+    }
+}
+
+impl From<&Node> for Value {
+    fn from(node: &Node) -> Value {
+        match &node.value {
+            _ if node.is_null() => Value::Null,
+            yaml::Value::Scalar { text, plain: true } if may_be_typed(text) => Value::Literal(text.clone()),
+            yaml::Value::Scalar { text, .. } => Value::Text(text.clone()),
+            yaml::Value::List(items) => items.iter().collect(),
+            yaml::Value::Map(entries) => {
+                Value::Map(entries.iter().map(|entry| (entry.key.clone(), Value::from(&entry.node))).collect())
+            }
+        }
+    }
+}
+
+impl Value {
+    /// The value at a path of keys; null if there is none.
+    pub fn at(&self, path: &[&str]) -> &Value {
+        path.iter().fold(self, |value, key| value.get(key))
+    }
+
+    /// The value of a key; null if there is none.
+    pub fn get(&self, key: &str) -> &Value {
+        self.entries().iter().find(|(own, _)| own == key).map_or(&Value::Null, |(_, value)| value)
+    }
+
+    pub fn exists(&self) -> bool {
+        *self != Value::Null
+    }
+
+    /// The text of a scalar; empty for anything else.
+    pub fn text(&self) -> &str {
+        if let Value::Text(text) | Value::Literal(text) = self { text } else { "" }
+    }
+
+    pub fn items(&self) -> &[Value] {
+        if let Value::List(items) = self { items } else { &[] }
+    }
+
+    pub fn entries(&self) -> &[(String, Value)] {
+        if let Value::Map(entries) = self { entries } else { &[] }
+    }
+
+    /// The value at a path, which is created with the mappings that lead to it.
+    pub fn entry(&mut self, path: &[&str]) -> &mut Value {
+        let Some((key, rest)) = path.split_first() else { return self };
+        if !matches!(self, Value::Map(_)) {
+            *self = Value::Map(Vec::new());
+        }
+        let Value::Map(entries) = self else { unreachable!("it was just made a mapping") };
+        let index = entries.iter().position(|(own, _)| own == key).unwrap_or_else(|| {
+            entries.push(((*key).to_owned(), Value::Null));
+            entries.len() - 1
+        });
+        entries[index].1.entry(rest)
+    }
+
+    pub fn set(&mut self, path: &[&str], value: impl Into<Value>) {
+        *self.entry(path) = value.into();
+    }
+
+    /// The list at a path, which is created if there is none.
+    pub fn list(&mut self, path: &[&str]) -> &mut Vec<Value> {
+        let value = self.entry(path);
+        if !matches!(value, Value::List(_)) {
+            *value = Value::List(Vec::new());
+        }
+        let Value::List(items) = value else { unreachable!("it was just made a list") };
+        items
+    }
+
+    /// Removes the value at a path, if there is one.
+    pub fn remove(&mut self, path: &[&str]) {
+        let Some((key, parent)) = path.split_last().filter(|_| self.at(path).exists()) else { return };
+        if let Value::Map(entries) = self.entry(parent) {
+            entries.retain(|(own, _)| own != key);
+        }
+    }
+
+    /// Removes items of the list at a path, and the list itself if none is left.
+    pub fn retain(&mut self, path: &[&str], keep: impl FnMut(&Value) -> bool) {
+        if !self.at(path).items().is_empty() {
+            self.list(path).retain(keep);
+            if self.at(path).items().is_empty() {
+                self.remove(path);
+            }
+        }
+    }
+
+    /// As a YAML document in block style.
+    pub fn to_block(&self) -> String {
+        let mut text = String::new();
+        self.write_block(0, &mut text);
+        text
+    }
+
+    /// Writes the value from the present position, which is in column `indent` unless it is a scalar.
+    fn write_block(&self, indent: usize, text: &mut String) {
+        let begin_line = |index: usize, text: &mut String| text.extend((0..indent * index.min(1)).map(|_| ' '));
+        match self {
+            Value::List(items) if !items.is_empty() => {
+                for (index, item) in items.iter().enumerate() {
+                    begin_line(index, text);
+                    text.push_str("- ");
+                    item.write_block(indent + 2, text);
+                }
+            }
+            Value::Map(entries) if !entries.is_empty() => {
+                for (index, (key, value)) in entries.iter().enumerate() {
+                    begin_line(index, text);
+                    let inner = if value.items().is_empty() { indent + 2 } else { indent };
+                    match value.items().is_empty() && value.entries().is_empty() {
+                        true => _ = write!(text, "{}: ", scalar(key)),
+                        false => _ = write!(text, "{}:\n{:inner$}", scalar(key), ""),
+                    }
+                    value.write_block(inner, text);
+                }
+            }
+            _ => _ = writeln!(text, "{}", self.to_flow(false)),
+        }
+    }
+
+    /// On one line, in YAML's flow style or as JSON.
+    pub fn to_flow(&self, is_json: bool) -> String {
+        let string = |text: &str| if is_json { quoted(text) } else { scalar(text) };
+        let joined = |parts: Vec<String>| parts.join(", ");
+        match self {
+            Value::Null => "null".to_owned(),
+            Value::Literal(text) => text.clone(),
+            Value::Text(text) => string(text),
+            Value::List(items) => format!("[{}]", joined(items.iter().map(|item| item.to_flow(is_json)).collect())),
+            Value::Map(entries) => {
+                let entry = |(key, value): &(String, Value)| format!("{}: {}", string(key), value.to_flow(is_json));
+                format!("{{{}}}", joined(entries.iter().map(entry).collect()))
+            }
+        }
+    }
+}
+
+/// Whether YAML 1.1 or 1.2 could read an unquoted scalar as something other than a string.
+fn may_be_typed(text: &str) -> bool {
+    const WORDS: [&str; 13] =
+        ["true", "false", "yes", "no", "on", "off", "y", "n", "null", ".inf", "+.inf", "-.inf", ".nan"];
+    let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
+    let is_number = unsigned.strip_prefix('.').unwrap_or(unsigned).starts_with(|first: char| first.is_ascii_digit())
+        && unsigned.chars().all(|letter| letter.is_ascii_hexdigit() || "._+-:xoTZ".contains(letter))
+        && !text.ends_with(':');
+    is_number || WORDS.iter().any(|word| word.eq_ignore_ascii_case(text))
+}
+
+/// A string, in quotes unless it is certain to be read as the same string.
+fn scalar(text: &str) -> String {
+    let is_bare = text.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '$')
+        && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_./%$".contains(letter))
+        && !may_be_typed(text);
+    if is_bare { text.to_owned() } else { quoted(text) }
+}
+
+fn quoted(text: &str) -> String {
+    let mut quoted = String::from('"');
+    for letter in text.chars() {
+        match letter {
+            '"' | '\\' => quoted.extend(['\\', letter]),
+            '\n' => quoted.push_str("\\n"),
+            _ if needs_escape(letter) || matches!(letter, '\u{feff}' | '\u{fffe}' | '\u{ffff}') => {
+                _ = write!(quoted, "\\u{:04X}", u32::from(letter));
+            }
+            _ => quoted.push(letter),
+        }
+    }
+    quoted + "\""
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+    use std::path::Path;
+
+    fn parsed(text: &str) -> Value {
+        Value::from(&yaml::documents(Path::new("a.yaml"), text).expect(text).roots[0])
+    }
+
+    #[test]
+    fn scalars_keep_their_type_and_spelling() {
+        let text =
+            "a: 1.30\nb: \"1.30\"\nc: 0644\nd: yes\ne: \"on\"\nf: 100m\n\"9000\":\n- - {}\n  - null\n- g: []\n  h: x\n";
+        assert_eq!(parsed(text).to_block(), text);
+    }
+
+    proptest! {
+        #[test]
+        fn any_string_is_read_back(key in "[ -~]{0,6}", text in prop_oneof![any::<String>(), "[-0-9a-z.:$ #\n]{0,5}"]) {
+            prop_assume!(key != "<<");
+            let value = map([(&key, Value::List(vec![Value::Text(text)]))]);
+            prop_assert_eq!(&parsed(&value.to_block()), &value);
+            prop_assert_eq!(&parsed(&value.to_flow(false)), &value);
+        }
+    }
+}

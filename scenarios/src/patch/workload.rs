@@ -1,0 +1,124 @@
+//! Edits of Deployments, StatefulSets and Argo Rollouts.
+
+mod containers;
+mod scheduling;
+
+use super::editor::{Edit, Editor, Target, Unpatched};
+use super::value::Value;
+use crate::scenario::tree::Item;
+
+const KINDS: [&str; 5] = ["Deployment", "StatefulSet", "Rollout", "ReplicaSet", "ReplicationController"];
+const POD_SPEC: [&str; 3] = ["spec", "template", "spec"];
+const POD_ANNOTATIONS: [&str; 4] = ["spec", "template", "metadata", "annotations"];
+
+impl Editor<'_> {
+    /// The manifest of a table in `deployments`. The import may have added a suffix to its name.
+    pub fn workload_of(&self, table: &Item) -> Edit<usize> {
+        let (name, namespace) = (table.text("name").unwrap_or_default(), table.text("namespace").unwrap_or("default"));
+        let is_stateful = table.text("kind") == Some("StatefulSet");
+        self.source_of(table, |object| {
+            KINDS.contains(&object.kind())
+                && (object.kind() == "StatefulSet") == is_stateful
+                && object.namespace() == namespace
+                && name.starts_with(object.name())
+        })
+    }
+
+    pub fn edit_deployment(&mut self, target: &Target<'_>) -> Edit {
+        self.edit_workload(self.workload_of(target.before), target)
+    }
+
+    /// The Deployment of Karpenter or the Cluster Autoscaler.
+    pub fn edit_node_autoscaler(&mut self, target: &Target<'_>) -> Edit {
+        let kind = target.before.text("kind").unwrap_or_default();
+        let runs_it = |object: &Value| {
+            let containers = object.at(&POD_SPEC).get("containers").items();
+            object.name().contains(kind) || containers.iter().any(|it| it.get("image").text().contains(kind))
+        };
+        self.edit_workload(self.source_of(target.before, |it| it.kind() == "Deployment" && runs_it(it)), target)
+    }
+
+    /// Makes Istio's sidecar native in the workloads that have it.
+    pub fn edit_proxy(&mut self, target: &Target<'_>) -> Edit {
+        if target.key != ["native"] {
+            return Err(Unpatched::NoField);
+        }
+        let tables = self.tables.list("deployments").unwrap_or_default().iter();
+        let meshed = tables.filter(|table| table.text("sidecar") == Some(target.name()));
+        let workloads = meshed.map(|table| self.workload_of(table)).collect::<Edit<Vec<usize>>>()?;
+        for workload in &workloads {
+            let annotations = self.objects[*workload].entry(&POD_ANNOTATIONS);
+            annotations.set(&["sidecar.istio.io/nativeSidecar"], target.setting.value);
+        }
+        if workloads.is_empty() { Err(Unpatched::NoManifest) } else { Ok(()) }
+    }
+
+    /// A setting without a field is reported as that, whether or not the manifest was found.
+    fn edit_workload(&mut self, workload: Edit<usize>, target: &Target<'_>) -> Edit {
+        let edit = match target.key[0] {
+            "replicas" | "hpa_min" | "hpa_max" | "hpa_target" | "hpa_scale_up" | "hpa_scale_down" => {
+                return self.edit_scaling(workload?, target);
+            }
+            key if key.starts_with("pdb_") => return self.edit_own_budget(workload?, target),
+            "strategy" | "max_surge" | "max_unavailable" | "min_ready" | "pod_management" => Editor::edit_strategy,
+            "do_not_disrupt" | "safe_to_evict" => Editor::edit_annotation,
+            key if containers::KEYS.contains(&key) => Editor::edit_containers,
+            key if scheduling::KEYS.contains(&key) => Editor::edit_scheduling,
+            _ => return Err(Unpatched::NoField),
+        };
+        let workload = workload?;
+        let unchanged = self.objects[workload].clone();
+        // A Rollout with a workloadRef has no template.
+        let done =
+            if unchanged.at(&POD_SPEC).exists() { edit(self, workload, target) } else { Err(Unpatched::Unclear) };
+        done.inspect_err(|_| self.objects[workload] = unchanged)
+    }
+
+    fn edit_annotation(&mut self, workload: usize, target: &Target<'_>) -> Edit {
+        let (setting, object) = (target.setting, &mut self.objects[workload]);
+        let is_karpenters = target.key[0] == "do_not_disrupt";
+        let names: &[&str] = match is_karpenters {
+            true => &["karpenter.sh/do-not-disrupt", "karpenter.sh/do-not-evict"],
+            false => &["cluster-autoscaler.kubernetes.io/safe-to-evict"],
+        };
+        for name in names {
+            object.remove(&[&POD_ANNOTATIONS[..], &[*name]].concat());
+        }
+        if setting.value == "true" || setting.value == "false" && !is_karpenters {
+            object.entry(&POD_ANNOTATIONS).set(&names[..1], setting.value);
+        }
+        Ok(())
+    }
+
+    fn edit_strategy(&mut self, workload: usize, target: &Target<'_>) -> Edit {
+        let (setting, key) = (target.setting, target.key[0]);
+        let (kind, name) = (self.objects[workload].kind().to_owned(), self.objects[workload].name().to_owned());
+        let spec = self.objects[workload].entry(&["spec"]);
+        let bound = if key == "max_surge" { "maxSurge" } else { "maxUnavailable" };
+        match (kind.as_str(), key) {
+            _ if setting.is_null() => return Err(Unpatched::Unclear),
+            (_, "min_ready") => spec.set(&["minReadySeconds"], setting.seconds()?),
+            ("Deployment" | "StatefulSet", "strategy") => {
+                let strategy = spec.entry(&[if kind == "Deployment" { "strategy" } else { "updateStrategy" }]);
+                strategy.set(&["type"], setting.value);
+                if setting.value != "RollingUpdate" {
+                    strategy.remove(&["rollingUpdate"]);
+                }
+            }
+            ("Deployment", "max_surge" | "max_unavailable") if spec.at(&["strategy", "type"]).text() != "Recreate" => {
+                spec.set(&["strategy", "rollingUpdate", bound], setting.int_or_percent());
+            }
+            ("Rollout", "max_surge" | "max_unavailable") if spec.at(&["strategy", "canary"]).exists() => {
+                spec.set(&["strategy", "canary", bound], setting.int_or_percent());
+            }
+            ("StatefulSet", "pod_management") => {
+                spec.set(&["podManagementPolicy"], setting.value);
+                self.note(format!(
+                    "podManagementPolicy is immutable. Delete the StatefulSet {name} with --cascade=orphan, which keeps its pods, and apply it again."
+                ));
+            }
+            _ => return Err(Unpatched::Unclear),
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,194 @@
+//! Edits of a pod's containers: resources, probes and termination.
+
+use super::POD_SPEC;
+use crate::patch::editor::{Edit, Editor, Setting, Target, Unpatched, text_of};
+use crate::patch::secrets::holds_secret;
+use crate::patch::value::{Value, map};
+use crate::scenario::quantity::{parse_cpu, parse_memory, show_cpu, show_memory};
+use crate::scenario::tree::Item;
+
+/// The keys of a workload that are edited here.
+pub(super) const KEYS: [&str; 13] = [
+    "containers",
+    "cpu",
+    "memory",
+    "cpu_limit",
+    "memory_limit",
+    "startup_probe",
+    "liveness_probe",
+    "readiness_probe",
+    "readiness_period",
+    "readiness_initial_delay",
+    "image_pull_policy",
+    "pre_stop",
+    "termination_grace",
+];
+
+const HANDLERS: [&str; 4] = ["httpGet", "grpc", "tcpSocket", "exec"];
+/// The first minor version of Kubernetes in which hooks can sleep by default. Source: the feature gate PodLifecycleSleepAction.
+const SLEEP_ACTION_SINCE: u32 = 30;
+
+impl Editor<'_> {
+    pub(super) fn edit_containers(&mut self, workload: usize, target: &Target<'_>) -> Edit {
+        let (setting, main) = (target.setting, main_table(target.before));
+        let main_name = main.and_then(|main| main.text("name"));
+        let spec = self.objects[workload].entry(&POD_SPEC);
+        match *target.key {
+            ["termination_grace"] => spec.set(&["terminationGracePeriodSeconds"], setting.seconds()?),
+            ["image_pull_policy"] => {
+                spec.list(&["containers"]).iter_mut().for_each(|it| it.set(&["imagePullPolicy"], setting.value));
+            }
+            ["pre_stop"] => return self.edit_pre_stop(workload, main_name, setting.seconds()?),
+            [resource @ ("cpu" | "memory")] => {
+                if spec.at(&["resources", "requests", resource]).exists() {
+                    return Err(Unpatched::Unclear);
+                }
+                let request = main_request(resource, setting.value, target.before, main)?;
+                container(spec, main_name)?.set(&["resources", "requests", resource], Value::Text(request));
+            }
+            ["containers", name, ref key @ ..] => return edit_container(container(spec, Some(name))?, key, target),
+            _ => return edit_container(container(spec, main_name)?, target.key, target),
+        }
+        Ok(())
+    }
+
+    /// The main container gets the sleep, and so do others without a hook: a proxy in the same pod must not stop first.
+    fn edit_pre_stop(&mut self, workload: usize, main: Option<&str>, seconds: u64) -> Edit {
+        let can_sleep = self.model.cluster.version.minor >= SLEEP_ACTION_SINCE;
+        let spec = self.objects[workload].entry(&POD_SPEC);
+        let main = container(spec, main)?.get("name").clone();
+        let mut needs_programs = false;
+        for container in spec.list(&["containers"]) {
+            let hook = container.at(&["lifecycle", "preStop"]);
+            if !hook.exists() || *container.get("name") == main {
+                let longer = sleeping(hook, seconds, can_sleep)?;
+                needs_programs |= longer.get("exec").exists() && !is_sleep_command(hook);
+                container.set(&["lifecycle", "preStop"], longer);
+            }
+        }
+        if needs_programs {
+            let name = self.objects[workload].name().to_owned();
+            self.note(format!("The preStop hook of {name} runs programs. Check that its image has them."));
+        }
+        Ok(())
+    }
+}
+
+/// The table of the main container, if the workload lists its containers.
+fn main_table(workload: &Item) -> Option<&Item> {
+    let containers = workload.list("containers")?;
+    containers.iter().find(|it| it.get("main").map(text_of) == Some("true")).or(containers.first())
+}
+
+/// The container with this name, or else the only one.
+fn container<'v>(spec: &'v mut Value, name: Option<&str>) -> Edit<&'v mut Value> {
+    let is_meant = |container: &Value| name.is_none_or(|name| container.get("name").text() == name);
+    let lists = ["containers", "initContainers"];
+    let list = lists.into_iter().find(|list| spec.get(list).items().iter().any(is_meant)).ok_or(Unpatched::Unclear)?;
+    let found = spec.list(&[list]).iter_mut().find(|container| is_meant(container));
+    // A strategic merge patch finds a container by its name.
+    found.filter(|container| container.get("name").exists()).ok_or(Unpatched::Unclear)
+}
+
+/// The request of the main container with which the whole pod requests `total`.
+fn main_request(resource: &str, total: &str, workload: &Item, main: Option<&Item>) -> Edit<String> {
+    let Some(main) = main else { return Ok(total.to_owned()) };
+    let parse = |text: &str| if resource == "cpu" { parse_cpu(text) } else { parse_memory(text) };
+    let amount = |table: &Item| table.get(resource).and_then(|item| parse(text_of(item)).ok()).unwrap_or(0);
+    let others = workload.list("containers").unwrap_or_default().iter().filter(|other| !std::ptr::eq(*other, main));
+    let others: u64 = others.chain(workload.get("overhead")).map(amount).sum();
+    let own = parse(total).ok().and_then(|total| total.checked_sub(others)).ok_or(Unpatched::Unclear)?;
+    Ok(if resource == "cpu" { show_cpu(own) } else { show_memory(own) })
+}
+
+fn edit_container(container: &mut Value, key: &[&str], target: &Target<'_>) -> Edit {
+    let setting = target.setting;
+    match *key {
+        [resource @ ("cpu" | "memory")] if !setting.is_null() => {
+            container.set(&["resources", "requests", resource], setting.value);
+        }
+        ["cpu_limit"] => set_limit(container, "cpu", setting),
+        ["memory_limit"] => set_limit(container, "memory", setting),
+        ["readiness_period"] => return edit_probe(container, "readiness_probe", &["period"], setting),
+        ["readiness_initial_delay"] => return edit_probe(container, "readiness_probe", &["initial_delay"], setting),
+        [probe @ ("startup_probe" | "liveness_probe" | "readiness_probe"), ref key @ ..] => {
+            return edit_probe(container, probe, key, setting);
+        }
+        _ => return Err(Unpatched::NoField),
+    }
+    Ok(())
+}
+
+fn set_limit(container: &mut Value, resource: &str, setting: &Setting<'_>) {
+    let (request, limit) = (["resources", "requests", resource], ["resources", "limits", resource]);
+    // A missing request defaults to the limit, so it has to be written out to stay as it is.
+    match container.at(&limit).clone() {
+        _ if container.at(&request).exists() => {}
+        Value::Null if setting.is_null() => {}
+        Value::Null => container.set(&request, "0"),
+        old_limit => container.set(&request, old_limit),
+    }
+    if setting.is_null() { container.remove(&limit) } else { container.set(&limit, setting.value) }
+}
+
+fn edit_probe(container: &mut Value, probe: &str, key: &[&str], setting: &Setting<'_>) -> Edit {
+    let probe = &probe.replace("_probe", "Probe");
+    let (field, value) = match key {
+        [] if setting.is_null() => {
+            container.remove(&[probe]);
+            return Ok(());
+        }
+        ["failures"] => ("failureThreshold", setting.count()?),
+        ["period"] => ("periodSeconds", setting.seconds()?),
+        ["timeout"] => ("timeoutSeconds", setting.seconds()?),
+        ["initial_delay"] if setting.is_null() => ("initialDelaySeconds", 0),
+        ["initial_delay"] => ("initialDelaySeconds", setting.seconds()?),
+        _ => return Err(Unpatched::Unclear),
+    };
+    if !container.get(probe).exists() {
+        // Only a startup probe is new: it asks what the liveness probe asks.
+        let models = ["livenessProbe", "readinessProbe"].into_iter().filter(|_| probe == "startupProbe");
+        let mut fields = models.flat_map(|model| container.get(model).entries());
+        let handler = fields.find(|(field, _)| HANDLERS.contains(&field.as_str())).ok_or(Unpatched::Unclear)?;
+        let new = Value::Map(vec![handler.clone()]);
+        if holds_secret(&new) {
+            return Err(Unpatched::Secret);
+        }
+        container.set(&[probe], new);
+    }
+    container.set(&[probe, field], value);
+    Ok(())
+}
+
+fn is_sleep_command(hook: &Value) -> bool {
+    hook.at(&["exec", "command"]).items().iter().any(|word| word.text().contains("sleep"))
+}
+
+/// A preStop hook that sleeps this long in all, and still does what `hook` does.
+fn sleeping(hook: &Value, seconds: u64, can_sleep: bool) -> Edit<Value> {
+    let exec = |words: Vec<&str>| map([("exec", map([("command", words.into_iter().collect())]))]);
+    let command: Vec<&str> = hook.at(&["exec", "command"]).items().iter().map(Value::text).collect();
+    let is = |word: &str, program: &str| word.rsplit('/').next() == Some(program);
+    let joined = command.join(" ");
+    let words: Vec<&str> = joined.split(|letter: char| letter.is_whitespace() || ";&|".contains(letter)).collect();
+    let sleeps = words.windows(2).filter(|pair| is(pair[0], "sleep"));
+    let slept = sleeps.filter_map(|pair| pair[1].trim_end_matches('s').parse().ok()).fold(0, u64::saturating_add);
+    let more = seconds.checked_sub(slept);
+    let longer = match command[..] {
+        [] if hook.get("sleep").exists() || !hook.exists() && can_sleep => {
+            map([("sleep", map([("seconds", seconds.into())]))])
+        }
+        [] if !hook.exists() => exec(vec!["sleep", &seconds.to_string()]),
+        [] => return Err(Unpatched::Unclear),
+        [program, _] if is(program, "sleep") => exec(vec![program, &seconds.to_string()]),
+        [shell, "-c", _] if words.len() == 4 && slept > 0 => exec(vec![shell, "-c", &format!("sleep {seconds}")]),
+        [shell, "-c", script] if is(shell, "sh") || is(shell, "bash") => {
+            exec(vec![shell, "-c", &format!("sleep {}; {script}", more.ok_or(Unpatched::Unclear)?)])
+        }
+        _ => {
+            let script = format!("sleep {}; exec \"$@\"", more.ok_or(Unpatched::Unclear)?);
+            exec([&["sh", "-c", &script, "sh"], &command[..]].concat())
+        }
+    };
+    if holds_secret(&longer) { Err(Unpatched::Secret) } else { Ok(longer) }
+}

@@ -1,0 +1,249 @@
+//! Edits of where a pod may run: tolerations, node selection, affinity and topology spread.
+
+use super::POD_SPEC;
+use crate::patch::editor::{Edit, Editor, Target, Unpatched, text_of};
+use crate::patch::value::{Value, map};
+use crate::scenario::tree::Item;
+use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL};
+
+/// The keys of a workload that are edited here.
+pub(super) const KEYS: [&str; 15] = [
+    "evicted_after",
+    "timed_tolerations",
+    "tolerations",
+    "node_selector",
+    "node_affinity",
+    "node_affinity_terms",
+    "spread_zones",
+    "zone_skew",
+    "host_skew",
+    "topology_spread",
+    "pod_affinity",
+    "pod_anti_affinity",
+    "preferred_pod_affinity",
+    "preferred_pod_anti_affinity",
+    "pod_affinity_terms",
+];
+
+const LOST_NODE_TAINTS: [&str; 2] = ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"];
+const SPREAD: &str = "topologySpreadConstraints";
+const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
+const PREFERRED: &str = "preferredDuringSchedulingIgnoredDuringExecution";
+
+impl Editor<'_> {
+    pub(super) fn edit_scheduling(&mut self, workload: usize, target: &Target<'_>) -> Edit {
+        if let [
+            key @ ("pod_affinity" | "pod_anti_affinity" | "preferred_pod_affinity" | "preferred_pod_anti_affinity"),
+        ] = *target.key
+        {
+            return self.edit_affinity_list(workload, key, target);
+        }
+        let (setting, selector) = (target.setting, self.selector_of(workload));
+        let spec = self.objects[workload].entry(&POD_SPEC);
+        match *target.key {
+            ["evicted_after"] => set_eviction_delay(spec, setting.seconds()?),
+            ["timed_tolerations", index, "duration"] => {
+                let taint = nth(target.before, "timed_tolerations", index).and_then(|table| table.text("taint"));
+                let is_meant = |it: &&mut Value| it.get("tolerationSeconds").exists() && Some(&*taint_of(it)) == taint;
+                let toleration = spec.list(&["tolerations"]).iter_mut().find(is_meant).ok_or(Unpatched::Unclear)?;
+                toleration.set(&["tolerationSeconds"], setting.seconds()?);
+            }
+            ["tolerations"] => edit_tolerations(spec, target),
+            ["node_selector", ..] => {
+                let labels = target.after.get("node_selector").map_or(&[][..], Item::entries).iter();
+                let labels: Vec<_> = labels.map(|label| (label.key.clone(), text_of(&label.item).into())).collect();
+                if labels.is_empty() {
+                    spec.remove(&["nodeSelector"])
+                } else {
+                    spec.set(&["nodeSelector"], Value::Map(labels))
+                }
+            }
+            [key @ ("node_affinity" | "node_affinity_terms")] if setting.is_null() => {
+                if target.before.get(key).is_some() {
+                    spec.remove(&["affinity", "nodeAffinity", REQUIRED]);
+                }
+            }
+            ["spread_zones" | "zone_skew"] => {
+                edit_skew(spec, ZONE_LABEL, [target.before, target.after].map(zone_skew), selector)?
+            }
+            ["host_skew"] => {
+                edit_skew(
+                    spec,
+                    HOSTNAME_LABEL,
+                    [target.before, target.after].map(|it| count(it, "host_skew")),
+                    selector,
+                )?;
+            }
+            ["topology_spread", index, key] => edit_constraint(spec, index, key, target, selector)?,
+            ["pod_affinity_terms", index, "weight"] => relax_term(spec, index, target)?,
+            _ => return Err(Unpatched::Unclear),
+        }
+        Ok(())
+    }
+
+    /// A list of shorthand terms such as `100: web host`.
+    fn edit_affinity_list(&mut self, workload: usize, key: &str, target: &Target<'_>) -> Edit {
+        let affinity = if key.contains("anti") { "podAntiAffinity" } else { "podAffinity" };
+        let path = ["affinity", affinity, if key.starts_with("preferred") { PREFERRED } else { REQUIRED }];
+        let [removed, added] = target.removed_and_added(key);
+        for (entry, is_added) in removed.into_iter().map(|it| (it, false)).chain(added.into_iter().map(|it| (it, true)))
+        {
+            let (weight, term) =
+                entry.split_once(": ").map_or((None, entry), |(weight, term)| (weight.parse::<u64>().ok(), term));
+            let (name, topology) = term.rsplit_once(' ').ok_or(Unpatched::Unclear)?;
+            let topology = if topology == "zone" { ZONE_LABEL } else { HOSTNAME_LABEL };
+            let other = self.workload_of(self.table("deployments", name).ok_or(Unpatched::Unclear)?)?;
+            if !is_added {
+                let labels = self.objects[other].pod_labels().clone();
+                let spec = self.objects[workload].entry(&POD_SPEC);
+                spec.retain(&path, |it| {
+                    let term = if weight.is_some() { it.get("podAffinityTerm") } else { it };
+                    term.get("topologyKey").text() != topology || !term.get("labelSelector").selects(&labels)
+                });
+                continue;
+            }
+            let mut term = map([("labelSelector", self.selector_of(other)?), ("topologyKey", topology.into())]);
+            if self.objects[other].namespace() != self.objects[workload].namespace() {
+                term.list(&["namespaces"]).push(self.objects[other].namespace().into());
+            }
+            let term = if let Some(weight) = weight { weighted(weight, term) } else { term };
+            self.objects[workload].entry(&POD_SPEC).list(&path).push(term);
+        }
+        Ok(())
+    }
+}
+
+fn nth<'t>(table: &'t Item, list: &str, index: &str) -> Option<&'t Item> {
+    table.list(list)?.get(index.parse::<usize>().ok()?)
+}
+
+fn count(table: &Item, key: &str) -> Option<u64> {
+    text_of(table.get(key)?).parse().ok()
+}
+
+fn weighted(weight: u64, term: Value) -> Value {
+    map([("weight", weight.into()), ("podAffinityTerm", term)])
+}
+
+fn set_eviction_delay(spec: &mut Value, seconds: u64) {
+    let tolerations = spec.list(&["tolerations"]);
+    for taint in LOST_NODE_TAINTS {
+        let matches = |it: &Value| {
+            ["", taint].contains(&it.get("key").text()) && ["", "NoExecute"].contains(&it.get("effect").text())
+        };
+        let is_exact = |it: &Value| it.get("key").exists() && it.get("effect").text() == "NoExecute";
+        // The first toleration that matches a taint counts.
+        let first = tolerations.iter().position(matches);
+        let index = first.unwrap_or(tolerations.len());
+        if !first.is_some_and(|first| is_exact(&tolerations[first])) {
+            let new = map([("key", taint.into()), ("operator", "Exists".into()), ("effect", "NoExecute".into())]);
+            tolerations.insert(index, new);
+        }
+        tolerations[index].set(&["tolerationSeconds"], seconds);
+    }
+}
+
+/// What a toleration matches, as a scenario writes it: `key=value`, `key` or `*`.
+fn taint_of(toleration: &Value) -> String {
+    match toleration.get("key").text() {
+        "" => "*".to_owned(),
+        key if toleration.get("operator").text() == "Exists" => key.to_owned(),
+        key => format!("{key}={}", toleration.get("value").text()),
+    }
+}
+
+fn edit_tolerations(spec: &mut Value, target: &Target<'_>) {
+    let [removed, added] = target.removed_and_added("tolerations");
+    spec.retain(&["tolerations"], |it| {
+        let shown = format!("{}:{}", taint_of(it), it.get("effect").text());
+        it.get("tolerationSeconds").exists() || !removed.contains(&shown.trim_end_matches(':'))
+    });
+    for text in added {
+        let (taint, effect) = text.split_once(':').unwrap_or((text, ""));
+        let mut toleration = match taint.split_once('=') {
+            Some((key, value)) => map([("key", key.into()), ("operator", "Equal".into()), ("value", value.into())]),
+            None if taint == "*" => map([("operator", "Exists".into())]),
+            None => map([("key", taint.into()), ("operator", "Exists".into())]),
+        };
+        if !effect.is_empty() {
+            toleration.set(&["effect"], effect);
+        }
+        spec.list(&["tolerations"]).push(toleration);
+    }
+}
+
+fn zone_skew(workload: &Item) -> Option<u64> {
+    count(workload, "zone_skew").or((workload.get("spread_zones").map(text_of) == Some("true")).then_some(1))
+}
+
+/// A pod may have only one constraint with the same topology key and the same `whenUnsatisfiable`.
+fn is_constraint(constraint: &Value, topology: &str, when: &str) -> bool {
+    let is_soft = constraint.get("whenUnsatisfiable").text() == "ScheduleAnyway";
+    constraint.get("topologyKey").text() == topology && is_soft == (when == "ScheduleAnyway")
+}
+
+fn new_constraint(topology: &str, skew: u64, selector: Value) -> Value {
+    let when = ("whenUnsatisfiable", "DoNotSchedule".into());
+    map([("maxSkew", skew.into()), ("topologyKey", topology.into()), when, ("labelSelector", selector)])
+}
+
+/// The required constraint that a shorthand stands for.
+fn edit_skew(spec: &mut Value, topology: &str, skews: [Option<u64>; 2], selector: Edit<Value>) -> Edit {
+    let is_meant = |constraint: &Value| is_constraint(constraint, topology, "DoNotSchedule");
+    match (skews, spec.get(SPREAD).items().iter().position(is_meant)) {
+        ([before, after], _) if before == after => {}
+        ([_, None], _) => spec.retain(&[SPREAD], |constraint| !is_meant(constraint)),
+        ([_, Some(skew)], None) => spec.list(&[SPREAD]).push(new_constraint(topology, skew, selector?)),
+        ([Some(_), Some(skew)], Some(index)) => spec.list(&[SPREAD])[index].set(&["maxSkew"], skew),
+        ([None, Some(_)], Some(_)) => return Err(Unpatched::Unclear),
+    }
+    Ok(())
+}
+
+fn edit_constraint(spec: &mut Value, index: &str, key: &str, target: &Target<'_>, selector: Edit<Value>) -> Edit {
+    let setting = target.setting;
+    let constraints = spec.list(&[SPREAD]);
+    let Some(table) = nth(target.before, "topology_spread", index) else {
+        // The index after the last one adds a constraint, whose topology key comes first.
+        let topology = Some(setting.value).filter(|_| key == "topology_key").ok_or(Unpatched::Unclear)?;
+        constraints.push(new_constraint(topology, 1, selector?));
+        return Ok(());
+    };
+    let [topology, when] = ["topology_key", "when_unsatisfiable"].map(|key| table.text(key).unwrap_or_default());
+    let constraint = constraints.iter_mut().rfind(|it| is_constraint(it, topology, when)).ok_or(Unpatched::Unclear)?;
+    let field = match key {
+        "topology_key" => "topologyKey",
+        "when_unsatisfiable" => "whenUnsatisfiable",
+        "max_skew" => "maxSkew",
+        "min_domains" => "minDomains",
+        "node_affinity_policy" => "nodeAffinityPolicy",
+        "node_taints_policy" => "nodeTaintsPolicy",
+        _ => return Err(Unpatched::Unclear),
+    };
+    if setting.is_null() {
+        constraint.remove(&[field])
+    } else {
+        constraint.set(&[field], setting.int_or_percent())
+    }
+    Ok(())
+}
+
+/// Turns a required affinity term into a preferred one.
+fn relax_term(spec: &mut Value, index: &str, target: &Target<'_>) -> Edit {
+    let table = nth(target.before, "pod_affinity_terms", index).filter(|it| it.get("weight").is_none());
+    let table = table.ok_or(Unpatched::Unclear)?;
+    let kind =
+        |table: &Item| ["anti", "topology_key", "weight"].map(|key| table.get(key).map(|it| text_of(it).to_owned()));
+    let tables = target.before.list("pod_affinity_terms").unwrap_or_default();
+    let alike: Vec<&Item> = tables.iter().filter(|other| kind(other) == kind(table)).collect();
+    let affinity =
+        spec.entry(&["affinity", if table.get("anti").is_some() { "podAntiAffinity" } else { "podAffinity" }]);
+    let has_topology = |(_, term): &(usize, &Value)| table.text("topology_key") == Some(term.get("topologyKey").text());
+    let terms: Vec<(usize, &Value)> = affinity.get(REQUIRED).items().iter().enumerate().filter(has_topology).collect();
+    // Terms that the import wrote as shorthand have no table. Without any such, the order is the same.
+    let place = alike.iter().position(|other| std::ptr::eq(*other, table)).filter(|_| terms.len() == alike.len());
+    let term = terms[place.ok_or(Unpatched::Unclear)?].1.clone();
+    affinity.retain(&[REQUIRED], |other| *other != term);
+    affinity.list(&[PREFERRED]).push(weighted(target.setting.count()?, term));
+    Ok(())
+}

@@ -1,0 +1,105 @@
+//! Settings as patches of the user's files. `tests/patch/real_kustomize.py` applies `expected.txt` with the real kubectl, and
+//! checks that the result is the model that the settings give.
+
+use scenarios::patch::{COPY, Patches};
+use scenarios::{Extras, Filenames, Request, import_with_manifests, load_model};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+const FIXTURE: &str = "tests/patch";
+
+fn patches(paths: &[PathBuf], sets: &[&str]) -> Patches {
+    let (imported, manifests) = import_with_manifests(&Filenames { paths, ..Filenames::default() }).expect("valid");
+    let extras = Extras { imported: Some(&imported), ..Extras::default() };
+    let request = Request { scenario: "az-failure", cluster: None, sets: &[], still: false };
+    let sets: Vec<String> = sets.iter().map(|set| (*set).to_owned()).collect();
+    // Some settings are about traffic and add-ons that the files do not have.
+    let of_cluster: Vec<String> = sets.iter().filter(|set| set.starts_with("cluster.node_groups")).cloned().collect();
+    let after = load_model(&Request { sets: &of_cluster, ..request }, extras).expect("a model");
+    Patches::new(&request, extras, &manifests, &[("the change", &sets)], &after)
+}
+
+fn fixture() -> [PathBuf; 2] {
+    ["manifests.yaml", "cluster.yaml"].map(|name| Path::new(FIXTURE).join(name))
+}
+
+fn of_text(text: &str, sets: &[&str]) -> Patches {
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    fs::write(folder.path().join("input"), text).expect("writable");
+    patches(&[folder.path().join("input")], sets)
+}
+
+fn file<'p>(patches: &'p Patches, name: &str) -> &'p str {
+    &patches.files.iter().find(|(own, _)| own == name).unwrap_or_else(|| panic!("no {name} in {patches:#?}")).1
+}
+
+#[test]
+fn settings_of_every_kind_become_the_expected_patches() {
+    let settings = fs::read_to_string(Path::new(FIXTURE).join("settings.txt")).expect("readable");
+    let patches = patches(&fixture(), &settings.lines().collect::<Vec<_>>());
+    assert_eq!(patches.manual_steps, []);
+    let all: String = patches.files.iter().map(|(name, text)| format!("==> {name}\n{text}")).collect();
+    assert!(!all.contains("planted") && patches.secrets_left_out == 3, "{all}");
+    let found = Path::new(env!("CARGO_TARGET_TMPDIR")).join("expected.txt");
+    fs::write(&found, &all).expect("writable");
+    let expected = fs::read_to_string(Path::new(FIXTURE).join("expected.txt")).expect("readable");
+    assert!(all == expected, "the patches differ from {FIXTURE}/expected.txt; they are in {}", found.display());
+}
+
+#[test]
+fn setting_without_a_field_is_a_manual_step() {
+    for (set, text, command) in [
+        ("deployments.\"shop/web\".keep_alive=65s", "Make the server in shop/web keep idle connections for 65s.", ""),
+        ("traffic.web.retry_budget=10%", "In the clients of web, limit retries to 10% of the requests.", ""),
+        ("dependencies.orders.standbys=1", "Give orders a standby in another zone (Multi-AZ).", ""),
+        ("deployments.gone.replicas=2", "Set replicas of gone to 2. Its manifest is not among the inputs.", ""),
+        ("some.future_key=1", "Set some.future_key to 1.", ""),
+        (
+            "cluster.node_groups.general.desired=9",
+            "Scale the node group general to 9 nodes, with a minimum of 3 and a maximum of 9.",
+            "aws eks update-nodegroup-config --region eu-west-1 --cluster-name example --nodegroup-name general \
+            --scaling-config minSize=3,maxSize=9,desiredSize=9",
+        ),
+    ] {
+        let patches = patches(&fixture()[..1], &[set]);
+        let [step] = &patches.manual_steps[..] else { panic!("{set}: {patches:#?}") };
+        assert_eq!((step.text.as_str(), step.command.join(" ").as_str()), (text, command));
+        assert_eq!((&step.sets[..], patches.objects.len()), (&[set.to_owned()][..], 0));
+    }
+}
+
+/// A Deployment as minified JSON.
+fn deployment(name: &str, metadata: &str, labels: &str, container: &str) -> String {
+    format!(
+        r#"{{"apiVersion":"apps/v1","kind":"Deployment","metadata":{{"name":"{name}"{metadata}}},"spec":{{"replicas":2,"selector":{{"matchLabels":{{"app":"web"}}}},"template":{{"metadata":{{"labels":{{"app":"web"{labels}}}}},"spec":{{"containers":[{{"name":"web"{container}}}]}}}}}}}}"#
+    )
+}
+
+#[test]
+fn new_budget_selects_only_its_own_workload() {
+    let items = [deployment("web", "", "", ""), deployment("web-canary", "", r#","track":"canary""#, "")].join(",");
+    let sets = ["deployments.web.pdb_max_unavailable=1", "deployments.web-canary.replicas=3"];
+    let patches = of_text(&format!(r#"{{"kind":"List","items":[{items}]}}"#), &sets);
+    let budget = file(&patches, "changes/poddisruptionbudget-web.yaml");
+    assert!(budget.contains("- key: track\n      operator: DoesNotExist\n") && !budget.contains("namespace"), "{budget}");
+    assert!(file(&patches, "changes/deployment-web-canary.yaml").ends_with("spec:\n  replicas: 3\n"));
+}
+
+#[test]
+fn owned_objects_and_secret_hooks_are_left_to_the_user() {
+    let owner = r#","ownerReferences":[{"kind":"Shop","name":"shop","controller":true}]"#;
+    let hook = r#","lifecycle":{"preStop":{"exec":{"command":["leave","--token=planted"]}}}"#;
+    for (text, reason) in [(deployment("web", owner, "", ""), "resource that owns it"), (deployment("web", "", "", hook), "secret")] {
+        let patches = of_text(&text, &["deployments.web.pre_stop=15s"]);
+        assert!(patches.objects.is_empty() && patches.manual_steps[0].text.contains(reason), "{patches:#?}");
+    }
+}
+
+#[test]
+fn copy_keeps_the_fields_that_an_import_drops_and_one_definition_of_each_object() {
+    let config = r#"{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"logo"},"binaryData":{"png":"iVBO"}}"#;
+    let web = deployment("web", "", "", "");
+    let patches = of_text(&[config, &web, &web].join("\n"), &[]);
+    let copy = file(&patches, COPY);
+    assert!(copy.contains("binaryData:\n  png: iVBO\n") && copy.matches("kind: Deployment").count() == 1, "{copy}");
+}

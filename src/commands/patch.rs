@@ -1,0 +1,84 @@
+//! `ekssim advise --patch DIR`: the recommended changes as files, and how to use them.
+
+mod folder;
+mod guide;
+
+use super::asker::Asker;
+use super::run::command_about;
+use crate::arguments::{Asked, Format, Given, Inputs, Question, variables};
+use crate::exit::Failure;
+use crate::terminal;
+use ekssim::studies::Advice;
+use guide::Guide;
+use scenarios::patch::{COPY, Manifests, Patches};
+use scenarios::{Filenames, Imported, Request};
+use std::path::{Path, PathBuf};
+
+/// Where the patches go, and the manifests that they are for.
+pub(super) struct Patcher<'a> {
+    folder: &'a Path,
+    question: &'a Question,
+    manifests: Manifests,
+}
+
+impl<'a> Patcher<'a> {
+    /// Checks the folder and reads the inputs, which the standard input allows only once.
+    pub fn open(folder: &'a Path, question: &'a Question, asked: &Asked) -> Result<(Self, Asker<'a>), Failure> {
+        folder::check_place(folder, question, asked.out.as_deref())?;
+        folder::earlier_files(folder)?;
+        let Given { filenames, recursive } = &question.inputs.given;
+        let files = Filenames { paths: filenames, recursive: *recursive, variables: variables(question.inputs.env) };
+        let (imported, manifests) =
+            (!filenames.is_empty()).then(|| scenarios::import_with_manifests(&files)).transpose()?.unzip();
+        // An input folder may hold links to files elsewhere.
+        folder::check_inputs(folder, imported.as_ref().map_or(&[][..], Imported::files))?;
+        Ok((Patcher { folder, question, manifests: manifests.unwrap_or_default() }, Asker::about(question, imported)?))
+    }
+
+    /// Writes the files, and prints how to use them: after a text on stdout, and otherwise on stderr.
+    pub fn write(&self, asker: &Asker<'_>, advice: &Advice, asked: &Asked) -> Result<(), Failure> {
+        let (source, scenario) = (asker.source(), &self.question.scenario);
+        let request = Request { scenario, cluster: source.cluster, sets: &[], still: false };
+        let changes: Vec<(&str, &[String])> =
+            advice.changes.iter().map(|it| (it.name.as_str(), &it.sets[..])).collect();
+        let after = &advice.after.as_ref().unwrap_or(&advice.before).model;
+        let mut patches = Patches::new(&request, source.extras, &self.manifests, &changes, after);
+        if source.extras.imported.is_some_and(|imported| imported.check_writable().is_err()) {
+            patches.notes.push(
+                "The eksctl file came from the standard input. Name it with -f to get a diff, and to check the result."
+                    .to_owned(),
+            );
+        }
+        let inputs = self.patched_inputs(source.extras.imported, &patches, &changes);
+        let run = format!("{} --seed {}", command_about(scenario, &inputs), asked.seed.wrapping_add(1));
+        let guide = Guide { folder: self.folder, patches: &patches, changes: &changes, run };
+        folder::write(self.folder, &[&patches.files[..], &[("README.md".to_owned(), guide.to_markdown())]].concat())?;
+        match asked.format {
+            Format::Text => terminal::print(&guide.to_text())?,
+            _ => terminal::tell(guide.to_text().trim()),
+        }
+        Ok(())
+    }
+
+    /// The inputs of a run on the patched files, with `--set` for the manual steps.
+    fn patched_inputs(&self, imported: Option<&Imported>, patches: &Patches, changes: &[(&str, &[String])]) -> Inputs {
+        let mut inputs = self.question.inputs.clone();
+        let mut filenames = Vec::new();
+        for (index, file) in imported.map_or(&[][..], Imported::files).iter().enumerate() {
+            if !self.manifests.are_in_file(index) {
+                filenames.extend(Some(file.clone()).filter(|file| file.is_file()));
+            } else if imported.and_then(Imported::eksctl_path) == Some(file) && file.is_file() {
+                // Only its ClusterConfig is needed.
+                inputs.cluster = Some(file.clone());
+            }
+        }
+        filenames.extend(patches.files.iter().any(|(name, _)| name == COPY).then(|| PathBuf::from("-")));
+        inputs.given = Given { filenames, recursive: false };
+        let sets = || changes.iter().flat_map(|(_, sets)| sets.iter());
+        let path = |set: &str| set.split('=').next().unwrap_or_default().trim().to_owned();
+        inputs.sets.retain(|own| sets().all(|set| path(set) != path(own)));
+        let is_manual = |set: &&String| patches.manual_steps.iter().any(|step| step.sets.contains(set));
+        inputs.sets.extend(sets().filter(is_manual).cloned());
+        inputs
+    }
+}

@@ -1,0 +1,162 @@
+//! How to use the patches: a short text for the terminal, and the folder's README.
+
+use crate::shell;
+use reports::harmless;
+use scenarios::patch::{COMPONENT, COPY, EKSCTL_DIFF, ManualStep, ObjectPatch, Patches, SIGNATURE};
+use sim_eks::quantity::counted;
+use std::path::Path;
+
+/// The patches, and where they are.
+pub(super) struct Guide<'a> {
+    pub folder: &'a Path,
+    pub patches: &'a Patches,
+    /// The name and the settings of each change.
+    pub changes: &'a [(&'a str, &'a [String])],
+    /// The command that simulates the patched files.
+    pub run: String,
+}
+
+/// A heading and its items.
+type Section = (&'static str, Vec<Item>);
+/// A sentence or two, and the commands that belong to them.
+type Item = (String, Vec<String>);
+
+impl Guide<'_> {
+    pub fn to_text(&self) -> String {
+        let mut text = format!("\n{}\n", harmless(&self.summary()));
+        for (heading, items) in self.sections(false) {
+            text.push_str(&format!("{heading}\n"));
+            for (sentence, commands) in items {
+                text.push_str(&format!("  {}\n", harmless(&sentence)));
+                text.extend(commands.iter().map(|command| format!("    {}\n", harmless(command))));
+            }
+        }
+        text
+    }
+
+    pub fn to_markdown(&self) -> String {
+        let mut text = format!("<!-- {SIGNATURE} -->\n\n# Recommended changes\n\n{}\n", escaped(&self.summary()));
+        if !self.changes.is_empty() {
+            text.push_str("Run the commands in the directory in which you ran ekssim.\n\n");
+            text.extend(self.changes.iter().map(|(name, _)| format!("1. {}\n", escaped(name))));
+        }
+        for (heading, items) in self.sections(true) {
+            text.push_str(&format!("\n## {heading}\n"));
+            for (sentence, commands) in items {
+                text.push_str(&format!("\n{}\n{}", escaped(&sentence), if commands.is_empty() { "" } else { "\n" }));
+                text.extend(commands.iter().map(|command| format!("    {}\n", harmless(command))));
+            }
+        }
+        text
+    }
+
+    fn summary(&self) -> String {
+        let (patches, folder) = (self.patches, self.folder.display());
+        let new = patches.objects.iter().filter(|object| object.patch_type.is_none()).count();
+        let counts = [
+            (patches.objects.len() - new, "patched object"),
+            (new, "new object"),
+            (usize::from(patches.eksctl_file.is_some()), "eksctl diff"),
+            (patches.manual_steps.len(), "manual step"),
+        ];
+        let parts: Vec<String> =
+            counts.iter().filter(|(count, _)| *count > 0).map(|(count, noun)| counted(*count, noun)).collect();
+        match parts.is_empty() {
+            true => format!("There is nothing to change, so {folder} holds no patch."),
+            false => format!("Wrote {folder}: {}. Your files are unchanged.", parts.join(", ")),
+        }
+    }
+
+    /// `is_full` adds the commands for a running cluster, of which there are many.
+    fn sections(&self, is_full: bool) -> Vec<Section> {
+        let patches = self.patches;
+        let steps = |steps: &[ManualStep]| steps.iter().map(|step| step_item(step, is_full)).collect::<Vec<Item>>();
+        let mut sections = vec![
+            ("By hand", steps(&patches.manual_steps)),
+            ("Apply", self.applying(is_full)),
+            ("Check", self.checking()),
+            ("Notes", patches.notes.iter().map(|note| (note.clone(), Vec::new())).collect()),
+        ];
+        if is_full {
+            let commands: Vec<String> = patches.objects.iter().map(|object| self.kubectl(object)).collect();
+            let text = "Change the objects without kustomize. Helm or a GitOps controller will undo this.".to_owned();
+            let objects = Some((text, commands)).filter(|(_, commands)| !commands.is_empty());
+            sections.push(("On a running cluster", steps(&patches.cluster_steps).into_iter().chain(objects).collect()));
+        }
+        sections.retain(|(_, items)| !items.is_empty());
+        sections
+    }
+
+    fn applying(&self, is_full: bool) -> Vec<Item> {
+        let mut items = Vec::new();
+        if let Some(file) = &self.patches.eksctl_file {
+            let command = shell::line(["patch", &argument(file), &self.path(EKSCTL_DIFF)]);
+            items.push(("Change your eksctl file:".to_owned(), vec![command]));
+        }
+        if !self.patches.objects.is_empty() {
+            let text =
+                format!("Add {} to the components of your kustomization. To see the result:", self.path(COMPONENT));
+            items.push((text, vec![self.kustomize()]));
+        }
+        if !is_full && !items.is_empty() {
+            items.push((format!("{} has the commands for a running cluster.", self.path("README.md")), Vec::new()));
+        }
+        items
+    }
+
+    fn checking(&self) -> Vec<Item> {
+        if self.changes.is_empty() {
+            return Vec::new();
+        }
+        let has_copy = self.patches.files.iter().any(|(name, _)| name == COPY);
+        let command = if has_copy { format!("{} | {}", self.kustomize(), self.run) } else { self.run.clone() };
+        let manual = if self.patches.manual_steps.is_empty() { "" } else { ", and with --set for the manual steps" };
+        let mut items = vec![(format!("Simulate the patched files with another seed{manual}:"), vec![command])];
+        if self.patches.secrets_left_out > 0 {
+            let secrets = counted(self.patches.secrets_left_out, "secret");
+            items.push((
+                format!("That output lacks {secrets} of your manifests. Do not apply it to a cluster."),
+                Vec::new(),
+            ));
+        }
+        items
+    }
+
+    fn kustomize(&self) -> String {
+        shell::line(["kubectl", "kustomize", &argument(self.folder)])
+    }
+
+    fn kubectl(&self, object: &ObjectPatch) -> String {
+        let (file, resource) = (self.path(&object.file), format!("{}/{}", object.kind.to_lowercase(), object.name));
+        let mut words = match object.patch_type {
+            Some(patch_type) => vec!["kubectl", "patch", &resource, "--type", patch_type, "--patch-file", &file],
+            None if object.kind == "Namespace" => vec!["kubectl", "apply", "--server-side", "-f", &file],
+            None => vec!["kubectl", "apply", "-f", &file],
+        };
+        words.extend(object.namespace.iter().flat_map(|namespace| ["-n", namespace]));
+        shell::line(words)
+    }
+
+    fn path(&self, name: &str) -> String {
+        argument(&self.folder.join(name))
+    }
+}
+
+fn step_item(step: &ManualStep, names_change: bool) -> Item {
+    let command = (!step.command.is_empty()).then(|| shell::line(step.command.iter().map(String::as_str)));
+    let text =
+        if names_change { format!("{} This is part of: {}.", step.text, step.change) } else { step.text.clone() };
+    (text, command.into_iter().collect())
+}
+
+/// A path that no program takes for an option.
+fn argument(path: &Path) -> String {
+    let path = path.to_string_lossy();
+    if path.starts_with('-') { format!("./{path}") } else { path.into_owned() }
+}
+
+/// A text that Markdown shows as it is.
+fn escaped(text: &str) -> String {
+    let escape = |letter: char| "\\`*_[]<>&|".contains(letter).then_some('\\').into_iter().chain([letter]);
+    harmless(text).chars().flat_map(escape).collect()
+}

@@ -1,0 +1,58 @@
+//! `ekssim advise --patch`: what it writes and prints, and what it never touches.
+
+use crate::support::{Place, told};
+use std::fs;
+
+const CLUSTER: &str = "apiVersion: eksctl.io/v1alpha5\r\nkind: ClusterConfig\r\nmetadata: {name: shop, region: eu-west-1}\r\n\
+    managedNodeGroups:\r\n- {name: general, desiredCapacity: 3}\r\n";
+const MANIFESTS: &str = "apiVersion: v1\nkind: Secret\nmetadata: {name: db}\nstringData: {password: planted}\n---\n\
+    apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\nspec:\n  replicas: 3\n  selector: {matchLabels: {app: web}}\n  \
+    template:\n    metadata: {labels: {app: web}}\n    spec: {containers: [{name: web, image: web:1}]}\n";
+/// Pods of a lost node must be replaced sooner than the default toleration allows.
+const QUESTION: &str = "duration = \"8m\"\nclients = []\n[[faults]]\nkind = \"zone.power_loss\"\nzone = \"a\"\nat = \"1m\"\n\
+    [objectives]\n\"workload.web.recovery\" = \"<= 4m\"\n";
+
+fn shop() -> Place {
+    let place = Place::new();
+    fs::create_dir(place.path().join("in")).expect("writable");
+    place.write("in/cluster.yaml", CLUSTER);
+    place.write("in/web.yaml", MANIFESTS);
+    place.write("question.toml", QUESTION);
+    place
+}
+
+#[test]
+fn patch_writes_a_component_for_manifests_from_the_standard_input() {
+    let place = shop();
+    fs::create_dir_all(place.path().join("fix/changes")).expect("writable");
+    place.write("fix/changes/outdated.yaml", "# Written by ekssim advise --patch.\n");
+    let mut command = place.ekssim("advise question.toml -f in/cluster.yaml -f - --replications 4 --patch fix");
+    command.write_stdin(MANIFESTS);
+    let (_, out, err) = told(command);
+    let check = "\n    kubectl kustomize fix | ekssim run question.toml -f in/cluster.yaml -f - ";
+    assert!(out.contains(check) && out.contains("--seed 2\n") && out.contains("lacks 1 secret"), "{out}{err}");
+    assert!(place.read("fix/changes/deployment-web.yaml").contains("tolerationSeconds: "));
+    assert!(place.read("fix/README.md").contains("kubectl patch deployment/web --type strategic --patch-file "));
+    assert!(!place.read("fix/manifests.yaml").contains("planted") && !place.path().join("fix/changes/outdated.yaml").exists());
+    assert_eq!(place.read("in/cluster.yaml"), CLUSTER);
+}
+
+#[test]
+fn patch_refuses_a_directory_with_inputs_results_or_other_files() {
+    let place = shop();
+    fs::create_dir(place.path().join("mine")).expect("writable");
+    place.write("mine/kustomization.yaml", "resources: []\n");
+    for (options, problem) in [
+        ("--patch in", "holds the input in"),
+        ("--patch new/../in", "holds the input in"),
+        ("--patch .", "holds the input"),
+        ("--patch in/fix -R", "which -R reads as input"),
+        ("--patch fix --out fix/results", "is also where the results go"),
+        ("--patch mine", "holds mine/kustomization.yaml, which ekssim did not write"),
+        ("--patch mine/kustomization.yaml", "is not a directory"),
+    ] {
+        let (code, _, err) = place.run(&format!("advise question.toml -f in {options}"));
+        assert!(code == 2 && err.contains(problem), "{options}: {err}");
+    }
+    assert_eq!((place.read("in/web.yaml").as_str(), place.entries().len()), (MANIFESTS, 3));
+}

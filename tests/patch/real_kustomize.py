@@ -1,0 +1,113 @@
+"""Tests the output of `ekssim advise --patch` with the real `kubectl kustomize`, `patch` and `git apply`.
+
+Usage: real_kustomize.py EKSSIM DIR, where DIR holds kubectl. No cluster is contacted.
+"""
+
+import json
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import Any
+
+FIXTURE = Path(__file__).resolve().parents[2] / "scenarios/tests/patch"
+MISSED = 99
+# With CRLF, a comment and flow style, all of which the diff has to match.
+SMALL_CLUSTER = """apiVersion: eksctl.io/v1alpha5
+kind: ClusterConfig
+metadata: {name: shop, region: eu-west-1}
+managedNodeGroups:
+- {name: general, desiredCapacity: 3} # one in each zone
+""".replace("\n", "\r\n")
+# Its pods fill the three nodes, and tolerate a lost one for too long.
+WEB = """apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  replicas: 6
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec:
+      containers: [{name: web, image: "web:1", resources: {requests: {cpu: 700m}}}]
+"""
+
+
+def expect(condition: bool, message: object) -> None:
+    if not condition:
+        raise SystemExit(f"FAILED: {message}")
+
+
+class Folder:
+    """A working directory, and the only environment that programs get."""
+
+    def __init__(self, work: Path, programs: list[Path]) -> None:
+        work.mkdir(parents=True)
+        self.work = work
+        self.environment = {"PATH": ":".join([*map(str, programs), "/usr/bin", "/bin"]), "HOME": str(work)}
+
+    def run(self, *words: str, code: int | None = 0) -> str:
+        done = subprocess.run(words, cwd=self.work, env=self.environment, capture_output=True, text=True, check=False)
+        is_expected = done.returncode in ((0, MISSED) if code is None else (code,))
+        expect(is_expected, f"{words} ended with {done.returncode}:\n{done.stdout}{done.stderr}")
+        return done.stdout
+
+    def write(self, name: str, text: str) -> None:
+        (self.work / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.work / name).write_bytes(text.encode())
+
+
+def differences(left: Any, right: Any, path: str) -> list[str]:
+    """The paths at which two models differ, apart from where their values were written."""
+    if isinstance(left, dict) and isinstance(right, dict):
+        keys = sorted({*left, *right} - {"notes", "settings", "source", "origin"})
+        return [found for key in keys for found in differences(left.get(key), right.get(key), f"{path}.{key}")]
+    if isinstance(left, list) and isinstance(right, list) and len(left) == len(right):
+        return [found for at, pair in enumerate(zip(left, right)) for found in differences(*pair, f"{path}.{at}")]
+    return [] if left == right else [f"{path}: {left} and {right}"]
+
+
+def patches_give_the_model_of_their_settings(folder: Folder) -> None:
+    for section in (FIXTURE / "expected.txt").read_text().split("==> ")[1:]:
+        name, text = section.split("\n", 1)
+        folder.write(f"fix/{name}", text)
+    inputs = shutil.copytree(FIXTURE, folder.work / "tests/patch")
+
+    def model(manifests: str, *settings: str) -> Any:
+        command = ["ekssim", "run", "steady-state", "--set", "duration=10s", "--replications", "1", "--format", "json"]
+        files = ["-f", "tests/patch/cluster.yaml", "-f", manifests, "--traffic", "web=1/s", "--traffic", "api=1/s"]
+        record = json.loads(folder.run(*command, *files, *(f"--set={it}" for it in settings), code=None))
+        return {key: record[key] for key in ("plan", "objects")}
+
+    promised = model("tests/patch/manifests.yaml", *(inputs / "settings.txt").read_text().splitlines())
+    folder.run("git", "apply", "fix/eksctl.diff")
+    folder.write("patched.yaml", folder.run("kubectl", "kustomize", "fix"))
+    found = differences(promised, model("patched.yaml"), "")
+    expect(not found, "\n".join(found))
+
+
+def printed_commands_give_the_promised_verdict(folder: Folder) -> None:
+    folder.write("in/cluster.yaml", SMALL_CLUSTER)
+    folder.write("in/web.yaml", WEB)
+    question = ["az-failure", "-f", "in", "--objective", "workload.web.recovery<=4m", "--set", "duration=20m"]
+    folder.run("ekssim", "run", *question, code=MISSED)
+    printed = folder.run("ekssim", "advise", *question, "--patch", "fix", code=None).splitlines()
+    [patch] = [line for line in printed if line.startswith("    patch ")]
+    [check] = [line for line in printed if line.startswith("    kubectl kustomize fix | ")]
+    expect((folder.work / "in/cluster.yaml").read_bytes() == SMALL_CLUSTER.encode(), "an input has changed")
+    folder.run("sh", "-c", patch)
+    verdict = folder.run("sh", "-c", check)
+    expect("\nMET" in verdict and "--seed 2" in check, f"{check}\n{verdict}")
+
+
+def main() -> None:
+    programs = [Path(sys.argv[1]).resolve().parent, Path(sys.argv[2]).resolve()]
+    with tempfile.TemporaryDirectory() as work:
+        for test in (patches_give_the_model_of_their_settings, printed_commands_give_the_promised_verdict):
+            test(Folder(Path(work) / test.__name__, programs))
+            print(f"ok {test.__name__}")
+
+
+if __name__ == "__main__":
+    main()
