@@ -130,8 +130,11 @@ mod tests {
             ([Met, Met, Met], "no cliff: met for n from 7 to 9"),
             ([Met, Missed, Met], "no single cliff: met at n=7, 9; missed at n=8"),
         ] {
-            let points =
-                outcomes.map(|of| Point { row: Row { outcome: Some(of), ..Row::default() }, measures: vec![] });
+            let points = outcomes.map(|of| Point {
+                row: Row { outcome: Some(of), ..Row::default() },
+                measures: vec![],
+                warnings: vec![],
+            });
             let line =
                 Line { given: String::new(), path: "n", points: ["7", "8", "9"].into_iter().zip(&points).collect() };
             assert_eq!(verdicts(&line).text, wanted);

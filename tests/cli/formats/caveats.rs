@@ -145,7 +145,7 @@ fn latency_of_the_survivors_is_no_improvement() {
         deployments = [{ name = 'web', replicas = 2 }]
         traffic = [{ name = 'web', rate = '50/s' }]
         objectives = { 'traffic.latency.p99' = '<= 1s' }
-        variants = [{ name = 'hasty', traffic = [{ name = 'web', timeout = '20ms' }] }]";
+        variants = [{ name = 'hasty', traffic = [{ name = 'web', timeout = '50ms' }] }]";
     place.write("hasty.toml", scenario);
     let (_, out, errors) = place.run("run hasty.toml --replications 4 --out out");
     let latency = out.lines().find(|line| line.starts_with("  ") && line.contains("p99") && line.ends_with('†'));
