@@ -11,6 +11,7 @@ mod trial;
 
 pub use compat::study;
 pub use looks::Runs;
+use reports::Tried;
 pub use reports::{Document, Report};
 use run_source::RunSource;
 pub use shard::{Shard, Work};
@@ -20,7 +21,7 @@ pub use simulation::{Simulation, SimulationError};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 pub use store::{Header, Store, StoreError};
-use trial::{Among, Column};
+use trial::{Among, Executor, Rules, Trial, ZoneTrial, Zones};
 
 /// The program, its version and the fingerprint of its source, as records and shards name them:
 /// `ekssim 0.2.0+5f0c2b7e91ad`.
@@ -78,53 +79,50 @@ impl Study<'_> {
 }
 
 /// Runs the replications of a model and of its variants, all with the same draws, until they decide what it asks
-/// ([`Study::runs`]), and gathers what they tell.
+/// ([`Study::runs`]), and gathers what they tell. Where a fault has `zone = "every"`, the report is that of the worst zone.
 ///
 /// # Errors
 /// [`StudyError::Interrupted`] if `stop` was raised; otherwise what keeps the system or the simulator from running the plan.
 pub fn study_model(model: Model, study: &Study<'_>) -> Result<Report, StudyError> {
+    let looks: Vec<_> = study.runs.looks(&model).iter().collect();
+    let executor = Executor::new(study, study.useful_threads(&model));
     let variants: Vec<Arc<Model>> = model.variant_models().map(Arc::new).collect();
-    let plan = Arc::new(model);
-    let plans = || std::iter::once(&plan).chain(&variants);
-    let sources: Vec<RunSource<'_>> = plans().map(|plan| RunSource::new(plan, study.seed, study)).collect();
-    let mut columns: Vec<Column<'_>> = sources.iter().map(Column::new).collect();
+    let model = Arc::new(model);
+    let sources =
+        std::iter::once(&model).chain(&variants).map(|each| RunSource::for_each_zone(each, study.seed, study));
+    let sources: Vec<Vec<RunSource<'_>>> = sources.collect();
+    let rules = Rules { runs: study.runs, among: Among::ALONE, ends_at_miss: false };
+    let mut all: Vec<Zones<'_>> = sources.iter().map(|zones| Zones::new(zones, looks.clone(), rules)).collect();
     let mut before = 0;
-    for look in study.runs.looks(&plan).iter() {
-        run_to(&mut columns, before, look.runs, study, study.useful_threads(&plan))?;
-        columns.iter_mut().zip(plans()).for_each(|(column, plan)| column.judge(plan, look, Among::ALONE));
+    for look in &looks {
+        let columns = if before == 0 { sources.iter().map(Vec::len).sum() } else { all.len() };
+        executor.expect((look.runs - before).saturating_mul(columns as u32));
+        all.iter_mut().try_for_each(|zones| zones.advance(&executor))?;
         before = look.runs;
-        if columns.iter().all(|column| column.is_enough(study.runs)) {
+        if all.iter().all(Zones::is_enough) {
             break;
         }
     }
-    let mut told = columns.into_iter().map(Column::into_trial);
-    let base = told.next().expect("the plan itself");
-    let others: Vec<_> = told.collect();
+    let trials = all.into_iter().map(Zones::into_trial).collect();
     drop(sources);
-    let mut report = Report::new(PROGRAM, study.seed, Arc::unwrap_or_clone(plan), base.findings, base.records);
-    report.diagnoses = base.diagnoses;
-    for (at, other) in others.into_iter().enumerate() {
-        let name = report.plan.variants[at].name.clone();
-        report.add_variant(&name, other.findings, other.records);
-    }
-    Ok(report)
+    Ok(report_of(Arc::unwrap_or_clone(model), trials, study.seed))
 }
 
-/// Brings all columns from `before` runs to `runs`.
-fn run_to(
-    columns: &mut [Column<'_>],
-    before: u32,
-    runs: u32,
-    study: &Study<'_>,
-    threads: usize,
-) -> Result<(), StudyError> {
-    let (all, more) = (columns.len() as u32, runs - before);
-    for (at, column) in (0..).zip(columns) {
-        let done_before = before.saturating_mul(all).saturating_add(more.saturating_mul(at));
-        let progress = |done: u32, _| {
-            (study.progress)(done_before.saturating_add(done - before), runs.saturating_mul(all));
-        };
-        column.run_to(runs, study, threads, &progress)?;
+/// `trials` holds that of the model, then those of its variants. Each plan gets its faults in its worst zone.
+fn report_of(mut model: Model, mut trials: Vec<Trial>, seed: u64) -> Report {
+    let base = trials.remove(0);
+    model.plan.steps.clone_from(&base.model.steps);
+    for (variant, trial) in model.plan.variants.iter_mut().zip(&trials) {
+        variant.plan.steps.clone_from(&trial.model.steps);
     }
-    Ok(())
+    let mut report = Report::new(PROGRAM, seed, model, base.findings, base.records);
+    (report.diagnoses, report.blast_radius) = (base.diagnoses, base.blast_radius);
+    let tried = |other: &ZoneTrial| Tried::of(&other.zone, &other.model, &other.findings, &other.records);
+    report.document.follow_up.other_zones = base.other_zones.iter().map(tried).collect();
+    for (at, other) in trials.into_iter().enumerate() {
+        let name = report.plan.variants[at].name.clone();
+        report.add_variant(&name, other.findings, other.records);
+        report.variant_blast_radii.push(other.blast_radius);
+    }
+    report
 }

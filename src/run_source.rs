@@ -2,6 +2,7 @@
 
 use crate::Study;
 use crate::store::OfPlan;
+use reports::blast_radius::Impacts;
 use reports::diagnosis::{Diagnoses, Diagnosis};
 use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
@@ -10,16 +11,32 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// Sees the record of every replication of one model, on the thread that has it.
 pub(crate) struct RunSource<'a> {
-    pub model: &'a Arc<Model>,
+    pub model: Arc<Model>,
+    /// The name of the zone that its faults strike, if they strike one.
+    pub zone: Option<String>,
     pub seed: u64,
     stored: Option<OfPlan<'a>>,
     diagnoses: Mutex<Diagnoses>,
+    impacts: Mutex<Impacts>,
 }
 
 impl<'a> RunSource<'a> {
-    pub fn new(model: &'a Arc<Model>, seed: u64, study: &Study<'a>) -> Self {
-        let stored = study.finished.map(|store| store.of(model, seed));
-        RunSource { model, seed, stored, diagnoses: Mutex::default() }
+    /// A source for each zone that a model is judged in; at least one.
+    pub fn for_each_zone(model: &Arc<Model>, seed: u64, study: &Study<'a>) -> Vec<Self> {
+        let source = |model: Arc<Model>| RunSource {
+            zone: model.struck_zone().and_then(|zone| Some(model.cluster.zones.get(zone.index())?.name.clone())),
+            stored: study.finished.map(|store| store.of(&model, seed)),
+            model,
+            seed,
+            diagnoses: Mutex::default(),
+            impacts: Mutex::default(),
+        };
+        zone_models(model).into_iter().map(source).collect()
+    }
+
+    /// What the replications so far did to services and dependencies.
+    pub fn impacts(&self) -> Impacts {
+        self.impacts.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// The diagnosis of each objective's metric over the replications so far.
@@ -28,9 +45,16 @@ impl<'a> RunSource<'a> {
     }
 
     fn diagnose(&self, replication: u32, record: &DetailedRecord) {
-        let diagnoses = Diagnosis::of_run(self.model, record);
+        let diagnoses = Diagnosis::of_run(&self.model, record);
+        self.impacts.lock().unwrap_or_else(PoisonError::into_inner).add(record, self.model.end());
         self.diagnoses.lock().unwrap_or_else(PoisonError::into_inner).add(replication, diagnoses);
     }
+}
+
+/// The model in each zone that it is judged in, or else the model itself.
+pub(crate) fn zone_models(model: &Arc<Model>) -> Vec<Arc<Model>> {
+    let moved: Vec<_> = model.in_every_zone().into_iter().map(|(_, model)| Arc::new(model)).collect();
+    if moved.is_empty() { vec![Arc::clone(model)] } else { moved }
 }
 
 impl Finished<DetailedRecord> for RunSource<'_> {

@@ -1,5 +1,6 @@
 //! A part of a study, to be run by one of several processes.
 
+use crate::run_source::zone_models;
 use crate::studies::Runner;
 use crate::trial::Task;
 use crate::{PROGRAM, Store, Study};
@@ -53,7 +54,10 @@ impl Work {
 
     /// What tells it from other work, and from that of another version of the program.
     pub fn hash(&self) -> String {
-        let each = self.tasks.iter().map(|task| format!(" {} {} {:?}", task.plan.hash(), task.seed, task.runs));
+        let describe = |task: &Task| {
+            format!(" {} {} {:?} {:?}", task.plan.hash(), task.seed, task.runs, task.plan.objects.every_zone)
+        };
+        let each = self.tasks.iter().map(describe);
         Digest::of_bytes(each.fold(PROGRAM.to_owned(), |all, task| all + &task).as_bytes()).to_string()
     }
 
@@ -68,7 +72,11 @@ impl Work {
         let is_fixed = |task: &&Task| !task.is_screened && task.first_look() == task.last_look();
         let (fixed, open): (Vec<&Task>, Vec<&Task>) = self.tasks.iter().partition(is_fixed);
         runner.all(&shard.part(open.into_iter().cloned()), |_, _| ())?;
-        let kept: Vec<_> = fixed.into_iter().map(|task| (task, store.of(&task.plan, task.seed))).collect();
+        let in_zones = |task: &Task| -> Vec<Task> {
+            zone_models(&task.plan).into_iter().map(|plan| Task { plan, ..task.clone() }).collect()
+        };
+        let fixed: Vec<Task> = fixed.into_iter().flat_map(in_zones).collect();
+        let kept: Vec<_> = fixed.iter().map(|task| (task, store.of(&task.plan, task.seed))).collect();
         let runs = shard.part(kept.iter().flat_map(|of| (0..of.0.last_look()).map(move |run| (of, run))));
         let done = AtomicU32::new(0);
         runner.each(&runs, |((task, kept), run)| {

@@ -1,20 +1,20 @@
-//! One plan, run as often as its objectives need.
+//! One plan, run as often as its objectives need, in every zone that it is judged in.
+
+mod column;
+mod comparison;
+mod zones;
+
+pub(crate) use column::Executor;
+pub(crate) use zones::{Rules, Zones};
 
 use crate::run_source::RunSource;
 use crate::{Runs, Study};
+use reports::blast_radius::BlastRadius;
 use reports::diagnosis::Diagnosis;
 use sim_eks::record::DetailedRecord;
-use sim_eks::{Model, ModelRun, Plan};
-use sim_study::{Decision, Findings, Judged, Look, Replicated, Replications, StudyError, misses_by_far};
+use sim_eks::{Model, Plan};
+use sim_study::{Findings, Judged, StudyError};
 use std::sync::Arc;
-
-/// A plan or one of its variants: its runs, and what they say of each objective.
-pub(crate) struct Column<'a> {
-    source: &'a RunSource<'a>,
-    runs: Replicated<'a, ModelRun>,
-    findings: Option<Findings>,
-    decisions: Vec<Decision>,
-}
 
 /// Among how many plans a verdict is given: each has its part of the error.
 #[derive(Clone, Copy, Debug)]
@@ -30,88 +30,60 @@ impl Among {
     pub const ALONE: Among = Among { met: 1, missed: 1 };
 }
 
-/// What became of one plan.
+/// What became of one plan. Where every zone is judged, the results are those of the worst zone.
 pub(crate) struct Trial {
     /// For all objectives together; `None` without any.
     pub outcome: Option<Judged>,
-    /// What all runs tell, with the decisions.
+    /// What all runs tell, with the decisions. An objective with a worse verdict in another zone has that zone's figures.
     pub findings: Findings,
     /// One record for each case.
     pub records: Vec<DetailedRecord>,
     /// The causes of each objective's metric, over all runs.
     pub diagnoses: Vec<Diagnosis>,
+    /// The model that was run, with its faults in the worst zone.
+    pub model: Arc<Model>,
+    /// The name of that zone; `None` if the faults strike no single zone.
+    pub zone: Option<String>,
+    /// The other zones. After a miss they may have few runs, or be absent.
+    pub other_zones: Vec<ZoneTrial>,
+    /// The services that go down, over all zones.
+    pub blast_radius: BlastRadius,
 }
 
-impl<'a> Column<'a> {
-    pub fn new(source: &'a RunSource<'a>) -> Self {
-        let runs = Replicated::new(source.model, source.seed).beside(Some(source));
-        Column { source, runs, findings: None, decisions: Vec::new() }
-    }
+/// What became of a plan in one zone. The fields are those of a [`Trial`].
+pub(crate) struct ZoneTrial {
+    pub zone: String,
+    pub model: Arc<Model>,
+    pub outcome: Option<Judged>,
+    pub findings: Findings,
+    pub records: Vec<DetailedRecord>,
+    pub diagnoses: Vec<Diagnosis>,
+}
 
-    /// Brings it to a number of runs; `progress` hears of all that are done.
-    pub fn run_to(
-        &mut self,
-        runs: u32,
-        study: &Study<'_>,
-        threads: usize,
-        progress: &(dyn Fn(u32, u32) + Sync),
-    ) -> Result<(), StudyError> {
-        self.runs.run_to(Replications { count: runs, threads }, progress, study.stop)
-    }
-
-    /// Judges the objectives of a plan, those that are decided already too: they get the newest figures.
-    pub fn judge(&mut self, plan: &Plan, look: Look, among: Among) {
-        let findings = self.runs.findings();
-        let now = plan
-            .objectives
-            .iter()
-            .map(|objective| Decision::among(look, objective, &findings, among.met, among.missed));
-        self.decisions = match std::mem::take(&mut self.decisions) {
-            none if none.is_empty() => now.collect(),
-            earlier => earlier.into_iter().zip(now).map(|(earlier, now)| earlier.then(now)).collect(),
-        };
-        self.findings = Some(findings);
-    }
-
-    /// Whether no more runs are needed.
-    pub fn is_enough(&self, runs: Runs) -> bool {
-        match (runs, &self.findings) {
-            (Runs::UntilPrecise { share, .. }, Some(findings)) => {
-                self.decisions.iter().all(|decision| findings.is_precise(&decision.objective.measure, share))
-            }
-            _ => self.decisions.iter().all(|decision| decision.outcome != Judged::Open),
-        }
-    }
-
-    /// What became of all objectives together; `None` without any.
-    fn outcome(&self) -> Option<Judged> {
-        let ranked = [Judged::Missed, Judged::Unknown, Judged::Open, Judged::Met];
-        ranked.into_iter().find(|outcome| self.decisions.iter().any(|decision| decision.outcome == *outcome))
-    }
-
-    /// Whether the few runs so far miss an objective by far; the others then stay open.
-    fn reject(&mut self, plan: &Plan, error: f64) -> bool {
-        let findings = self.runs.findings();
-        let look = Look { runs: findings.replications, of: 1, is_last: false };
-        let decide = |objective| {
-            let outcome = if misses_by_far(objective, &findings, error) { Judged::Missed } else { Judged::Open };
-            Decision { outcome, ..Decision::at(look, objective, &findings) }
-        };
-        self.decisions = plan.objectives.iter().map(decide).collect();
-        self.outcome() == Some(Judged::Missed)
-    }
-
-    pub fn into_trial(self) -> Trial {
-        let outcome = self.outcome();
-        let sim_study::Study { mut findings, records } = self.runs.finish();
-        findings.decisions = self.decisions;
-        Trial { outcome, findings, records, diagnoses: self.source.diagnoses() }
+impl ZoneTrial {
+    fn name(&self) -> Option<&str> {
+        Some(self.zone.as_str()).filter(|zone| !zone.is_empty())
     }
 }
 
 impl Trial {
+    /// `zones` begins with the worst one.
+    fn of_zones(mut zones: Vec<ZoneTrial>, blast_radius: BlastRadius) -> Trial {
+        let mut worst = zones.remove(0);
+        zones::adopt_worse_verdicts(&mut worst, &zones);
+        let (zone, outcome) = (worst.name().map(str::to_owned), column::outcome(&worst.findings.decisions));
+        let ZoneTrial { model, findings, records, diagnoses, .. } = worst;
+        Trial { outcome, findings, records, diagnoses, model, zone, other_zones: zones, blast_radius }
+    }
+
+    /// The diagnoses of all zones, those of the worst one first.
+    pub fn all_diagnoses(&self) -> impl Iterator<Item = &Diagnosis> {
+        self.diagnoses.iter().chain(self.other_zones.iter().flat_map(|zone| &zone.diagnoses))
+    }
+
     /// The row of its plan in a study, with further measures.
     pub fn row(&self, plan: &Plan, measures: &[String]) -> reports::Row {
+        let plan = if self.other_zones.is_empty() { plan } else { &self.model.plan };
         reports::detailed_row(plan, &self.findings, &self.records, measures)
     }
 }
@@ -166,25 +138,24 @@ impl Task {
 
     /// Runs it on so many threads; 0 for those of the caller's pool.
     pub fn run(&self, study: &Study<'_>, threads: usize) -> Result<Trial, StudyError> {
-        let plan = &self.plan;
-        let source = RunSource::new(plan, self.seed, study);
-        let mut column = Column::new(&source);
-        let chances = self.among.missed.saturating_mul(plan.objectives.len().max(1) as u32);
+        let sources = RunSource::for_each_zone(&self.plan, self.seed, study);
+        let executor = Executor::new(study, threads);
+        let looks: Vec<_> = self.runs.looks(&self.plan).iter().collect();
+        let chances = self.among.missed.saturating_mul(self.plan.objectives.len().max(1) as u32);
+        let among = Among { missed: chances.saturating_mul(1 + u32::from(self.is_screened)), ..self.among };
+        let rules = Rules { runs: self.runs, among, ends_at_miss: matches!(self.runs, Runs::UntilDecided { .. }) };
+        let mut zones = Zones::new(&sources, looks.clone(), rules);
         for runs in SCREENINGS.into_iter().filter(|runs| self.is_screened && *runs < self.first_look()) {
-            column.run_to(runs, study, threads, study.progress)?;
-            if column.reject(plan, SCREENING_ERROR / f64::from(chances)) {
-                return Ok(column.into_trial());
+            if zones.reject(runs, SCREENING_ERROR / f64::from(chances), &executor)? {
+                return Ok(zones.into_trial());
             }
         }
-        let among = Among { missed: chances.saturating_mul(1 + u32::from(self.is_screened)), ..self.among };
-        for look in self.runs.looks(plan).iter() {
-            column.run_to(look.runs, study, threads, study.progress)?;
-            column.judge(plan, look, among);
-            let is_lost = column.outcome() == Some(Judged::Missed) && matches!(self.runs, Runs::UntilDecided { .. });
-            if is_lost || column.is_enough(self.runs) {
+        for _ in looks {
+            zones.advance(&executor)?;
+            if zones.is_enough() {
                 break;
             }
         }
-        Ok(column.into_trial())
+        Ok(zones.into_trial())
     }
 }

@@ -26,6 +26,7 @@ impl Report {
     /// | `but` | the verdict is worse if the fault strikes another zone, or no objective covers a dependency that fails |
     /// | `why` | the reason for the verdict, and the margin of an objective that is met |
     /// | `also missed` | a further missed objective with its reason |
+    /// | `down` | the services that go down completely |
     /// | `dependency` | the outages of dependencies outside the cluster |
     /// | `fix` | the change that helps most |
     /// | `effects` | what the faults and changes of the run did |
@@ -39,8 +40,10 @@ impl Report {
         let Some(first) = deciding.first() else {
             let mut sentences = effects::without_objectives(self);
             let after_answer = sentences.len().min(1);
-            let added = unhealthy_baseline(self).into_iter().chain(dependencies::sentences(self, None)).chain(warnings);
-            sentences.splice(after_answer..after_answer, added);
+            let added = unhealthy_baseline(self).into_iter().chain(self.down_sentences());
+            sentences
+                .splice(after_answer..after_answer, added.chain(dependencies::sentences(self, None)).chain(warnings));
+            sentences.extend(zones::of_every_zone(self, &verdict));
             return sentences;
         };
         let some = story::objectives(deciding.len(), verdict.objectives.len());
@@ -49,7 +52,7 @@ impl Report {
             false => "",
         };
         let line = format!("{}: {some}{whose}; {}", first.outcome.word().to_uppercase(), against_threshold(first));
-        let mut sentences = vec![Sentence::answer(Some(first.outcome), line)];
+        let mut sentences = vec![Sentence::answer(Some(first.outcome), line + &zones::scope(self, first))];
         let why = reason_for(self, &first.objective);
         if why.as_ref().is_none_or(|why| why.topic != Topic::UnhealthyBefore) {
             sentences.extend(unhealthy_baseline(self));
@@ -61,6 +64,7 @@ impl Report {
         worse.extend(in_other_zones);
         let reasons = reasons(self, &deciding);
         sentences.extend(if verdict.missed { [reasons, warnings, worse] } else { [worse, reasons, warnings] }.concat());
+        sentences.extend(self.down_sentences());
         sentences.extend(outages);
         sentences.extend(fix::sentence(self));
         sentences.extend(effects::sentences(self, &verdict));

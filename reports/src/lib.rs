@@ -6,6 +6,7 @@
 //! a study of several plans, in every format. Nothing here runs a model, reads a clock or prints.
 
 mod answer;
+pub mod blast_radius;
 pub mod chart;
 mod choices;
 mod compat;

@@ -2,6 +2,7 @@
 
 mod patch;
 
+use crate::blast_radius::BlastRadius;
 use crate::diagnosis::Diagnosis;
 use crate::reason::{Topic, reason_for_verdict};
 use crate::{Document, ReadError, VariantFindings, story};
@@ -27,6 +28,10 @@ pub struct Report {
     details: BTreeMap<u32, Details>,
     /// The diagnosis of each objective's metric over all replications. Empty in records of earlier versions.
     pub diagnoses: Vec<Diagnosis>,
+    /// The services that go down, over all replications and zones. Empty in records of earlier versions.
+    pub blast_radius: BlastRadius,
+    /// The same of each variant that was run with the plan, in order.
+    pub variant_blast_radii: Vec<BlastRadius>,
     /// The warnings from the runs of the variants, whose records are not kept.
     pub(crate) variant_warnings: Vec<crate::RunWarning>,
     /// The kind of reason for the verdict on each variant that was added, by name. It is not stored.
@@ -43,6 +48,8 @@ struct AdditionalKeys {
     details: BTreeMap<u32, Details>,
     run_warnings: Vec<crate::RunWarning>,
     diagnoses: Vec<Diagnosis>,
+    /// That of the plan, then those of its variants.
+    blast_radii: Vec<BlastRadius>,
 }
 
 impl Report {
@@ -183,6 +190,11 @@ impl Report {
             let warnings = serde_json::to_string(&warnings).expect("warnings are plain data");
             entries.push_str(&format!(",\n\"run_warnings\":{warnings}"));
         }
+        let radii: Vec<_> = std::iter::once(&self.blast_radius).chain(&self.variant_blast_radii).collect();
+        if !radii.iter().all(|radius| radius.is_empty()) {
+            let radii = serde_json::to_string(&radii).expect("a blast radius is plain data");
+            entries.push_str(&format!(",\n\"blast_radii\":{radii}"));
+        }
         if !self.diagnoses.is_empty() {
             let diagnoses = serde_json::to_string(&self.diagnoses).expect("diagnoses are plain data");
             entries.push_str(&format!(",\n\"diagnoses\":{diagnoses}"));
@@ -196,14 +208,18 @@ impl Report {
     /// [`ReadError`] if the text is something else, has another schema, or is damaged.
     pub fn from_json(text: &str) -> Result<Report, ReadError> {
         let document = Document::from_json(text)?;
-        let AdditionalKeys { objects, variant_objects, details, run_warnings, diagnoses } =
+        let AdditionalKeys { objects, variant_objects, details, run_warnings, diagnoses, blast_radii } =
             serde_json::from_str(text).map_err(ReadError::Damaged)?;
         let base = serde_json::to_value(&objects).expect("objects are plain data");
         let own = |changes: Value| serde_json::from_str(&patch::apply(base.clone(), changes).to_string());
         let variant_objects = variant_objects.into_iter().map(own).collect::<Result<_, _>>();
         let variant_objects = variant_objects.map_err(ReadError::Damaged)?;
         let variant_warnings = run_warnings.into_iter().filter(|warning| warning.configuration.is_some()).collect();
-        Ok(Report { objects, variant_objects, details, variant_warnings, diagnoses, ..Report::from(document) })
+        let mut report =
+            Report { objects, variant_objects, details, variant_warnings, diagnoses, ..Report::from(document) };
+        let mut radii = blast_radii.into_iter();
+        (report.blast_radius, report.variant_blast_radii) = (radii.next().unwrap_or_default(), radii.collect());
+        Ok(report)
     }
 }
 
@@ -215,6 +231,8 @@ impl From<Document> for Report {
             variant_objects: Vec::new(),
             details: BTreeMap::new(),
             diagnoses: Vec::new(),
+            blast_radius: BlastRadius::default(),
+            variant_blast_radii: Vec::new(),
             variant_warnings: Vec::new(),
             variant_topics: BTreeMap::new(),
         }

@@ -68,6 +68,7 @@ impl Report {
         let mut screen = Screen::new(style);
         screen.title(self);
         screen.answer(self);
+        screen.blast_radius(self);
         screen.head(self);
         screen.verdict(self);
         screen.warnings(self);

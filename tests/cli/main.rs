@@ -1,6 +1,7 @@
 //! The program as its users meet it: started, fed, interrupted, and judged by what it prints and leaves behind.
 
 mod aws_network;
+mod blast_radius;
 mod check;
 mod command_line;
 mod create;

@@ -30,10 +30,14 @@ impl Report {
             heading: "objective".to_owned(),
             columns: vec![Column::new("result", "result")],
             rows: verdict.objectives.iter().map(|judgement| objective(self, judgement)).collect(),
-            details: vec![measures(document)],
+            details: std::iter::once(measures(document)).chain(self.blast_radius.detail()).collect(),
             notes: vec![format!("{}. Means of {runs}, with 95 % intervals.", self.cluster_line())],
             pictures: Vec::new(),
         };
+        if !self.blast_radius.is_empty() {
+            answer.named.insert("blast_radius".to_owned(), json!(self.blast_radius));
+        }
+        answer.named.extend(self.worst_zone().map(|zone| ("zone".to_owned(), json!(zone))));
         answer.notes.extend(story::warnings(document).iter().map(|warning| format!("Warning: {warning}.")));
         answer.list_warnings_of(self);
         answer

@@ -20,6 +20,8 @@ impl Report {
         let mut answer = Answer { study: "compare".to_owned(), ..self.choices(&order) };
         let others = other_measures(self, &order);
         answer.sentences = sentences(&answer.rows, &others);
+        answer.sentences.extend(self.down_sentences());
+        answer.notes.extend(self.worst_zone().map(|_| "Each row has the figures of its worst zone.".to_owned()));
         let minor = others.rows.iter().filter(|row| row.is_minor);
         let minor: Vec<&str> =
             minor.filter_map(|row| row.cells.iter().find_map(|cell| cell.measure.as_deref())).collect();

@@ -31,7 +31,10 @@ pub(super) fn sentences(report: &Report, why: Option<&str>) -> Vec<Sentence> {
     }
     let struck: Vec<ZoneId> = report.plan.steps.iter().filter_map(|step| step.change.zone()).collect();
     let was_tried = !report.follow_up.other_zones.is_empty();
-    spared.retain(|(is_covered, of, _)| of.depends_on_one_zone() && !struck.is_empty() && !(*is_covered && was_tried));
+    spared.retain(|(is_covered, of, _)| {
+        let is_exposed = of.depends_on_one_zone() || report.worst_zone().is_some();
+        is_exposed && !struck.is_empty() && !(*is_covered && was_tried)
+    });
     let exposed: Vec<String> = spared.iter().filter_map(|(_, of, _)| exposure(report, of, &struck)).collect();
     sentences.extend((!exposed.is_empty()).then(|| sentence(report, false, listed(exposed))));
     sentences
@@ -87,6 +90,11 @@ fn went_down(report: &Report, of: &Dependency, downtime: &Estimate) -> String {
 
 /// Says which other zone a dependency cannot do without.
 fn exposure(report: &Report, of: &Dependency, struck: &[ZoneId]) -> Option<String> {
+    if report.worst_zone().is_some() {
+        let down = report.blast_radius.dependencies.iter().find(|down| down.name == of.name)?;
+        let (zones, time) = (down.zones.join(" or "), show(Unit::Seconds, down.downtime_s));
+        return Some(format!("{} ({}) is down for {time} if {zones} fails", of.name, of.kind.title()));
+    }
     let zone = match &of.primary {
         Some(zone) if zone.planned().is_some_and(|zone| struck.contains(&zone)) => return None,
         Some(zone) => zone.name(&report.plan.cluster),

@@ -2,12 +2,85 @@
 
 use super::{figure, heading, labelled, named};
 use crate::numbers::number_of_runs;
-use crate::{Document, Judged, Judgement, Sentence, Tried, Verdict, warnings};
+use crate::{Document, Judged, Judgement, Report, Sentence, Tried, Verdict, warnings};
 use sim_eks::Plan;
 use sim_eks::plan::ZoneId;
 
 /// A sentence with an outcome for each zone in which the verdict is worse, and one without for all other zones.
-pub(super) fn sentences(document: &Document, verdict: &Verdict) -> Vec<Sentence> {
+pub(super) fn sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
+    if report.objects().every_zone.is_empty() { of_one_zone(report, verdict) } else { of_every_zone(report, verdict) }
+}
+
+/// The zones that the first sentence is about, to be appended to it; empty unless every zone was judged.
+pub(super) fn scope(report: &Report, first: &Judgement) -> String {
+    let Some(zone) = report.worst_zone().filter(|_| first.objective.variant.is_none()) else { return String::new() };
+    let others = &report.follow_up.other_zones;
+    let is_alike = |other: &Tried| is_alike(first, other);
+    match source_of(report, first) {
+        Some(other) => format!(", if {} fails", other.name),
+        None if first.outcome == Judged::Met || others.iter().all(is_alike) => ", whichever zone fails".to_owned(),
+        None => format!(", if {zone} fails"),
+    }
+}
+
+impl Report {
+    /// The zone that the report's figures are of, if every zone was judged.
+    pub fn worst_zone(&self) -> Option<&str> {
+        let step = self.plan.steps.get(*self.objects().every_zone.first()?)?;
+        let zone = step.change.limited_to().filter(|_| !self.follow_up.other_zones.is_empty())?;
+        Some(name(&self.plan, zone))
+    }
+}
+
+/// The other zone whose figures an objective has, because its verdict is worse there.
+fn source_of<'r>(report: &'r Report, judgement: &Judgement) -> Option<&'r Tried> {
+    let estimate = judgement.estimate.as_ref().filter(|_| judgement.outcome != Judged::Met)?;
+    let own = report.findings.cases.iter().flat_map(|case| &case.measures).filter(|of| of.name == estimate.name);
+    let own_range = own.filter_map(|of| of.range).reduce(|a, b| [a[0].min(b[0]), a[1].max(b[1])]);
+    let has_it = |other: &&Tried| other.figure(&estimate.name).is_some_and(|there| there.estimate == *estimate);
+    report.follow_up.other_zones.iter().find(has_it).filter(|_| own_range != estimate.range)
+}
+
+/// Whether another zone's mean is on the same side of the threshold, and within the noise of this one's.
+fn is_alike(here: &Judgement, other: &Tried) -> bool {
+    let there = other.figure(&here.objective.measure).map(|there| &there.estimate);
+    let (Some(own), Some(there)) = (&here.estimate, there) else { return false };
+    let (Some(first), Some(second)) = (own.mean, there.mean) else { return false };
+    let noise = own.half_width.unwrap_or(0.0) + there.half_width.unwrap_or(0.0);
+    let is_near = (first - second).abs() <= noise.max(0.01 * (first - here.objective.threshold).abs());
+    is_near && here.objective.keeps(first) == here.objective.keeps(second)
+}
+
+/// Says which zone the figures are of, what the others have, and which objectives are worse in another zone.
+pub(super) fn of_every_zone(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
+    let Some(zone) = report.worst_zone() else { return Vec::new() };
+    let own = || verdict.objectives.iter().filter(|judgement| judgement.objective.variant.is_none());
+    let elsewhere = |judgement: &Judgement| {
+        let (other, word) = (source_of(report, judgement)?, judgement.outcome.word());
+        let text =
+            format!("{} is {word} if {} fails, and has that zone's figures", judgement.objective.measure, other.name);
+        Some(labelled("zones", text))
+    };
+    let deciding = verdict.deciding();
+    let is_own =
+        |judgement: &&Judgement| judgement.objective.variant.is_none() && source_of(report, judgement).is_none();
+    let first = deciding.iter().copied().find(is_own).or_else(|| own().find(is_own));
+    let mut text = format!("the figures are those of {zone}, and no other zone does clearly worse");
+    if let Some(metric) = first.map(|first| &first.objective.measure) {
+        let there = |other: &Tried| {
+            let estimate = &other.figure(metric)?.estimate;
+            Some(format!("{} in {} ({})", figure(estimate), other.name, number_of_runs(other.runs)))
+        };
+        let figures: Vec<String> = report.follow_up.other_zones.iter().filter_map(there).collect();
+        if !figures.is_empty() {
+            text = format!("the figures are those of {zone}. Elsewhere, {}: {}", heading(metric), figures.join(", "));
+        }
+    }
+    std::iter::once(labelled("zones", text)).chain(own().filter_map(elsewhere)).collect()
+}
+
+/// The sentences for a scenario that names its zone.
+fn of_one_zone(document: &Document, verdict: &Verdict) -> Vec<Sentence> {
     let plan = &document.plan;
     let mut struck = plan.steps.iter().filter_map(|step| step.change.zone());
     let Some(zone) = struck.next().filter(|first| struck.all(|other| other == *first)) else { return Vec::new() };

@@ -20,6 +20,8 @@ pub struct Summary {
     since: &'static str,
     verdict: &'static str,
     sentences: Vec<String>,
+    /// The services that go down, and all other affected services.
+    services: [crate::blast_radius::TextTable; 2],
     month: Option<String>,
     objectives: Vec<Objective>,
     /// Headings and rows of the table of application requests.
@@ -75,6 +77,7 @@ pub fn summary(report: &Report) -> Summary {
         since: if report.schedule().is_empty() { "Since the start" } else { "Since the first step" },
         verdict: verdict.outcome().map_or("none", |outcome| outcome.word()),
         sentences: report.headline().iter().map(|sentence| harmless(&sentence.told())).collect(),
+        services: [true, false].map(|is_first_screen| report.blast_radius.text_table(is_first_screen)),
         month: month(findings).map(|usd| Cell::usd(usd).text),
         objectives: verdict.objectives.iter().map(|judgement| objective(judgement, document)).collect(),
         traffic: crate::traffic::rows(document, SERVICES),

@@ -2,9 +2,9 @@
 
 use super::{Screen, first_lines, tone_of};
 use crate::numbers::show_estimate;
-use crate::table::Tone;
+use crate::table::{Side, Table, Tone};
 use crate::text::{harmless, wrap};
-use crate::{Document, Report, warnings};
+use crate::{Document, Report, blast_radius, warnings};
 use sim_study::Estimate;
 
 /// Lines of a sentence.
@@ -21,7 +21,7 @@ impl Screen {
         for sentence in &sentences {
             let (plain, lines) = match sentence.label {
                 None | Some("why" | "fix") => (Tone::Strong, REASON),
-                Some(warnings::LABEL | "unhealthy") => (Tone::Doubtful, SENTENCE),
+                Some(warnings::LABEL | blast_radius::LABEL | "unhealthy") => (Tone::Doubtful, SENTENCE),
                 Some(_) => (Tone::Plain, SENTENCE),
             };
             let (text, tone) = (harmless(&sentence.told()), sentence.outcome.map_or(plain, tone_of));
@@ -34,6 +34,24 @@ impl Screen {
         if !sentences.is_empty() {
             self.blank();
         }
+    }
+
+    /// The services and dependencies that go down.
+    pub(super) fn blast_radius(&mut self, report: &Report) {
+        let blast_radius::TextTable { headings, rows } = report.blast_radius.text_table(true);
+        if rows.is_empty() {
+            return;
+        }
+        let sides: Vec<Side> =
+            headings.iter().map(|(_, words)| if *words { Side::Left } else { Side::Right }).collect();
+        let mut table = Table::new(&sides);
+        table.wrap(sides.len() - 1);
+        table.head(headings.into_iter().map(|(heading, _)| heading).collect());
+        for row in rows {
+            table.row(row.into_iter().map(|text| (Tone::Plain, text)).collect());
+        }
+        table.lines(self.style).iter().for_each(|line| self.text.push_str(&format!("{line}\n")));
+        self.blank();
     }
 
     /// When each workload serves again with all its pods, the last one first.

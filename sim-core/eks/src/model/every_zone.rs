@@ -49,7 +49,7 @@ impl Model {
     }
 
     fn moving_zone(&self) -> Option<ZoneId> {
-        self.steps.get(*self.objects.every_zone.first()?)?.change.clone().zone_mut().copied()
+        self.steps.get(*self.objects.every_zone.first()?)?.change.limited_to()
     }
 
     /// The zones with a subnet of the cluster, a NAT gateway or the primary of a dependency.

@@ -131,7 +131,11 @@ impl Change {
         self
     }
 
-    /// The zone that it is limited to, if any.
+    /// The zone that it is limited to, if any. Unlike [`Change::zone`], also that of a NAT gateway, a shortage and the like.
+    pub fn limited_to(&self) -> Option<ZoneId> {
+        self.clone().zone_mut().copied()
+    }
+
     pub(crate) fn zone_mut(&mut self) -> Option<&mut ZoneId> {
         match self {
             Change::ZonePowerLoss { zone, .. }

@@ -1,0 +1,172 @@
+//! The blast radius: which services go down or lose replicas, over all replications and all zones that were judged.
+//!
+//! Times are means over the runs in which a service was affected, so that runs which spare it do not hide an outage.
+
+mod impacts;
+mod sentence;
+mod table;
+
+pub use impacts::Impacts;
+pub(crate) use sentence::LABEL;
+pub(crate) use table::TextTable;
+
+use crate::diagnosis::{Diagnosis, outage_cause};
+use impacts::Sums;
+use serde::{Deserialize, Serialize};
+use sim_eks::Model;
+use sim_eks::objects::MonitoredService;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The services and dependencies that the faults and changes of a model affect.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct BlastRadius {
+    /// The number of services in the cluster.
+    pub services: u32,
+    /// The most services that went down in one run, without those that never served.
+    pub most_down: u32,
+    /// The services that went down completely in any run: the longest outage first, those that never served last.
+    pub down: Vec<DownService>,
+    /// The services that lost replicas and never went down, the longest first.
+    pub degraded: Vec<DownService>,
+    /// The dependencies outside the cluster that went down, the longest outage first.
+    pub dependencies: Vec<DownService>,
+}
+
+/// One affected service or dependency. Its times are those of the zone whose failure is worst for it.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct DownService {
+    /// A service as `namespace/name`, or the name of a dependency.
+    pub name: String,
+    /// The workloads of a service, as `namespace/name`.
+    pub workloads: Vec<String>,
+    /// The replicas that it wants; 0 for a dependency.
+    pub replicas: u32,
+    /// The zones whose failure takes it down, or else degrades it. Empty if the faults strike no single zone.
+    pub zones: Vec<String>,
+    /// The runs in which it went down.
+    pub runs_down: u32,
+    /// All runs in those zones.
+    pub runs: u32,
+    /// How long it was completely down, in seconds: the mean over the runs in which it was.
+    pub downtime_s: f64,
+    /// How long it lacked a replica in those runs, in seconds, including the downtime.
+    pub degraded_s: f64,
+    /// Whether it was still down at the end of any run, so that the downtime is a lower bound.
+    pub is_unfinished: bool,
+    /// Whether it still lacked a replica at the end of any run.
+    pub is_degraded_at_end: bool,
+    /// Whether it was not running in the first place.
+    pub never_served: bool,
+    /// Why it went down, in a few words.
+    pub cause: Option<String>,
+    /// The services behind it if it is an ingress controller or gateway, or those that call it if it is a dependency.
+    pub dependents: Vec<String>,
+}
+
+/// The runs of a model in one zone.
+#[derive(Clone, Copy)]
+pub struct ZoneRuns<'a> {
+    zone: Option<&'a str>,
+    impacts: &'a Impacts,
+    diagnoses: &'a [Diagnosis],
+}
+
+impl<'a> ZoneRuns<'a> {
+    /// `zone` is the name of the zone that the faults strike, if they strike one.
+    pub fn new(zone: Option<&'a str>, impacts: &'a Impacts, diagnoses: &'a [Diagnosis]) -> ZoneRuns<'a> {
+        ZoneRuns { zone, impacts, diagnoses }
+    }
+}
+
+impl BlastRadius {
+    /// Sums up the runs of a model in all zones.
+    pub fn of(model: &Model, zones: &[ZoneRuns<'_>]) -> BlastRadius {
+        let services: Vec<MonitoredService> =
+            model.monitored_services().into_iter().filter(|service| service.is_service).collect();
+        let (mut down, mut degraded) = (Vec::new(), Vec::new());
+        for service in &services {
+            let Some((mut row, worst)) = affected(&service.name, zones, |impacts| &impacts.services) else { continue };
+            row.workloads = service.workloads.iter().map(|index| model.workload_full_name(*index)).collect();
+            if row.runs_down == 0 {
+                degraded.push(row);
+                continue;
+            }
+            row.cause = row.workloads.iter().find_map(|workload| outage_cause(worst.diagnoses, workload));
+            row.dependents = behind_gateway(model, &row.workloads, &services);
+            down.push(row);
+        }
+        let mut dependencies: Vec<DownService> = dependencies(model, zones).collect();
+        for rows in [&mut down, &mut degraded, &mut dependencies] {
+            rows.sort_by(|a, b| {
+                let longer = b.downtime_s.total_cmp(&a.downtime_s).then(b.degraded_s.total_cmp(&a.degraded_s));
+                a.never_served.cmp(&b.never_served).then(longer).then_with(|| a.name.cmp(&b.name))
+            });
+        }
+        let most_down = zones.iter().map(|zone| zone.impacts.most_down).max().unwrap_or(0);
+        BlastRadius { services: services.len() as u32, most_down, down, degraded, dependencies }
+    }
+
+    /// Whether nothing was affected, or nothing is known, as in records of earlier versions.
+    pub fn is_empty(&self) -> bool {
+        self.down.is_empty() && self.degraded.is_empty() && self.dependencies.is_empty()
+    }
+}
+
+/// The row of a service or dependency, and the zone that is worst for it; `None` if it was never affected.
+fn affected<'z, 'a>(
+    name: &str,
+    zones: &'z [ZoneRuns<'a>],
+    table: impl Fn(&Impacts) -> &BTreeMap<String, Sums>,
+) -> Option<(DownService, &'z ZoneRuns<'a>)> {
+    let mut found: Vec<(&ZoneRuns<'_>, &Sums)> =
+        zones.iter().filter_map(|zone| Some((zone, table(zone.impacts).get(name)?))).collect();
+    if found.iter().any(|(_, sums)| sums.down.runs > 0) {
+        found.retain(|(_, sums)| sums.down.runs > 0);
+    }
+    let severity = |sums: &Sums| if sums.down.runs > 0 { sums.down.mean_s() } else { sums.degraded.mean_s() };
+    let (worst, sums) = *found.iter().rev().max_by(|a, b| severity(a.1).total_cmp(&severity(b.1)))?;
+    let runs_down = found.iter().map(|(_, sums)| sums.down.runs).sum();
+    let degraded = if runs_down > 0 { &sums.degraded_when_down } else { &sums.degraded };
+    let mut zones: Vec<String> = found.iter().filter_map(|(zone, _)| zone.zone.map(str::to_owned)).collect();
+    zones.sort();
+    let row = DownService {
+        name: name.to_owned(),
+        replicas: sums.replicas,
+        zones,
+        runs_down,
+        runs: found.iter().map(|(zone, _)| zone.impacts.runs).sum(),
+        downtime_s: sums.down.mean_s(),
+        degraded_s: degraded.mean_s(),
+        is_unfinished: found.iter().any(|(_, sums)| sums.down.is_unfinished),
+        is_degraded_at_end: degraded.is_unfinished,
+        never_served: runs_down > 0 && found.iter().all(|(_, sums)| sums.never_served == sums.down.runs),
+        ..DownService::default()
+    };
+    Some((row, worst))
+}
+
+/// The services that the routes of these workloads lead to.
+fn behind_gateway(model: &Model, workloads: &[String], services: &[MonitoredService]) -> Vec<String> {
+    let routed = &model.objects.service_map.routed;
+    let behind: BTreeSet<&String> = workloads.iter().filter_map(|gateway| routed.get(gateway)).flatten().collect();
+    if behind.is_empty() {
+        return Vec::new();
+    }
+    let is_behind = |index: &usize| behind.contains(&model.workload_full_name(*index));
+    services.iter().filter(|it| it.workloads.iter().any(is_behind)).map(|it| it.name.clone()).collect()
+}
+
+fn dependencies<'a>(model: &'a Model, zones: &'a [ZoneRuns<'_>]) -> impl Iterator<Item = DownService> + 'a {
+    model.objects.dependencies.iter().enumerate().filter_map(|(index, dependency)| {
+        let (row, worst) = affected(&dependency.name, zones, |impacts| &impacts.dependencies)?;
+        let cause = worst.impacts.dependencies[&dependency.name].dependency_cause.map(str::to_owned);
+        let calls = model.objects.dependency_calls.iter().filter(|each| each.call.to == index);
+        let callers = calls.filter_map(|each| model.traffic.servers.get(each.server));
+        let callers: BTreeSet<String> = callers.map(|server| model.workload_full_name(server.deployment)).collect();
+        Some(DownService { cause, dependents: callers.into_iter().collect(), ..row })
+    })
+}

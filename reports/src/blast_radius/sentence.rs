@@ -1,0 +1,82 @@
+//! The services that go down, in a sentence.
+
+use super::table::duration;
+use super::{BlastRadius, DownService};
+use crate::story::counted;
+use crate::{Report, Sentence};
+use std::collections::BTreeSet;
+
+/// The label of the sentence.
+pub(crate) const LABEL: &str = "down";
+/// Services that the sentence names.
+const NAMED: usize = 3;
+
+impl BlastRadius {
+    /// The services that go down with their downtimes: `shop/db (31m), shop/web (6m20s in 5 of 18 runs) and 2 more`.
+    /// It names at most `most`, and is empty if none goes down.
+    pub fn names(&self, most: usize) -> String {
+        list(&self.down.iter().collect::<Vec<_>>(), most, with_downtime)
+    }
+
+    /// Says which services go down completely, for the answer of a run or a study; `None` if none does.
+    pub fn sentence(&self) -> Option<Sentence> {
+        let (never, down): (Vec<&DownService>, Vec<_>) = self.down.iter().partition(|service| service.never_served);
+        let mut clauses = Vec::new();
+        if !down.is_empty() {
+            let verb = if down.len() == 1 { "goes" } else { "go" };
+            let at_once = match self.most_down as usize {
+                most if most < down.len() => format!(", up to {most} in one run"),
+                _ => String::new(),
+            };
+            let (all, names) = (counted(self.services.into(), "service"), list(&down, NAMED, with_downtime));
+            clauses.push(format!("{} of {all} {verb} down completely{at_once}: {names}", down.len()));
+        }
+        if !never.is_empty() {
+            let verb = if never.len() == 1 { "is" } else { "are" };
+            let names = list(&never, NAMED, |service| service.name.clone());
+            clauses.push(format!("{names} {verb} not running in the first place"));
+        }
+        (!clauses.is_empty()).then(|| labelled(clauses.join(". ")))
+    }
+}
+
+impl Report {
+    /// The services that go down in the plan, and in the variants where those are others.
+    pub(crate) fn down_sentences(&self) -> Vec<Sentence> {
+        let names = |radius: &BlastRadius| radius.down.iter().map(|it| it.name.clone()).collect::<BTreeSet<String>>();
+        let variants = self.variants.iter().zip(&self.variant_blast_radii);
+        let others = variants.filter(|(_, radius)| names(radius) != names(&self.blast_radius));
+        let mut clauses: Vec<String> = others
+            .map(|(variant, radius)| match radius.down.is_empty() {
+                true => format!("with {}: no service", variant.name),
+                false => format!("with {}: {}", variant.name, radius.names(1)),
+            })
+            .collect();
+        if clauses.len() > NAMED {
+            let more = clauses.split_off(NAMED).len();
+            clauses.push(format!("{} differ too", counted(more as u64, "more variant")));
+        }
+        let of_variants = (!clauses.is_empty()).then(|| labelled(clauses.join("; ")));
+        self.blast_radius.sentence().into_iter().chain(of_variants).collect()
+    }
+}
+
+fn labelled(text: String) -> Sentence {
+    Sentence { label: Some(LABEL), text, outcome: None }
+}
+
+fn with_downtime(service: &DownService) -> String {
+    if service.never_served {
+        return format!("{} (not running)", service.name);
+    }
+    let runs = service.share_of_runs().map_or_else(String::new, |runs| format!(" in {runs} runs"));
+    format!("{} ({}{runs})", service.name, duration(service.downtime_s, service.is_unfinished))
+}
+
+fn list(services: &[&DownService], most: usize, show: impl Fn(&DownService) -> String) -> String {
+    let named: Vec<String> = services.iter().take(most).map(|service| show(service)).collect();
+    match services.len() - named.len() {
+        0 => named.join(", "),
+        more => format!("{} and {more} more", named.join(", ")),
+    }
+}

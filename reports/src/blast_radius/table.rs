@@ -1,0 +1,158 @@
+//! The blast radius as a table: a few rows for the first screen, and all of them for files.
+
+use super::{BlastRadius, DownService};
+use crate::numbers::{NONE, show};
+use crate::story::counted;
+use crate::text::harmless;
+use crate::{Cell, Column, Detail, Row};
+use serde::Serialize;
+use sim_study::Unit;
+
+/// Services and dependencies that the first screen lists.
+const SHOWN: usize = 6;
+/// The name and the heading of each column after the service's.
+const COLUMNS: [(&str, &str); 6] = [
+    ("replicas", "replicas"),
+    ("downtime", "down for"),
+    ("runs_down", "in runs"),
+    ("degraded", "degraded for"),
+    ("zones", "zone"),
+    ("cause", "cause"),
+];
+
+/// A table of texts that are safe to print.
+#[derive(Default, Serialize)]
+pub(crate) struct TextTable {
+    /// Each heading, and whether its column holds words.
+    pub headings: Vec<(String, bool)>,
+    pub rows: Vec<Vec<String>>,
+}
+
+impl BlastRadius {
+    /// A row for everything that was affected. Those beyond the first screen are minor, and summed up in rows of their own.
+    pub(crate) fn detail(&self) -> Option<Detail> {
+        if self.is_empty() {
+            return None;
+        }
+        let (shown, hidden) = self.first_screen();
+        let mut rows: Vec<Row> = shown.iter().map(|service| service.row()).collect();
+        if !shown.is_empty() {
+            rows.extend(summary_row(&format!("{} more", hidden.len()), &hidden));
+            let spared = (self.services as usize).saturating_sub(self.down.len());
+            let others = summary_row(&counted(spared as u64, "other"), &self.degraded.iter().collect::<Vec<_>>());
+            rows.extend(others);
+        }
+        let minor = hidden.into_iter().chain(&self.degraded);
+        rows.extend(minor.map(|service| Row { is_minor: true, ..service.row() }));
+        let columns = COLUMNS.map(|(name, heading)| Column::new(name, heading)).into();
+        Some(Detail { heading: "service".to_owned(), columns, rows })
+    }
+
+    /// The rows of the first screen, or else the others, without the columns that are empty in them.
+    pub(crate) fn text_table(&self, is_first_screen: bool) -> TextTable {
+        let Some(Detail { heading, columns, mut rows }) = self.detail() else { return TextTable::default() };
+        rows.retain(|row| row.is_minor != is_first_screen);
+        let used: Vec<usize> =
+            (0..columns.len()).filter(|at| rows.iter().any(|row| !row.cells[*at].text.is_empty())).collect();
+        let has_words = |at: usize| ["zones", "cause"].contains(&columns[at].name.as_str());
+        let headings = used.iter().map(|at| (columns[*at].heading.clone(), has_words(*at)));
+        let texts = |row: &Row| {
+            let cells = used.iter().map(|at| &row.cells[*at].text);
+            std::iter::once(&row.name).chain(cells).map(|text| harmless(text)).collect()
+        };
+        TextTable {
+            headings: std::iter::once((heading, true)).chain(headings).collect(),
+            rows: rows.iter().map(texts).collect(),
+        }
+    }
+
+    /// What went down, split into what the first screen lists and the rest. Gateways and dependencies get their rows first.
+    fn first_screen(&self) -> (Vec<&DownService>, Vec<&DownService>) {
+        let all: Vec<&DownService> = self.down.iter().chain(&self.dependencies).collect();
+        let mut order: Vec<usize> = (0..all.len()).collect();
+        order.sort_by_key(|at| all[*at].dependents.is_empty() && !all[*at].is_dependency());
+        let shared = order.iter().take(SHOWN / 2).copied();
+        let mut shown: Vec<usize> = shared.collect();
+        let rest: Vec<usize> = (0..all.len()).filter(|at| !shown.contains(at)).take(SHOWN - shown.len()).collect();
+        shown.extend(rest);
+        let pick =
+            |is_shown: bool| (0..all.len()).filter(|at| shown.contains(at) == is_shown).map(|at| all[at]).collect();
+        (pick(true), pick(false))
+    }
+}
+
+impl DownService {
+    /// `5 of 18`, if it goes down in some runs only.
+    pub(super) fn share_of_runs(&self) -> Option<String> {
+        (1..self.runs).contains(&self.runs_down).then(|| format!("{} of {}", self.runs_down, self.runs))
+    }
+
+    fn is_dependency(&self) -> bool {
+        self.workloads.is_empty()
+    }
+
+    fn row(&self) -> Row {
+        let replicas = match self.is_dependency() {
+            true => Cell::words(NONE),
+            false => Cell::figure(Unit::Count, self.replicas.into(), self.replicas.to_string()),
+        };
+        let runs = match self.runs_down {
+            0 => Cell::default(),
+            some => {
+                let text = self.share_of_runs().unwrap_or_else(|| format!("all {some}"));
+                Cell::figure(Unit::Share, f64::from(some) / f64::from(self.runs.max(1)), text)
+            }
+        };
+        let letters: Vec<&str> = self.zones.iter().map(|zone| letter(zone)).collect();
+        let cells = vec![
+            replicas,
+            time_cell(self.downtime_s, self.is_unfinished),
+            runs,
+            time_cell(self.degraded_s, self.is_degraded_at_end),
+            Cell::words(if self.never_served { String::new() } else { letters.join(", ") }),
+            Cell::words(self.cause_text()),
+        ];
+        let name = if self.is_dependency() { format!("dependency {}", self.name) } else { self.name.clone() };
+        Row { name, cells, ..Row::default() }
+    }
+
+    fn cause_text(&self) -> String {
+        let not_running = self.never_served.then(|| "not running in the first place".to_owned());
+        let behind = match &self.dependents[..] {
+            [] => None,
+            [only] if self.is_dependency() => Some(format!("{only} calls it")),
+            all if self.is_dependency() => Some(format!("{} services call it", all.len())),
+            [only] => Some(format!("{only} is behind it")),
+            all => Some(format!("{} services are behind it", all.len())),
+        };
+        not_running.into_iter().chain(self.cause.clone()).chain(behind).collect::<Vec<_>>().join("; ")
+    }
+}
+
+/// One row with the longest times of several services; `None` if there are none.
+fn summary_row(name: &str, services: &[&DownService]) -> Option<Row> {
+    let longest = |time: fn(&DownService) -> (f64, bool)| {
+        let (seconds, _) = services.iter().map(|service| time(service)).max_by(|a, b| a.0.total_cmp(&b.0))?;
+        let is_unfinished = services.iter().any(|service| time(service).1);
+        let cell = time_cell(seconds, is_unfinished);
+        Some(if seconds > 0.0 && !is_unfinished { Cell { text: format!("<= {}", cell.text), ..cell } } else { cell })
+    };
+    let mut cells = vec![Cell::default(); COLUMNS.len()];
+    cells[1] = longest(|service| (service.downtime_s, service.is_unfinished))?;
+    cells[3] = longest(|service| (service.degraded_s, service.is_degraded_at_end))?;
+    Some(Row { name: name.to_owned(), cells, ..Row::default() })
+}
+
+fn time_cell(seconds: f64, is_unfinished: bool) -> Cell {
+    Cell { is_unfinished, ..Cell::figure(Unit::Seconds, seconds, duration(seconds, is_unfinished)) }
+}
+
+/// `6m20s`, or `> 50m` if it was not over when a run ended.
+pub(super) fn duration(seconds: f64, is_unfinished: bool) -> String {
+    format!("{}{}", if is_unfinished { "> " } else { "" }, show(Unit::Seconds, seconds))
+}
+
+/// What the name of a zone has after the digits of its region.
+fn letter(zone: &str) -> &str {
+    zone.rsplit(|letter: char| letter.is_ascii_digit()).next().filter(|rest| !rest.is_empty()).unwrap_or(zone)
+}

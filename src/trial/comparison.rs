@@ -1,0 +1,70 @@
+//! Compares the runs of one model in two zones.
+
+use sim_study::{Estimate, Findings, Objective, Unit};
+
+/// Differences below this fraction of the larger loss, or of what the objective allows, do not count.
+const NEGLIGIBLE: f64 = 0.01;
+/// An objective is about a rare event if at most one run in so many breaks its bound.
+const RARE: usize = 4;
+/// What ranks the zones of a model without objectives.
+const WITHOUT_OBJECTIVES: [&str; 2] = ["workload.downtime", "workload.recovery"];
+
+/// Whether a zone does worse than another beyond the noise of their runs. If either breaks an objective on average,
+/// only such objectives count.
+pub(super) fn is_worse(objectives: &[Objective], zone: &Findings, other: &Findings) -> bool {
+    if objectives.is_empty() {
+        return WITHOUT_OBJECTIVES.iter().map(|metric| excess(metric, true, 0.0, zone, other)).sum::<f64>() > 0.0;
+    }
+    let is_broken =
+        |objective: &&Objective| [zone, other].iter().any(|each| keeps_mean(objective, each) == Some(false));
+    let mut relevant: Vec<&Objective> = objectives.iter().filter(is_broken).collect();
+    if relevant.is_empty() {
+        relevant.extend(objectives);
+    }
+    relevant.into_iter().map(|objective| excess_of(objective, zone, other)).sum::<f64>() > 0.0
+}
+
+/// Whether the verdict of `reference` on an objective can stand for a zone that has not decided it: the zone keeps the
+/// bound on average and in nearly all runs, and does no worse than `reference`. More runs there would only look for the
+/// same rare events again. A share of runs is never taken from another zone, since few runs say little about it.
+pub(super) fn is_covered(objective: &Objective, zone: &Findings, reference: &Findings) -> bool {
+    let Some(column) = zone.total.iter().position(|estimate| estimate.name == objective.measure) else { return true };
+    let values: Vec<f64> = zone.runs.iter().filter_map(|run| run.values.get(column).copied()?).collect();
+    let broken = values.iter().filter(|value| !objective.keeps(**value)).count();
+    let is_rare = match objective.share_of_runs {
+        None => broken * RARE <= values.len(),
+        Some(share) => share >= 1.0 && broken == 0,
+    };
+    let is_comparable = estimate(&objective.measure, reference).is_some_and(|estimate| estimate.mean.is_some());
+    values.is_empty()
+        || is_rare
+            && is_comparable
+            && keeps_mean(objective, zone) == Some(true)
+            && excess_of(objective, zone, reference) <= 0.0
+}
+
+/// Whether the mean keeps the bound; `None` without a value. A wait that was not over keeps no upper bound.
+fn keeps_mean(objective: &Objective, findings: &Findings) -> Option<bool> {
+    let estimate = estimate(&objective.measure, findings)?;
+    Some(objective.keeps(estimate.mean?) && !(objective.is_upper() && estimate.unfinished > 0))
+}
+
+fn excess_of(objective: &Objective, zone: &Findings, other: &Findings) -> f64 {
+    excess(&objective.measure, objective.is_upper(), objective.threshold, zone, other)
+}
+
+/// By how much a zone's mean is worse than another's, from -1 to 1; 0 within the 95 % interval of the difference.
+fn excess(metric: &str, is_less_better: bool, threshold: f64, zone: &Findings, other: &Findings) -> f64 {
+    let (Some(here), Some(there)) = (estimate(metric, zone), estimate(metric, other)) else { return 0.0 };
+    let (Some(own), Some(others)) = (here.mean, there.mean) else { return 0.0 };
+    let best = if !is_less_better && here.unit == Unit::Share { 1.0 } else { 0.0 };
+    let scale = [own, others, threshold].map(|value| (value - best).abs()).into_iter().fold(0.0, f64::max);
+    let difference = if is_less_better { own - others } else { others - own };
+    let [first, second] = [here, there].map(|estimate| estimate.half_width.unwrap_or(0.0));
+    let noise = (first * first + second * second).sqrt().max(NEGLIGIBLE * scale);
+    if difference.abs() > noise { difference / scale } else { 0.0 }
+}
+
+fn estimate<'f>(metric: &str, findings: &'f Findings) -> Option<&'f Estimate> {
+    findings.total.iter().find(|estimate| estimate.name == metric)
+}

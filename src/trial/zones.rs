@@ -1,0 +1,211 @@
+//! Judges one model in every zone, with the same random numbers, and finds the worst zone.
+//!
+//! One zone *leads*: it has every look. That is the first zone until another one does worse beyond the noise, so that luck
+//! picks no zone. The others get the first look, and more only while they can still change the verdict.
+//!
+//! MET needs every zone, so each may use the whole error; MISSED needs one, so they share it (Berger 1982, intersection-union
+//! tests).
+
+use super::column::{Column, Executor};
+use super::comparison::{is_covered, is_worse};
+use super::{Among, Trial, ZoneTrial};
+use crate::Runs;
+use crate::run_source::RunSource;
+use reports::blast_radius::{BlastRadius, ZoneRuns};
+use sim_study::{Decision, Findings, Judged, Look, Objective, StudyError};
+
+/// Runs that show whether a zone does worse than one that has missed already.
+const PREVIEW: u32 = 6;
+
+/// How a model is judged.
+#[derive(Clone, Copy)]
+pub(crate) struct Rules {
+    pub runs: Runs,
+    pub among: Among,
+    /// Whether one missed objective ends the question.
+    pub ends_at_miss: bool,
+}
+
+/// The runs of one model in each zone that it is judged in; a single column if it names its zone, or has none.
+pub(crate) struct Zones<'a> {
+    columns: Vec<Column<'a>>,
+    objectives: &'a [Objective],
+    lead: usize,
+    looks: Vec<Look>,
+    rules: Rules,
+}
+
+impl<'a> Zones<'a> {
+    /// `sources` is not empty.
+    pub fn new(sources: &'a [RunSource<'a>], looks: Vec<Look>, mut rules: Rules) -> Self {
+        rules.among.missed = rules.among.missed.saturating_mul(sources.len() as u32);
+        let objectives = &sources[0].model.objectives;
+        Zones { columns: sources.iter().map(Column::new).collect(), objectives, lead: 0, looks, rules }
+    }
+
+    /// Whether any zone misses an objective by far after a few runs. `error` is that of all zones together.
+    pub fn reject(&mut self, runs: u32, error: f64, executor: &Executor<'_>) -> Result<bool, StudyError> {
+        let error = error / self.columns.len() as f64;
+        for (index, column) in self.columns.iter_mut().enumerate() {
+            column.run_to(runs, executor)?;
+            if column.reject(error) {
+                self.lead = index;
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Takes the next look of the leading zone, and those of the others that need them.
+    pub fn advance(&mut self, executor: &Executor<'_>) -> Result<(), StudyError> {
+        self.look_at(self.lead, executor)?;
+        let preview = PREVIEW.min(self.columns[self.lead].findings.replications);
+        for column in &mut self.columns {
+            column.run_to(preview, executor)?;
+        }
+        while let Some(next) = self.next_to_run() {
+            self.look_at(next, executor)?;
+            if self.columns[next].looks == self.columns[self.lead].looks && self.overtakes(next) {
+                self.lead = next;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether no more runs are needed.
+    pub fn is_enough(&self) -> bool {
+        let is_settled = |index| !self.is_unsettled(index);
+        self.is_lost() || self.columns[self.lead].is_enough(self.rules.runs) && self.others().all(is_settled)
+    }
+
+    fn look_at(&mut self, index: usize, executor: &Executor<'_>) -> Result<(), StudyError> {
+        let column = &mut self.columns[index];
+        let look = self.looks[column.looks];
+        column.run_to(look.runs, executor)?;
+        column.judge(look, self.rules.among);
+        Ok(())
+    }
+
+    fn others(&self) -> impl Iterator<Item = usize> {
+        (0..self.columns.len()).filter(|index| *index != self.lead)
+    }
+
+    fn is_lost(&self) -> bool {
+        self.rules.ends_at_miss && self.columns.iter().any(Column::is_missed)
+    }
+
+    fn is_worse_than_lead(&self, index: usize) -> bool {
+        is_worse(self.objectives, &self.columns[index].findings, &self.columns[self.lead].findings)
+    }
+
+    fn overtakes(&self, index: usize) -> bool {
+        match (self.columns[index].is_missed(), self.columns[self.lead].is_missed()) {
+            (true, false) => true,
+            (false, true) => false,
+            _ => self.is_worse_than_lead(index),
+        }
+    }
+
+    /// A zone that needs its next look, those that do worse than the leading one first.
+    fn next_to_run(&self) -> Option<usize> {
+        let lead = &self.columns[self.lead];
+        let behind = || self.others().filter(|index| self.columns[*index].looks < lead.looks);
+        // After a miss the verdict stands. A preview then ranks a zone, unless the user has asked for a number of runs.
+        let are_previews_enough = !matches!(self.rules.runs, Runs::Exactly(_)) && lead.is_missed() && lead.looks == 1;
+        let needs_look = |index: &usize| {
+            let lacks_first_look = self.columns[*index].looks == 0 && !are_previews_enough;
+            !self.is_lost() && (lacks_first_look || self.is_unsettled(*index))
+        };
+        behind().find(|index| self.is_worse_than_lead(*index)).or_else(|| behind().find(needs_look))
+    }
+
+    /// Whether a zone leaves an objective open that the leading zone does not answer for.
+    fn is_unsettled(&self, index: usize) -> bool {
+        let (zone, lead) = (&self.columns[index], &self.columns[self.lead]);
+        self.objectives.iter().enumerate().any(|(at, objective)| {
+            zone.outcome_of(at) == Judged::Open
+                && lead.outcome_of(at) != Judged::Missed
+                && !is_covered(objective, &zone.findings, &lead.findings)
+        })
+    }
+
+    /// Closes what a zone has left open although the zones together decide it.
+    fn settle(&mut self) {
+        for (at, objective) in self.objectives.iter().enumerate() {
+            let has_met = |index: &usize| self.columns[*index].outcome_of(at) == Judged::Met;
+            let met: Vec<usize> = (0..self.columns.len()).filter(has_met).collect();
+            for index in 0..self.columns.len() {
+                let zone = &self.columns[index];
+                if met.is_empty() || zone.outcome_of(at) != Judged::Open {
+                    continue;
+                }
+                let follows_lead = met.contains(&self.lead)
+                    && is_covered(objective, &zone.findings, &self.columns[self.lead].findings);
+                // Three close calls must not stay open more often than one. So the last look of a zone is not corrected
+                // for the earlier ones, if another zone has met. A wrong MET then has at most 5 % in all.
+                let last = Look { runs: zone.findings.replications, of: 1, is_last: true };
+                let uncorrected = Decision::among(last, objective, &zone.findings, self.rules.among.met, 1);
+                if zone.looks == self.looks.len() && uncorrected.outcome == Judged::Met {
+                    self.columns[index].decisions[at] = uncorrected;
+                } else if follows_lead {
+                    let decision = &mut self.columns[index].decisions[at];
+                    (decision.outcome, decision.runs_needed) = (Judged::Met, None);
+                }
+            }
+        }
+    }
+
+    /// The results of the worst zone, with those of the others.
+    pub fn into_trial(mut self) -> Trial {
+        self.columns.iter_mut().filter(|column| column.decisions.is_empty()).for_each(Column::leave_open);
+        self.settle();
+        let is_met = |column: &Column<'_>| column.decisions.iter().all(|decision| decision.outcome == Judged::Met);
+        let is_open = |column: &Column<'_>| column.decisions.iter().any(|decision| decision.outcome == Judged::Open);
+        let missed = self.others().find(|index| self.columns[*index].is_missed());
+        let open = self.others().find(|index| is_open(&self.columns[*index]));
+        let worst = match &self.columns[self.lead] {
+            lead if lead.is_missed() => self.lead,
+            lead if is_met(lead) => missed.or(open).unwrap_or(self.lead),
+            _ => missed.unwrap_or(self.lead),
+        };
+        let first = self.columns.remove(worst);
+        self.columns.retain(|column| column.findings.replications > 0);
+        let impacts: Vec<_> = std::iter::once(&first).chain(&self.columns).map(|it| it.source.impacts()).collect();
+        let zones: Vec<ZoneTrial> = std::iter::once(first).chain(self.columns).map(Column::finish).collect();
+        let runs =
+            zones.iter().zip(&impacts).map(|(zone, impacts)| ZoneRuns::new(zone.name(), impacts, &zone.diagnoses));
+        let blast_radius = BlastRadius::of(&zones[0].model, &runs.collect::<Vec<_>>());
+        Trial::of_zones(zones, blast_radius)
+    }
+}
+
+/// Gives the worst zone the results of another zone for each objective that has a worse verdict there, so that no
+/// objective is reported as met while a zone misses it.
+pub(super) fn adopt_worse_verdicts(worst: &mut ZoneTrial, others: &[ZoneTrial]) {
+    let order = [Judged::Unknown, Judged::Met, Judged::Open, Judged::Missed];
+    let rank = |decision: &Decision| order.iter().position(|outcome| *outcome == decision.outcome);
+    for other in others {
+        for (at, decision) in other.findings.decisions.iter().enumerate() {
+            if rank(decision) <= rank(&worst.findings.decisions[at]) {
+                continue;
+            }
+            let metric = &decision.objective.measure;
+            worst.findings.decisions[at] = decision.clone();
+            copy_metric(metric, &other.findings, &mut worst.findings);
+            worst.diagnoses.retain(|diagnosis| diagnosis.metric != *metric);
+            worst.diagnoses.extend(other.diagnoses.iter().filter(|diagnosis| diagnosis.metric == *metric).cloned());
+        }
+    }
+}
+
+fn copy_metric(metric: &str, from: &Findings, to: &mut Findings) {
+    let column_in = |findings: &Findings| findings.total.iter().position(|estimate| estimate.name == metric);
+    let (Some(source), Some(target)) = (column_in(from), column_in(to)) else { return };
+    to.total[target] = from.total[source].clone();
+    for (index, row) in to.runs.iter_mut().enumerate() {
+        let other = from.runs.get(index);
+        row.values[target] = other.and_then(|other| other.values[source]);
+        row.unfinished.retain(|column| *column as usize != target);
+        row.unfinished.extend(other.filter(|other| other.unfinished.contains(&(source as u32))).map(|_| target as u32));
+    }
+}
