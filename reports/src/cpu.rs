@@ -67,10 +67,15 @@ fn users(node: &NodeLoad) -> String {
     harmless(&users.join(", "))
 }
 
+/// The baseline of a burstable node, in millicores, if it was saturated mostly for lack of CPU credits.
+pub(crate) fn held_at(node: &NodeLoad) -> Option<u64> {
+    node.baseline_milli.filter(|_| node.out_of_credits * 2 > node.saturated)
+}
+
 /// What a node's CPU is doing, as a clause.
-fn state_of(node: &NodeLoad) -> String {
+pub(crate) fn state_of(node: &NodeLoad) -> String {
     let (name, time) = (node_name(node), show(Unit::Seconds, node.saturated.as_secs_f64()));
-    match node.baseline_milli.filter(|_| node.out_of_credits * 2 > node.saturated) {
+    match held_at(node) {
         Some(baseline) => {
             format!(
                 "{name} has no CPU credits and is held at its baseline of {baseline}m for {time}, shared by {}",
@@ -130,28 +135,52 @@ fn imbalance(workload: &WorkloadLoad) -> Option<String> {
     busiest_pod(workload).filter(|_| is_uneven && workload.idle_pods > 0)
 }
 
-fn shortage(cpu: &CpuRecord, workload: &WorkloadLoad) -> Option<String> {
-    let (name, node) = (short_name(workload), workload.worst_node.and_then(|number| cpu.node(number)));
-    // Requests tell by their waits, other work by the time in which it was short.
-    let (by_limit, by_node) = match workload.limit_wait_s + workload.node_wait_s > 0.0 {
-        true => (workload.limit_wait_s, workload.node_wait_s),
-        false => (workload.throttled, workload.starved),
-    };
-    let has_waited = workload.node_wait_s >= TELLING * workload.cpu_seconds;
-    if by_node > by_limit {
-        let node = node.filter(|_| has_waited || workload.starved >= TELLING)?;
-        return Some(format!("{}; {name} requests {}m a pod", state_of(node), workload.request_milli));
-    }
-    if workload.throttled.max(workload.starved) < TELLING {
-        return None;
-    }
-    let size = node.filter(|node| node.instance_type.is_none()).map(|node| node.milli_cpu);
-    match (workload.limit_milli, size) {
-        (limit, Some(size)) if limit.is_none_or(|limit| size < limit) => {
-            Some(format!("{name} is throttled at the {size}m of its Fargate size"))
+/// What kept the pods of a workload from the CPU.
+#[derive(Clone, Copy)]
+pub(crate) enum Shortage<'r> {
+    /// A node that was saturated, or that had no credits.
+    Node(&'r NodeLoad),
+    /// Their limit, in millicores.
+    Limit(u64),
+    /// Their size on Fargate, in millicores.
+    Fargate(u64),
+}
+
+impl<'r> Shortage<'r> {
+    /// The larger of a workload's shortages, if it had any.
+    pub(crate) fn of(cpu: &'r CpuRecord, workload: &WorkloadLoad) -> Option<Shortage<'r>> {
+        let node = workload.worst_node.and_then(|number| cpu.node(number));
+        // Requests tell by their waits, other work by the time in which it was short.
+        let (by_limit, by_node) = match workload.limit_wait_s + workload.node_wait_s > 0.0 {
+            true => (workload.limit_wait_s, workload.node_wait_s),
+            false => (workload.throttled, workload.starved),
+        };
+        let has_waited = workload.node_wait_s >= TELLING * workload.cpu_seconds;
+        if by_node > by_limit {
+            return node.filter(|_| has_waited || workload.starved >= TELLING).map(Shortage::Node);
         }
-        (limit, _) => Some(format!("{name} is throttled at its CPU limit of {}m", limit?)),
+        if workload.throttled.max(workload.starved) < TELLING {
+            return None;
+        }
+        let size = node.filter(|node| node.instance_type.is_none()).map(|node| node.milli_cpu);
+        match (workload.limit_milli, size) {
+            (limit, Some(size)) if limit.is_none_or(|limit| size < limit) => Some(Shortage::Fargate(size)),
+            (limit, _) => limit.map(Shortage::Limit),
+        }
     }
+
+    /// As a clause about the workload with this name and CPU request.
+    pub(crate) fn describe(self, name: &str, request_milli: u64) -> String {
+        match self {
+            Shortage::Node(node) => format!("{}; {name} requests {request_milli}m a pod", state_of(node)),
+            Shortage::Limit(limit) => format!("{name} is throttled at its CPU limit of {limit}m"),
+            Shortage::Fargate(size) => format!("{name} is throttled at the {size}m of its Fargate size"),
+        }
+    }
+}
+
+fn shortage(cpu: &CpuRecord, workload: &WorkloadLoad) -> Option<String> {
+    Some(Shortage::of(cpu, workload)?.describe(short_name(workload), workload.request_milli))
 }
 
 /// The reason for a metric of the CPU; for another metric, its `own` reason with the lack of CPU behind it, if there is one.
@@ -238,7 +267,7 @@ fn worst_shortage(cpu: &CpuRecord) -> Option<String> {
     shortage(cpu, cpu.workloads.iter().max_by(|one, other| short(one).total_cmp(&short(other)))?)
 }
 
-fn surplus(cpu: &CpuRecord) -> Option<String> {
+pub(crate) fn surplus(cpu: &CpuRecord) -> Option<String> {
     let node = cpu.nodes.iter().max_by(|one, other| one.surplus_usd.total_cmp(&other.surplus_usd))?;
     let (used, baseline) = (milli(node.utilization * node.milli_cpu as f64), node.baseline_milli?);
     (node.surplus_usd > 0.0).then(|| {
@@ -251,7 +280,7 @@ fn surplus(cpu: &CpuRecord) -> Option<String> {
     })
 }
 
-fn bandwidth(node: &NodeLoad) -> String {
+pub(crate) fn bandwidth(node: &NodeLoad) -> String {
     let (name, peak) = (node_name(node), node.peak_mbps);
     format!("{name} carries up to {peak:.0} Mbit/s, and its baseline bandwidth is about {} Mbit/s", node.baseline_mbps)
 }

@@ -3,12 +3,21 @@
 //! Each run is diagnosed from its typed events as soon as it ends ([`Diagnoses::add`]), since a study keeps only a few records.
 //! `why`, `advise` and the test of assumptions all read the result.
 
+mod api;
+mod bill;
 mod cause;
+mod counted;
+mod cpu;
+pub(crate) mod dependencies;
+mod faults;
 mod mean;
+mod metrics;
 mod part;
 mod pods;
 mod ranking;
+mod remarks;
 mod stage;
+mod traffic;
 
 pub use cause::Cause;
 pub use mean::Diagnoses;
@@ -70,7 +79,8 @@ impl Diagnosis {
         let allowed_loss = bounding.map(|objective| loss_of(objective.threshold)).min_by(f64::total_cmp);
         let parts = mean::merged(parts(model, record, metric));
         let runs_by_cause = parts.iter().filter(|part| part.impact > 0.0).map(|part| (part.cause, 1)).collect();
-        Some(Diagnosis { metric: metric.to_owned(), runs: 1, loss, allowed_loss, parts, runs_by_cause, remark: None })
+        let remark = parts.is_empty().then(|| metrics::spared(model, record, metric)).flatten();
+        Some(Diagnosis { metric: metric.to_owned(), runs: 1, loss, allowed_loss, parts, runs_by_cause, remark })
     }
 
     /// The diagnosis of a metric among those of a run or study.
@@ -98,10 +108,5 @@ pub fn outage_cause(diagnoses: &[Diagnosis], workload: &str) -> Option<String> {
 
 fn parts(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<Part> {
     let own = pods::parts(model, record, metric);
-    if !own.is_empty() {
-        return own;
-    }
-    let reason = crate::reason::reason(model, record, metric);
-    let part = reason.map(|why| Part::new(Stage::Other, Cause::Other, Subject::Cluster, 1.0, why.cause));
-    part.into_iter().collect()
+    if own.is_empty() { metrics::parts(model, record, metric) } else { own }
 }

@@ -1,0 +1,38 @@
+//! Why etcd was without a leader.
+
+use crate::diagnosis::metrics::value;
+use crate::diagnosis::{Cause, Part, Stage, Subject};
+use crate::reason::chain::{causes, ids};
+use sim_eks::Model;
+use sim_eks::record::{DetailedRecord, EventKind, Fact};
+use sim_kernel::{SimDuration, SimTime};
+
+/// Longer than any election among members that reach each other.
+const ELECTION: SimDuration = SimDuration::from_secs(30);
+
+/// The longest time between two moments in which etcd had no leader. The amount is seconds.
+pub(in crate::diagnosis) fn leaderless(
+    model: &Model,
+    record: &DetailedRecord,
+    from: SimTime,
+    until: SimTime,
+) -> Option<Part> {
+    let is_loss = |event: &&Fact| event.is_any(&[EventKind::EtcdLeaderLost, EventKind::EtcdStepsDown]);
+    let longest = SimDuration::from_secs_f64(value(record, "etcd.election")?);
+    let gap = |lost: &Fact| {
+        let elected =
+            record.timeline.iter().find(|event| event.is(EventKind::EtcdElected) && event.first >= lost.first);
+        let ends = elected.map_or(model.end(), |elected| elected.first).min(lost.first + longest);
+        (ends.min(until).saturating_since(lost.first.max(from)), elected.map(|elected| elected.id))
+    };
+    let lost = record.timeline.iter().filter(is_loss).max_by_key(|lost| gap(lost).0)?;
+    let ((time, elected), root) = (gap(lost), &causes(record, lost).last()?.text);
+    let part = |cause, text| Part::new(Stage::Serving, cause, Subject::Cluster, time.as_secs_f64(), text);
+    let part = if time > ELECTION {
+        part(Cause::Fault, format!("etcd has no quorum to elect a leader, so nothing can be written ({root})"))
+    } else {
+        let text = format!("etcd's followers wait for their election timeout, then elect a leader ({root})");
+        part(Cause::ControlPlaneFailover, text).ordinary()
+    };
+    Some(part.resting_on(ids(record, lost)).resting_on(elected))
+}

@@ -1,0 +1,118 @@
+//! Who overloads the control plane, and at which priority level.
+
+use crate::diagnosis::metrics::value;
+use crate::diagnosis::{Cause, Part, Stage, Subject};
+use crate::numbers::show;
+use crate::story::counted;
+use sim_eks::aim::Level;
+use sim_eks::plan::{WorkloadCall, WorkloadClient};
+use sim_eks::record::{ApiUser, DetailedRecord, EventKind};
+use sim_eks::{Model, Resource};
+use sim_study::Unit;
+
+/// The demand for a resource, as a fraction of its capacity, from which requests queue for it.
+const BUSY: f64 = 0.9;
+/// The fraction of the API servers' CPU time from which a client is to blame for an overload.
+const LARGE_USER: f64 = 0.2;
+
+/// The resource of API servers or etcd that came closest to its limit.
+fn busiest(record: &DetailedRecord) -> Option<(Resource, f64)> {
+    let serving = [Resource::ApiServerCpu, Resource::ApiServerSeats, Resource::ApiServerMemory, Resource::EtcdCpu];
+    let demands = serving.into_iter().filter_map(|of| Some((of, value(record, &format!("limit.{}", of.name()))?)));
+    demands.max_by(|(_, one), (_, other)| one.total_cmp(other))
+}
+
+pub(super) fn is_overloaded(record: &DetailedRecord) -> bool {
+    busiest(record).is_some_and(|(_, demand)| demand >= BUSY) || has_run_out_of_memory(record)
+}
+
+fn has_run_out_of_memory(record: &DetailedRecord) -> bool {
+    record.timeline.iter().any(|event| event.is(EventKind::ServerOutOfMemory))
+}
+
+pub(super) fn peak_demand(record: &DetailedRecord) -> Option<String> {
+    busiest(record).map(|(of, demand)| format!("demand for the {} peaks at {}", of.words(), show(Unit::Share, demand)))
+}
+
+/// The cause of a metric of rejections or of the demand for a resource, as a part with amount 1.
+pub(super) fn of_metric(model: &Model, record: &DetailedRecord, metric: &str) -> Part {
+    let of_controllers = [Resource::Scheduler, Resource::SchedulerClient, Resource::ControllerClients];
+    let part = match of_controllers.into_iter().find(|of| metric.strip_prefix("limit.") == Some(of.name())) {
+        Some(resource) => {
+            let text = format!("new and deleted pods use the {}", resource.words());
+            Part::new(Stage::Queueing, Cause::ControllerRate, Subject::Cluster, 1.0, text)
+        }
+        None => overload(model, record, Level::ALL.into_iter().find(|level| metric.ends_with(level.name()))),
+    };
+    if metric.starts_with("limit.") && value(record, metric) < Some(BUSY) { part.ordinary() } else { part }
+}
+
+/// The largest user of the API servers, as a part with amount 1. `full` is the priority level that rejected requests.
+pub(super) fn overload(model: &Model, record: &DetailedRecord, full: Option<Level>) -> Part {
+    let users = &record.details.requests.api_users;
+    let all: f64 = users.iter().map(|user| user.cpu_s).sum();
+    let planned = |user: &ApiUser| model.workloads.iter().find(|client| user.client.as_ref() == Some(&client.name));
+    // A full priority level is the fault of its own clients, however little CPU their requests got.
+    let is_to_blame = |user: &ApiUser, client| user.cpu_s >= LARGE_USER * all || full == Some(level_of(client));
+    let client = users.iter().find_map(|user| planned(user).filter(|client| is_to_blame(user, *client)));
+    // Records of earlier versions do not list the users.
+    let client = client.or_else(|| model.workloads.first().filter(|_| users.is_empty() && model.workloads.len() == 1));
+    let target =
+        if has_run_out_of_memory(record) { "exhaust the memory of the API servers" } else { "load the API servers" };
+    let target = if is_overloaded(record) { target.replace("load", "overload") } else { target.to_owned() };
+    let part = match client {
+        Some(client) => {
+            let level = match model.parameters.flow_control.enabled {
+                true => format!("at priority level {}", level_of(client).name()),
+                false => "with API Priority and Fairness off".to_owned(),
+            };
+            let text = format!("{} {target} {level}", requests_of(client));
+            Part::new(Stage::Queueing, Cause::ApiClientLoad, Subject::Client(client.name.clone()), 1.0, text)
+        }
+        None => {
+            let who = users.first().map(|user| user.client.as_deref().unwrap_or(user.class.name()));
+            let whose =
+                who.map_or_else(|| "the cluster's own requests".to_owned(), |who| format!("the requests of {who}"));
+            let level = full.or_else(|| most_waiting(record));
+            let level =
+                level.map_or_else(String::new, |level| format!(", and priority level {} is full", level.name()));
+            Part::new(
+                Stage::Queueing,
+                Cause::ControlPlaneCapacity,
+                Subject::Cluster,
+                1.0,
+                format!("{whose} {target}{level}"),
+            )
+        }
+    };
+    let reached =
+        record.timeline.iter().filter(|event| event.is_any(&[EventKind::ServerOutOfMemory, EventKind::LimitReached]));
+    Part { detail: peak_demand(record), ..part }.resting_on(reached.take(2).map(|event| event.id))
+}
+
+/// The priority level whose requests waited longest for seats, if any waited.
+fn most_waiting(record: &DetailedRecord) -> Option<Level> {
+    let wait = |level: Level| Some((level, value(record, &format!("api.queue_wait.p99.{}", level.name()))?));
+    let waits = Level::ALL.into_iter().filter_map(wait).filter(|(_, seconds)| *seconds > 0.0);
+    waits.max_by(|(_, one), (_, other)| one.total_cmp(other)).map(|(level, _)| level)
+}
+
+fn level_of(client: &WorkloadClient) -> Level {
+    if client.system { Level::WorkloadHigh } else { Level::WorkloadLow }
+}
+
+/// `the LISTs of all pods that node-agent sends from every node`.
+fn requests_of(client: &WorkloadClient) -> String {
+    let is_narrowed = client.selection != Default::default();
+    let what = match client.does {
+        WorkloadCall::List | WorkloadCall::Watch if is_narrowed => "LISTs",
+        WorkloadCall::List | WorkloadCall::Watch => "LISTs of all pods",
+        WorkloadCall::Get => "GETs",
+        WorkloadCall::Apply | WorkloadCall::Create | WorkloadCall::Update => "writes",
+    };
+    let from = match client.replicas {
+        Some(replicas) => counted(u64::from(replicas) * u64::from(client.workers), "worker"),
+        None => "every node".to_owned(),
+    };
+    format!("the {what} that {} sends from {from}", client.name)
+}

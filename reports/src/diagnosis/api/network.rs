@@ -1,0 +1,83 @@
+//! What blocks a client's network path to the API endpoint.
+
+use crate::diagnosis::{Cause, Part, Stage, Subject, faults};
+use crate::warnings::is_nat_assumed;
+use sim_eks::Model;
+use sim_eks::aim::ClientClass;
+use sim_eks::plan::Change;
+use sim_eks::record::{ApiFailures, Blockage, DetailedRecord};
+use sim_eks::stations::network::Closure;
+use sim_kernel::SimTime;
+
+/// A blocked path, as a part with amount 1.
+pub(super) fn blocked(model: &Model, failures: &ApiFailures, blockage: &Blockage) -> Part {
+    let outside = failures.client.as_ref().filter(|_| matches!(failures.class, ClientClass::Admin | ClientClass::Ci));
+    let subject = outside.map_or(Subject::Cluster, |name| Subject::Client(name.clone()));
+    let who = outside.map_or("nodes", String::as_str);
+    let part = |cause, text| Part::new(Stage::Connection, cause, subject.clone(), 1.0, text);
+    match blockage {
+        Blockage::Setting(closure) => {
+            let cause = match closure {
+                Closure::NoRuleInbound { .. } | Closure::NoRuleOutbound { .. } | Closure::NoRoute { .. } => {
+                    Cause::SecurityGroup
+                }
+                Closure::Dead { .. } => Cause::Fault,
+                _ => Cause::EndpointAccess,
+            };
+            part(cause, format!("{closure}, so {who} cannot reach the API"))
+        }
+        Blockage::NatGateway(zone) => {
+            let (cause, text) = behind_nat_gateway(model, who, zone);
+            part(cause, text)
+        }
+        _ => part(
+            Cause::ClientDnsCache,
+            format!("{who} cannot reach the API at a cached address that the endpoint no longer has"),
+        ),
+    }
+}
+
+fn behind_nat_gateway(model: &Model, who: &str, zone: &str) -> (Cause, String) {
+    let assumed =
+        if is_nat_assumed(model) { "if the NAT gateways are as assumed (no file describes them), " } else { "" };
+    match model.cluster.network.nat_gateways.len() {
+        1 => (
+            Cause::SingleNatGateway,
+            format!("{assumed}{who} cannot reach the API, since the only NAT gateway, in {zone}, is down"),
+        ),
+        _ => (
+            Cause::EndpointAccess,
+            format!("{assumed}{who} cannot reach the public API endpoint, since the NAT gateway in {zone} is down"),
+        ),
+    }
+}
+
+/// The cause of one of a record's closed paths, as a part with amount 1.
+pub(in crate::diagnosis) fn closed_way(model: &Model, record: &DetailedRecord, index: usize) -> Part {
+    let way = &record.closed_ways[index];
+    let who = if way.nodes.is_some() { "nodes" } else { &way.from };
+    let is_own = |failures: &&ApiFailures| match way.nodes {
+        Some(_) => failures.class == ClientClass::Kubelet,
+        None => failures.client.as_ref() == Some(&way.from),
+    };
+    let own = record.details.requests.api_failures.iter().filter(is_own);
+    let most = own.filter_map(|of| Some((of, of.blocked_by.as_ref()?))).max_by_key(|(of, _)| of.count);
+    let (cause, text) = match (most, record.details.closed_by_nat_gateway.get(&index)) {
+        (_, Some(zone)) => behind_nat_gateway(model, who, zone),
+        (Some((failures, blockage)), None) => return blocked(model, failures, blockage),
+        (None, None) => (Cause::Fault, format!("{}, so {who} cannot reach the API", way.why)),
+    };
+    let subject = if way.nodes.is_some() { Subject::Cluster } else { Subject::Client(way.from.clone()) };
+    Part::new(Stage::Connection, cause, subject, 1.0, text)
+}
+
+/// The commands that a client could not begin since its host had no power. `sent` is the number of its other failures.
+pub(super) fn host_down(model: &Model, record: &DetailedRecord, name: &str, sent: f64) -> Option<Part> {
+    let missed = record.places.iter().find(|client| client.name == name)?.failed as f64 - sent;
+    let loses_power = |change: &Change| matches!(change, Change::ZonePowerLoss { .. });
+    let fault = faults::in_force(model, record, (SimTime::ZERO, model.end()), Stage::Connection, loses_power)?;
+    let text = format!("the host of {name} is down, since {}", fault.text);
+    let is_recorded = !record.details.requests.is_empty();
+    (missed > 0.0 && is_recorded)
+        .then(|| Part { subject: Subject::Client(name.to_owned()), text, ..fault }.scaled(missed))
+}

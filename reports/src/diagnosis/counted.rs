@@ -1,0 +1,292 @@
+//! The diagnosis of any other metric: the timeline events that it counts or waits for, and the setting behind those.
+
+use super::metrics::value;
+use super::{Cause, Part, Stage, Subject, api, cpu};
+use crate::reason::chain::{self, brief, causes, of_the_run, told, when};
+use crate::story::counted;
+use sim_eks::Model;
+use sim_eks::record::{DetailedRecord, EventKind, Fact, Weight};
+use sim_kernel::SimDuration;
+
+/// Kinds of events that keep nodes from being added.
+const NO_ROOM: &[EventKind] = &[
+    EventKind::AutoscalerIdle,
+    EventKind::PodNoService,
+    EventKind::NodeNeverJoins,
+    EventKind::NodeNeverInitialises,
+    EventKind::AutoscalerUnhealthy,
+    EventKind::AutoscalerPhantoms,
+    EventKind::KarpenterNoCapacity,
+    EventKind::GroupNoCapacity,
+    EventKind::AutoscalerRefused,
+    EventKind::FargateQuota,
+    EventKind::FargateNoCapacity,
+    EventKind::FargateNoSize,
+    EventKind::KarpenterCannot,
+    EventKind::AutoscalerCannot,
+    EventKind::AwsNoInstance,
+    EventKind::GroupThrottled,
+    EventKind::KarpenterThrottled,
+    EventKind::FargateThrottled,
+];
+/// Kinds of events that keep a pod from being created, or from starting.
+const NO_START: &[EventKind] = &[
+    EventKind::PodOverQuota,
+    EventKind::PodProbeFailed,
+    EventKind::PodNoAddress,
+    EventKind::PodNoImage,
+    EventKind::PodNoService,
+    EventKind::AwsNoImage,
+    EventKind::PodBoundToZone,
+];
+/// Kinds of events that bring new nodes.
+const NEW_NODES: &[EventKind] = &[
+    EventKind::KarpenterProvisions,
+    EventKind::AutoscalerDecides,
+    EventKind::GroupScaled,
+    EventKind::UpdateScaleUp,
+    EventKind::InstanceReplaced,
+];
+/// Kinds of events that cost serving pods.
+const LOST_PODS: &[EventKind] = &[
+    EventKind::PodsDead,
+    EventKind::PodsKilled,
+    EventKind::MemoryEvicted,
+    EventKind::DiskEvicted,
+    EventKind::MemoryLimit,
+    EventKind::NodeNotReadyFalsely,
+    EventKind::PodPreempted,
+    EventKind::GroupShift,
+    EventKind::NodeDrained,
+    EventKind::NodeEmptied,
+    EventKind::KarpenterInterrupted,
+    EventKind::KarpenterReplacesDrifted,
+    EventKind::KarpenterReplacesUnderutilized,
+    EventKind::KarpenterRemovesUnderutilized,
+    EventKind::KarpenterExpired,
+    EventKind::FargatePatch,
+    EventKind::DeploymentUpdated,
+    EventKind::TaintSet,
+    EventKind::FaultBegins,
+];
+
+/// The kinds of events behind the metrics whose names begin so, the most telling first. The first row that matches counts.
+const BEHIND: &[(&[&str], &[&[EventKind]])] = &[
+    (&["nodes.not_ready_falsely"], &[&[EventKind::NodeNotReadyFalsely]]),
+    (&["nodes.not_ready", "nodes.last_not_ready"], &[&[EventKind::NodeNotReady, EventKind::NodeNotReadyFalsely]]),
+    (&["nodes.tainted", "nodes.last_tainted"], &[&[EventKind::NodeTainted]]),
+    (&["nodes.deleted"], &[&[EventKind::NodeDeleted, EventKind::NodeDeletedEarly]]),
+    (&["nodes.replaced"], &[&[EventKind::InstanceReplaced]]),
+    (&["nodes.repaired"], &[&[EventKind::NodeRepaired]]),
+    (&["nodes.moved"], &[&[EventKind::GroupRebalances]]),
+    (&["nodes.removed"], &[&[EventKind::InstanceUnneeded]]),
+    (&["nodes.versions_behind"], &[&[EventKind::NodesOlder]]),
+    (&["nodes.drained", "evictions.refused"], &[&[EventKind::PodRefused, EventKind::NodeEmptied]]),
+    (&["nodes.limited", "fargate."], &[NO_ROOM, &[EventKind::FargateLaunched]]),
+    (
+        &["nodes.start"],
+        &[&[
+            EventKind::PodNoService,
+            EventKind::Ec2Unreached,
+            EventKind::Ec2Throttled,
+            EventKind::NodeReady,
+            EventKind::NodeReplacementReady,
+        ]],
+    ),
+    (&["nodes.addresses"], &[]),
+    (&["nodes."], &[NEW_NODES]),
+    (
+        &["node_groups.update"],
+        &[&[EventKind::PodRefused, EventKind::GroupNoCapacity, EventKind::UpdateFails, EventKind::NodeEmptied]],
+    ),
+    (
+        &["control_plane.update"],
+        &[&[EventKind::ControlPlaneReturns, EventKind::ControlPlaneRefused, EventKind::ServerStopping]],
+    ),
+    (
+        &["deployments.rollout"],
+        &[NO_START, NO_ROOM, &[EventKind::WebhookUnanswered, EventKind::PodNoRoom, EventKind::DeploymentRolledOut]],
+    ),
+    (&["pods.evicted", "pods.last_evicted"], &[&[EventKind::PodEvicted]]),
+    (&["pods.killed"], &[&[EventKind::InstanceRetired, EventKind::PodsKilled, EventKind::NodeShutsDown]]),
+    (&["pods.preempted"], &[&[EventKind::PodPreempted]]),
+    (
+        &["pods.without_address", "subnet."],
+        &[&[EventKind::SubnetShort, EventKind::Ec2Unreached, EventKind::Ec2Throttled, EventKind::PodNoAddress]],
+    ),
+    (&["ec2.throttled"], &[&[EventKind::Ec2Throttled]]),
+    (
+        &["pods.image", "pods.without_image", "registry.", "kubelet.pulls"],
+        &[&[EventKind::PodNoImage, EventKind::PodNoService, EventKind::AwsNoImage, EventKind::ImagePull]],
+    ),
+    (&["pods.pending", "pods.ready", "pods.finished"], &[NO_START, NO_ROOM, &[EventKind::PodNoRoom]]),
+    (
+        &["pods.start", "scheduler."],
+        &[&[EventKind::PodNoAddress, EventKind::VolumeWait, EventKind::EtcdNoQuorum, EventKind::DeploymentScaled]],
+    ),
+    (
+        &["autoscaler."],
+        &[&[
+            EventKind::AutoscalerIdle,
+            EventKind::AutoscalerUnhealthy,
+            EventKind::AutoscalerCannot,
+            EventKind::AutoscalerDecides,
+        ]],
+    ),
+    (&["workload.", "pods.recreated"], &[LOST_PODS, NO_START, &[EventKind::PodNoRoom]]),
+    (&["dns."], &[&[EventKind::DnsLoses, EventKind::PodsDead, EventKind::FaultBegins]]),
+    (&["etcd.election"], &[&[EventKind::EtcdNoQuorum, EventKind::EtcdElected, EventKind::EtcdLeaderLost]]),
+    (&["etcd.writes_lost"], &[&[EventKind::EtcdWriteLost]]),
+    (
+        &["etcd.write.", "etcd.read."],
+        &[&[EventKind::EtcdDisk, EventKind::ZoneImpaired, EventKind::EtcdDefragmentation, EventKind::EtcdWaited]],
+    ),
+    (&["etcd."], &[&[EventKind::EtcdNoSpace, EventKind::EtcdAlarm, EventKind::EtcdFill]]),
+    (&["controllers.failover"], &[&[EventKind::EtcdNoQuorum, EventKind::LeadershipGivesUp, EventKind::LeadershipActs]]),
+    (&["ci.jobs"], &[&[EventKind::CiFailed]]),
+    (&["exec.failed"], &[&[EventKind::ExecUnreached]]),
+    (&["exec."], &[&[EventKind::ExecBroken]]),
+    (&["memory.evicted"], &[&[EventKind::MemoryEvicted]]),
+    (&["memory.killed"], &[&[EventKind::MemoryLimit, EventKind::MemoryNoneLeft]]),
+    (&["consolidation."], &[&[EventKind::KarpenterRefuses]]),
+];
+
+/// The one part of a metric: its most frequent event of the most telling kind.
+pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str, total: f64) -> Vec<Part> {
+    let row = BEHIND.iter().find(|(names, _)| names.iter().any(|name| metric.starts_with(name)));
+    let mut kinds = row.into_iter().flat_map(|(_, kinds)| kinds.iter().copied().flatten());
+    let of_kind = |kind: &EventKind| {
+        most_frequent(model, record, &record.timeline.iter().filter(|event| event.is(*kind)).collect::<Vec<_>>())
+    };
+    // The events of release 0.1.0 have no kinds.
+    let has_kinds = record.timeline.iter().all(|event| !event.kind.is_empty());
+    let part = kinds.find_map(of_kind).or_else(|| has_kinds.then(|| untraced(model, record)));
+    // A count that should be high, such as that of free addresses, may be 0.
+    Vec::from_iter(part.map(|part| part.scaled(if total > 0.0 { total } else { 1.0 })))
+}
+
+/// The cause behind an event, as a part with amount 1. The nearest event of its chain that names a setting decides.
+pub(super) fn of_event(model: &Model, record: &DetailedRecord, event: &Fact) -> Part {
+    let typed = causes(record, event).find_map(|event| Some((event, cause_of(record, event)?)));
+    if let Some(part) = api::of_event(model, record, event).filter(|of| typed.is_none() && !of.is_ordinary) {
+        return part;
+    }
+    let is_of_fault = model.steps.iter().any(|step| step.change.is_fault());
+    let (named, cause) = typed.unwrap_or((event, if is_of_fault { Cause::Fault } else { Cause::Other }));
+    let details = record.details.of(named);
+    let workload = details.and_then(|of| of.workload.clone());
+    // A probe that fails for lack of CPU is only the symptom.
+    let is_starved = named.is_any(&[EventKind::CpuRestarted, EventKind::CpuUnready]);
+    let is_named = |index: &usize| is_starved && workload == Some(model.workload_full_name(*index));
+    if let Some(part) = (0..model.workload_count()).find(is_named).and_then(|index| cpu::shortage(model, record, index))
+    {
+        return part.resting_on(chain::ids(record, event));
+    }
+    let source = workload.as_ref().and_then(|name| model.objects.workloads.get(name)).map_or("", |of| &of.source);
+    let group = || details.and_then(|of| of.node_group.clone()).map(Subject::NodeGroup);
+    let subject = workload.map(Subject::Workload).or_else(group).unwrap_or(Subject::Cluster);
+    let part = Part::new(Stage::Other, cause, subject, 1.0, told(model, record, event).cause);
+    part.defined_at(source).resting_on(chain::ids(record, event))
+}
+
+/// The setting or limit that an event shows.
+fn cause_of(record: &DetailedRecord, event: &Fact) -> Option<Cause> {
+    use EventKind::*;
+    if record.details.of(event).is_some_and(|details| details.nat_gateway.is_some()) {
+        return Some(Cause::SingleNatGateway);
+    }
+    Some(match event.event_kind()? {
+        AutoscalerIdle | AutoscalerUnhealthy => Cause::AutoscalerUnavailable,
+        AutoscalerCannot | KarpenterCannot => Cause::NodeGroupMaximum,
+        AutoscalerDecides | KarpenterProvisions | FargateLaunched | NodeReady | NodeReplacementReady => {
+            Cause::NodeLaunchTime
+        }
+        AutoscalerRemoves
+        | AutoscalerRemovesEmpty
+        | InstanceUnneeded
+        | KarpenterExpired
+        | KarpenterRefuses
+        | KarpenterRemovesUnderutilized
+        | KarpenterReplacesDrifted
+        | KarpenterReplacesUnderutilized => Cause::Consolidation,
+        CapacityShort | FargateNoCapacity | GroupNoCapacity | KarpenterNoCapacity => Cause::InstanceCapacity,
+        CpuNoCredits => Cause::CpuCredits,
+        CpuRestarted | PodProbeFailed | TrafficRestarted => Cause::LivenessProbe,
+        CpuSaturated => Cause::NodeCpu,
+        CpuUnready | TrafficUnready => Cause::ReadinessProbe,
+        DiskEvicted | DiskPressure => Cause::DiskPressure,
+        DnsLoses | DnsOutOfMemory | DnsRecordsExpire => Cause::ClusterDns,
+        Ec2Throttled | FargateQuota | FargateThrottled | GroupThrottled | KarpenterThrottled => Cause::AwsQuota,
+        AwsNoImage | PodNoImage => Cause::ImageRegistry,
+        GroupRebalances => Cause::ZoneRebalancing,
+        ImagePull => Cause::ImagePullTime,
+        InterfaceNoAddress | PodNoAddress | SubnetShort | TrafficNoAddresses => Cause::IpAddresses,
+        KarpenterInterrupted | SpotNotice => Cause::SpotInterruption,
+        MemoryEvicted | MemoryNoneLeft => Cause::MemoryRequest,
+        MemoryLimit => Cause::MemoryLimit,
+        NodesOlder => Cause::VersionSkew,
+        PodBoundToZone => Cause::ZonalVolume,
+        PodNoRoom => Cause::NoSpareCapacity,
+        PodOverQuota => Cause::ResourceQuota,
+        PodPreempted => Cause::Preemption,
+        PodRefused => Cause::DisruptionBudget,
+        Ec2Unreached | PodNoService if event.cause.is_none() => Cause::MissingVpcEndpoint,
+        VolumeWait => Cause::VolumeAttachment,
+        _ => return None,
+    })
+}
+
+/// The most frequent of some events of one kind, with how often and for how long they happened.
+fn most_frequent(model: &Model, record: &DetailedRecord, events: &[&Fact]) -> Option<Part> {
+    let event = events.iter().rev().max_by_key(|event| event.count)?;
+    let fault = model.steps.iter().find(|step| event.cause.is_none() && step.at == event.first);
+    let stop = record.timeline.iter().find(|event| event.is(EventKind::FaultStopped));
+    let until_stop =
+        fault.filter(|step| step.change.is_fault()).zip(stop).map(|(step, stop)| stop.first.saturating_since(step.at));
+    let lasts = fault.and_then(|step| step.change.lasts()).map(|lasts| lasts.min(until_stop.unwrap_or(lasts)));
+    let time = match (lasts, events.iter().map(|event| event.count).sum()) {
+        (Some(lasts), _) => format!("that lasts for {}", of_the_run(model, lasts)),
+        (None, 1) => format!("in one run that happens {}", when(model, events)),
+        (None, times) => format!("in one run that happens {} {}", counted(times, "time"), when(model, events)),
+    };
+    let rule = event.event_kind().and_then(|kind| rule(model, record, kind));
+    let follows = record.timeline.iter().find(|next| next.cause == Some(event.id) && next.weight >= Weight::Turn);
+    Some(of_event(model, record, event).with_detail(rule.unwrap_or(time)).resting_on(follows.map(|next| next.id)))
+}
+
+/// The rule by which a kind of event does harm, where its text does not say so.
+fn rule(model: &Model, record: &DetailedRecord, kind: EventKind) -> Option<String> {
+    match kind {
+        EventKind::NodeNotReadyFalsely => {
+            let silence = SimDuration::from_secs_f64(value(record, "api.outage.kubelet")?);
+            let grace = brief(model.parameters.node_lifecycle.grace_period);
+            Some(format!("kubelets were without the API for up to {}, and the grace period is {grace}", brief(silence)))
+        }
+        EventKind::InstanceRetired => Some("no drain comes first, so no disruption budget helps".to_owned()),
+        EventKind::PodsKilled | EventKind::NodeShutsDown => {
+            let refusals = record.timeline.iter().filter(|event| event.is(EventKind::PodRefused));
+            refusals
+                .max_by_key(|event| event.count)
+                .map(|event| format!("the drain did not end in time: {}", event.text))
+        }
+        EventKind::NodeDrained
+        | EventKind::NodeEmptied
+        | EventKind::KarpenterInterrupted
+        | EventKind::KarpenterReplacesDrifted
+        | EventKind::KarpenterReplacesUnderutilized
+        | EventKind::KarpenterRemovesUnderutilized
+        | EventKind::KarpenterExpired => Some("a drain evicts pods before their replacements serve".to_owned()),
+        _ => None,
+    }
+}
+
+/// What can be said where the timeline has no event on a metric.
+fn untraced(model: &Model, record: &DetailedRecord) -> Part {
+    // The faults of dependencies are no steps of the plan.
+    let has_fault = record.timeline.iter().any(|event| event.is(EventKind::FaultBegins));
+    let text = match model.steps.is_empty() && !has_fault {
+        true => "this is the cluster's steady state: the run has no fault and no change",
+        false => "the timeline traces it to no fault or change; a run without them shows the steady state",
+    };
+    Part::new(Stage::Other, Cause::Other, Subject::Cluster, 1.0, text).ordinary()
+}

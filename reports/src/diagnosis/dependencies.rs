@@ -1,0 +1,123 @@
+//! Why a dependency outside the cluster was unusable: its failover, the lack of a standby, or its clients' reconnection.
+
+use super::{Cause, Part, Stage, Subject, faults};
+use crate::numbers::show;
+use sim_eks::Model;
+use sim_eks::objects::Dependency;
+use sim_eks::quantity::show_duration;
+use sim_eks::record::{
+    DEPENDENCY_DOWNTIME, DependencyOutage, DetailedRecord, FailureCause, OutageCause, dependency_failure_in_words,
+};
+use sim_kernel::{SimDuration, SimTime};
+use sim_study::Unit;
+
+/// The parts of a metric of dependencies, in seconds. Of the longest downtime, only one dependency has an impact.
+pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<Part> {
+    let own = metric.strip_prefix("dependency.").and_then(|rest| rest.rsplit_once('.'));
+    let mut all: Vec<Vec<Part>> = Vec::new();
+    for dependency in &model.objects.dependencies {
+        if metric == DEPENDENCY_DOWNTIME || own.is_some_and(|(name, _)| name == dependency.name) {
+            let whole_run = (SimTime::ZERO, model.end());
+            all.push(outages(record, dependency).flat_map(|outage| of_outage(dependency, outage, whole_run)).collect());
+        }
+    }
+    let seconds = |parts: &Vec<Part>| parts.iter().map(|part| part.amount).sum::<f64>();
+    all.sort_by(|one, other| seconds(other).total_cmp(&seconds(one)));
+    all.iter_mut().skip(1).flatten().for_each(|part| part.impact = 0.0);
+    let is_counted = |part: &Part| !metric.ends_with(".reconnection") || part.stage == Stage::Connection;
+    all.into_iter().flatten().filter(is_counted).collect()
+}
+
+/// Why calls that were sent to a dependency between two times failed, in any scale.
+pub(super) fn of_failures(
+    model: &Model,
+    record: &DetailedRecord,
+    dependency: &Dependency,
+    cause: FailureCause,
+    span @ (first, last): (SimTime, SimTime),
+) -> Vec<Part> {
+    // A request that was sent just before an outage can fail by it.
+    let within = |margin: SimDuration| -> Vec<Part> {
+        let overlapping = |outage| of_outage(dependency, outage, (first, last + margin));
+        outages(record, dependency).flat_map(overlapping).map(|part| Part { detail: None, ..part }).collect()
+    };
+    let margins = [SimDuration::ZERO, model.parameters.app_client.timeout];
+    if let Some(parts) = margins.into_iter().map(within).find(|parts| !parts.is_empty()) {
+        return parts;
+    }
+    let text = dependency_failure_in_words(cause, &dependency.name);
+    if cause == FailureCause::Slow {
+        return vec![part(dependency, Stage::Serving, Cause::ServiceTime, text)];
+    }
+    let fault = faults::in_force(model, record, span, Stage::Connection, |_| true);
+    vec![match fault {
+        Some(fault) => Part { text: format!("{text} while {}", fault.text), ..fault },
+        None => part(dependency, Stage::Connection, Cause::DeadConnections, text),
+    }]
+}
+
+fn outages<'r>(record: &'r DetailedRecord, dependency: &Dependency) -> impl Iterator<Item = &'r DependencyOutage> {
+    record.details.dependencies.iter().filter(|of| of.name == dependency.name).flat_map(|of| &of.outages)
+}
+
+fn part(dependency: &Dependency, stage: Stage, cause: Cause, text: String) -> Part {
+    Part::new(stage, cause, Subject::Dependency(dependency.name.clone()), 1.0, text).defined_at(&dependency.source)
+}
+
+/// The seconds of an outage between two times: those of the service, and then those of its clients.
+pub(crate) fn of_outage(
+    dependency: &Dependency,
+    outage: &DependencyOutage,
+    (from, until): (SimTime, SimTime),
+) -> Vec<Part> {
+    let restored = outage.restored.unwrap_or(until);
+    let timed = [
+        (of_service(dependency, outage), outage.from, outage.restored),
+        (of_clients(dependency, outage), restored, outage.until),
+    ];
+    let scaled = timed.into_iter().map(|(part, begins, ends): (Part, SimTime, Option<SimTime>)| {
+        let seconds = ends.unwrap_or(until).min(until).saturating_since(begins.max(from)).as_secs_f64();
+        let lasts = ends.map_or_else(
+            || "that lasts to the end of the run".to_owned(),
+            |ends| {
+                format!("in one run that takes {}", show(Unit::Seconds, ends.saturating_since(begins).as_secs_f64()))
+            },
+        );
+        part.scaled(seconds).with_detail(lasts).resting_on(outage.events.iter().copied())
+    });
+    scaled.filter(|part| part.amount > 0.0).collect()
+}
+
+fn of_service(dependency: &Dependency, outage: &DependencyOutage) -> Part {
+    let (name, zone) = (&dependency.name, outage.zone.as_deref().unwrap_or("its zone"));
+    let fails_over = outage.promoted.is_some() || outage.fails_over && outage.restored.is_none();
+    let (cause, text) = match outage.cause {
+        OutageCause::HeldDown => (Cause::Fault, format!("{name} is down")),
+        _ if fails_over => (Cause::DependencyFailover, format!("{name} fails over")),
+        OutageCause::ZoneCutOff => (Cause::DependencyOutage, format!("{name} is cut off in {zone}")),
+        OutageCause::ZoneDown => {
+            (Cause::DependencyOutage, format!("{name} has no standby outside the failed zone {zone}"))
+        }
+        _ => (Cause::DependencyOutage, format!("{name} has no standby and must restart")),
+    };
+    part(dependency, Stage::Serving, cause, text)
+}
+
+fn of_clients(dependency: &Dependency, outage: &DependencyOutage) -> Part {
+    let name = &dependency.name;
+    let (cause, time, usual) = match outage.kept_dead_connections {
+        true => (Cause::DeadConnections, dependency.client_dead_after, Dependency::CLIENT_DEAD_AFTER),
+        false => (Cause::ClientDnsCache, dependency.dns_ttl + dependency.client_dns_cache, Dependency::DNS_TTL),
+    };
+    let text = match cause {
+        Cause::DeadConnections => {
+            format!("the clients of {name} keep dead connections for {} (client_dead_after)", show_duration(time))
+        }
+        _ => format!(
+            "the clients of {name} keep its old address for {} (dns_ttl and client_dns_cache)",
+            show_duration(time)
+        ),
+    };
+    let part = part(dependency, Stage::Connection, cause, text);
+    if time <= usual { part.ordinary() } else { part }
+}

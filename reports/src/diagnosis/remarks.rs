@@ -1,0 +1,95 @@
+//! What kept a metric at its best.
+
+use super::metrics::{is_at_its_best, value};
+use crate::reason::chain::{brief, percent, told};
+use crate::story;
+use sim_eks::Model;
+use sim_eks::record::{DetailedRecord, EventKind, is_about_dependencies, is_about_requests};
+use sim_kernel::{SimDuration, SimTime};
+
+/// A clause on a metric that could not be better in this run; `None` for any other.
+pub(super) fn spared(model: &Model, record: &DetailedRecord, metric: &str) -> Option<String> {
+    if !is_at_its_best(record, metric) {
+        return None;
+    }
+    let is_of_pods = metric.starts_with("workload.") || metric == "pods.evicted";
+    let stop = record.timeline.iter().find(|event| event.is(EventKind::EvictionsStop));
+    Some(match (metric, stop, api_clients(metric)) {
+        (_, _, Some(clients)) => no_api_failure(record, clients),
+        ("pods.evicted", Some(stop), _) => told(model, record, stop).cause,
+        ("pods.pending.end", ..) => {
+            creation(record).unwrap_or_else(|| "every pod has found a node and started by the end".to_owned())
+        }
+        _ if metric.ends_with(".quorum") => "a majority always serves".to_owned(),
+        _ if is_about_dependencies(metric) => unharmed_dependency(record, metric),
+        _ if is_about_requests(metric) && record.failed_requests.is_empty() => "no request failed".to_owned(),
+        _ if metric.starts_with("nodes.not_ready") => kubelets(model, record),
+        _ if is_of_pods && value(record, "nodes.not_ready") == Some(0.0) => {
+            format!("running pods serve on while their nodes stay Ready; {}", kubelets(model, record))
+        }
+        _ if is_of_pods => "the nodes that turned NotReady cost none of these pods".to_owned(),
+        _ => format!("{}: none", story::heading(metric)),
+    })
+}
+
+/// The clients whose failed requests to the API a metric counts.
+fn api_clients(metric: &str) -> Option<&str> {
+    let of_client = |rest| str::strip_suffix(rest, ".availability").or_else(|| str::strip_suffix(rest, ".outage"));
+    (metric == "api.availability")
+        .then_some("any client")
+        .or_else(|| metric.strip_prefix("api.availability.").or_else(|| metric.strip_prefix("api.outage.")))
+        .or_else(|| of_client(metric.strip_prefix("client.")?))
+}
+
+fn no_api_failure(record: &DetailedRecord, clients: &str) -> String {
+    let because = match () {
+        () if value(record, "api.rejected") > Some(0.0) => ": API Priority and Fairness rejects only those of others",
+        () if record.timeline.iter().any(|event| event.is(EventKind::ServerStopping)) => {
+            ": an API server that is told to stop serves on while its clients move"
+        }
+        () => "",
+    };
+    format!("no request of {clients} failed{because}")
+}
+
+fn unharmed_dependency(record: &DetailedRecord, metric: &str) -> String {
+    let name = metric.strip_prefix("dependency.").and_then(|rest| rest.rsplit_once('.')).map(|(name, _)| name);
+    match record.details.dependencies.iter().find(|of| Some(of.name.as_str()) == name) {
+        Some(of) if !of.outages.is_empty() => format!("the clients of {} reconnect at once", of.name),
+        Some(of) => match &of.zone {
+            Some(zone) => format!("no fault reached the primary of {} in {zone}", of.name),
+            None => format!("no fault reached {}", of.name),
+        },
+        None => "no fault reached a dependency".to_owned(),
+    }
+}
+
+/// Why no running node turned NotReady.
+fn kubelets(model: &Model, record: &DetailedRecord) -> String {
+    let silence = value(record, "api.outage.kubelet").map(SimDuration::from_secs_f64).unwrap_or_default();
+    let grace = model.parameters.node_lifecycle.grace_period;
+    let has_new_leader =
+        || record.timeline.iter().any(|event| event.is_any(&[EventKind::LeadershipGivesUp, EventKind::LeadershipActs]));
+    match brief(silence) {
+        _ if silence == SimDuration::ZERO => "every kubelet kept reaching the API".to_owned(),
+        time if silence > grace && has_new_leader() => format!(
+            "kubelets were without the API for {time}, but a new leader of the controllers restarts their grace period"
+        ),
+        time => format!("kubelets were without the API for at most {time}, and the grace period is {}", brief(grace)),
+    }
+}
+
+/// Where the time goes when a cluster is created, and when its first pods serve.
+fn creation(record: &DetailedRecord) -> Option<String> {
+    let creation = record.creation.as_ref()?;
+    let whole = creation.ended?.saturating_since(SimTime::ZERO);
+    let timed = creation.tasks.iter().filter_map(|task| Some((task.ended?.saturating_since(task.begun?), &task.what)));
+    let mut tasks: Vec<_> = timed.collect();
+    tasks.sort_by_key(|(took, _)| std::cmp::Reverse(*took));
+    let share = |took: &SimDuration| percent(took.as_secs_f64(), whole.as_secs_f64());
+    let longest: Vec<String> =
+        tasks.iter().take(3).map(|(took, what)| format!("{what} {} ({})", brief(*took), share(took))).collect();
+    let last = record.last_pods.get("workload.growth");
+    let serves = last.and_then(|pod| Some(format!("; {} serves at {}", pod.workload, story::clock(pod.serves?))));
+    Some(format!("eksctl takes {}: {}{}", brief(whole), longest.join(", "), serves.unwrap_or_default()))
+}

@@ -1,0 +1,158 @@
+//! Why the requests of applications failed or were slow.
+//!
+//! The failures of a metric come in episodes, each with the state of the server at which they happened. That may be far
+//! down the chain of calls. Each episode is traced to a setting of that server, or of the hop that leads to it.
+
+mod context;
+mod dns;
+mod events;
+mod latency;
+mod overload;
+mod routing;
+mod termination;
+
+use super::metrics::scaled_to;
+use super::{Part, dependencies};
+use context::{Context, Episode};
+use sim_eks::Model;
+use sim_eks::record::{DetailedRecord, FailureCause, RunPhase, Symptom, request_measures};
+use sim_kernel::{SimDuration, SimTime};
+
+const MINUTE: SimDuration = SimDuration::from_secs(60);
+
+/// The parts of a metric of requests. Amounts are failed requests, or else in the unit of the metric.
+pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str, value: f64) -> Vec<Part> {
+    let context = Context::new(model, record);
+    if let Some(name) = metric.strip_prefix("service.").and_then(|rest| rest.strip_suffix(".busiest_pod")) {
+        let server = context.server_named(name);
+        return scaled_to(value, Vec::from_iter(server.and_then(|server| overload::busiest_pod(&context, server))));
+    }
+    let split = |what| Some((metric.strip_suffix(what)?.strip_suffix('.')?, what));
+    let of_ejections = || metric.strip_suffix(".ejections").map(|whose| (whose, "ejections"));
+    let Some((whose, what)) = request_measures().find_map(split).or_else(of_ejections) else { return Vec::new() };
+    let (flows, phase) = (context.flows_of(whose), RunPhase::of_metric(what));
+    let is_meant = |episode: &Episode<'_>| {
+        flows.contains(&episode.flow) && (phase.is_none() || episode.phase.is_none_or(|own| Some(own) == phase))
+    };
+    let mut episodes: Vec<Episode<'_>> = context.episodes().filter(is_meant).collect();
+    match what.split('.').collect::<Vec<_>>()[..] {
+        ["latency", quantile, ..] => {
+            let quantile = quantile.trim_start_matches('p').parse::<f64>().unwrap_or(99.0) / 100.0;
+            latency::parts(&context, &latency::Question { flows, phase, quantile, seconds: value }, &episodes)
+        }
+        ["queued" | "throttled"] => scaled_to(value, latency::longest_wait(&context, &flows)),
+        ["error_burst"] => scaled_to(value, weighted(&context, &episodes, time_in_longest_burst(model, &episodes))),
+        ["worst_minute"] => weighted(&context, &episodes, failures_in_worst_minute(&episodes)),
+        ["failed", kind] if phase.is_none() => {
+            episodes.retain(|episode| metric_of(episode.failed.symptom) == kind);
+            by_count(&context, &episodes)
+        }
+        _ => by_count(&context, &episodes),
+    }
+}
+
+/// The parts of some episodes, in failed requests.
+fn by_count(context: &Context<'_>, episodes: &[Episode<'_>]) -> Vec<Part> {
+    weighted(context, episodes, episodes.iter().map(|episode| episode.count as f64).collect())
+}
+
+fn weighted(context: &Context<'_>, episodes: &[Episode<'_>], weights: Vec<f64>) -> Vec<Part> {
+    let mut parts = Vec::new();
+    for (episode, weight) in episodes.iter().zip(weights).filter(|(_, weight)| *weight > 0.0) {
+        let evidence = events::behind(context, episode);
+        for mut part in scaled_to(weight, explain(context, episode)) {
+            if let Some(call) = context.guessed_call(episode) {
+                part.text += &format!(", through the guessed call {call}");
+            }
+            part.detail.get_or_insert_with(|| format!("clients see {}", in_words(episode.failed.symptom)));
+            parts.push(part.resting_on(evidence.iter().copied()));
+        }
+    }
+    parts
+}
+
+/// The causes of one episode, in any scale.
+fn explain(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
+    use FailureCause::*;
+    let (model, record, failed) = (context.model, context.record, episode.failed);
+    if let Some(dependency) = model.dependency_of_server(failed.at) {
+        return dependencies::of_failures(model, record, dependency, failed.cause, episode.span());
+    }
+    match failed.cause {
+        PortClosed | PodGone | PodKilled => termination::explain(context, episode),
+        NodeUnreachable | ZoneDark | Network => routing::unreachable(context, episode),
+        NoTarget | NoEndpoint => routing::without_pods(context, episode),
+        QueueFull | Queueing | Throttled => overload::explain(context, &episode.pressure()),
+        PodFrozen => vec![routing::hung_pods(context, episode)],
+        BalancerUnreachable => vec![routing::zone_in_dns(context, episode)],
+        BalancerOverloaded => vec![routing::small_balancer(context, episode)],
+        ConnectionCut => vec![routing::cut_connections(context, episode)],
+        IdleClosed => vec![routing::idle_connections(context, episode)],
+        Slow => vec![latency::timed_out(context, episode)],
+        Application => vec![routing::application_errors(context, episode)],
+        Dns => dns::explain(context, episode.span()),
+    }
+}
+
+/// The seconds for which each episode keeps the longest burst going. Episodes that overlap share the time by their rates.
+fn time_in_longest_burst(model: &Model, episodes: &[Episode<'_>]) -> Vec<f64> {
+    let mut bursts: Vec<(SimTime, SimTime)> = episodes.iter().map(Episode::span).collect();
+    bursts.sort_unstable();
+    bursts.dedup_by(|next, burst| {
+        let continues = next.0 < burst.1 + model.parameters.app_client.quiet_time;
+        if continues {
+            burst.1 = burst.1.max(next.1);
+        }
+        continues
+    });
+    let mut seconds = vec![0.0; episodes.len()];
+    let Some((from, until)) = bursts.into_iter().max_by_key(|(from, until)| *until - *from) else { return seconds };
+    let mut edges: Vec<SimTime> = episodes.iter().flat_map(|episode| <[_; 2]>::from(episode.span())).collect();
+    edges.retain(|edge| (from..=until).contains(edge));
+    edges.sort_unstable();
+    edges.dedup();
+    for slice in edges.windows(2) {
+        let counts: Vec<f64> = episodes.iter().map(|episode| episode.count_between(slice[0], slice[1])).collect();
+        let per_request = (slice[1] - slice[0]).as_secs_f64() / counts.iter().sum::<f64>().max(f64::MIN_POSITIVE);
+        for (sum, count) in seconds.iter_mut().zip(counts).filter(|(_, count)| *count > 0.0) {
+            *sum += count * per_request;
+        }
+    }
+    seconds
+}
+
+/// The requests of each episode in the minute with the most failures.
+fn failures_in_worst_minute(episodes: &[Episode<'_>]) -> Vec<f64> {
+    let from = |start: &Episode<'_>| -> Vec<f64> {
+        episodes.iter().map(|episode| episode.count_between(start.first, start.first + MINUTE)).collect()
+    };
+    let sum = |counts: &Vec<f64>| counts.iter().sum::<f64>();
+    episodes.iter().map(from).max_by(|one, other| sum(one).total_cmp(&sum(other))).unwrap_or_default()
+}
+
+/// The last word of the metric that counts a symptom.
+fn metric_of(symptom: Symptom) -> &'static str {
+    match symptom {
+        Symptom::Http500 => "http_500",
+        Symptom::Http502 => "http_502",
+        Symptom::Http503 => "http_503",
+        Symptom::Http504 => "http_504",
+        Symptom::Refused | Symptom::Reset => "connection",
+        Symptom::ConnectTimeout | Symptom::Timeout => "timeout",
+        Symptom::NameNotResolved => "dns",
+    }
+}
+
+fn in_words(symptom: Symptom) -> &'static str {
+    match symptom {
+        Symptom::Http500 => "HTTP 500",
+        Symptom::Http502 => "HTTP 502",
+        Symptom::Http503 => "HTTP 503",
+        Symptom::Http504 => "HTTP 504",
+        Symptom::Refused => "refused connections",
+        Symptom::Reset => "connection resets",
+        Symptom::ConnectTimeout => "connect timeouts",
+        Symptom::Timeout => "timeouts",
+        Symptom::NameNotResolved => "failed DNS lookups",
+    }
+}

@@ -1,0 +1,48 @@
+//! Why the cluster's DNS did not answer.
+
+use super::context::{Context, Span};
+use crate::diagnosis::metrics::{of_workload, scaled_to, value};
+use crate::diagnosis::{Cause, Part, Stage, Subject, api, faults, pods};
+use sim_eks::aim::ClientClass;
+use sim_eks::record::EventKind;
+
+/// The causes of failed lookups, in any scale.
+pub(super) fn explain(context: &Context<'_>, span @ (from, until): Span) -> Vec<Part> {
+    let (model, record) = (context.model, context.record);
+    if let Some(fault) = faults::in_force(model, record, span, Stage::Connection, faults::impairs_dns) {
+        return vec![fault];
+    }
+    let workload = model.deployments.iter().position(|of| (&*of.namespace, &*of.name) == ("kube-system", "coredns"));
+    let part = |text: String| match workload {
+        Some(workload) => of_workload(model, workload, Stage::Connection, Cause::ClusterDns, text),
+        None => Part::new(Stage::Connection, Cause::ClusterDns, Subject::Cluster, 1.0, text),
+    };
+    let happened = |kind| record.timeline.iter().find(|event| event.first <= until && event.is(kind));
+    if let Some(event) = happened(EventKind::DnsRecordsExpire) {
+        let expired = "DNS records expire while CoreDNS cannot reach the API";
+        return vec![
+            match api::main_cause(model, record, ClientClass::Kubelet) {
+                Some(cause) => Part { text: format!("{}, and {expired}", cause.text), ..cause },
+                None => part(expired.to_owned()),
+            }
+            .resting_on([event.id]),
+        ];
+    }
+    let replicas =
+        crate::story::counted(workload.map_or(0, |index| model.deployments[index].replicas).into(), "replica");
+    if let Some(event) = happened(EventKind::DnsOutOfMemory) {
+        let limit = model.parameters.coredns.memory_limit_mib;
+        let text =
+            format!("CoreDNS, with {replicas}, is overloaded by lookups and OOM-killed at its limit of {limit} MiB");
+        return vec![part(text).resting_on([event.id])];
+    }
+    let missing =
+        scaled_to(1.0, workload.map_or_else(Vec::new, |index| pods::shortage(model, record, index, from, until)));
+    if missing.is_empty() && value(record, "dns.utilization.peak") >= Some(1.0) {
+        return vec![part(format!("CoreDNS, with {replicas}, gets more lookups than it can answer"))];
+    }
+    let preconditions = missing.into_iter().filter(|part| part.stage == Stage::Precondition);
+    preconditions
+        .chain([part("CoreDNS lacks pods that answer, and new connections need a lookup".to_owned())])
+        .collect()
+}

@@ -1,0 +1,328 @@
+//! Why requests queue at a server.
+//!
+//! The load is compared with what the pods can serve: with all of them, without retries, and if it were spread evenly.
+//! The first of these that would have been enough names the cause.
+
+use super::context::{Context, Span};
+use super::{latency, routing};
+use crate::cpu::Shortage;
+use crate::diagnosis::metrics::scaled_to;
+use crate::diagnosis::{Cause, Part, Stage, cpu, faults};
+use crate::story::counted;
+use sim_eks::objects::{HorizontalPodAutoscaler, Metric, MetricResource, MetricTarget};
+use sim_eks::plan::traffic::{Distribution, Reuse};
+use sim_eks::quantity::show_duration;
+use sim_eks::record::{EventKind, ServerLoad, ServerState, WorkloadLoad};
+
+/// The utilization from which queues grow quickly.
+const BUSY: f64 = 0.7;
+/// The utilization up to which pods keep up.
+const FULL: f64 = 0.95;
+/// The factor by which retries must raise the load to be its cause.
+const STORM: f64 = 1.3;
+/// A pod with this many times the mean rate of requests shows that they are not balanced.
+const UNBALANCED: f64 = 1.3;
+/// Waits for CPU explain a queue if they lengthen the service time by this fraction.
+const CPU_WAIT: f64 = 0.25;
+
+/// The load on a server while requests waited or were rejected.
+#[derive(Clone, Copy)]
+pub(super) struct Pressure {
+    pub server: usize,
+    pub span: Span,
+    pub state: ServerState,
+    pub load: ServerLoad,
+    /// Whether they are known to have waited for CPU, rather than for a worker.
+    pub waits_for_cpu: bool,
+}
+
+/// What one pod of a server can do.
+struct Capacity {
+    /// Requests a second.
+    rate: f64,
+    /// Whether CPU sets that rate, rather than the number of workers.
+    is_of_cpu: bool,
+    workers: u32,
+    /// The CPU time of a request, in seconds.
+    cpu_s: f64,
+}
+
+/// The causes of a queue, in any scale.
+pub(super) fn explain(context: &Context<'_>, pressure: &Pressure) -> Vec<Part> {
+    let Pressure { server, span, state, load, .. } = *pressure;
+    if let Some(fault) = context.fault_at(server, span, Stage::Queueing, faults::slows_pods) {
+        return vec![fault];
+    }
+    let (capacity, shortage) = (Capacity::of(context, server), cpu_shortage(context, pressure));
+    let usable = state.targets.filter(|targets| *targets > 0).map_or(state.answering, |of| of.min(state.answering));
+    let busy = capacity.utilization(load.attempts_per_s, usable);
+    if busy < FULL {
+        let elsewhere = (pinned_connections(context, server).map(|part| vec![part]))
+            .or_else(|| shortage.filter(|of| matches!(of, Shortage::Node(_))).map(|of| of_cpu(context, server, of)))
+            .or_else(|| blocked_workers(context, pressure))
+            .or_else(|| zonal_routing(context, server).map(|part| vec![part]));
+        if let Some(parts) = elsewhere {
+            return parts;
+        }
+    }
+    let original = capacity.utilization(load.without_retries_per_s, usable);
+    if load.attempts_per_s >= STORM * load.without_retries_per_s && original < FULL && busy >= BUSY {
+        return vec![retry_storm(context, server)];
+    }
+    let would_suffice = |pods: u32| busy >= BUSY && capacity.utilization(load.without_retries_per_s, pods) < FULL;
+    let balancer = context.balancers.iter().find(|of| of.planned.server == server);
+    if let Some(balancer) = balancer.filter(|_| usable < state.answering && would_suffice(state.answering)) {
+        return vec![routing::unregistered_pods(context, balancer, span, state)];
+    }
+    let autoscaler = context.model.pod_autoscalers().swap_remove(context.server(server).deployment);
+    if state.answering < state.desired && would_suffice(state.desired) {
+        return failed_probes(context, pressure)
+            .unwrap_or_else(|| missing_pods(context, pressure, autoscaler.as_ref()));
+    }
+    match (autoscaler.filter(|_| busy >= BUSY), shortage) {
+        (Some(autoscaler), _) => vec![of_autoscaler(context, pressure, &capacity, &autoscaler)],
+        (None, Some(shortage @ (Shortage::Limit(_) | Shortage::Fargate(_)))) => of_cpu(context, server, shortage),
+        (None, Some(shortage)) if busy < BUSY => of_cpu(context, server, shortage),
+        (None, _) => vec![too_few_replicas(context, pressure, &capacity, "")],
+    }
+}
+
+impl Capacity {
+    fn of(context: &Context<'_>, server: usize) -> Capacity {
+        let (planned, usual) = (context.server(server), &context.model.parameters.server);
+        let (workers, service_s) =
+            (planned.workers.unwrap_or(usual.workers as u32), context.service_time(server).mean());
+        let cpu_s = planned.cpu_per_request.unwrap_or(usual.cpu_per_request).as_secs_f64().min(service_s);
+        let node = usage(context, server).and_then(|of| context.record.details.cpu.as_ref()?.node(of.worst_node?));
+        let cores = [planned.cpu_limit_milli, node.map(|node| node.milli_cpu)].into_iter().flatten().min();
+        let of_workers = f64::from(workers) / service_s;
+        let of_cpu = cores.map_or(f64::INFINITY, |milli| milli as f64 / 1000.0 / cpu_s);
+        Capacity { rate: of_workers.min(of_cpu), is_of_cpu: of_cpu < of_workers, workers, cpu_s }
+    }
+
+    /// The fraction of the capacity of some pods that a rate of requests needs.
+    fn utilization(&self, per_s: f64, pods: u32) -> f64 {
+        per_s / (self.rate * f64::from(pods)).max(f64::MIN_POSITIVE)
+    }
+}
+
+fn usage<'r>(context: &Context<'r>, server: usize) -> Option<&'r WorkloadLoad> {
+    cpu::usage(context.model, context.record, context.server(server).deployment)
+}
+
+/// What kept the pods of a server from the CPU, if that lengthened its requests.
+fn cpu_shortage<'r>(context: &Context<'r>, pressure: &Pressure) -> Option<Shortage<'r>> {
+    let (record, usage) = (context.record.details.cpu.as_ref()?, usage(context, pressure.server)?);
+    let totals = context.flows_into(pressure.server).filter_map(|flow| context.totals(flow, None));
+    let work_s = totals.map(|of| of.sent as f64).sum::<f64>() * context.service_time(pressure.server).mean();
+    let is_telling = pressure.waits_for_cpu || usage.limit_wait_s + usage.node_wait_s >= CPU_WAIT * work_s;
+    Shortage::of(record, usage).filter(|_| is_telling)
+}
+
+fn of_cpu(context: &Context<'_>, server: usize, shortage: Shortage<'_>) -> Vec<Part> {
+    cpu::parts_of(context.model, context.record, context.server(server).deployment, shortage)
+}
+
+fn is_unbalanced(context: &Context<'_>, server: usize) -> bool {
+    usage(context, server)
+        .is_some_and(|of| of.pods.first().is_some_and(|pod| pod.requests_per_s >= UNBALANCED * of.requests_per_s))
+}
+
+fn busiest_share(context: &Context<'_>, server: usize) -> Option<String> {
+    let (name, usage) = (context.name(server), usage(context, server)?);
+    let (pods, share) = (usage.pod_count, 100.0 * usage.busiest_pod_share?);
+    Some(format!("one of the {pods} pods of {name} gets {share:.0} % of its requests"))
+}
+
+/// Why one pod of a server got the share of its requests that it did.
+pub(super) fn busiest_pod(context: &Context<'_>, server: usize) -> Option<Part> {
+    pinned_connections(context, server).or_else(|| zonal_routing(context, server)).or_else(|| {
+        let replicas = counted(context.planned_state(server).desired.into(), "replica");
+        let text = format!("{} has {replicas}", context.name(server));
+        let part = context.of_server(server, Stage::Routing, Cause::TooFewReplicas, text);
+        Some(part.with_detail(busiest_share(context, server)?).ordinary())
+    })
+}
+
+fn pinned_connections(context: &Context<'_>, server: usize) -> Option<Part> {
+    let is_pinned = |flow: &usize| match context.call(*flow) {
+        Some(call) => context.model.is_pinned(call),
+        None => context.client(*flow).connections == Reuse::Multiplexed,
+    };
+    let flows = context.flows_into(server).filter(is_pinned);
+    let flow = flows.max_by_key(|flow| context.totals(*flow, None).map(|of| of.sent))?;
+    let recorded =
+        context.call(flow).and_then(|call| context.record.details.calls.iter().find(|of| of.name == call.name));
+    let pods = match recorded.and_then(|call| call.pinned_pods) {
+        Some((used, all)) => format!("at most {used} of {all} pods"),
+        None if is_unbalanced(context, server) => "a few pods".to_owned(),
+        None => return None,
+    };
+    let text = format!("long-lived connections pin {} to {pods}", context.senders(flow));
+    let part = context.of_flow(flow, Stage::Routing, Cause::PinnedConnections, text);
+    Some(Part { detail: busiest_share(context, server), ..part })
+}
+
+fn zonal_routing(context: &Context<'_>, server: usize) -> Option<Part> {
+    let name = context.name(server);
+    let part = match context.balancers.iter().find(|of| of.planned.server == server && !of.cross_zone) {
+        Some(balancer) => {
+            let title = balancer.planned.title();
+            let text = format!(
+                "cross-zone load balancing is off on {title}, so a zone with few pods of {name} gets a full share"
+            );
+            balancer.part(Stage::Routing, Cause::ZonalRouting, text)
+        }
+        None if context.server(server).distribution.is_some_and(|of| of != Distribution::Any) => {
+            let text =
+                format!("the trafficDistribution of {name} keeps requests near their callers, where it has few pods");
+            context.of_server(server, Stage::Routing, Cause::ZonalRouting, text)
+        }
+        None => return None,
+    };
+    is_unbalanced(context, server).then(|| Part { detail: busiest_share(context, server), ..part })
+}
+
+/// The workers of a server wait for its calls, so the cause lies with what it calls.
+fn blocked_workers(context: &Context<'_>, pressure: &Pressure) -> Option<Vec<Part>> {
+    let (server, (from, until)) = (pressure.server, pressure.span);
+    let is_own = |flow: &usize| context.flows[*flow].caller.is_some_and(|(caller, _)| caller == server);
+    let calls: Vec<usize> = (0..context.flows.len()).filter(is_own).collect();
+    if !context.server(server).blocking || calls.is_empty() {
+        return None;
+    }
+    // Callers come before what they call, so this recursion ends.
+    let failures = context.episodes().filter(|of| calls.contains(&of.flow) && of.failed.at > server);
+    let meanwhile = failures.filter(|of| of.first <= until && of.last >= from).max_by_key(|of| of.count);
+    let mut parts = match meanwhile {
+        Some(episode) => super::explain(context, &episode),
+        None => latency::of_slow_calls(context, pressure, &calls)?,
+    };
+    let name = context.name(server);
+    parts.iter_mut().for_each(|part| part.detail = Some(format!("the workers of {name} wait for these calls")));
+    Some(parts)
+}
+
+/// Names the source or call on the way to a server that retries most.
+fn retry_storm(context: &Context<'_>, server: usize) -> Part {
+    let mut upstream: Vec<usize> = context.flows_into(server).collect();
+    for caller in (0..server).rev() {
+        if upstream.iter().any(|flow| context.flows[*flow].caller.is_some_and(|(own, _)| own == caller)) {
+            upstream.extend(context.flows_into(caller));
+        }
+    }
+    let retries =
+        |flow: &usize| context.totals(*flow, None).map_or(0.0, |of| of.retries as f64 / of.sent.max(1) as f64);
+    let flow = upstream.into_iter().max_by(|one, other| retries(one).total_cmp(&retries(other))).unwrap_or_default();
+    let (client, model) = (context.client(flow), context.model);
+    let of_proxy = context.call(flow).and_then(|call| model.proxy_policy(&call.name)).map(|of| of.retries);
+    let times = of_proxy.max(client.retries).map_or(model.parameters.app_client.retries, u64::from);
+    let budget = if client.retry_budget.is_none() { " without a retry budget" } else { "" };
+    let (senders, times, name) = (context.senders(flow), counted(times, "time"), context.name(server));
+    let text = format!("{senders} retry up to {times}{budget}, which keeps {name} overloaded");
+    context.of_flow(flow, Stage::Queueing, Cause::RetryStorm, text)
+}
+
+/// The desired replicas would serve the load, but some are missing.
+fn missing_pods(context: &Context<'_>, pressure: &Pressure, autoscaler: Option<&HorizontalPodAutoscaler>) -> Vec<Part> {
+    let Pressure { server, span, state, .. } = *pressure;
+    let mut parts = scaled_to(1.0, routing::missing_pods(context, server, span, state));
+    match autoscaler.filter(|_| state.desired > context.planned_state(server).desired) {
+        Some(autoscaler) if parts.iter().all(|part| part.cause == Cause::Other) => {
+            return vec![late_autoscaler(context, server, autoscaler)];
+        }
+        Some(_) => {}
+        None if parts.iter().all(|part| part.stage != Stage::Precondition) && state.answering > 0 => {
+            let (replicas, name) = (counted(state.desired.into(), "replica"), context.name(server));
+            let text = format!("{name} has {replicas}, too few to serve its load while some are missing");
+            parts.push(context.of_server(server, Stage::Precondition, Cause::TooFewReplicas, text));
+        }
+        None => {}
+    }
+    parts
+}
+
+/// Probes wait in the same queue as requests. If they took pods away, the cause is the overload, or else the probe.
+pub(super) fn failed_probes(context: &Context<'_>, pressure: &Pressure) -> Option<Vec<Part>> {
+    let Pressure { server, span, mut state, load, .. } = *pressure;
+    let event = crate::reason::chain::by_id(context.record, state.exit_event);
+    let event = (event.filter(|event| event.is(EventKind::TrafficRestarted)))
+        .or_else(|| context.event(server, span, &[EventKind::TrafficUnready]))?;
+    let (planned, name) = (context.server(server), context.name(server));
+    let (cause, probe, kind, effect) = match event.is(EventKind::TrafficRestarted) {
+        true => (Cause::LivenessProbe, planned.liveness_probe?, "liveness", "restarts"),
+        false => (Cause::ReadinessProbe, planned.readiness_probe?, "readiness", "removes"),
+    };
+    let recovery = probe.period * u64::from(probe.failures) * 4;
+    if cause == Cause::ReadinessProbe && event.last + recovery < span.0 {
+        return None;
+    }
+    let slows_probes = |change: &_| faults::slows_pods(change) || faults::degrades_network(change);
+    if let Some(fault) = context.fault_at(server, span, Stage::Routing, slows_probes) {
+        return Some(vec![fault.with_detail(format!("the {kind} probe of {name} then {effect} its pods"))]);
+    }
+    let is_overloaded = Capacity::of(context, server).utilization(load.without_retries_per_s, state.desired) >= FULL;
+    if is_overloaded || matches!(cpu_shortage(context, pressure), Some(Shortage::Node(_))) {
+        (state.answering, state.targets) = (state.desired, None);
+        return Some(explain(context, &Pressure { state, ..*pressure }));
+    }
+    let timeout = show_duration(probe.timeout);
+    let text = format!("the {kind} probe of {name} times out after {timeout} under load, and {effect} busy pods");
+    Some(vec![context.of_server(server, Stage::Routing, cause, text).resting_on([event.id])])
+}
+
+fn of_autoscaler(
+    context: &Context<'_>,
+    pressure: &Pressure,
+    capacity: &Capacity,
+    autoscaler: &HorizontalPodAutoscaler,
+) -> Part {
+    let (server, max) = (pressure.server, autoscaler.max_replicas);
+    if pressure.state.desired < max && !autoscaler.metrics.iter().any(|of| reacts(context, server, capacity, of)) {
+        return too_few_replicas(context, pressure, capacity, ", and no metric of its HPA shows that");
+    }
+    if pressure.state.desired < max && capacity.utilization(pressure.load.without_retries_per_s, max) < FULL {
+        return late_autoscaler(context, server, autoscaler);
+    }
+    let text = format!("the HPA of {} has maxReplicas {max}, too few for its load", context.name(server));
+    at_autoscaler(context.of_server(server, Stage::Queueing, Cause::HpaMaximum, text), autoscaler)
+}
+
+/// Whether a metric exceeds its target when a pod is fully loaded.
+fn reacts(context: &Context<'_>, server: usize, capacity: &Capacity, metric: &Metric) -> bool {
+    let Metric::Resource { resource: MetricResource::Cpu, target, .. } = metric else { return false };
+    let Ok(request) = context.model.metric_request(context.server(server).deployment, metric) else { return false };
+    let milli_cpu = 1000.0 * capacity.rate * capacity.cpu_s;
+    match *target {
+        MetricTarget::Utilization(percent) => milli_cpu > request as f64 * percent / 100.0,
+        MetricTarget::AverageValue(value) => milli_cpu > value as f64,
+        _ => true,
+    }
+}
+
+fn late_autoscaler(context: &Context<'_>, server: usize, autoscaler: &HorizontalPodAutoscaler) -> Part {
+    let (name, min) = (context.name(server), autoscaler.min_replicas);
+    let text = format!("the load on {name} grows faster than its HPA adds pods to minReplicas {min}");
+    at_autoscaler(context.of_server(server, Stage::Queueing, Cause::HpaDelay, text), autoscaler)
+}
+
+fn at_autoscaler(part: Part, autoscaler: &HorizontalPodAutoscaler) -> Part {
+    if autoscaler.source.is_empty() { part } else { part.defined_at(&autoscaler.source) }
+}
+
+fn too_few_replicas(context: &Context<'_>, pressure: &Pressure, capacity: &Capacity, suffix: &str) -> Part {
+    let Pressure { server, state, load, .. } = *pressure;
+    let (name, replicas) = (context.name(server), counted(state.desired.into(), "replica"));
+    let each = if capacity.is_of_cpu {
+        String::new()
+    } else {
+        format!(" with {} each", counted(capacity.workers.into(), "worker"))
+    };
+    let text = format!("{name} has {replicas}{each}, too few for its load{suffix}");
+    let part = context.of_server(server, Stage::Queueing, Cause::TooFewReplicas, text);
+    if capacity.utilization(load.attempts_per_s, state.desired) < BUSY {
+        return part;
+    }
+    let (served, sent) = (capacity.rate * f64::from(state.desired), load.attempts_per_s);
+    part.with_detail(format!("they can serve about {served:.0} requests a second, and get {sent:.0}"))
+}

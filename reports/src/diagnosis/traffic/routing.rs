@@ -1,0 +1,277 @@
+//! Requests that find no pod, or that are sent to one which cannot answer.
+
+use super::context::{Balancer, Context, Episode, Span};
+use super::overload;
+use crate::diagnosis::{Cause, Part, Stage, counted, faults, pods};
+use crate::reason::chain::by_id;
+use sim_eks::plan::traffic::{Reuse, TargetType};
+use sim_eks::quantity::show_duration;
+use sim_eks::record::{EventKind, FailureCause, PodExit, ServerState, failure_in_words};
+use sim_kernel::SimDuration;
+
+/// A part of the time in which pods are missing counts, even for a single failed request.
+const SHORTEST_SPAN: SimDuration = SimDuration::from_secs(1);
+
+/// Requests went to pods on dead or unreachable nodes, or the network lost their packets.
+pub(super) fn unreachable(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
+    let (server, state, hop) = (episode.failed.at, episode.state, context.last_hop(episode));
+    let degraded = context.fault_at(server, episode.span(), Stage::Connection, faults::degrades_network);
+    if let Some(fault) = degraded.filter(|_| episode.failed.cause == FailureCause::Network) {
+        return vec![fault];
+    }
+    if state.answering == 0 {
+        return missing_pods(context, server, episode.span(), state);
+    }
+    let has_dead_endpoints = state.ready > state.answering;
+    if let Some(balancer) = context.balancer(hop) {
+        // Behind a node port, kube-proxy picks the pod after the load balancer has picked a healthy node.
+        let is_past_health_checks = balancer.planned.targets() == TargetType::Instance
+            && episode.first > episode.failed.first + balancer.detection;
+        if !(is_past_health_checks && has_dead_endpoints) {
+            return vec![slow_health_checks(balancer)];
+        }
+    }
+    if let Some(frozen) = frozen_proxy(context, episode) {
+        return vec![frozen];
+    }
+    let (senders, parameters) = (context.senders(hop), &context.model.parameters);
+    let keeps_connections = context.client(hop).connections != Reuse::PerRequest && context.balancer(hop).is_none();
+    if has_dead_endpoints || !keeps_connections {
+        let grace = show_duration(parameters.node_lifecycle.grace_period);
+        let text = format!(
+            "{senders} still reach dead pods, which stay endpoints until their node is NotReady after {grace}{}",
+            if has_retries(context, hop) { "" } else { ", and failed requests are not retried" }
+        );
+        return vec![context.of_flow(hop, Stage::Routing, Cause::StaleEndpoints, text).ordinary()];
+    }
+    let text = match context.client(hop).connections {
+        Reuse::Multiplexed => format!(
+            "{senders} keep a gRPC connection to a dead pod for {} (app_client.dead_after)",
+            show_duration(parameters.app_client.dead_after)
+        ),
+        _ => format!("{senders} reuse pooled connections to dead pods"),
+    };
+    vec![context.of_flow(hop, Stage::Connection, Cause::DeadConnections, text)]
+}
+
+fn has_retries(context: &Context<'_>, flow: usize) -> bool {
+    let of_proxy = context.call(flow).and_then(|call| context.model.proxy_policy(&call.name));
+    let own = context.client(flow).retries.map_or(context.model.parameters.app_client.retries, u64::from);
+    own > 0 || of_proxy.is_some_and(|policy| policy.retries > 0)
+}
+
+fn slow_health_checks(balancer: &Balancer<'_>) -> Part {
+    let planned = balancer.planned;
+    let text = format!(
+        "{} sends to dead targets for up to {}, since it checks their health every {} and needs {} failures",
+        planned.title(),
+        show_duration(balancer.detection),
+        show_duration(balancer.check_interval),
+        balancer.unhealthy_threshold
+    );
+    let part = balancer.part(Stage::Routing, Cause::HealthCheck, text);
+    if planned.check_interval.is_none() && planned.unhealthy_threshold.is_none() { part.ordinary() } else { part }
+}
+
+/// The load balancer had no target, or the Service no endpoint.
+pub(super) fn without_pods(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
+    let (server, state, hop) = (episode.failed.at, episode.state, context.last_hop(episode));
+    if state.ready == 0 || state.answering == 0 {
+        let probed = overload::failed_probes(context, &episode.pressure());
+        return probed.unwrap_or_else(|| missing_pods(context, server, episode.span(), state));
+    }
+    if let Some(stale) = frozen_targets(context, episode).or_else(|| frozen_proxy(context, episode)) {
+        return vec![stale];
+    }
+    match context.balancer(hop) {
+        Some(balancer) => vec![unregistered_pods(context, balancer, episode.span(), state)],
+        None => {
+            let text = format!("{} do not know the ready pods yet", context.senders(hop));
+            vec![context.of_flow(hop, Stage::Routing, Cause::StaleEndpoints, text)]
+        }
+    }
+}
+
+/// Ready pods are no healthy targets of a load balancer.
+pub(super) fn unregistered_pods(
+    context: &Context<'_>,
+    balancer: &Balancer<'_>,
+    span: Span,
+    state: ServerState,
+) -> Part {
+    let (planned, title) = (balancer.planned, balancer.planned.title());
+    let name = context.name(planned.server);
+    if let Some(flapping) = flapping_checks(context, balancer, span) {
+        return flapping;
+    }
+    if !planned.readiness_gate && planned.targets() == TargetType::Ip && state.last_exit == Some(PodExit::Deleted) {
+        let text =
+            format!("{name} has no readiness gate, so its old pods stop before {title} has registered the new ones");
+        return balancer.part(Stage::Routing, Cause::ReadinessGate, text);
+    }
+    let text =
+        format!("new targets of {name} get no requests until {title} has registered them and checked their health");
+    balancer.part(Stage::Routing, Cause::HealthCheck, text).ordinary()
+}
+
+fn flapping_checks(context: &Context<'_>, balancer: &Balancer<'_>, (from, until): Span) -> Option<Part> {
+    // Targets stay out until they have passed their checks again.
+    let since = sim_kernel::SimTime::from_nanos(from.as_nanos().saturating_sub(balancer.detection.as_nanos()));
+    let fault =
+        context.fault_at(balancer.planned.server, (since, until), Stage::Routing, faults::fails_health_checks)?;
+    let (title, threshold) = (balancer.planned.title(), balancer.unhealthy_threshold);
+    let text = format!("{title} removes a healthy target after {threshold} failed checks, while {}", fault.text);
+    Some(balancer.part(Stage::Routing, Cause::HealthCheck, text).resting_on(fault.events))
+}
+
+/// Why a server lacked pods, in any scale.
+pub(super) fn missing_pods(context: &Context<'_>, server: usize, (from, until): Span, state: ServerState) -> Vec<Part> {
+    let (model, record, name) = (context.model, context.record, context.name(server));
+    if state.desired == 0 {
+        return vec![context.of_server(
+            server,
+            Stage::Routing,
+            Cause::TooFewReplicas,
+            format!("{name} has 0 replicas"),
+        )];
+    }
+    let parts = pods::shortage(model, record, context.server(server).deployment, from, until + SHORTEST_SPAN);
+    if parts.iter().any(|part| part.stage != Stage::Precondition && part.amount > 0.0) {
+        return parts;
+    }
+    let lost = by_id(record, state.exit_event).map(|event| counted::of_event(model, record, event));
+    let fault = lost.or_else(|| context.fault_at(server, (from, until), Stage::Routing, |_| true));
+    let unknown = || context.of_server(server, Stage::Routing, Cause::Other, format!("{name} lacks ready pods"));
+    vec![fault.unwrap_or_else(unknown)]
+}
+
+/// Containers were killed while they had requests.
+pub(super) fn killed_pods(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
+    let (model, record) = (context.model, context.record);
+    let event = by_id(record, episode.state.exit_event);
+    let by_probe = event.filter(|event| event.is(EventKind::TrafficRestarted));
+    let of_event = || event.map(|event| vec![counted::of_event(model, record, event)]);
+    (by_probe.and_then(|_| overload::failed_probes(context, &episode.pressure())))
+        .or_else(of_event)
+        .unwrap_or_else(|| missing_pods(context, episode.failed.at, episode.span(), episode.state))
+}
+
+/// The load balancer controller could not change the targets on the last hop.
+pub(super) fn frozen_targets(context: &Context<'_>, episode: &Episode<'_>) -> Option<Part> {
+    let balancer = context.balancer(context.last_hop(episode)).filter(|_| episode.state.has_frozen_targets)?;
+    let (planned, name) = (balancer.planned, context.name(episode.failed.at));
+    let frozen = format!("the load balancer controller cannot change the targets of {}", planned.title());
+    match planned.targets() {
+        TargetType::Ip if !planned.readiness_gate && episode.state.last_exit == Some(PodExit::Deleted) => {
+            let text = format!("{name} has no readiness gate, so its pods are replaced while {frozen}");
+            Some(balancer.part(Stage::Routing, Cause::ReadinessGate, text))
+        }
+        TargetType::Ip => Some(balancer.part(Stage::Routing, Cause::StaleEndpoints, frozen)),
+        _ => None,
+    }
+}
+
+/// The proxy on the last hop got no updates of its endpoints.
+pub(super) fn frozen_proxy(context: &Context<'_>, episode: &Episode<'_>) -> Option<Part> {
+    let hop = context.last_hop(episode);
+    context.model.proxy_policy(&context.call(hop)?.name)?;
+    let event = context.event(episode.failed.at, episode.span(), &[EventKind::TrafficEndpointsFrozen])?;
+    Some(context.of_flow(hop, Stage::Routing, Cause::StaleEndpoints, event.text.clone()).resting_on([event.id]))
+}
+
+pub(super) fn hung_pods(context: &Context<'_>, episode: &Episode<'_>) -> Part {
+    let (server, name) = (episode.failed.at, context.name(episode.failed.at));
+    let Some(probe) = context.server(server).readiness_probe else {
+        let text = format!("pods of {name} hang, and stay endpoints since they have no readiness probe");
+        return context.of_server(server, Stage::Routing, Cause::ReadinessProbe, text);
+    };
+    let time = show_duration(probe.period * u64::from(probe.failures));
+    let text = format!("pods of {name} hang, and stay endpoints until their readiness probe has failed for {time}");
+    context.of_server(server, Stage::Routing, Cause::ReadinessProbe, text).ordinary()
+}
+
+pub(super) fn zone_in_dns(context: &Context<'_>, episode: &Episode<'_>) -> Part {
+    let parameters = &context.model.parameters;
+    let (ttl, cache) = (parameters.elb.dns_ttl, parameters.app_client.dns_cache);
+    let title = context.balancer(episode.flow).map_or_else(|| "the load balancer".to_owned(), |of| of.planned.title());
+    let kept = match cache > SimDuration::ZERO {
+        true => format!("they cache it for {} (app_client.dns_cache)", show_duration(cache)),
+        false => format!("its TTL of {} has passed", show_duration(ttl)),
+    };
+    let joint = if cache > SimDuration::ZERO { ", and" } else { " and" };
+    let text =
+        format!("clients use the address of {title} in the failed zone until AWS takes it out of DNS{joint} {kept}");
+    let part = of_entry(context, episode, Cause::ZoneInDns, text);
+    if cache > ttl { part } else { part.ordinary() }
+}
+
+pub(super) fn small_balancer(context: &Context<'_>, episode: &Episode<'_>) -> Part {
+    if let Some(event) = context.event(episode.failed.at, episode.span(), &[EventKind::TrafficNoAddresses]) {
+        return of_entry(context, episode, Cause::IpAddresses, event.text.clone()).resting_on([event.id]);
+    }
+    let planned = context.balancer(episode.flow).map(|balancer| balancer.planned);
+    let text = match planned.and_then(|planned| Some((planned.title(), planned.capacity?))) {
+        Some((title, rate)) => {
+            format!("{title} starts with capacity for {rate} requests a second, and traffic grows faster than it")
+        }
+        None => "traffic grows faster than the load balancer".to_owned(),
+    };
+    of_entry(context, episode, Cause::LoadBalancerCapacity, text)
+}
+
+pub(super) fn cut_connections(context: &Context<'_>, episode: &Episode<'_>) -> Part {
+    let (balancer, name) = (context.balancer(episode.flow), context.name(episode.failed.at));
+    match balancer.map(|of| (of, flapping_checks(context, of, episode.span()), of.deregistration_delay)) {
+        Some((_, Some(flapping), _)) => flapping,
+        Some((balancer, _, Some(delay))) if episode.state.last_exit == Some(PodExit::Deleted) => {
+            let (title, delay) = (balancer.planned.title(), show_duration(delay));
+            let text = format!("{title} cuts open connections to {name} after a deregistration delay of {delay}");
+            balancer.part(Stage::Connection, Cause::DeregistrationDelay, text)
+        }
+        _ => {
+            let text = format!("the load balancer resets its connections to unhealthy targets of {name}");
+            of_entry(context, episode, Cause::HealthCheck, text).ordinary()
+        }
+    }
+}
+
+pub(super) fn idle_connections(context: &Context<'_>, episode: &Episode<'_>) -> Part {
+    let (server, hop) = (episode.failed.at, context.last_hop(episode));
+    let of_clients = context.model.parameters.app_client.idle_timeout;
+    let (reuser, kept) = match context.balancer(hop) {
+        Some(balancer) => (balancer.planned.title(), balancer.idle_timeout),
+        None => ("its clients".to_owned(), of_clients),
+    };
+    match (context.server(server).keep_alive.filter(|keep_alive| *keep_alive <= kept), context.balancer(hop)) {
+        (Some(keep_alive), _) => {
+            let (name, keep_alive, kept) = (context.name(server), show_duration(keep_alive), show_duration(kept));
+            let text = format!("the keep-alive timeout of {name} is {keep_alive}, below the {kept} of {reuser}");
+            context.of_server(server, Stage::Connection, Cause::IdleTimeout, text)
+        }
+        (None, Some(balancer)) => {
+            let text = format!("{reuser} drops idle connections after {}, and clients reuse them", show_duration(kept));
+            balancer.part(Stage::Connection, Cause::IdleTimeout, text)
+        }
+        (None, None) => {
+            let text = failure_in_words(FailureCause::IdleClosed, &context.name(server));
+            context.of_server(server, Stage::Connection, Cause::IdleTimeout, text)
+        }
+    }
+}
+
+/// Only a fault makes an application answer with errors of its own.
+pub(super) fn application_errors(context: &Context<'_>, episode: &Episode<'_>) -> Part {
+    let server = episode.failed.at;
+    let plain = failure_in_words(FailureCause::Application, &context.name(server));
+    let fault = context.fault_at(server, episode.span(), Stage::Serving, faults::injects_errors);
+    let (text, events) = fault.map_or((plain, Vec::new()), |fault| (fault.text, fault.events));
+    context.of_server(server, Stage::Serving, Cause::Fault, text).resting_on(events)
+}
+
+/// A part about the load balancer through which the requests of an episode enter.
+fn of_entry(context: &Context<'_>, episode: &Episode<'_>, cause: Cause, text: String) -> Part {
+    match context.balancer(episode.flow) {
+        Some(balancer) => balancer.part(Stage::Connection, cause, text),
+        None => context.of_flow(episode.flow, Stage::Connection, cause, text),
+    }
+}

@@ -1,0 +1,81 @@
+//! Requests that reach a pod which is stopping or has stopped.
+
+use super::context::{Context, Episode};
+use super::routing;
+use crate::diagnosis::{Cause, Part, Stage};
+use sim_eks::plan::traffic::{OnSigterm, TargetType};
+use sim_eks::quantity::show_duration;
+use sim_eks::record::{EventKind, FailureCause, PodExit};
+use sim_kernel::SimDuration;
+
+pub(super) fn explain(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
+    let (server, span) = (episode.failed.at, episode.span());
+    if episode.state.last_exit == Some(PodExit::NodeLost) {
+        return routing::unreachable(context, episode);
+    }
+    if let Some(stale) = routing::frozen_targets(context, episode).or_else(|| routing::frozen_proxy(context, episode)) {
+        return vec![stale];
+    }
+    if episode.state.last_exit == Some(PodExit::Killed) {
+        return routing::killed_pods(context, episode);
+    }
+    if let Some(event) = context.event(server, span, &[EventKind::TrafficSidecarExited]) {
+        let name = context.name(server);
+        let text =
+            format!("the sidecar of {name} exits while the application still serves, since it is not a native sidecar");
+        return vec![context.of_server(server, Stage::Routing, Cause::PreStop, text).resting_on([event.id])];
+    }
+    vec![deleted_pods(context, episode)]
+}
+
+/// A deleted pod has to serve until nothing sends to it, and then to finish its requests within its grace period.
+fn deleted_pods(context: &Context<'_>, episode: &Episode<'_>) -> Part {
+    let (model, server) = (context.model, episode.failed.at);
+    let (planned, name) = (context.server(server), context.name(server));
+    let stop = &model.deployments[planned.deployment].control.start.stop;
+    let grace = stop.grace.unwrap_or(model.parameters.pod.termination_grace);
+    let hop = context.last_hop(episode);
+    let (sender, needed) = lag_of(context, hop);
+    let lag = format!("{sender} keeps sending to a terminating pod for up to {}", show_duration(needed));
+    let serves_for = stop.pre_stop + model.proxy_of(server).map_or(SimDuration::ZERO, |proxy| proxy.shutdown_delay);
+    let part = |cause, text| context.of_server(server, Stage::Routing, cause, text);
+    let is_in_flight = episode.failed.cause == FailureCause::PodKilled;
+    let is_killed_at_grace = stop.takes(grace) >= grace && (is_in_flight || planned.on_sigterm == OnSigterm::Ignore);
+    let grace_text = format!("terminationGracePeriodSeconds of {name} is {}", show_duration(grace));
+    if grace < needed && (grace <= serves_for || is_killed_at_grace) {
+        return part(Cause::TerminationGracePeriod, format!("{grace_text}, and {lag}"));
+    }
+    if serves_for < needed && !(is_in_flight && is_killed_at_grace && planned.on_sigterm != OnSigterm::Exit) {
+        let hook = match stop.pre_stop {
+            SimDuration::ZERO => format!("{name} has no preStop hook"),
+            sleep => format!("the preStop hook of {name} takes only {}", show_duration(sleep)),
+        };
+        return part(Cause::PreStop, format!("{hook}, and {lag}"));
+    }
+    if is_killed_at_grace && planned.on_sigterm != OnSigterm::Exit {
+        return part(Cause::TerminationGracePeriod, format!("{grace_text}, too short to finish its requests"));
+    }
+    if is_in_flight {
+        return part(Cause::PreStop, format!("{name} exits after SIGTERM without finishing its requests"));
+    }
+    let senders = context.senders(hop);
+    let text = format!("{senders} use open connections to a terminating pod until it closes its port");
+    context.of_flow(hop, Stage::Connection, Cause::DeadConnections, text)
+}
+
+/// Who picks the pod for a flow, and for how long after a pod's deletion it may still pick that one.
+fn lag_of(context: &Context<'_>, flow: usize) -> (String, SimDuration) {
+    let model = context.model;
+    if let Some(balancer) = context.balancer(flow).filter(|of| of.planned.targets() != TargetType::Instance) {
+        return (balancer.planned.title(), balancer.deregistration);
+    }
+    let caller = context.flows[flow].caller.map(|(caller, _)| caller);
+    let balances_itself =
+        context.call(flow).and_then(|call| model.proxy_policy(&call.name)).is_some_and(|of| !of.uses_cluster_ip);
+    let proxy = caller.filter(|_| balances_itself).and_then(|caller| model.proxy_of(caller));
+    let (sender, lag) = match proxy {
+        Some(proxy) => (format!("the proxy {}", proxy.name), &proxy.endpoint_lag),
+        None => ("kube-proxy".to_owned(), &model.parameters.pod.endpoint_propagation),
+    };
+    (sender, SimDuration::from_secs(lag.quantile(0.999).ceil() as u64))
+}
