@@ -184,9 +184,24 @@ pub struct Run {
     #[command(flatten)]
     pub asked: Asked,
 
+    /// Test whether the verdict depends on an assumed value
+    #[arg(long, value_name = "HOW", default_value = "auto")]
+    pub sensitivity: Sensitivity,
+
     /// For those who check the simulator.
     #[command(flatten)]
     pub checking: Checking,
+}
+
+/// How far the assumptions behind a verdict are tested.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Sensitivity {
+    /// Rerun the few on the causal path, with at most half of the run's own work
+    Auto,
+    /// Rerun all of them at both ends, with a table and a tornado chart
+    Full,
+    /// Test none
+    Off,
 }
 
 /// Ways to carry out one and the same run; none may change a fact. They are for those who check the simulator, and

@@ -29,6 +29,7 @@ impl Report {
     /// | `down` | the services that go down completely |
     /// | `dependency` | the outages of dependencies outside the cluster |
     /// | `fix` | the change that helps most |
+    /// | `check` | the assumption that decides the verdict, and those for which it holds |
     /// | `effects` | what the faults and changes of the run did |
     /// | `outcome` | how updates, lockouts and the like ended in one run |
     /// | `variant` | the verdict, figures and price of a variant |
@@ -67,6 +68,7 @@ impl Report {
         sentences.extend(self.down_sentences());
         sentences.extend(outages);
         sentences.extend(fix::sentence(self));
+        sentences.extend(self.sensitivity.iter().flat_map(|sensitivity| sensitivity.sentences()));
         sentences.extend(effects::sentences(self, &verdict));
         sentences.extend(alike);
         sentences

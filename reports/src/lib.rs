@@ -23,6 +23,7 @@ mod paths;
 mod places;
 mod reason;
 mod report;
+pub mod sensitivity;
 mod story;
 mod table;
 mod terminal;

@@ -5,6 +5,7 @@ mod patch;
 use crate::blast_radius::BlastRadius;
 use crate::diagnosis::Diagnosis;
 use crate::reason::{Topic, reason_for_verdict};
+use crate::sensitivity::Sensitivity;
 use crate::{Document, ReadError, VariantFindings, story};
 use serde::Deserialize;
 use serde_json::Value;
@@ -28,6 +29,8 @@ pub struct Report {
     details: BTreeMap<u32, Details>,
     /// The diagnosis of each objective's metric over all replications. Empty in records of earlier versions.
     pub diagnoses: Vec<Diagnosis>,
+    /// Whether the verdict depends on an assumption; `None` if that was not tested.
+    pub sensitivity: Option<Sensitivity>,
     /// The services that go down, over all replications and zones. Empty in records of earlier versions.
     pub blast_radius: BlastRadius,
     /// The same of each variant that was run with the plan, in order.
@@ -48,6 +51,7 @@ struct AdditionalKeys {
     details: BTreeMap<u32, Details>,
     run_warnings: Vec<crate::RunWarning>,
     diagnoses: Vec<Diagnosis>,
+    sensitivity: Option<Sensitivity>,
     /// That of the plan, then those of its variants.
     blast_radii: Vec<BlastRadius>,
 }
@@ -199,6 +203,10 @@ impl Report {
             let diagnoses = serde_json::to_string(&self.diagnoses).expect("diagnoses are plain data");
             entries.push_str(&format!(",\n\"diagnoses\":{diagnoses}"));
         }
+        if let Some(sensitivity) = &self.sensitivity {
+            let sensitivity = serde_json::to_string(sensitivity).expect("results of reruns are plain data");
+            entries.push_str(&format!(",\n\"sensitivity\":{sensitivity}"));
+        }
         entries
     }
 
@@ -208,15 +216,22 @@ impl Report {
     /// [`ReadError`] if the text is something else, has another schema, or is damaged.
     pub fn from_json(text: &str) -> Result<Report, ReadError> {
         let document = Document::from_json(text)?;
-        let AdditionalKeys { objects, variant_objects, details, run_warnings, diagnoses, blast_radii } =
+        let AdditionalKeys { objects, variant_objects, details, run_warnings, diagnoses, sensitivity, blast_radii } =
             serde_json::from_str(text).map_err(ReadError::Damaged)?;
         let base = serde_json::to_value(&objects).expect("objects are plain data");
         let own = |changes: Value| serde_json::from_str(&patch::apply(base.clone(), changes).to_string());
         let variant_objects = variant_objects.into_iter().map(own).collect::<Result<_, _>>();
         let variant_objects = variant_objects.map_err(ReadError::Damaged)?;
         let variant_warnings = run_warnings.into_iter().filter(|warning| warning.configuration.is_some()).collect();
-        let mut report =
-            Report { objects, variant_objects, details, variant_warnings, diagnoses, ..Report::from(document) };
+        let mut report = Report {
+            objects,
+            variant_objects,
+            details,
+            variant_warnings,
+            diagnoses,
+            sensitivity,
+            ..Report::from(document)
+        };
         let mut radii = blast_radii.into_iter();
         (report.blast_radius, report.variant_blast_radii) = (radii.next().unwrap_or_default(), radii.collect());
         Ok(report)
@@ -231,6 +246,7 @@ impl From<Document> for Report {
             variant_objects: Vec::new(),
             details: BTreeMap::new(),
             diagnoses: Vec::new(),
+            sensitivity: None,
             blast_radius: BlastRadius::default(),
             variant_blast_radii: Vec::new(),
             variant_warnings: Vec::new(),

@@ -1,6 +1,7 @@
 //! The terminal summary: one screen that answers the question.
 
 mod answer;
+mod sensitivity;
 
 use crate::headline::deciding_run;
 use crate::numbers::{NONE, never_in, no_interval, probability, show_estimate};
@@ -71,6 +72,7 @@ impl Report {
         screen.blast_radius(self);
         screen.head(self);
         screen.verdict(self);
+        screen.sensitivity(self);
         screen.warnings(self);
         if self.variants.is_empty() {
             screen.requests(self);

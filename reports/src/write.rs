@@ -2,7 +2,7 @@
 
 mod place;
 
-use crate::chart::{Figure, PngError, png, svg};
+use crate::chart::{Figure, PngError, picture_png, picture_svg, png, svg};
 use crate::{Answer, Document, Report, Style, figures, story};
 pub use place::check_place;
 use place::replace_directory;
@@ -141,12 +141,24 @@ impl Report {
                     let picture = picture.map_err(|problem| WriteError::Picture { name: name.clone(), problem })?;
                     files.write(&format!("plots/{name}.png"), &picture)?;
                 }
+                self.write_tornadoes(&mut files)?;
                 if let Some(log) = writing.log {
                     files.write("run.log", log().as_bytes())?;
                 }
                 Ok(files.written)
             })
         })
+    }
+
+    /// `tornado` for the deciding objective, and `tornado-2` and so on for the others.
+    fn write_tornadoes(&self, files: &mut Files<'_>) -> Result<(), WriteError> {
+        for (number, chart) in (1..).zip(self.sensitivity.iter().flat_map(|sensitivity| sensitivity.tornadoes())) {
+            let name = if number == 1 { "tornado".to_owned() } else { format!("tornado-{number}") };
+            let png = picture_png(&chart).map_err(|problem| WriteError::Picture { name: name.clone(), problem })?;
+            files.write(&format!("plots/{name}.svg"), picture_svg(&chart).as_bytes())?;
+            files.write(&format!("plots/{name}.png"), &png)?;
+        }
+        Ok(())
     }
 }
 

@@ -1,5 +1,6 @@
 //! What a parameter is: `ekssim explain NAME`.
 
+use crate::assumptions::{self, Assumption};
 use crate::problem::InputError;
 use crate::scenario::settings::{group_of, groups, no_such_parameter};
 use sim_eks::parameters::declaration;
@@ -7,7 +8,7 @@ use sim_eks::{Confidence, DECLARATIONS, Declaration, Parameters, Plan};
 use std::fmt::Write;
 use std::path::Path;
 
-/// Explains a parameter (value, kind, range, source, confidence, what it governs), or lists a group of parameters; an
+/// Explains a parameter (value, kind, ranges, source, confidence, what it governs) or an assumed input, or lists a group of parameters; an
 /// empty path lists the groups. Values are those of the plan, or the defaults.
 ///
 /// # Errors
@@ -22,7 +23,8 @@ pub fn explain(path: &str, plan: Option<&Plan>) -> Result<String, InputError> {
     }
     let members: Vec<&Declaration> = DECLARATIONS.iter().filter(|declared| group_of(declared.path) == path).collect();
     if members.is_empty() {
-        return Err(InputError::new(Path::new("explain"), 0, path, no_such_parameter(path)));
+        let input = assumptions::find(path).map(explain_input);
+        return input.ok_or_else(|| InputError::new(Path::new("explain"), 0, path, no_such_parameter(path)));
     }
     Ok(list_members(&members, plan))
 }
@@ -73,10 +75,30 @@ fn explain_one(declared: &Declaration, plan: Option<&Plan>) -> String {
         ("confidence", confidence.to_owned()),
         ("source", declared.source.to_owned()),
     ];
-    for (label, what) in rows.into_iter().chain(pages).chain([("set it", set)]) {
-        writeln!(text, "  {label:<10}  {what}").expect("a String takes all");
-    }
+    let plausible = assumptions::find(name).into_iter().flat_map(plausible_rows);
+    text.extend(rows.into_iter().chain(pages).chain(plausible).chain([("set it", set)]).map(row));
     text
+}
+
+/// An input that a run assumes where no file gives it.
+fn explain_input(assumption: &Assumption) -> String {
+    let Assumption { key, title, .. } = assumption;
+    let assumed = ("assumed", assumption.assumed_input().unwrap_or_default().to_owned());
+    let rows =
+        [assumed].into_iter().chain(plausible_rows(assumption)).chain([("set it", format!("--set {key}=VALUE"))]);
+    format!("{key}\n  Where no file gives {title}, a run assumes it.\n\n{}", rows.map(row).collect::<String>())
+}
+
+fn plausible_rows(assumption: &Assumption) -> [(&'static str, String); 3] {
+    [
+        ("plausible", assumption.range()),
+        ("", assumption.source.to_owned()),
+        ("look it up", assumption.look_up.to_owned()),
+    ]
+}
+
+fn row((label, what): (&str, String)) -> String {
+    format!("  {label:<10}  {what}\n")
 }
 
 fn list_members(members: &[&Declaration], plan: Option<&Plan>) -> String {

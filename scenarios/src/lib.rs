@@ -1,6 +1,7 @@
 //! What users write, read and checked: scenarios in TOML and clusters as eksctl files, turned into a validated plan or
 //! into all that is wrong with them, each with its file, line and field.
 
+pub mod assumptions;
 pub mod catalogue;
 pub mod eksctl;
 pub mod environment;

@@ -146,7 +146,26 @@ assumed or derived from it.
         }
         page.push('\n');
     }
-    page
+    page + &plausible_ranges()
+}
+
+fn plausible_ranges() -> String {
+    let mut section = "## Plausible ranges
+
+The ranges above say what is allowed. These say what a real cluster may well have, for uncertain parameters and for inputs
+that no file gives. A run [tests its verdict](../assumptions.md) at their ends.
+
+| name | assumed | plausible | source of the range | how to look it up |
+| --- | --- | --- | --- | --- |
+"
+    .to_owned();
+    for assumption in crate::assumptions::all() {
+        let default = sim_eks::parameters::declaration(assumption.key).map(|declared| declared.default);
+        let assumed = assumption.assumed_input().or(default).unwrap_or_default();
+        let cells = [assumed, &assumption.range(), assumption.source, assumption.look_up].map(cell);
+        writeln!(section, "| `{}` | {} |", assumption.key, cells.join(" | ")).expect("a String takes all");
+    }
+    section
 }
 
 fn link(text: &str, address: Option<&str>) -> String {

@@ -28,6 +28,7 @@ mod prices;
 pub mod quantity;
 pub(crate) mod sets;
 pub(crate) mod settings;
+pub(crate) mod specified;
 mod steps;
 mod times;
 pub(crate) mod told;

@@ -4,11 +4,12 @@ use super::advise::follow_up;
 use super::alternatives::plans;
 use super::asker::Asker;
 use super::studying::Execution;
-use crate::arguments::{Checking, Inputs, Run, Switch, Timer};
+use crate::arguments::{Checking, Inputs, Run, Sensitivity, Switch, Timer};
 use crate::exit::{Ended, Failure};
 use crate::run_log::{RunLog, Stopwatch};
 use crate::signals::Signals;
 use crate::{output, shell, terminal};
+use ekssim::studies::{AssumptionCheck, Depth};
 use ekssim::{Runs, Work, study_model};
 use reports::{Report, Writing};
 use sim_eks::Model;
@@ -38,6 +39,7 @@ pub fn run(arguments: &Run) -> Result<Ended, Failure> {
             "--precision is about the measures of objectives, and the scenario has none".to_owned(),
         ));
     }
+    let depth = depth(arguments.sensitivity, &plan)?;
     let is_as_written = asked.replications.is_none_or(|count| count == plan.replications)
         && asked.max_replications.is_none()
         && asked.precision.is_none();
@@ -54,7 +56,11 @@ pub fn run(arguments: &Run) -> Result<Ended, Failure> {
     let threads = execution.study.threads_for(&Arc::new(plan.plan.clone()));
     let mut report = execution.whole(BRIEF, |settings| {
         let mut report = study_model(plan, settings)?;
-        follow_up(&asker, &mut report, settings).map(|()| report)
+        follow_up(&asker, &mut report, settings)?;
+        if let Some(depth) = depth {
+            AssumptionCheck::new(asker.source(), &arguments.scenario, &[]).add_to(&mut report, depth, settings)?;
+        }
+        Ok(report)
     })?;
     let simulated_in = simulation.elapsed();
     let replications = report.findings.replications;
@@ -84,6 +90,18 @@ pub fn run(arguments: &Run) -> Result<Ended, Failure> {
         terminal::tell(&stats(&report, &log())?);
     }
     output::print(&report, asked.format, (!asked.quiet).then_some((&out, &files)))
+}
+
+fn depth(sensitivity: Sensitivity, model: &Model) -> Result<Option<Depth>, Failure> {
+    match sensitivity {
+        Sensitivity::Full if model.objectives.is_empty() => Err(Failure::Usage(
+            "--sensitivity full tests a verdict, and the scenario has no objective; add one with --objective"
+                .to_owned(),
+        )),
+        Sensitivity::Full => Ok(Some(Depth::Full)),
+        Sensitivity::Auto => Ok(Some(Depth::Short)),
+        Sensitivity::Off => Ok(None),
+    }
 }
 
 fn modes(checking: &Checking) -> Modes {
@@ -118,6 +136,11 @@ fn command_of(arguments: &Run) -> String {
     let mut words = vec!["--seed", &seed];
     words.extend(counts.iter().flatten().flat_map(|(flag, count)| [*flag, count]));
     words.extend(precision.iter().flat_map(|precision| ["--precision", precision]));
+    match arguments.sensitivity {
+        Sensitivity::Auto => {}
+        Sensitivity::Full => words.extend(["--sensitivity", "full"]),
+        Sensitivity::Off => words.extend(["--sensitivity", "off"]),
+    }
     format!("{} {}", command_about(&arguments.scenario, &asked.inputs), shell::line(words))
 }
 

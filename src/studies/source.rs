@@ -1,5 +1,6 @@
 //! Where the plans of a study come from: the user's files, read once, under any scenario and with further settings.
 
+use scenarios::assumptions::{self, Assumed};
 use scenarios::price_file::OwnPrices;
 use scenarios::{Extras, InputErrors, Request, Written, size_of_group};
 use sim_eks::plan::{Deployment, NoteKind};
@@ -61,6 +62,18 @@ impl Source<'_> {
     /// Where the user's files say how large a node group is, and of which type.
     pub fn size_of_group(&self, scenario: &str, group: &str) -> Vec<Written> {
         size_of_group(&Request { scenario, cluster: self.cluster, sets: &[], still: false }, self.extras, group)
+    }
+
+    /// The assumptions of the model that a scenario gives with further settings.
+    pub(crate) fn assumptions(
+        &self,
+        scenario: &str,
+        sets: &[String],
+        model: &Model,
+    ) -> Result<Vec<Assumed>, InputErrors> {
+        let sets = [self.sets, sets].concat();
+        let request = Request { scenario, cluster: self.cluster, sets: &sets, still: self.still };
+        assumptions::of_model(model, &request, self.extras)
     }
 
     fn load(&self, scenario: &str, sets: &[String]) -> Result<Model, InputErrors> {

@@ -16,6 +16,7 @@ mod network;
 mod no_lost_work;
 mod paths;
 mod reasons;
+mod sensitivity;
 mod shards;
 mod snapshot;
 mod studies;

@@ -40,6 +40,7 @@ impl Report {
         answer.named.extend(self.worst_zone().map(|zone| ("zone".to_owned(), json!(zone))));
         answer.notes.extend(story::warnings(document).iter().map(|warning| format!("Warning: {warning}.")));
         answer.list_warnings_of(self);
+        self.sensitivity.iter().for_each(|sensitivity| answer.list_sensitivity(sensitivity));
         answer
     }
 }

@@ -150,9 +150,14 @@ impl Diagram {
             Diagram::Scatter(Scatter { title, .. }) | Diagram::Grid(Grid { title, .. }) => title,
         }
     }
+}
 
-    /// Width and height in pixels of the picture.
-    pub(super) fn size(&self) -> (u32, u32) {
+impl super::Picture for Diagram {
+    fn title(&self) -> &str {
+        Diagram::title(self)
+    }
+
+    fn size(&self) -> (u32, u32) {
         let height = match self {
             Diagram::Scatter(_) => scatter::HEIGHT,
             Diagram::Grid(grid) => grid::height(grid),
@@ -160,8 +165,7 @@ impl Diagram {
         (WIDTH, HEADING + height + MARGIN)
     }
 
-    /// Draws it on a backend of its [`size`](Self::size).
-    pub(super) fn draw<B: DrawingBackend>(&self, backend: B) -> Drawn<B> {
+    fn draw<B: DrawingBackend>(&self, backend: B) -> Drawn<B> {
         let root = backend.into_drawing_area();
         root.fill(&Paint::Paper.colour())?;
         let title = font::cut(&harmless(self.title()), TITLE, true, f64::from(WIDTH - 2 * MARGIN));
@@ -176,7 +180,11 @@ impl Diagram {
 }
 
 /// Draws the mark of a verdict around a point: a disc for met, a cross for missed, a ring for open.
-fn draw_mark<B: DrawingBackend>(area: &super::draw::Area<B>, (x, y): (i32, i32), verdict: Judged) -> Drawn<B> {
+pub(super) fn draw_mark<B: DrawingBackend>(
+    area: &super::draw::Area<B>,
+    (x, y): (i32, i32),
+    verdict: Judged,
+) -> Drawn<B> {
     use plotters::element::{PathElement, Polygon};
     const ROUND: [(i32, i32); 9] = [(4, 9), (9, 4), (9, -4), (4, -9), (-4, -9), (-9, -4), (-9, 4), (-4, 9), (4, 9)];
     let round = ROUND.map(|(across, down)| (x + across, y + down));

@@ -30,12 +30,31 @@ mod paint;
 mod png;
 mod scale;
 mod svg;
+mod tornado;
 
 pub use diagram::{Axis, Curve, Diagram, Dot, Grid, Scatter, Tile};
 pub use png::{PngError, png};
 pub use svg::{inline_svg, svg};
+pub(crate) use {
+    png::picture_png,
+    svg::{inline_picture, picture_svg},
+    tornado::{Bar, BarEnd, Tornado},
+};
 
+use plotters_backend::DrawingBackend;
 use sim_study::Unit;
+
+/// A drawing of a fixed size, which every backend can draw.
+pub(crate) trait Picture {
+    /// What it shows.
+    fn title(&self) -> &str;
+
+    /// Its width and height in pixels.
+    fn size(&self) -> (u32, u32);
+
+    /// Draws it on a backend of that size.
+    fn draw<B: DrawingBackend>(&self, backend: B) -> draw::Drawn<B>;
+}
 
 /// One plot: lines over time, one vertical axis.
 #[derive(Clone, Debug, PartialEq)]

@@ -40,8 +40,13 @@ impl super::Diagram {
     /// # Errors
     /// `PngError` if no picture can hold it.
     pub fn png(&self) -> Result<Vec<u8>, PngError> {
-        painted(self.size(), |canvas| self.draw(canvas).expect("pixels in memory take every shape"))
+        picture_png(self)
     }
+}
+
+/// A picture as the bytes of a PNG file.
+pub(crate) fn picture_png(picture: &impl super::Picture) -> Result<Vec<u8>, PngError> {
+    painted(picture.size(), |canvas| picture.draw(canvas).expect("pixels in memory take every shape"))
 }
 
 fn painted((width, height): (u32, u32), draw: impl FnOnce(Canvas<'_>)) -> Result<Vec<u8>, PngError> {

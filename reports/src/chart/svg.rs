@@ -3,7 +3,7 @@
 
 use super::draw::{SCALE, describe, draw_chart, draw_figure, figure_size, margins};
 use super::paint::{Lettering, Paint, STYLES};
-use super::{Chart, Diagram, Figure};
+use super::{Chart, Diagram, Figure, Picture};
 use crate::text::{harmless, xml};
 use plotters::backend::SVGBackend;
 use plotters::drawing::IntoDrawingArea;
@@ -24,20 +24,30 @@ pub fn svg(figure: &Figure) -> String {
 impl Diagram {
     /// As an SVG file that stands alone.
     pub fn svg(&self) -> String {
-        let mut drawn = String::new();
-        self.draw(SVGBackend::with_string(&mut drawn, self.size())).expect("a string takes every shape");
-        standalone(drawn, self.title(), self.size())
+        picture_svg(self)
     }
 
     /// As an SVG element of a page, whose style colours it.
     pub(crate) fn inline_svg(&self) -> String {
-        let (mut shapes, size) = (String::new(), self.size());
-        self.draw(Page { out: &mut shapes, size }).expect("a string takes every shape");
-        let (width, height, title) = (size.0 / SCALE, size.1 / SCALE, xml(self.title()));
-        format!(
-            "<svg class=\"chart\" viewBox=\"0 0 {width} {height}\" role=\"img\" aria-label=\"{title}\">\n{shapes}</svg>"
-        )
+        inline_picture(self)
     }
+}
+
+/// A picture as an SVG file that stands alone.
+pub(crate) fn picture_svg(picture: &impl Picture) -> String {
+    let mut drawn = String::new();
+    picture.draw(SVGBackend::with_string(&mut drawn, picture.size())).expect("a string takes every shape");
+    standalone(drawn, picture.title(), picture.size())
+}
+
+/// A picture as an SVG element of a page, whose style colours it.
+pub(crate) fn inline_picture(picture: &impl Picture) -> String {
+    let (mut shapes, size) = (String::new(), picture.size());
+    picture.draw(Page { out: &mut shapes, size }).expect("a string takes every shape");
+    let (width, height, title) = (size.0 / SCALE, size.1 / SCALE, xml(picture.title()));
+    format!(
+        "<svg class=\"chart\" viewBox=\"0 0 {width} {height}\" role=\"img\" aria-label=\"{title}\">\n{shapes}</svg>"
+    )
 }
 
 /// What plotters has drawn, with dashes, a title and the size of a page.

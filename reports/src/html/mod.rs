@@ -10,6 +10,7 @@ mod drawing;
 mod network;
 mod pictures;
 mod requests;
+mod sensitivity;
 mod study;
 mod summary;
 mod timelines;
@@ -30,6 +31,7 @@ struct Page {
     style: &'static str,
     script: &'static str,
     summary: summary::Summary,
+    sensitivity: Option<sensitivity::Section>,
     variants: Option<variants::Variants>,
     cases: cases::Cases,
     costs: Option<costs::Costs>,
@@ -59,6 +61,7 @@ impl Report {
             style: STYLE,
             script: concat!(include_str!("../../templates/columns.js"), include_str!("../../templates/report.js")),
             summary: summary::summary(self),
+            sensitivity: self.sensitivity.as_ref().map(sensitivity::section),
             variants: variants::variants(self),
             cases: cases::cases(self),
             costs: costs::costs(self),

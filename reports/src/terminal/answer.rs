@@ -22,6 +22,7 @@ impl Screen {
             let (plain, lines) = match sentence.label {
                 None | Some("why" | "fix") => (Tone::Strong, REASON),
                 Some(warnings::LABEL | blast_radius::LABEL | "unhealthy") => (Tone::Doubtful, SENTENCE),
+                Some(crate::sensitivity::LABEL) => (Tone::Plain, REASON),
                 Some(_) => (Tone::Plain, SENTENCE),
             };
             let (text, tone) = (harmless(&sentence.told()), sentence.outcome.map_or(plain, tone_of));

@@ -81,7 +81,10 @@ fn new_budget_selects_only_its_own_workload() {
     let sets = ["deployments.web.pdb_max_unavailable=1", "deployments.web-canary.replicas=3"];
     let patches = of_text(&format!(r#"{{"kind":"List","items":[{items}]}}"#), &sets);
     let budget = file(&patches, "changes/poddisruptionbudget-web.yaml");
-    assert!(budget.contains("- key: track\n      operator: DoesNotExist\n") && !budget.contains("namespace"), "{budget}");
+    assert!(
+        budget.contains("- key: track\n      operator: DoesNotExist\n") && !budget.contains("namespace"),
+        "{budget}"
+    );
     assert!(file(&patches, "changes/deployment-web-canary.yaml").ends_with("spec:\n  replicas: 3\n"));
 }
 
@@ -89,7 +92,9 @@ fn new_budget_selects_only_its_own_workload() {
 fn owned_objects_and_secret_hooks_are_left_to_the_user() {
     let owner = r#","ownerReferences":[{"kind":"Shop","name":"shop","controller":true}]"#;
     let hook = r#","lifecycle":{"preStop":{"exec":{"command":["leave","--token=planted"]}}}"#;
-    for (text, reason) in [(deployment("web", owner, "", ""), "resource that owns it"), (deployment("web", "", "", hook), "secret")] {
+    for (text, reason) in
+        [(deployment("web", owner, "", ""), "resource that owns it"), (deployment("web", "", "", hook), "secret")]
+    {
         let patches = of_text(&text, &["deployments.web.pre_stop=15s"]);
         assert!(patches.objects.is_empty() && patches.manual_steps[0].text.contains(reason), "{patches:#?}");
     }

@@ -162,7 +162,6 @@ fn of_answer(name: &str, group: &DescribedGroup, answers: &Answers, zones: &Zone
                 "{found}: not known here; m5.large is taken, which decides how many pods fit and what the nodes cost"
             );
             told.warnings.push(Remark { line, about: format!("node group {name}"), text });
-            table.text("instance_type", line, "m5.large");
         }
         [one] => _ = table.text("instance_type", line, one),
         _ => _ = table.texts("instance_types", line, known),

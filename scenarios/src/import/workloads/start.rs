@@ -109,7 +109,10 @@ pub(super) fn end(spec: Part<'_>, table: &mut Table, remarks: &mut Remarks) {
     for hook in hooks {
         match sleeps(hook) {
             Some(seconds) => longest = longest.max(Some((seconds, hook.line()))),
-            None => remarks.leave_out("Pod.spec.containers.lifecycle.preStop: other than sleep", hook.line()),
+            None => {
+                table.flag("pre_stop_script", hook.line(), true);
+                remarks.leave_out("Pod.spec.containers.lifecycle.preStop: other than sleep", hook.line());
+            }
         }
     }
     if let Some((hook, line)) = longest.filter(|(hook, _)| *hook > 0) {

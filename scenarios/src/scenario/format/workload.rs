@@ -183,6 +183,12 @@ const DEPLOYMENT_KEYS: &[Key] = &[
     key("ends_after", Duration, Then("its whole grace"), "How long its program takes from SIGTERM to its end."),
     key("pre_stop", Duration, Then("none"), "How long its preStop hook takes before it gets SIGTERM."),
     key(
+        "pre_stop_script",
+        Flag,
+        Default("false"),
+        "Whether it has a preStop hook of unknown duration. Until pre_stop is set, a run assumes 0s and tests that.",
+    ),
+    key(
         "termination_grace",
         Duration,
         Then("as pod.termination_grace says"),

@@ -128,7 +128,7 @@ containers = [{ "name" = "a", "cpu" = "100m", "memory" = "64Mi", "startup_probe"
         ),
         (
             &container("lifecycle: {preStop: {httpGet: {path: /stop}}}"),
-            "",
+            "pre_stop_script = true",
             "not modelled: Pod.spec.containers.lifecycle.preStop: other than sleep (1)",
         ),
     ]);

@@ -1,0 +1,79 @@
+//! The test of the verdict's assumptions: the tornado charts, and every assumption with the result at each end.
+
+use crate::chart::inline_picture;
+use crate::sensitivity::{Conclusion, Sensitivity, TestedAssumption, TestedEnd};
+use crate::text::harmless;
+use serde::Serialize;
+use sim_study::Judged;
+
+#[derive(Serialize)]
+pub struct Section {
+    is_full: bool,
+    zone: String,
+    charts: Vec<String>,
+    /// The heading of each objective, and its original figure.
+    objectives: Vec<(String, String)>,
+    assumptions: Vec<Assumption>,
+}
+
+#[derive(Serialize)]
+struct Assumption {
+    key: String,
+    title: String,
+    assumed: String,
+    conclusion: &'static str,
+    is_deciding: bool,
+    look_up: String,
+    source: String,
+    ends: Vec<End>,
+}
+
+#[derive(Serialize)]
+struct End {
+    value: String,
+    runs: u32,
+    /// The figure of each objective, and the verdict on it.
+    figures: Vec<(String, &'static str)>,
+}
+
+pub fn section(sensitivity: &Sensitivity) -> Section {
+    let objectives = sensitivity.objectives.iter();
+    let mut assumptions = sensitivity.by_importance();
+    assumptions.retain(|assumption| sensitivity.is_full || assumption.is_relevant);
+    Section {
+        is_full: sensitivity.is_full,
+        zone: harmless(sensitivity.zone.as_deref().unwrap_or_default()),
+        charts: sensitivity.tornadoes().iter().map(inline_picture).collect(),
+        objectives: objectives
+            .map(|of| (harmless(&format!("{} {}", of.heading(), of.objective.text)), of.show(&of.result)))
+            .collect(),
+        assumptions: assumptions.into_iter().map(|tested| assumption(sensitivity, tested)).collect(),
+    }
+}
+
+fn assumption(sensitivity: &Sensitivity, tested: &TestedAssumption) -> Assumption {
+    let conclusion = sensitivity.conclusion(tested);
+    Assumption {
+        key: harmless(&tested.key),
+        title: harmless(&tested.title),
+        assumed: harmless(&tested.assumed),
+        conclusion: conclusion.words(),
+        is_deciding: conclusion <= Conclusion::MayDecide,
+        look_up: harmless(&tested.look_up),
+        source: harmless(&tested.source),
+        ends: tested.ends.iter().map(|tested| end(sensitivity, tested)).collect(),
+    }
+}
+
+fn end(sensitivity: &Sensitivity, tested: &TestedEnd) -> End {
+    let mark = |outcome| match outcome {
+        Judged::Met => "✓",
+        Judged::Missed => "✗",
+        Judged::Open | Judged::Unknown => "?",
+    };
+    let figures = sensitivity.objectives.iter().enumerate().map(|(index, of)| match tested.effects.get(index) {
+        Some(effect) => (format!("{} {}", mark(effect.outcome), of.show(effect)), effect.outcome.word()),
+        None => (String::new(), ""),
+    });
+    End { value: harmless(&tested.value), runs: tested.runs, figures: figures.collect() }
+}

@@ -1,0 +1,205 @@
+//! Whether a verdict holds if the values that it assumes lie at the ends of their plausible ranges.
+//!
+//! Each end is rerun with some replications of the original run, so that both have the same random numbers.
+
+mod effect;
+mod sentences;
+mod table;
+
+pub use effect::{Effect, Pair, Reading};
+pub(crate) use sentences::LABEL;
+
+use crate::numbers::{NONE, show};
+use crate::{Judged, Judgement, story};
+use serde::{Deserialize, Serialize};
+use sim_study::{Objective, Unit};
+
+/// The result of testing the assumptions of one verdict.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Sensitivity {
+    /// Whether every assumption was tested, instead of the few on the causal path.
+    #[serde(rename = "full")]
+    pub is_full: bool,
+    /// The verdict that is tested.
+    pub verdict: Judged,
+    /// The zone that fails in the reruns, if the verdict is about every zone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
+    /// The objectives, first the one that decides the verdict.
+    pub objectives: Vec<Reference>,
+    /// The assumptions that the run makes, the most relevant first.
+    pub assumptions: Vec<TestedAssumption>,
+}
+
+/// An objective, and its result with every value as assumed.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Reference {
+    /// The objective.
+    pub objective: Objective,
+    /// The unit of its figures. For an objective on a share of the runs, they are that share.
+    pub unit: Unit,
+    /// The result of the original run.
+    pub result: Effect,
+}
+
+/// One assumption, and what its ends do.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct TestedAssumption {
+    /// Its path for `--set`.
+    pub key: String,
+    /// Its name in a sentence.
+    pub title: String,
+    /// The value that the run assumes.
+    pub assumed: String,
+    /// Where its range comes from.
+    pub source: String,
+    /// How to find the real value, as an imperative clause.
+    pub look_up: String,
+    /// Whether the diagnosis or the events of the run suggest that it bears on the verdict.
+    #[serde(rename = "relevant")]
+    pub is_relevant: bool,
+    /// The ends of its range.
+    pub ends: Vec<TestedEnd>,
+}
+
+/// One end of an assumption's range.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct TestedEnd {
+    /// The value, or a description of it.
+    pub value: String,
+    /// The arguments of `--set` that were run.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub sets: Vec<String>,
+    /// Whether it is expected to move the result toward another verdict.
+    pub could_flip: bool,
+    /// The number of replications that were rerun; 0 if it was not tested.
+    pub runs: u32,
+    /// The result for each of [`Sensitivity::objectives`]; empty if it was not tested.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub effects: Vec<Effect>,
+}
+
+/// What the reruns say about one assumption, the most serious first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Conclusion {
+    /// The verdict is another one at an end of its range.
+    Decides,
+    /// The estimate at an end gives another verdict, but the reruns do not settle it.
+    MayDecide,
+    /// The estimates keep the verdict, but their intervals do not.
+    Inconclusive,
+    /// The verdict is the same at every end that could change it.
+    Holds,
+    /// An end that could change the verdict was not run.
+    NotTested,
+}
+
+impl Conclusion {
+    /// In words, for a table.
+    pub fn words(self) -> &'static str {
+        match self {
+            Conclusion::Decides => "decides",
+            Conclusion::MayDecide => "may decide",
+            Conclusion::Inconclusive => "inconclusive",
+            Conclusion::Holds => "holds",
+            Conclusion::NotTested => "not tested",
+        }
+    }
+}
+
+impl Sensitivity {
+    /// A result without assumptions yet. The first judgement is the one that decides the verdict.
+    pub fn new(verdict: Judged, judgements: &[Judgement]) -> Sensitivity {
+        let objectives = judgements.iter().map(Reference::of).collect();
+        Sensitivity { is_full: false, verdict, zone: None, objectives, assumptions: Vec::new() }
+    }
+
+    /// What the reruns say about one of its assumptions.
+    pub fn conclusion(&self, assumption: &TestedAssumption) -> Conclusion {
+        let of_ends = || assumption.ends.iter().map(|end| self.conclusion_at(end));
+        let lacks_end = assumption.ends.iter().any(|end| end.could_flip && end.runs == 0);
+        match of_ends().min().unwrap_or(Conclusion::NotTested) {
+            Conclusion::Inconclusive | Conclusion::Holds if lacks_end => Conclusion::NotTested,
+            most_serious => most_serious,
+        }
+    }
+
+    /// What the reruns at one end say.
+    pub fn conclusion_at(&self, end: &TestedEnd) -> Conclusion {
+        match end.verdict() {
+            None => Conclusion::NotTested,
+            Some(verdict) if verdict == self.verdict => Conclusion::Holds,
+            Some(Judged::Met | Judged::Missed) => Conclusion::Decides,
+            Some(_) if self.estimates_meet(end) != (self.verdict == Judged::Met) => Conclusion::MayDecide,
+            Some(_) => Conclusion::Inconclusive,
+        }
+    }
+
+    /// Whether the point estimates at an end keep all objectives.
+    fn estimates_meet(&self, end: &TestedEnd) -> bool {
+        self.objectives.iter().zip(&end.effects).all(|(reference, effect)| reference.is_kept_by(effect))
+    }
+
+    /// The assumptions with a conclusion, in their order.
+    pub fn with_conclusion(&self, conclusion: Conclusion) -> Vec<&TestedAssumption> {
+        self.assumptions.iter().filter(|assumption| self.conclusion(assumption) == conclusion).collect()
+    }
+}
+
+impl TestedEnd {
+    /// The verdict on all objectives at this end; `None` if it was not tested.
+    pub fn verdict(&self) -> Option<Judged> {
+        let ranked = [Judged::Missed, Judged::Unknown, Judged::Open, Judged::Met];
+        ranked.into_iter().find(|outcome| self.effects.iter().any(|effect| effect.outcome == *outcome))
+    }
+}
+
+impl Reference {
+    fn of(judgement: &Judgement) -> Reference {
+        let own_unit = judgement.estimate.as_ref().map_or(Unit::Count, |estimate| estimate.unit);
+        let unit = if judgement.objective.share_of_runs.is_some() { Unit::Share } else { own_unit };
+        Reference { objective: judgement.objective.clone(), unit, result: Effect::of_judgement(judgement) }
+    }
+
+    /// The threshold on the scale of its figures.
+    pub(crate) fn threshold(&self) -> f64 {
+        self.objective.share_of_runs.unwrap_or(self.objective.threshold)
+    }
+
+    /// Whether a figure keeps the objective.
+    fn keeps(&self, value: f64) -> bool {
+        self.objective.share_of_runs.map_or_else(|| self.objective.keeps(value), |share| value >= share)
+    }
+
+    fn is_kept_by(&self, effect: &Effect) -> bool {
+        effect.value.is_some_and(|value| self.keeps(value)) && !(effect.is_unfinished && self.objective.is_upper())
+    }
+
+    /// What its figures are called: `failed requests`.
+    pub(crate) fn heading(&self) -> String {
+        let metric = story::heading(&self.objective.measure);
+        if self.objective.share_of_runs.is_some() { format!("runs that keep the bound on {metric}") } else { metric }
+    }
+
+    /// A figure without its interval: `5m44s`, `> 31m`.
+    pub(crate) fn show(&self, effect: &Effect) -> String {
+        let at_least = if effect.is_unfinished { "> " } else { "" };
+        effect.value.map_or_else(|| NONE.to_owned(), |value| format!("{at_least}{}", show(self.unit, value)))
+    }
+
+    /// How far a figure lies from the original one, relative to the larger of the original loss and the allowed loss.
+    pub(crate) fn relative_change(&self, effect: &Effect) -> f64 {
+        let (Some(original), Some(value)) = (self.result.value, effect.value) else { return 0.0 };
+        let is_availability = self.unit == Unit::Share && self.keeps(1.0);
+        let loss = |figure: f64| if is_availability { 1.0 - figure } else { figure.abs() };
+        (value - original).abs() / loss(original).max(loss(self.threshold())).max(1e-9)
+    }
+}

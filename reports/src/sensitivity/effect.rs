@@ -1,0 +1,226 @@
+//! Estimates an objective's figure at one end of a range from a few paired reruns, and judges it.
+//!
+//! Two estimators are available. Adding the mean paired difference to the original figure is precise when the end shifts
+//! every run alike. The plain mean of the reruns is precise when the end removes or swamps what made the runs differ. The
+//! one with the narrower 95 % interval is used.
+
+use super::Reference;
+use crate::{Judged, Judgement};
+use serde::{Deserialize, Serialize};
+use sim_study::{Mean, Point, Unit};
+
+/// The fewest reruns that confirm a verdict, and the fewest that overturn one.
+const RUNS_TO_CONFIRM: usize = 2;
+const RUNS_TO_OVERTURN: usize = 3;
+const ERROR: f64 = 0.05;
+
+/// The figure of one objective, and the verdict on it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Effect {
+    /// The estimate; `None` if no run gave the metric a value.
+    pub value: Option<f64>,
+    /// Its 95 % interval; `None` with a single run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub interval: Option<[f64; 2]>,
+    /// Whether some run ended before the wait did, so that the value is a lower bound.
+    #[serde(rename = "unfinished", default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unfinished: bool,
+    /// The verdict on the objective.
+    #[serde(rename = "verdict")]
+    pub outcome: Judged,
+}
+
+/// The value of a metric in one run.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Reading {
+    /// The value.
+    pub value: f64,
+    /// Whether the run ended before the wait did.
+    pub is_unfinished: bool,
+}
+
+/// The readings of one replication: the original one, and the rerun.
+pub type Pair = [Option<Reading>; 2];
+
+impl Reading {
+    /// A reading.
+    pub fn new(value: f64, is_unfinished: bool) -> Reading {
+        Reading { value, is_unfinished }
+    }
+}
+
+impl Effect {
+    pub(super) fn of_judgement(judgement: &Judgement) -> Effect {
+        let is_of_mean = judgement.objective.share_of_runs.is_none();
+        Effect {
+            value: judgement.decision.value,
+            interval: judgement.decision.interval,
+            is_unfinished: is_of_mean && judgement.estimate.as_ref().is_some_and(|estimate| estimate.unfinished > 0),
+            outcome: judgement.outcome,
+        }
+    }
+}
+
+impl Reference {
+    /// Whether a single run that breaks the bound misses the objective, as with `traffic.failed <= 0`.
+    pub fn allows_no_exception(&self) -> bool {
+        match self.unit {
+            Unit::Share if self.keeps(1.0) => self.threshold() >= 1.0,
+            Unit::Usd => false,
+            _ => self.objective.is_upper() && self.threshold() <= 0.0,
+        }
+    }
+
+    /// The objective's figure and verdict at one end of a range.
+    pub fn effect(&self, pairs: &[Pair]) -> Effect {
+        let pairs: Vec<Pair> = pairs.iter().map(|pair| pair.map(|run| run.map(|run| self.scored(run)))).collect();
+        let reruns: Vec<Reading> = pairs.iter().filter_map(|[_, rerun]| *rerun).collect();
+        let is_proven_miss = self.allows_no_exception() && reruns.iter().any(|run| !self.keeps(run.value));
+        if pairs.iter().all(|[original, rerun]| original == rerun) {
+            let is_settled = is_proven_miss || pairs.len() >= RUNS_TO_CONFIRM;
+            return Effect {
+                outcome: if is_settled { self.result.outcome } else { Judged::Open },
+                ..self.result.clone()
+            };
+        }
+        let Some((value, interval)) = self.estimate(&pairs) else {
+            return Effect { value: None, interval: None, is_unfinished: false, outcome: Judged::Unknown };
+        };
+        let unfinished = reruns.iter().filter(|run| run.is_unfinished).count();
+        let by_interval = match interval.map(|ends| ends.map(|end| self.keeps(end))) {
+            _ if unfinished == reruns.len() && self.objective.is_upper() => Judged::Missed,
+            Some([true, true]) if unfinished == 0 => Judged::Met,
+            Some([false, false]) => Judged::Missed,
+            _ => Judged::Open,
+        };
+        let needed = if by_interval == self.result.outcome { RUNS_TO_CONFIRM } else { RUNS_TO_OVERTURN };
+        let outcome = match by_interval {
+            _ if is_proven_miss => Judged::Missed,
+            outcome if reruns.len() >= needed => outcome,
+            _ => Judged::Open,
+        };
+        Effect { value: Some(value), interval, is_unfinished: unfinished > 0, outcome }
+    }
+
+    /// A reading on the scale of the figures: 1 or 0 for an objective on a share of the runs.
+    fn scored(&self, run: Reading) -> Reading {
+        if self.objective.share_of_runs.is_none() {
+            return run;
+        }
+        let is_kept = self.objective.keeps(run.value) && !(run.is_unfinished && self.objective.is_upper());
+        Reading::new(f64::from(u8::from(is_kept)), false)
+    }
+
+    /// The better of the two estimates, with its interval.
+    fn estimate(&self, pairs: &[Pair]) -> Option<(f64, Option<[f64; 2]>)> {
+        let plain = mean(pairs.iter().filter_map(|[_, rerun]| Some((*rerun)?.value)))?;
+        let plain = (plain.value, plain.half_width(ERROR).map(|half| [plain.value - half, plain.value + half]));
+        let width = |interval: Option<[f64; 2]>| interval.map_or(f64::INFINITY, |[low, high]| high - low);
+        let (value, interval) = match self.shifted(pairs) {
+            Some(shifted) if !self.is_representative(pairs) || width(shifted.1) < width(plain.1) => shifted,
+            _ => plain,
+        };
+        let [least, most] = match self.unit {
+            Unit::Share => [0.0, 1.0],
+            Unit::Usd => [f64::NEG_INFINITY, f64::INFINITY],
+            _ => [0.0, f64::INFINITY],
+        };
+        Some((value.clamp(least, most), interval.map(|ends| ends.map(|end| end.clamp(least, most)))))
+    }
+
+    /// The original figure plus the mean paired difference. Its interval has the uncertainty of both.
+    fn shifted(&self, pairs: &[Pair]) -> Option<(f64, Option<[f64; 2]>)> {
+        let differences = pairs.iter().map(|[original, rerun]| Some((*rerun)?.value - (*original)?.value));
+        let difference = mean(differences.collect::<Option<Vec<f64>>>()?.into_iter())?;
+        let original = self.result.value?;
+        let [low, high] = self.result.interval.unwrap_or([original; 2]);
+        let value = original + difference.value;
+        let around =
+            |half: f64| [value - libm::hypot(original - low, half), value + libm::hypot(high - original, half)];
+        Some((value, difference.half_width(ERROR).map(around)))
+    }
+
+    /// Whether the replications that were rerun show the original verdict by themselves. If they do not, their plain mean
+    /// at the end could differ from that verdict only because of which replications they are.
+    fn is_representative(&self, pairs: &[Pair]) -> bool {
+        let originals = || pairs.iter().filter_map(|[original, _]| *original);
+        let is_kept = mean(originals().map(|run| run.value)).is_some_and(|mean| self.keeps(mean.value));
+        match self.result.outcome {
+            Judged::Met => is_kept,
+            Judged::Missed => !is_kept || originals().any(|run| run.is_unfinished),
+            Judged::Open | Judged::Unknown => false,
+        }
+    }
+}
+
+fn mean(values: impl Iterator<Item = f64>) -> Option<Mean> {
+    let points: Vec<Point> = values.map(|y| Point { case: 0, y, x: 1.0 }).collect();
+    if points.is_empty() { None } else { Mean::of(&points, &[1.0]) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sim_study::{Bound, Objective};
+
+    /// A time of at most `threshold`, with an original mean that is known to within 20 s.
+    fn reference(threshold: f64, mean: f64) -> Reference {
+        let (measure, text) = ("workload.recovery".to_owned(), String::new());
+        let objective =
+            Objective { measure, bound: Bound::AtMost, threshold, text, share_of_runs: None, variant: None };
+        let outcome = if mean <= threshold { Judged::Met } else { Judged::Missed };
+        let interval = Some([(mean - 20.0).max(0.0), mean + if mean > 0.0 { 20.0 } else { 0.0 }]);
+        Reference {
+            objective,
+            unit: Unit::Seconds,
+            result: Effect { value: Some(mean), interval, is_unfinished: false, outcome },
+        }
+    }
+
+    fn effect(reference: &Reference, pairs: &[[f64; 2]]) -> Effect {
+        let pairs: Vec<Pair> = pairs.iter().map(|pair| pair.map(|value| Some(Reading::new(value, false)))).collect();
+        reference.effect(&pairs)
+    }
+
+    #[test]
+    fn equal_shift_of_scattered_runs_is_added_to_the_original_mean() {
+        let found = effect(&reference(600.0, 500.0), &[[900.0, 1100.0], [100.0, 300.0], [450.0, 650.0]]);
+        assert_eq!((found.value, found.interval, found.outcome), (Some(700.0), Some([680.0, 720.0]), Judged::Missed));
+    }
+
+    #[test]
+    fn two_reruns_confirm_a_verdict_but_do_not_overturn_it() {
+        let met = reference(600.0, 500.0);
+        assert_eq!(effect(&met, &[[550.0, 560.0], [450.0, 460.0]]).outcome, Judged::Met);
+        assert_eq!(effect(&met, &[[550.0, 950.0], [450.0, 850.0]]).outcome, Judged::Open);
+        assert_eq!(effect(&met, &[[550.0, 550.0]]).outcome, Judged::Open);
+    }
+
+    #[test]
+    fn noisy_differences_settle_nothing() {
+        let found = effect(&reference(600.0, 500.0), &[[550.0, 900.0], [450.0, 400.0], [500.0, 700.0]]);
+        assert_eq!(found.outcome, Judged::Open);
+    }
+
+    #[test]
+    fn one_failure_misses_an_objective_of_zero() {
+        assert_eq!(effect(&reference(0.0, 0.0), &[[0.0, 3.0]]).outcome, Judged::Missed);
+        let removed = effect(&reference(0.0, 350.0), &[[420.0, 0.0], [280.0, 0.0], [340.0, 0.0]]);
+        assert_eq!((removed.value, removed.outcome), (Some(0.0), Judged::Met));
+    }
+
+    #[test]
+    fn reruns_of_harmless_replications_do_not_overturn_a_miss() {
+        let found = effect(&reference(100.0, 300.0), &[[10.0, 9.0], [12.0, 9.0], [11.0, 9.0]]);
+        assert_eq!(found.outcome, Judged::Missed);
+    }
+
+    #[test]
+    fn unfinished_wait_never_meets_an_upper_bound() {
+        let pair = |is_unfinished| [Some(Reading::new(100.0, false)), Some(Reading::new(110.0, is_unfinished))];
+        assert_eq!(reference(600.0, 100.0).effect(&[pair(true), pair(false), pair(false)]).outcome, Judged::Open);
+        assert_eq!(reference(600.0, 100.0).effect(&[pair(true); 3]).outcome, Judged::Missed);
+    }
+}

@@ -1,0 +1,129 @@
+//! The `check` sentences: which assumption decides the verdict, for which it holds, and which were not tested.
+
+use super::{Conclusion, Effect, Reference, Sensitivity, TestedAssumption, TestedEnd};
+use crate::story::{counted, shell_word};
+use crate::{Judged, Sentence};
+
+/// The label of these sentences.
+pub(crate) const LABEL: &str = "check";
+/// The most assumptions that one list names.
+const NAMED: usize = 3;
+/// The relative change of the deciding figure that is worth telling although the verdict holds.
+const NOTABLE: f64 = 0.25;
+
+impl Sensitivity {
+    /// At most two sentences: the assumption that decides the verdict, if one does, and what is known of the others.
+    pub fn sentences(&self) -> Vec<Sentence> {
+        let mut deciding = self.with_conclusion(Conclusion::Decides);
+        deciding.extend(self.with_conclusion(Conclusion::MayDecide));
+        let first = deciding.first().and_then(|assumption| self.deciding(assumption));
+        let others = [self.also_deciding(&deciding), self.holding(first.is_some()), self.unknown()];
+        let others = others.into_iter().flatten().reduce(|text, next| format!("{text}. {}", capitalized(&next)));
+        first.into_iter().chain(others).map(|text| Sentence { label: Some(LABEL), text, outcome: None }).collect()
+    }
+
+    /// The end of an assumption that says most against the verdict.
+    fn deciding_end<'a>(&self, assumption: &'a TestedAssumption) -> Option<&'a TestedEnd> {
+        assumption.ends.iter().min_by_key(|end| self.conclusion_at(end))
+    }
+
+    /// The objective that explains the verdict at an end, with its figure there.
+    fn deciding_figure<'a>(&'a self, end: &'a TestedEnd) -> Option<(&'a Reference, &'a Effect)> {
+        let figures = || self.objectives.iter().zip(&end.effects);
+        let missed = figures().find(|(_, effect)| effect.outcome == Judged::Missed);
+        missed.or_else(|| figures().find(|(reference, effect)| !reference.is_kept_by(effect))).or(figures().next())
+    }
+
+    fn deciding(&self, assumption: &TestedAssumption) -> Option<String> {
+        let end = self.deciding_end(assumption)?;
+        let (reference, effect) = self.deciding_figure(end)?;
+        let (claim, result) = match self.conclusion_at(end) {
+            Conclusion::Decides => ("decides", format!("is {}", end.verdict()?.word().to_uppercase())),
+            _ => ("may decide", "is too close to call".to_owned()),
+        };
+        let TestedAssumption { title, assumed, look_up, .. } = assumption;
+        let figure = format!("{}: {}, {}", reference.heading(), reference.show(effect), reruns(end.runs, end.runs));
+        Some(format!(
+            "{title} {claim} the verdict. Assumed: {assumed}. With {}, the verdict {result} ({figure}). To find the real \
+            value, {look_up}. Then pass --set {}",
+            end.value,
+            shell_word(&format!("{}=VALUE", key_to_set(assumption, end))),
+        ))
+    }
+
+    fn also_deciding(&self, deciding: &[&TestedAssumption]) -> Option<String> {
+        let others = deciding.get(1..).filter(|others| !others.is_empty())?;
+        let are_sure = others.iter().all(|other| self.conclusion(other) == Conclusion::Decides);
+        let named = others.iter().filter_map(|it| Some(format!("{} (at {})", it.title, self.deciding_end(it)?.value)));
+        Some(format!("it {} on {}", if are_sure { "also depends" } else { "may also depend" }, list(named.collect())))
+    }
+
+    fn holding(&self, follows_another: bool) -> Option<String> {
+        let holding = self.with_conclusion(Conclusion::Holds);
+        let runs = || holding.iter().flat_map(|it| &it.ends).map(|end| end.runs).filter(|runs| *runs > 0);
+        let each = reruns(runs().min()?, runs().max()?);
+        let zone = self.zone.as_ref().map_or_else(String::new, |zone| format!(", with {zone} failing"));
+        let subject = if follows_another { "it" } else { "the verdict" };
+        let verb = if self.verdict == Judged::Open { "stays open" } else { "holds" };
+        let text = format!("{subject} {verb} for plausible values of {} ({each} each{zone})", titles(&holding));
+        Some(self.largest_change(&holding).map_or(text.clone(), |change| format!("{text}. {change}")))
+    }
+
+    /// The assumption that moves the deciding figure most, if it moves it by much.
+    fn largest_change(&self, assumptions: &[&TestedAssumption]) -> Option<String> {
+        let reference = self.objectives.first()?;
+        let change = |assumption: &TestedAssumption| {
+            let effects = assumption.ends.iter().filter_map(|end| end.effects.first());
+            effects.map(|effect| reference.relative_change(effect)).fold(0.0, f64::max)
+        };
+        let largest = assumptions.iter().rev().max_by(|one, other| change(one).total_cmp(&change(other)))?;
+        let at_end = |end: &TestedEnd| Some(format!("{} with {}", reference.show(end.effects.first()?), end.value));
+        let figures = largest.ends.iter().filter_map(at_end).collect::<Vec<_>>().join(", ");
+        let text = format!("{} matters most ({}: {figures})", capitalized(&largest.title), reference.heading());
+        (change(largest) >= NOTABLE).then_some(text)
+    }
+
+    /// The assumptions of which the reruns say nothing, although they may bear on the verdict.
+    fn unknown(&self) -> Option<String> {
+        let inconclusive = self.with_conclusion(Conclusion::Inconclusive);
+        let mut untested = self.with_conclusion(Conclusion::NotTested);
+        untested.retain(|it| self.is_full || it.is_relevant && it.ends.iter().any(|end| end.could_flip));
+        let lists = [("inconclusive", inconclusive), ("not tested", untested)];
+        let lists =
+            lists.iter().filter(|(_, all)| !all.is_empty()).map(|(what, all)| format!("{what}: {}", titles(all)));
+        let text = lists.reduce(|first, second| format!("{first}. {}", capitalized(&second)))?;
+        Some(if self.is_full { text } else { format!("{text} (see run --sensitivity full)") })
+    }
+}
+
+/// The key with the object's own name, if only one object has it.
+fn key_to_set<'a>(assumption: &'a TestedAssumption, end: &'a TestedEnd) -> &'a str {
+    match &end.sets[..] {
+        [only] => only.split_once('=').map_or(only.as_str(), |(key, _)| key),
+        _ => &assumption.key,
+    }
+}
+
+fn reruns(fewest: u32, most: u32) -> String {
+    let most_runs = counted(u64::from(most), "rerun");
+    if fewest == most { most_runs } else { format!("{fewest} to {most_runs}") }
+}
+
+fn titles(assumptions: &[&TestedAssumption]) -> String {
+    list(assumptions.iter().map(|assumption| assumption.title.clone()).collect())
+}
+
+/// `a`, `a and b`, `a, b, c and 2 more`.
+fn list(mut names: Vec<String>) -> String {
+    if names.len() > NAMED {
+        let more = names.split_off(NAMED).len();
+        names.push(format!("{more} more"));
+    }
+    let last = names.pop().unwrap_or_default();
+    if names.is_empty() { last } else { format!("{} and {last}", names.join(", ")) }
+}
+
+fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
+}

@@ -1,0 +1,125 @@
+//! The reruns as a table of an answer, as JSON, and as tornado charts.
+
+use super::{Conclusion, Effect, Reference, Sensitivity, TestedAssumption, TestedEnd};
+use crate::chart::{Bar, BarEnd, Tornado};
+use crate::{Answer, Cell, Column, Detail, Row};
+use serde_json::{Value, json};
+use sim_study::Unit;
+
+/// The relative change of a figure below which only the page and the files list an end.
+const NEGLIGIBLE: f64 = 0.05;
+
+impl Answer {
+    /// Adds the test of the assumptions behind a study's recommendation: its sentences, its table and its JSON.
+    #[must_use]
+    pub fn with_sensitivity(mut self, sensitivity: &Sensitivity) -> Answer {
+        self.sentences.extend(sensitivity.sentences());
+        self.list_sensitivity(sensitivity);
+        self
+    }
+
+    /// Adds the table and the JSON.
+    pub(crate) fn list_sensitivity(&mut self, sensitivity: &Sensitivity) {
+        self.details.push(sensitivity.table());
+        self.named.insert("sensitivity".to_owned(), sensitivity.to_json());
+    }
+}
+
+impl Sensitivity {
+    /// A row for the original run, and one for each end that was run. The rows of a short check are all minor.
+    pub(crate) fn table(&self) -> Detail {
+        let column =
+            |of: &Reference| Column::new(&of.objective.measure, format!("{} {}", of.heading(), of.objective.text));
+        let original = Row {
+            name: "as assumed".to_owned(),
+            outcome: Some(self.verdict),
+            cells: self.objectives.iter().map(|of| of.cell(&of.result)).chain([Cell::words("")]).collect(),
+            is_minor: !self.is_full,
+            ..Row::default()
+        };
+        let ends = self.by_importance().into_iter().flat_map(|it| it.ends.iter().map(move |end| (it, end)));
+        let rows = ends.filter(|(_, end)| end.runs > 0).map(|(assumption, end)| self.row(assumption, end));
+        Detail {
+            heading: "assumption".to_owned(),
+            columns: self.objectives.iter().map(column).chain([Column::new("reruns", "reruns")]).collect(),
+            rows: std::iter::once(original).chain(rows).collect(),
+        }
+    }
+
+    fn row(&self, assumption: &TestedAssumption, end: &TestedEnd) -> Row {
+        let figures = self.objectives.iter().zip(&end.effects).map(|(reference, effect)| reference.cell(effect));
+        let is_negligible = self.conclusion_at(end) == Conclusion::Holds && self.change_at(end) < NEGLIGIBLE;
+        Row {
+            name: format!("{} = {}", assumption.key, end.value),
+            outcome: end.verdict(),
+            cells: figures.chain([Cell::figure(Unit::Count, f64::from(end.runs), end.runs.to_string())]).collect(),
+            is_minor: !self.is_full || is_negligible,
+            ..Row::default()
+        }
+    }
+
+    /// The largest relative change of any objective's figure at an end.
+    fn change_at(&self, end: &TestedEnd) -> f64 {
+        self.objectives.iter().zip(&end.effects).map(|(of, effect)| of.relative_change(effect)).fold(0.0, f64::max)
+    }
+
+    /// The assumptions by their conclusion, and then by how far they move a figure.
+    pub(crate) fn by_importance(&self) -> Vec<&TestedAssumption> {
+        let change = |of: &TestedAssumption| of.ends.iter().map(|end| self.change_at(end)).fold(0.0, f64::max);
+        let mut all: Vec<&TestedAssumption> = self.assumptions.iter().collect();
+        all.sort_by(|a, b| self.conclusion(a).cmp(&self.conclusion(b)).then(change(b).total_cmp(&change(a))));
+        all
+    }
+
+    /// What `record.json` holds, with the conclusion on each assumption.
+    fn to_json(&self) -> Value {
+        let mut all = json!(self);
+        for (index, assumption) in self.assumptions.iter().enumerate() {
+            all["assumptions"][index]["conclusion"] = json!(self.conclusion(assumption));
+        }
+        all
+    }
+
+    /// After a full analysis: a chart for the deciding objective, and for each other one that an assumption moves.
+    pub(crate) fn tornadoes(&self) -> Vec<Tornado> {
+        let charts = (0..self.objectives.len()).filter(|_| self.is_full).filter_map(|index| self.tornado(index));
+        charts.filter(|chart| !chart.bars.is_empty()).collect()
+    }
+
+    fn tornado(&self, objective: usize) -> Option<Tornado> {
+        let reference = &self.objectives[objective];
+        let original = reference.result.value?;
+        let bar_end = |end: &TestedEnd| {
+            let effect = end.effects.get(objective)?;
+            let label = format!("{} → {}", end.value, reference.show(effect));
+            Some(BarEnd { value: effect.value?, label, verdict: effect.outcome })
+        };
+        let bar =
+            |of: &TestedAssumption| Bar { name: of.key.clone(), ends: of.ends.iter().filter_map(bar_end).collect() };
+        let mut bars: Vec<Bar> = self.assumptions.iter().map(bar).collect();
+        bars.retain(|bar| bar.width(original) > 0.0);
+        bars.sort_by(|one, other| other.width(original).total_cmp(&one.width(original)));
+        Some(Tornado {
+            title: format!("{}, at the ends of each plausible range", reference.heading()),
+            unit: reference.unit,
+            original: (original, format!("as assumed: {}", reference.show(&reference.result))),
+            threshold: (reference.threshold(), format!("target {}", reference.objective.text)),
+            bars,
+        })
+    }
+}
+
+impl Reference {
+    fn cell(&self, effect: &Effect) -> Cell {
+        Cell {
+            measure: Some(self.objective.measure.clone()),
+            value: effect.value,
+            unit: Some(self.unit),
+            interval: effect.interval,
+            is_unfinished: effect.is_unfinished,
+            wanted: Some(self.objective.text.clone()),
+            outcome: Some(effect.outcome),
+            ..Cell::words(self.show(effect))
+        }
+    }
+}

@@ -1,0 +1,322 @@
+//! The inputs that a run fills in where no file gives them.
+
+use super::{Assumption, Direction, End, Kind, Mechanism, better, either, is_default, worse};
+use crate::scenario::specified::Specified;
+use crate::scenario::tree::{Item, Node};
+use sim_eks::Model;
+use sim_eks::objects::{Dependency, DependencyKind};
+use sim_eks::plan::traffic::{LoadBalancer, TargetType};
+use sim_eks::plan::{Deployment, NoteKind};
+use sim_eks::quantity::show_duration;
+use sim_kernel::SimDuration;
+
+/// The start-up time at the slow end, unless a probe allows less.
+const SLOW_START: SimDuration = SimDuration::from_secs(60);
+
+pub(super) static INPUTS: &[Assumption] = &[
+    Assumption {
+        key: "network.nat",
+        title: "the NAT gateway layout",
+        mechanism: Mechanism::Egress,
+        ends: &[worse("a single gateway in the failed zone")],
+        source: "https://eksctl.io/usage/vpc-configuration/: a single gateway is eksctl's default",
+        look_up: "run aws ec2 describe-nat-gateways, or ekssim snapshot",
+        kind: Kind::Input { assumed: "one gateway per zone", sets: nat_gateways },
+    },
+    Assumption {
+        key: "network.access",
+        title: "the API endpoint's access mode",
+        mechanism: Mechanism::Egress,
+        ends: &[either("public-and-private")],
+        source: "https://docs.aws.amazon.com/eks/latest/userguide/cluster-endpoint.html: the access modes",
+        look_up: "read resourcesVpcConfig from aws eks describe-cluster",
+        kind: Kind::Input { assumed: "public", sets: endpoint_access },
+    },
+    Assumption {
+        key: "cluster.node_groups.NAME.instance_type",
+        title: "the instance type",
+        mechanism: Mechanism::NodeCapacity,
+        ends: &[worse("t3.medium"), better("m5.2xlarge")],
+        source: "https://docs.aws.amazon.com/eks/latest/APIReference/API_CreateNodegroup.html: t3.medium is the default \
+            of a managed node group; the upper end is assumed",
+        look_up: "run kubectl get nodes -L node.kubernetes.io/instance-type",
+        kind: Kind::Input { assumed: "m5.large", sets: instance_types },
+    },
+    Assumption {
+        key: "deployments.NAME.pre_stop",
+        title: "the duration of preStop scripts",
+        mechanism: Mechanism::Deregistration,
+        ends: &[better("all but 1s of the grace period")],
+        source: "https://kubernetes.io/docs/concepts/containers/container-lifecycle-hooks/: a hook may run until the \
+            grace period ends",
+        look_up: "read the script, or time it with kubectl exec",
+        kind: Kind::Input { assumed: "0s", sets: pre_stop_scripts },
+    },
+    Assumption {
+        key: "deployments.NAME.on_sigterm",
+        title: "the server's reaction to SIGTERM",
+        mechanism: Mechanism::Deregistration,
+        ends: &[better("ignore"), worse("exit")],
+        source: "assumed: a shell as PID 1 does not pass the signal on, and a server without a handler exits at once",
+        look_up: "send requests to a pod's IP address while you delete the pod",
+        kind: Kind::Input { assumed: "drain", sets: on_sigterm },
+    },
+    Assumption {
+        key: "load_balancers.NAME.target_type",
+        title: "the target type",
+        mechanism: Mechanism::Deregistration,
+        ends: &[either("instance")],
+        source: "kubernetes-sigs/aws-load-balancer-controller docs/guide/ingress/annotations.md: targets are instances \
+            or IP addresses",
+        look_up: "run kubectl get targetgroupbindings -A",
+        kind: Kind::Input { assumed: "ip", sets: target_types },
+    },
+    Assumption {
+        key: "deployments.NAME.answers_after",
+        title: "the start-up time of containers",
+        mechanism: Mechanism::PodStart,
+        ends: &[better("1s"), worse("60s")],
+        source: "assumed: from a static binary to a large JVM service, and never more than its startup or liveness \
+            probe allows",
+        look_up: "compare a container's startedAt with its pod's Ready condition in kubectl get pod -o yaml",
+        kind: Kind::Input { assumed: "ready at the first probe", sets: start_up_times },
+    },
+    Assumption {
+        key: "deployments.NAME.ends_after",
+        title: "the time from SIGTERM to a container's exit",
+        mechanism: Mechanism::PodExit,
+        ends: &[either("1s")],
+        source: "assumed: most programs exit as soon as they are idle",
+        look_up: "run time kubectl delete pod",
+        kind: Kind::Input { assumed: "the whole grace period", sets: exit_times },
+    },
+    Assumption {
+        key: "calls.NAME.required",
+        title: "the need for the guessed calls",
+        mechanism: Mechanism::CallGraph,
+        ends: &[better("optional calls")],
+        source: "assumed: an address in a manifest does not show that every request needs that service",
+        look_up: "read the service map of your tracing system",
+        kind: Kind::Input { assumed: "required by every request", sets: guessed_calls },
+    },
+    Assumption {
+        key: "dependencies.NAME.zone",
+        title: "the zone of a dependency's primary",
+        mechanism: Mechanism::DependencyFailover,
+        ends: &[worse("the failed zone")],
+        source: "assumed: the primary may be in any zone",
+        look_up: "read AvailabilityZone from aws rds describe-db-instances",
+        kind: Kind::Input { assumed: "drawn for each replication", sets: primary_zones },
+    },
+    Assumption {
+        key: "dependencies.NAME.failover_time",
+        title: "a dependency's failover time",
+        mechanism: Mechanism::DependencyFailover,
+        ends: &[better("the shortest usual time"), worse("twice the longest usual time")],
+        source: "https://docs.aws.amazon.com/AmazonRDS/latest/UserGuide/Concepts.MultiAZ.Failover.html: large \
+            transactions or a long recovery take longer than the usual time; the factor is assumed",
+        look_up: "force a failover and read its times from aws rds describe-events",
+        kind: Kind::Input { assumed: "the usual time of its type", sets: failover_times },
+    },
+    Assumption {
+        key: "dependencies.NAME.client_dead_after",
+        title: "the socket timeout of a dependency's clients",
+        mechanism: Mechanism::DependencyFailover,
+        ends: &[worse("924s")],
+        source: "https://docs.kernel.org/networking/ip-sysctl.html: tcp_retries2, which applies to a driver without a \
+            socket timeout",
+        look_up: "read the socket timeout in the driver's connection settings",
+        kind: Kind::Input {
+            assumed: "10s",
+            sets: |model, given, end| of_standbys(model, given, "client_dead_after", end),
+        },
+    },
+    Assumption {
+        key: "dependencies.NAME.client_dns_cache",
+        title: "the DNS caching of a dependency's clients",
+        mechanism: Mechanism::DependencyFailover,
+        ends: &[worse("5m")],
+        source: "https://docs.aws.amazon.com/sdk-for-java/latest/developer-guide/jvm-ttl-dns.html: some JVMs keep an \
+            address until they restart; 5 min is assumed",
+        look_up: "check the clients' DNS settings, such as networkaddress.cache.ttl in a JVM",
+        kind: Kind::Input {
+            assumed: "0s",
+            sets: |model, given, end| of_standbys(model, given, "client_dns_cache", end),
+        },
+    },
+];
+
+/// An argument of `--set` for a key of a named table.
+fn set(list: &str, name: &str, key: &str, value: &str) -> String {
+    match name.contains(['.', '[', '"', '\'', '\\']) {
+        true => format!("{list}.{name:?}.{key}={value}"),
+        false => format!("{list}.{name}.{key}={value}"),
+    }
+}
+
+fn is_true(table: &Item, key: &str) -> bool {
+    table.get(key).is_some_and(|item| item.node == Node::Flag(true))
+}
+
+fn has_note(model: &Model, kind: NoteKind, field: &str) -> bool {
+    model.notes.iter().any(|note| note.kind == kind && note.field == field)
+}
+
+fn nat_gateways(model: &Model, specified: &Specified, _: End) -> Vec<String> {
+    // An eksctl file that names an existing VPC does not describe its gateways either.
+    let is_unknown =
+        has_note(model, NoteKind::Warning, "network.nat") || has_note(model, NoteKind::Filled, "vpc.nat.gateway");
+    let applies = is_unknown && model.cluster.network.nat_gateways.len() > 1 && !specified.has("network", "nat");
+    Vec::from_iter(applies.then(|| "network.nat=Single".to_owned()))
+}
+
+fn endpoint_access(model: &Model, _: &Specified, end: End) -> Vec<String> {
+    let is_unknown = [NoteKind::Warning, NoteKind::Filled].iter().any(|kind| has_note(model, *kind, "network.access"));
+    Vec::from_iter(
+        (is_unknown && !model.cluster.network.access.private).then(|| format!("network.access={}", end.value)),
+    )
+}
+
+fn instance_types(_: &Model, specified: &Specified, end: End) -> Vec<String> {
+    let unknown = specified.own_node_groups().iter();
+    let unknown = unknown.filter(|group| group.get("instance_type").is_none() && group.get("instance_types").is_none());
+    let names = unknown.filter_map(|group| group.text("name"));
+    names.map(|name| set("cluster.node_groups", name, "instance_type", end.value)).collect()
+}
+
+/// A Deployment or StatefulSet that the scenario lists, so that its keys can be set.
+struct Listed<'a> {
+    index: usize,
+    planned: &'a Deployment,
+    table: &'a Item,
+}
+
+impl<'a> Listed<'a> {
+    fn at(index: usize, model: &'a Model, specified: &'a Specified) -> Option<Listed<'a>> {
+        let planned = model.deployments.get(index)?;
+        Some(Listed { index, planned, table: specified.workload(&planned.namespace, &planned.name)? })
+    }
+
+    fn lacks(&self, key: &str) -> bool {
+        self.table.get(key).is_none()
+    }
+
+    fn set(&self, key: &str, value: &str) -> String {
+        set("deployments", &format!("{}/{}", self.planned.namespace, self.planned.name), key, value)
+    }
+}
+
+fn workloads<'a>(model: &'a Model, specified: &'a Specified) -> impl Iterator<Item = Listed<'a>> {
+    (0..model.deployments.len()).filter_map(|index| Listed::at(index, model, specified))
+}
+
+/// Whether a workload is an ingress controller or gateway, whose preset says how it shuts down.
+fn is_gateway(model: &Model, workload: usize) -> bool {
+    let mut servers = model.traffic.servers.iter().enumerate().filter(|(_, server)| server.deployment == workload);
+    servers.any(|(index, _)| model.proxy_of(index).is_some_and(|proxy| !proxy.is_sidecar()))
+}
+
+/// The applications that get requests.
+fn servers<'a>(model: &'a Model, specified: &'a Specified) -> impl Iterator<Item = Listed<'a>> {
+    let serves = |index: usize| model.traffic.servers.iter().any(|server| server.deployment == index);
+    workloads(model, specified).filter(move |listed| serves(listed.index) && !is_gateway(model, listed.index))
+}
+
+fn on_sigterm(model: &Model, specified: &Specified, end: End) -> Vec<String> {
+    let unknown = servers(model, specified).filter(|listed| listed.lacks("on_sigterm"));
+    unknown.map(|listed| listed.set("on_sigterm", end.value)).collect()
+}
+
+/// Only of servers. How long any other pod takes to go is the assumption about `ends_after`.
+fn pre_stop_scripts(model: &Model, specified: &Specified, _: End) -> Vec<String> {
+    let unknown = servers(model, specified).filter(|it| is_true(it.table, "pre_stop_script") && it.lacks("pre_stop"));
+    let longest = |listed: Listed<'_>| {
+        let grace = listed.planned.control.start.stop.grace.unwrap_or(model.parameters.pod.termination_grace);
+        let second = SimDuration::from_secs(1);
+        (grace > second).then(|| listed.set("pre_stop", &show_duration(grace - second)))
+    };
+    unknown.filter_map(longest).collect()
+}
+
+fn exit_times(model: &Model, specified: &Specified, end: End) -> Vec<String> {
+    let unknown = workloads(model, specified).filter(|it| it.lacks("ends_after") && !is_gateway(model, it.index));
+    unknown.map(|listed| listed.set("ends_after", end.value)).collect()
+}
+
+/// A pod without settings of its readiness probe follows `pod.readiness_delay`. The others need a key of their own.
+fn start_up_times(model: &Model, specified: &Specified, end: End) -> Vec<String> {
+    const PARAMETER: &str = "pod.readiness_delay";
+    let follows_parameter = model.deployments.iter().any(|workload| workload.control.start.readiness.is_none());
+    let general = follows_parameter && is_default(PARAMETER, model, specified);
+    let mut sets = Vec::from_iter(general.then(|| format!("{PARAMETER}={}", end.value)));
+    if end.direction == Direction::Better {
+        return sets; // the others answer at once already
+    }
+    for listed in workloads(model, specified).filter(|it| it.lacks("answers_after") && it.lacks("startup_cpu")) {
+        let main = model.containers_of(listed.index).iter().find(|container| container.is_main);
+        let allowed = main.and_then(|main| main.probe_at_start()).map(|(probe, _)| probe.start_allowance());
+        let has_unread_probe = allowed.is_none() && !listed.lacks("liveness_probe");
+        let time = allowed.map_or(SLOW_START, |allowed| allowed.min(SLOW_START));
+        let has_own_time = listed.planned.control.start.readiness.is_some() || general && time < SLOW_START;
+        if has_own_time && !has_unread_probe {
+            sets.push(listed.set("answers_after", &show_duration(time)));
+        }
+    }
+    sets
+}
+
+/// A readiness gate shows that the targets are pods.
+fn target_types(model: &Model, specified: &Specified, end: End) -> Vec<String> {
+    let is_unknown = |balancer: &&LoadBalancer| {
+        let is_given =
+            specified.named("load_balancers", &balancer.name).is_some_and(|it| it.get("target_type").is_some());
+        balancer.targets() == TargetType::Ip && !balancer.readiness_gate && !is_given
+    };
+    let unknown = model.traffic.load_balancers.iter().filter(is_unknown);
+    unknown.map(|balancer| set("load_balancers", &balancer.name, "target_type", end.value)).collect()
+}
+
+fn guessed_calls(model: &Model, specified: &Specified, _: End) -> Vec<String> {
+    let to_dependencies = model.objects.dependency_calls.iter().map(|to| &to.call);
+    let is_guessed = |table: &Item| is_true(table, "guessed") && table.get("required").is_none();
+    let calls = model.traffic.calls().chain(to_dependencies);
+    let guessed = calls.filter(|call| specified.named("calls", &call.name).is_some_and(is_guessed));
+    guessed.map(|call| set("calls", &call.name, "required", "false")).collect()
+}
+
+/// The dependencies with a primary for which a key is not given.
+fn dependencies<'a>(model: &'a Model, specified: &'a Specified, key: &'a str) -> impl Iterator<Item = &'a Dependency> {
+    model.objects.dependencies.iter().filter(move |dependency| {
+        let table = specified.named("dependencies", &dependency.name);
+        dependency.kind != DependencyKind::Regional && table.is_some_and(|table| table.get(key).is_none())
+    })
+}
+
+fn primary_zones(model: &Model, specified: &Specified, _: End) -> Vec<String> {
+    let Some(zone) = model.steps.iter().find_map(|step| step.change.zone()) else { return Vec::new() };
+    let may_be_there = |dependency: &&Dependency| {
+        let has_standby_there = dependency.standbys.iter().flatten().any(|own| own.planned() == Some(zone));
+        !has_standby_there
+            && (dependency.zones.is_empty() || dependency.zones.iter().any(|own| own.planned() == Some(zone)))
+    };
+    let name = &model.cluster.zones[zone.index()].name;
+    let unknown = dependencies(model, specified, "zone").filter(may_be_there);
+    unknown.map(|dependency| set("dependencies", &dependency.name, "zone", name)).collect()
+}
+
+fn failover_times(model: &Model, specified: &Specified, end: End) -> Vec<String> {
+    let at_end = |dependency: &Dependency| {
+        let seconds = match end.direction {
+            Direction::Better => dependency.failover_time.quantile(0.001),
+            _ => 2.0 * dependency.failover_time.quantile(0.999),
+        };
+        set("dependencies", &dependency.name, "failover_time", &format!("{seconds:.0}s"))
+    };
+    dependencies(model, specified, "failover_time").filter(|it| !it.standbys.is_empty()).map(at_end).collect()
+}
+
+/// Sets a key of each dependency that can fail over.
+fn of_standbys(model: &Model, specified: &Specified, key: &str, end: End) -> Vec<String> {
+    let unknown = dependencies(model, specified, key).filter(|dependency| !dependency.standbys.is_empty());
+    unknown.map(|dependency| set("dependencies", &dependency.name, key, end.value)).collect()
+}

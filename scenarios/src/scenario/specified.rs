@@ -1,0 +1,68 @@
+//! Which keys and parameters a scenario, the user's files and `--set` give. A resolved model cannot tell a default from a
+//! value that was set to it.
+
+use super::tree::{self, Item, Line};
+use super::{Asked, Extras, Request, find, given, sets, traffic};
+use crate::import::Imported;
+use crate::problem::{InputError, InputErrors};
+use std::collections::BTreeMap;
+
+/// The tables of a request before any default is filled in.
+pub(crate) struct Specified {
+    tree: Item,
+    /// The arguments of `--set` that are parameters.
+    parameters: Vec<String>,
+    /// The position of each listed Deployment, by namespace and name.
+    workloads: BTreeMap<(String, String), usize>,
+    has_known_node_groups: bool,
+}
+
+impl Specified {
+    /// For a request that loads without errors.
+    pub fn read(request: &Request<'_>, extras: Extras<'_>) -> Result<Specified, InputErrors> {
+        let (source, mut asked) = (find(request.scenario)?, Asked::of(request, extras));
+        let mut own = tree::parse(&source.text).map_err(|it| InputError::new(&source.file, it.line, "", it.why))?;
+        let imported = extras.imported.map(Imported::tables);
+        sets::additions::prepare(&mut asked.keys, &own, &mut Vec::new());
+        traffic::stand_in::retarget(&mut own, imported, &asked.keys, &mut Vec::new());
+        let mut tree = imported.map_or_else(|| own.clone(), |imported| given::under(&own, imported));
+        asked.sort_keys(&tree);
+        sets::apply(&mut tree, &asked.keys, Line::default());
+
+        let name_of = |table: &Item| {
+            Some((table.text("namespace").unwrap_or("default").to_owned(), table.text("name")?.to_owned()))
+        };
+        let listed = tree.list("deployments").unwrap_or_default().iter().enumerate();
+        let workloads = listed.filter_map(|(index, table)| Some((name_of(table)?, index))).collect();
+        let has_known_node_groups = asked.cluster.is_some() || source.is_built_in() && !asked.brings_cluster;
+        Ok(Specified { tree, parameters: asked.parameters, workloads, has_known_node_groups })
+    }
+
+    /// Whether a top-level table has a key.
+    pub fn has(&self, table: &str, key: &str) -> bool {
+        self.tree.get(table).is_some_and(|table| table.get(key).is_some())
+    }
+
+    /// Whether a parameter is set, to whatever value.
+    pub fn has_parameter(&self, path: &str) -> bool {
+        let nested = path.split_once('.').and_then(|(group, name)| self.tree.get("parameters")?.get(group)?.get(name));
+        let is_set = |set: &String| set.split_once('=').is_some_and(|(key, _)| key.trim() == path);
+        nested.is_some() || self.has("parameters", path) || self.parameters.iter().any(is_set)
+    }
+
+    /// The table of a list that `--set` finds by this name.
+    pub fn named(&self, list: &str, name: &str) -> Option<&Item> {
+        self.tree.list(list)?.iter().find(|table| sets::is_named(table, name))
+    }
+
+    /// The table of a Deployment or StatefulSet.
+    pub fn workload(&self, namespace: &str, name: &str) -> Option<&Item> {
+        self.tree.list("deployments")?.get(*self.workloads.get(&(namespace.to_owned(), name.to_owned()))?)
+    }
+
+    /// The node groups, unless they are those of a built-in example or of an eksctl file, whose defaults are known.
+    pub fn own_node_groups(&self) -> &[Item] {
+        let cluster = self.tree.get("cluster").filter(|_| !self.has_known_node_groups);
+        cluster.and_then(|cluster| cluster.list("node_groups")).unwrap_or_default()
+    }
+}

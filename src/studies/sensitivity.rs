@@ -1,0 +1,222 @@
+//! Tests whether a verdict holds at the ends of the plausible ranges of what the run assumes.
+//!
+//! The short check spends at most half of the work of the original runs. Work is counted in events and requests, never on
+//! a clock, so the result is the same on every machine.
+
+mod relevance;
+mod reruns;
+
+use super::Source;
+use crate::{Report, Runs, Study};
+use reports::diagnosis::Diagnosis;
+use reports::sensitivity::{Sensitivity, TestedAssumption, TestedEnd};
+use reports::{Judged, Judgement, Verdict, judge_all};
+use reruns::{Candidate, Reruns};
+use scenarios::assumptions::{Assumed, Direction, Mechanism};
+use sim_eks::Model;
+use sim_eks::record::DetailedRecord;
+use sim_study::{Findings, StudyError};
+
+/// The most assumptions that the short check tests.
+const FEW: usize = 8;
+/// A user who asks for fewer replications wants a quick look, and gets no short check.
+const QUICK_LOOK: u32 = 6;
+/// The part of the original work that the short check may plan to spend. It leaves a margin below one half, since the
+/// work of a rerun is only known afterwards.
+const BUDGET_SHARE: f64 = 0.47;
+
+/// How many assumptions are tested.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Depth {
+    /// The few on the causal path, within half of the work of the original runs.
+    Short,
+    /// Every assumption that the run makes, at both ends.
+    Full,
+}
+
+/// The runs whose verdict is tested.
+#[derive(Clone, Copy)]
+#[non_exhaustive]
+pub struct Baseline<'a> {
+    /// The model. If it is judged in every zone, its faults are in the zone that decides.
+    pub model: &'a Model,
+    /// What its replications tell.
+    pub findings: &'a Findings,
+    /// The diagnosis of each objective's metric.
+    pub diagnoses: &'a [Diagnosis],
+    /// Some of its records.
+    pub records: &'a [DetailedRecord],
+    /// The number of runs that the answer took in all, which sets the budget of the short check.
+    pub runs: u32,
+}
+
+/// Tests the assumptions of a scenario on a user's files.
+#[derive(Clone, Copy, Debug)]
+pub struct AssumptionCheck<'a> {
+    source: Source<'a>,
+    scenario: &'a str,
+    sets: &'a [String],
+}
+
+impl<'a> Baseline<'a> {
+    /// The runs of one model, in each zone in which it was judged.
+    pub fn new(
+        model: &'a Model,
+        findings: &'a Findings,
+        diagnoses: &'a [Diagnosis],
+        records: &'a [DetailedRecord],
+    ) -> Baseline<'a> {
+        let runs = findings.replications.saturating_mul(model.zones_judged() as u32);
+        Baseline { model, findings, diagnoses, records, runs }
+    }
+
+    /// The mean work of one run.
+    fn work_per_run(&self) -> u64 {
+        let total: u64 = self.records.iter().map(|record| record.details.work).sum();
+        (total / self.records.len().max(1) as u64).max(1)
+    }
+
+    /// The verdict, and the judgements with the deciding ones first.
+    fn judged(&self) -> Option<(Judged, Vec<Judgement>)> {
+        let objectives = judge_all(&self.model.objectives, self.findings);
+        let verdict = Verdict { missed: objectives.iter().any(|it| it.outcome == Judged::Missed), objectives };
+        let outcome = verdict.outcome().filter(|outcome| *outcome != Judged::Unknown)?;
+        let others = verdict.objectives.iter().filter(|judgement| judgement.outcome != outcome);
+        Some((outcome, verdict.deciding().into_iter().chain(others).cloned().collect()))
+    }
+
+    /// The zone that fails, if the verdict is about every zone.
+    fn deciding_zone(&self) -> Option<String> {
+        let zone = self.model.struck_zone().filter(|_| self.model.judges_every_zone())?;
+        Some(self.model.cluster.zones[zone.index()].name.clone())
+    }
+}
+
+impl<'a> AssumptionCheck<'a> {
+    /// For the model that `source` gives for a scenario with further settings.
+    pub fn new(source: Source<'a>, scenario: &'a str, sets: &'a [String]) -> Self {
+        AssumptionCheck { source, scenario, sets }
+    }
+
+    /// Fills [`Report::sensitivity`]. Variants are not tested.
+    ///
+    /// # Errors
+    /// As [`crate::study_model`].
+    pub fn add_to(&self, report: &mut Report, depth: Depth, study: &Study<'_>) -> Result<(), StudyError> {
+        let (model, records) = (report.model().without_variants(), report.detailed_records());
+        let mut baseline = Baseline::new(&model, &report.findings, &report.diagnoses, &records);
+        let of_variants = report.variants.iter().map(|variant| variant.findings.replications);
+        baseline.runs = of_variants.fold(baseline.runs, u32::saturating_add);
+        // The verdict that a variant's own objective decides is not the one that is tested here.
+        let is_own_verdict = baseline.judged().map(|(outcome, _)| outcome) == reports::verdict(report).outcome();
+        if is_own_verdict || depth == Depth::Full {
+            report.sensitivity = self.run(&baseline, depth, study)?;
+        }
+        Ok(())
+    }
+
+    /// Reruns the baseline at the ends of its assumptions, with the seed of `study`. The result is `None` if there is no
+    /// verdict or no assumption to test.
+    ///
+    /// # Errors
+    /// As [`crate::study_model`].
+    pub fn run(
+        &self,
+        baseline: &Baseline<'_>,
+        depth: Depth,
+        study: &Study<'_>,
+    ) -> Result<Option<Sensitivity>, StudyError> {
+        let is_quick_look = study.runs != Runs::default() && baseline.findings.replications < QUICK_LOOK;
+        if baseline.model.modes.probes_off || depth == Depth::Short && is_quick_look {
+            return Ok(None);
+        }
+        let Some((verdict, judgements)) = baseline.judged() else { return Ok(None) };
+        let Ok(assumed) = self.source.assumptions(self.scenario, self.sets, baseline.model) else { return Ok(None) };
+        let deciding: Vec<&Judgement> = judgements.iter().filter(|judgement| judgement.outcome == verdict).collect();
+        let ranked = relevance::rank(assumed, &deciding, baseline);
+        if !ranked.iter().any(|(_, is_relevant)| *is_relevant || depth == Depth::Full) {
+            return Ok(None);
+        }
+        let mut sensitivity = Sensitivity::new(verdict, &judgements);
+        sensitivity.is_full = depth == Depth::Full;
+        sensitivity.zone = baseline.deciding_zone();
+        sensitivity.assumptions =
+            ranked.iter().map(|(assumed, is_relevant)| untested(assumed, *is_relevant, verdict)).collect();
+
+        let resolve = |candidate: &Candidate| {
+            let assumed = &ranked[candidate.assumption].0;
+            self.model_at(assumed, &assumed.ends[candidate.end].1, baseline)
+        };
+        let budget = match depth {
+            Depth::Short => (baseline.work_per_run() as f64 * f64::from(baseline.runs) * BUDGET_SHARE) as u64,
+            Depth::Full => u64::MAX,
+        };
+        let candidates = candidates(&sensitivity);
+        Reruns::new(baseline, &mut sensitivity, budget).run(candidates, &resolve, study)?;
+        for (tested, (assumed, _)) in sensitivity.assumptions.iter_mut().zip(ranked) {
+            for (end, (_, sets)) in tested.ends.iter_mut().zip(assumed.ends).filter(|(end, _)| end.runs > 0) {
+                end.sets = sets;
+            }
+        }
+        Ok(Some(sensitivity))
+    }
+
+    /// The model at one end, with its faults in the zone that matters; `None` if the cluster cannot have that value.
+    fn model_at(&self, assumed: &Assumed, sets: &[String], baseline: &Baseline<'_>) -> Option<Model> {
+        let sets = [self.sets, sets, &["variants=null".to_owned()]].concat();
+        let mut model = self.source.model_variation(self.scenario, &sets).ok()?;
+        // A study may have added objectives, and variants may have changed the default warm-up.
+        model.objectives.clone_from(&baseline.model.objectives);
+        model.warm_up = baseline.model.warm_up;
+        model.modes = baseline.model.modes;
+        // Nothing tells which zone a single NAT gateway would be in, so it is tested in the zone that fails.
+        let gateways = &model.cluster.network.nat_gateways;
+        let has_lost_gateways = assumed.assumption.mechanism == Mechanism::Egress
+            && gateways.len() < baseline.model.cluster.network.nat_gateways.len();
+        let gateway_zone = gateways.first().filter(|_| has_lost_gateways).map(|gateway| gateway.zone);
+        if let Some(zone) = gateway_zone.or(baseline.model.struck_zone()) {
+            model.move_faults_to(zone);
+        }
+        let Some(zone) = gateway_zone else { return Some(model) };
+        let moved = model.elsewhere().into_iter().find(|(name, _)| *name == model.cluster.zones[zone.index()].name);
+        Some(moved.map_or(model, |(_, moved)| moved))
+    }
+}
+
+/// An assumption as the report holds it before any rerun.
+fn untested(assumed: &Assumed, is_relevant: bool, verdict: Judged) -> TestedAssumption {
+    let Assumed { assumption, value, ends, .. } = assumed;
+    let mut tested = TestedAssumption::default();
+    tested.key = assumption.key.to_owned();
+    tested.title = assumption.title.to_owned();
+    tested.assumed.clone_from(value);
+    tested.source = assumption.source.to_owned();
+    tested.look_up = assumption.look_up.to_owned();
+    tested.is_relevant = is_relevant;
+    for (end, _) in ends {
+        let mut tested_end = TestedEnd::default();
+        tested_end.value = end.value.to_owned();
+        tested_end.could_flip =
+            !matches!((verdict, end.direction), (Judged::Met, Direction::Better) | (Judged::Missed, Direction::Worse));
+        tested.ends.push(tested_end);
+    }
+    tested
+}
+
+/// The ends to run, in the order in which they get the budget.
+///
+/// A false MET is the worst answer, so every end that could turn it comes before any other. After another verdict the
+/// figure matters too, and the second end of an assumption only waits for the first ends of the next few.
+fn candidates(sensitivity: &Sensitivity) -> Vec<Candidate> {
+    let delay = if sensitivity.verdict == Judged::Met { FEW } else { 3 };
+    let assumptions = sensitivity.assumptions.iter().enumerate();
+    let chosen = assumptions.filter(|(rank, assumption)| sensitivity.is_full || assumption.is_relevant && *rank < FEW);
+    let mut ends: Vec<(usize, usize, usize)> = Vec::new();
+    for (rank, assumption) in chosen {
+        let turn = |end: &TestedEnd| if end.could_flip { rank } else { rank + delay };
+        ends.extend(assumption.ends.iter().enumerate().map(|(index, end)| (turn(end), rank, index)));
+    }
+    ends.sort_unstable();
+    ends.into_iter().map(|(_, assumption, end)| Candidate::new(assumption, end)).collect()
+}

@@ -1,0 +1,139 @@
+//! Ranks assumptions by how likely they are to bear on a verdict.
+//!
+//! The diagnosis tells which mechanisms caused a loss. It cannot tell which would cause one with other values, so the
+//! mechanisms that the runs exercised count too.
+
+use super::Baseline;
+use reports::Judgement;
+use reports::diagnosis::{Cause, Diagnosis, Stage};
+use scenarios::assumptions::{Assumed, Mechanism};
+use sim_eks::record::EventKind::{self, *};
+use sim_eks::record::{is_about_dependencies, is_about_requests};
+
+/// The weight of a mechanism that causes the whole loss, next to the weights of [`Path`].
+const DIAGNOSED: f64 = 2.0;
+/// What each further assumption of one mechanism keeps of the score, so that a few tests cover several mechanisms.
+const FURTHER: f64 = 0.8;
+/// The beginnings of the metrics about the Kubernetes API.
+const API_METRICS: [&str; 10] =
+    ["api.", "slo.", "etcd.", "kubelet.", "ci.", "exec.", "client.", "control_plane.", "controllers.", "limit."];
+
+const ZONE_FAILS: &[EventKind] = &[ZoneDark, ZoneCutOff, ZoneImpaired];
+const NODES_FAIL: &[EventKind] = &[NodeLoss, NodeNotReady, InstanceImpaired, ZoneDark];
+const PODS_LEAVE: &[EventKind] = &[DeploymentUpdated, NodeDrain, UpdateBegins, TrafficSigterm, SpotNotice];
+const PODS_START: &[EventKind] = &[
+    PodsPlaced,
+    DeploymentUpdated,
+    DeploymentScaled,
+    DeploymentAutoscaled,
+    PodsKilled,
+    PodEvicted,
+    NodeDrain,
+    ImagePull,
+];
+
+/// How a mechanism reaches a verdict.
+struct Path {
+    /// The causes and stages of a diagnosis that it bears on.
+    causes: &'static [Cause],
+    stages: &'static [Stage],
+    /// The events that show that a run exercised it. Without any, every run does.
+    events: &'static [EventKind],
+    /// How often it decides a verdict on requests, on pods and nodes, and on the API once it is exercised: 0 to 1, assumed.
+    weights: [f64; 3],
+}
+
+fn path(mechanism: Mechanism) -> Path {
+    use Cause as C;
+    let (causes, stages, events, weights): (&[Cause], &[Stage], &[EventKind], _) = match mechanism {
+        Mechanism::Egress => (&[C::SingleNatGateway, C::EndpointAccess], &[], ZONE_FAILS, [1.0, 1.0, 0.5]),
+        Mechanism::Deregistration => (&[C::PreStop], &[], PODS_LEAVE, [0.9, 0.0, 0.0]),
+        Mechanism::Registration => (&[C::ReadinessGate], &[], &[TrafficRegistered], [0.6, 0.2, 0.0]),
+        Mechanism::Ejection => (&[C::HealthCheck], &[], &[TrafficUnhealthy], [0.6, 0.0, 0.0]),
+        Mechanism::ZoneInDns => (&[C::ZoneInDns], &[], ZONE_FAILS, [0.8, 0.0, 0.0]),
+        Mechanism::RequestCost => (
+            &[C::ServiceTime, C::TooFewReplicas, C::CpuLimit, C::NodeCpu, C::RetryStorm, C::HpaMaximum, C::HpaDelay],
+            &[Stage::Queueing],
+            &[],
+            [0.5, 0.1, 0.0],
+        ),
+        Mechanism::CallGraph => (&[C::DependencyOutage, C::SingleReplica], &[], &[], [0.7, 0.0, 0.0]),
+        Mechanism::DependencyFailover => {
+            (&[C::DependencyFailover], &[], &[DependencyDown, DependencyFailover], [1.0, 0.0, 0.0])
+        }
+        Mechanism::PodExit => (&[C::TerminationGracePeriod], &[], PODS_LEAVE, [0.2, 0.4, 0.0]),
+        Mechanism::PodStart => (&[C::StartupTime, C::ReadinessProbe], &[Stage::Readiness], PODS_START, [0.3, 0.7, 0.0]),
+        Mechanism::ImagePull => (&[C::ImagePullTime], &[Stage::ImagePull], PODS_START, [0.2, 0.6, 0.0]),
+        Mechanism::Volumes => {
+            (&[C::VolumeAttachment], &[], &[VolumeWait, VolumeForced, StatefulBack, NodeDrain], [0.2, 0.5, 0.0])
+        }
+        Mechanism::NodeReplacement => {
+            (&[C::NoSpareCapacity, C::StatefulSetPodNotDeleted], &[], NODES_FAIL, [0.3, 0.8, 0.0])
+        }
+        Mechanism::NodeLaunch => (
+            &[C::NodeLaunchTime],
+            &[Stage::NodeLaunch],
+            &[InstanceLaunched, InstanceBoots, KarpenterLaunched, FargateLaunched, NodeJoined],
+            [0.2, 0.6, 0.0],
+        ),
+        Mechanism::NodeCapacity => (&[C::NoSpareCapacity, C::NodeCpu, C::NodeGroupMaximum], &[], &[], [0.6, 0.9, 0.0]),
+        Mechanism::ZonalShift => (&[], &[], &[GroupShift, NlbShifted], [0.9, 0.9, 0.5]),
+        Mechanism::ApiFailover => (
+            &[C::ControlPlaneFailover],
+            &[],
+            &[ServerLost, ServerCrash, ServerStopping, ServerOutOfMemory, ZoneDark, ZoneCutOff],
+            [0.0, 0.0, 0.6],
+        ),
+        Mechanism::ApiCapacity => {
+            (&[C::ApiClientLoad], &[], &[WorkloadStart, WorkloadRestart, LimitReached], [0.0, 0.1, 0.8])
+        }
+        Mechanism::ControlPlaneMaintenance => (&[C::EtcdQuota], &[], &[ControlPlaneUpdate, EtcdAlarm], [0.0, 0.1, 0.7]),
+        _ => (&[], &[], &[], [0.1; 3]),
+    };
+    Path { causes, stages, events, weights }
+}
+
+/// The assumptions, the most relevant first, each with whether it is relevant at all.
+pub(super) fn rank(assumed: Vec<Assumed>, deciding: &[&Judgement], baseline: &Baseline<'_>) -> Vec<(Assumed, bool)> {
+    let mut scored: Vec<(Assumed, f64)> = Vec::new();
+    for one in assumed {
+        let mechanism = one.assumption.mechanism;
+        let score = match scored.iter().rfind(|(other, _)| other.assumption.mechanism == mechanism) {
+            Some((_, previous)) => previous * FURTHER,
+            None => score(&path(mechanism), deciding, baseline),
+        };
+        scored.push((one, score));
+    }
+    scored.sort_by(|(_, one), (_, other)| other.total_cmp(one));
+    scored.into_iter().map(|(assumed, score)| (assumed, score > 0.0)).collect()
+}
+
+fn score(path: &Path, deciding: &[&Judgement], baseline: &Baseline<'_>) -> f64 {
+    let mut events = baseline.records.iter().flat_map(|record| &record.timeline);
+    let is_exercised = path.events.is_empty() || events.any(|event| event.is_any(path.events));
+    let for_objective = |judgement: &&Judgement| {
+        let metric = judgement.objective.measure.as_str();
+        let diagnosed = Diagnosis::find(baseline.diagnoses, metric).map_or(0.0, |diagnosis| share(path, diagnosis));
+        DIAGNOSED * diagnosed + if is_exercised { weight(path, metric) } else { 0.0 }
+    };
+    deciding.iter().map(for_objective).fold(0.0, f64::max)
+}
+
+fn weight(path: &Path, metric: &str) -> f64 {
+    let [requests, pods, api] = path.weights;
+    if is_about_requests(metric) || is_about_dependencies(metric) {
+        requests
+    } else if API_METRICS.iter().any(|beginning| metric.starts_with(beginning)) {
+        api
+    } else {
+        pods
+    }
+}
+
+/// The fraction of a metric's loss that lies on a path.
+fn share(path: &Path, diagnosis: &Diagnosis) -> f64 {
+    let total: f64 = diagnosis.stages().iter().map(|(_, impact)| impact).sum();
+    let on_path =
+        diagnosis.parts.iter().filter(|part| path.causes.contains(&part.cause) || path.stages.contains(&part.stage));
+    if total > 0.0 { (on_path.map(|part| part.impact).sum::<f64>() / total).clamp(0.0, 1.0) } else { 0.0 }
+}

@@ -1,0 +1,208 @@
+//! Spends a budget of work on reruns, in rounds. Each round is planned from the results so far and runs in parallel, so
+//! the result does not depend on the threads.
+
+use super::Baseline;
+use crate::Study;
+use crate::studies::Runner;
+use reports::Judged;
+use reports::sensitivity::{Conclusion, Pair, Reading, Reference, Sensitivity};
+use sim_eks::record::DetailedRecord;
+use sim_eks::{Model, ModelRun};
+use sim_study::{Findings, Finished, StudyError, recorded};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+
+/// The reruns that overturn a verdict. The budget for them is set aside before an end is started.
+const RESERVED: usize = 3;
+/// The most reruns of an end that stays inconclusive, and of one whose estimate gives another verdict.
+const INCONCLUSIVE: usize = 6;
+const CLOSE_CALL: usize = 18;
+/// The reruns of an end in the full analysis: one round of all control plane placements.
+const FULL: usize = 18;
+/// The work of resolving a model, in events: a fixed part, and a part for each workload and node. Measured on the
+/// built-in scenarios and on imported clusters of up to 116 workloads.
+const RESOLVE: [u64; 3] = [5_000, 1_500, 200];
+
+/// One end of one assumption, and its reruns so far.
+pub(super) struct Candidate {
+    /// Indices into the sensitivity's assumptions, and into their ends.
+    pub assumption: usize,
+    pub end: usize,
+    model: Option<Arc<Model>>,
+    is_refused: bool,
+    /// For each rerun, a pair for each objective.
+    pairs: Vec<Vec<Pair>>,
+    /// The work of its most expensive rerun.
+    work: u64,
+}
+
+impl Candidate {
+    pub fn new(assumption: usize, end: usize) -> Candidate {
+        Candidate { assumption, end, model: None, is_refused: false, pairs: Vec::new(), work: 0 }
+    }
+}
+
+/// The reruns of one check.
+pub(super) struct Reruns<'a> {
+    baseline: &'a Baseline<'a>,
+    sensitivity: &'a mut Sensitivity,
+    /// The rows of the original findings, in the order in which they are rerun.
+    order: Vec<usize>,
+    budget: u64,
+}
+
+impl<'a> Reruns<'a> {
+    pub fn new(baseline: &'a Baseline<'a>, sensitivity: &'a mut Sensitivity, budget: u64) -> Self {
+        Reruns { baseline, order: order(baseline.findings, sensitivity), sensitivity, budget }
+    }
+
+    /// Runs the candidates, the first ones first, and writes their results into the sensitivity.
+    pub fn run(
+        mut self,
+        mut candidates: Vec<Candidate>,
+        resolve: &(dyn Fn(&Candidate) -> Option<Model> + Sync),
+        study: &Study<'_>,
+    ) -> Result<(), StudyError> {
+        let (runner, done) = (Runner::new(study)?, AtomicU32::new(0));
+        loop {
+            let round = self.plan_round(&candidates);
+            if round.is_empty() {
+                return Ok(());
+            }
+            let new: Vec<usize> =
+                round.iter().map(|(index, _)| *index).filter(|it| candidates[*it].model.is_none()).collect();
+            let models = runner.each(&new, |index| Ok(resolve(&candidates[*index])))?;
+            for (index, model) in new.into_iter().zip(models) {
+                self.budget = self.budget.saturating_sub(self.work_to_resolve());
+                candidates[index].is_refused = model.is_none();
+                candidates[index].model = model.map(Arc::new);
+            }
+            let mut jobs = Vec::new();
+            for (index, runs) in round {
+                let Candidate { model: Some(model), pairs, .. } = &candidates[index] else { continue };
+                jobs.extend(self.order[pairs.len()..runs].iter().map(|row| (index, Arc::clone(model), *row)));
+            }
+            let planned = done.load(Relaxed) + jobs.len() as u32;
+            let results = runner.each(&jobs, |(_, model, row)| {
+                let result = self.rerun(model, *row, study);
+                let done = done.fetch_add(1, Relaxed) + 1;
+                if self.sensitivity.is_full {
+                    (study.progress)(done, planned);
+                }
+                result
+            })?;
+            for ((index, _, _), (pairs, work)) in jobs.into_iter().zip(results) {
+                self.budget = self.budget.saturating_sub(work);
+                candidates[index].work = candidates[index].work.max(work);
+                candidates[index].pairs.push(pairs);
+                self.judge(&candidates[index]);
+            }
+        }
+    }
+
+    /// The candidates of the next round, each with the number of reruns that it has afterwards.
+    fn plan_round(&self, candidates: &[Candidate]) -> Vec<(usize, usize)> {
+        let (mut left, mut round) = (self.budget, Vec::new());
+        for (index, candidate) in candidates.iter().enumerate().filter(|(_, candidate)| !candidate.is_refused) {
+            let (done, wanted) = (candidate.pairs.len(), self.runs_wanted(candidate).min(self.order.len()));
+            let (to_resolve, per_run) = match done {
+                0 => (self.work_to_resolve(), self.baseline.work_per_run()),
+                _ => (0, candidate.work.max(1)),
+            };
+            let affordable = usize::try_from(left.saturating_sub(to_resolve) / per_run).unwrap_or(usize::MAX);
+            let runs = wanted.min(done.saturating_add(affordable));
+            // Fewer than the first reruns would say nothing.
+            if runs <= done || done == 0 && runs < wanted {
+                continue;
+            }
+            let reserved = (runs.max(RESERVED) - done) as u64;
+            left = left.saturating_sub(to_resolve + reserved * per_run);
+            round.push((index, runs));
+        }
+        round
+    }
+
+    /// The number of reruns that a candidate should have next. No more than it has means that it is settled.
+    fn runs_wanted(&self, candidate: &Candidate) -> usize {
+        let (done, assumption) = (candidate.pairs.len(), &self.sensitivity.assumptions[candidate.assumption]);
+        if self.sensitivity.is_full {
+            let has_effect = candidate.pairs.iter().flatten().any(|[original, rerun]| original != rerun);
+            return if assumption.is_relevant || has_effect { FULL } else { RESERVED };
+        }
+        let one_run_can_confirm = |of: &Reference| of.result.outcome == Judged::Missed && of.allows_no_exception();
+        let end = &assumption.ends[candidate.end];
+        match self.sensitivity.conclusion_at(end) {
+            Conclusion::NotTested if self.sensitivity.objectives.iter().any(one_run_can_confirm) => 1,
+            Conclusion::NotTested => 2,
+            Conclusion::Holds if self.sensitivity.verdict == Judged::Open => RESERVED,
+            Conclusion::Decides | Conclusion::Holds => done,
+            _ if done < RESERVED => RESERVED,
+            Conclusion::MayDecide => (done + RESERVED).min(CLOSE_CALL),
+            _ if end.could_flip => INCONCLUSIVE,
+            _ => done,
+        }
+    }
+
+    fn work_to_resolve(&self) -> u64 {
+        let ([fixed, per_workload, per_node], model) = (RESOLVE, self.baseline.model);
+        fixed + per_workload * model.workload_count() as u64 + per_node * u64::from(model.cluster.nodes())
+    }
+
+    /// Reruns the replication of one original row. Returns a pair for each objective, and the work.
+    fn rerun(&self, model: &Arc<Model>, row: usize, study: &Study<'_>) -> Result<(Vec<Pair>, u64), StudyError> {
+        let findings = self.baseline.findings;
+        // Only the full analysis takes long enough to be worth resuming.
+        let stored = study.finished.filter(|_| self.sensitivity.is_full).map(|store| store.of(model, study.seed));
+        let finished = stored.as_ref().map(|stored| stored as &dyn Finished<DetailedRecord>);
+        let record = recorded::<ModelRun>((model, study.seed), findings.runs[row].replication, finished, study.stop)?;
+        let metrics = self.sensitivity.objectives.iter().map(|reference| &reference.objective.measure);
+        let pairs = metrics.map(|metric| [original_reading(findings, row, metric), reading(&record, metric)]);
+        Ok((pairs.collect(), record.details.work))
+    }
+
+    fn judge(&mut self, candidate: &Candidate) {
+        let of_objective = |index: usize| candidate.pairs.iter().map(|run| run[index]).collect::<Vec<Pair>>();
+        let objectives = self.sensitivity.objectives.iter().enumerate();
+        let effects = objectives.map(|(index, reference)| reference.effect(&of_objective(index))).collect();
+        let end = &mut self.sensitivity.assumptions[candidate.assumption].ends[candidate.end];
+        (end.runs, end.effects) = (candidate.pairs.len() as u32, effects);
+    }
+}
+
+fn reading(record: &DetailedRecord, metric: &str) -> Option<Reading> {
+    let value = record.measures.iter().find(|measure| measure.name == metric)?.value?;
+    Some(Reading::new(value, record.unfinished.iter().any(|name| name == metric)))
+}
+
+fn original_reading(findings: &Findings, row: usize, metric: &str) -> Option<Reading> {
+    let column = findings.total.iter().position(|estimate| estimate.name == metric)?;
+    let run = &findings.runs[row];
+    Some(Reading::new((*run.values.get(column)?)?, run.unfinished.contains(&(column as u32))))
+}
+
+/// The order of reruns: the worst replication of the first two deciding objectives, the best and the median one of the
+/// first, and then the others in turn.
+///
+/// A loss that happens in few replications is then seen at once, and two or three reruns show the full spread instead of
+/// agreeing by chance.
+fn order(findings: &Findings, sensitivity: &Sensitivity) -> Vec<usize> {
+    let best_first = |reference: &Reference| {
+        let sign = if reference.objective.is_upper() { 1.0 } else { -1.0 };
+        let with_value = |row| Some((row, sign * original_reading(findings, row, &reference.objective.measure)?.value));
+        let mut rows: Vec<(usize, f64)> = (0..findings.runs.len()).filter_map(with_value).collect();
+        rows.sort_by(|(_, one), (_, other)| one.total_cmp(other));
+        let varies = rows.first().map(|(_, value)| value) != rows.last().map(|(_, value)| value);
+        varies.then(|| rows.into_iter().map(|(row, _)| row).collect::<Vec<usize>>())
+    };
+    let deciding = sensitivity.objectives.iter().filter(|reference| reference.result.outcome == sensitivity.verdict);
+    let sorted: Vec<Vec<usize>> = deciding.filter_map(best_first).take(2).collect();
+    let worst = sorted.iter().filter_map(|rows| rows.last().copied());
+    let best_and_median = sorted.first().into_iter().flat_map(|rows| [rows[0], rows[rows.len() / 2]]);
+    let mut order = Vec::new();
+    for row in worst.chain(best_and_median).chain(0..findings.runs.len().min(FULL)) {
+        if !order.contains(&row) {
+            order.push(row);
+        }
+    }
+    order
+}

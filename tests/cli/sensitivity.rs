@@ -1,0 +1,196 @@
+//! Verdicts test their own assumptions: the `check` sentences and `--sensitivity`.
+
+use crate::support::Place;
+use scenarios::assumptions::{self, Assumed};
+use scenarios::{Extras, Request};
+use serde_json::Value;
+
+/// A rollout of two pods under light traffic, behind a load balancer of a type, with a preStop sleep.
+fn rollout(kind: &str, pre_stop: &str) -> String {
+    format!(
+        r#"duration = "6m"
+warm_up = "10s"
+cluster = {{ region = "eu-west-1", zones = ["a", "b"], node_groups = [{{ name = "main", instance_type = "m5.large", desired = 2 }}] }}
+deployments = [{{ name = "web", replicas = 2, pre_stop = "{pre_stop}", max_surge = "2" }}]
+load_balancers = [{{ name = "web", type = "{kind}", readiness_gate = true, cross_zone = true }}]
+traffic = [{{ name = "web", rate = "20/s", connections = "per-request" }}]
+changes = [{{ kind = "deployment.update", deployment = "web", at = "20s" }}]
+objectives = {{ "traffic.failed" = "<= 0" }}
+"#
+    )
+}
+
+/// A zone outage on a cluster whose NAT gateways no file describes.
+const UNKNOWN_NAT: &str = r#"duration = "15m"
+warm_up = "10s"
+cluster = { region = "eu-west-1", zones = ["a", "b", "c"], node_groups = [{ name = "main", instance_type = "m5.large", desired = 3, private = true }] }
+network = { unknown = ["nat", "access"] }
+deployments = [{ name = "web", replicas = 3, spread_zones = false }]
+faults = [{ kind = "zone.power_loss", zone = "b", at = "30s" }]
+objectives = { "workload.recovery" = "<= 10m" }
+"#;
+
+/// Runs `s.toml`, and returns the exit code and `result.json`.
+fn run(place: &Place, options: &str) -> (i32, Value) {
+    let (code, _, errors) = place.run(&format!("run s.toml --quiet --out out {options}"));
+    assert!([0, 99].contains(&code), "{errors}");
+    (code, serde_json::from_str(&place.read("out/result.json")).expect("JSON"))
+}
+
+fn checks(result: &Value) -> Vec<&str> {
+    let sentences = result["answer"].as_array().expect("sentences").iter();
+    sentences.filter_map(|sentence| sentence["text"].as_str()?.strip_prefix("check: ")).collect()
+}
+
+fn assumption<'r>(result: &'r Value, key: &str) -> Option<&'r Value> {
+    result["sensitivity"]["assumptions"].as_array()?.iter().find(|assumption| assumption["key"] == key)
+}
+
+fn conclusion<'r>(result: &'r Value, key: &str) -> Option<&'r str> {
+    assumption(result, key)?["conclusion"].as_str()
+}
+
+fn reruns(result: &Value) -> u64 {
+    let assumptions = result["sensitivity"]["assumptions"].as_array().expect("assumptions");
+    let ends = assumptions.iter().flat_map(|assumption| assumption["ends"].as_array().expect("ends"));
+    ends.filter_map(|end| end["runs"].as_u64()).sum()
+}
+
+#[test]
+fn deregistration_time_decides_an_nlb_rollout_in_every_format() {
+    let place = Place::new();
+    place.write("s.toml", &rollout("nlb", "20s"));
+    let (code, result) = run(&place, "--replications 12 --threads 1");
+    assert_eq!(code, 99);
+    let claim = "the NLB's deregistration time decides the verdict";
+    let first = checks(&result)[0];
+    assert!(first.starts_with(claim) && first.contains("With 10s, the verdict is MET"), "{first}");
+    assert!(first.ends_with("--set service_nlb.deregistration_time=VALUE"), "{first}");
+    assert!(reruns(&result) <= 6, "at most half of 12 runs: {}", reruns(&result));
+
+    let record = place.read("out/record.json");
+    run(&place, "--replications 12 --threads 3");
+    assert!(place.read("out/record.json") == record, "the threads change the record");
+    let expected = [
+        ("text", "deregistration time decides"),
+        ("markdown", "deregistration time decides"),
+        ("junit", "deregistration time decides"),
+        ("csv", "assumption,service_nlb.deregistration_time = 10s,traffic.failed,traffic.failed,0,"),
+    ];
+    for (format, text) in expected {
+        let (_, printed, _) = place.run(&format!("report out/record.json --format {format}"));
+        assert!(printed.contains(text), "{format}: {printed}");
+    }
+
+    let (code, with_real_value) = run(&place, "--replications 12 --set service_nlb.deregistration_time=10s");
+    assert_eq!((code, conclusion(&with_real_value, "service_nlb.deregistration_time")), (0, None));
+}
+
+#[test]
+fn met_verdict_is_first_tested_at_the_end_that_could_turn_it() {
+    let place = Place::new();
+    place.write("s.toml", &rollout("alb", "15s"));
+    let (code, result) = run(&place, "--replications 6");
+    assert_eq!(code, 0, "the exit code is that of the verdict");
+    assert!(checks(&result)[0].contains("With 25s, the verdict is MISSED"), "{:?}", checks(&result));
+    assert!(checks(&result)[1].starts_with("not tested: "), "{:?}", checks(&result));
+
+    place.write("s.toml", &rollout("alb", "28s"));
+    let (_, result) = run(&place, "--replications 6");
+    assert_eq!(conclusion(&result, "alb.deregistration_time"), Some("holds"));
+    assert_eq!(checks(&result).len(), 1);
+}
+
+#[test]
+fn unknown_nat_gateway_is_tested_in_the_zone_that_fails() {
+    let place = Place::new();
+    place.write("s.toml", UNKNOWN_NAT);
+    let (code, result) = run(&place, "--replications 9");
+    assert_eq!((code, conclusion(&result, "network.nat")), (0, Some("decides")), "{:?}", checks(&result));
+    assert!(checks(&result)[0].contains("aws ec2 describe-nat-gateways"));
+}
+
+#[test]
+fn full_analysis_tests_every_assumption_and_draws_a_tornado() {
+    let place = Place::new();
+    place.write("s.toml", &rollout("alb", "15s").replace("\"6m\"", "\"2m\""));
+    let (_, result) = run(&place, "--replications 3 --sensitivity full");
+    let assumptions = result["sensitivity"]["assumptions"].as_array().expect("assumptions");
+    assert!(assumptions.len() > 15 && assumptions.iter().all(|it| it["conclusion"] != "not-tested"), "{assumptions:?}");
+    assert!(result["command"].as_str().expect("a command").ends_with("--sensitivity full"));
+    assert!(place.read("out/summary.txt").contains("missed  alb.deregistration_time = 25s"));
+    assert!(place.read("out/plots/tornado.svg").contains("alb.deregistration_time"));
+    assert!(place.read("out/report.html").contains("at the ends of each plausible range"));
+
+    let (code, _, errors) = place.run(
+        "run s.toml --set objectives=null --set traffic=null --set deployments.web.pre_stop=null --sensitivity full",
+    );
+    assert!(code == 2 && errors.contains("has no objective"), "{errors}");
+}
+
+#[test]
+fn quick_look_and_off_run_no_check() {
+    let place = Place::new();
+    place.write("s.toml", &rollout("alb", "15s").replace("\"6m\"", "\"1m\""));
+    for options in ["--replications 2", "--replications 6 --sensitivity off"] {
+        let (_, result) = run(&place, options);
+        assert!(checks(&result).is_empty() && result.get("sensitivity").is_none(), "{options}");
+    }
+}
+
+fn assumed(scenario: &str, sets: &[&str]) -> Vec<Assumed> {
+    let sets: Vec<String> = sets.iter().map(|set| (*set).to_owned()).chain(["variants=null".to_owned()]).collect();
+    let request = Request { scenario, cluster: None, sets: &sets, still: false };
+    let model = scenarios::load_model(&request, Extras::default()).unwrap_or_else(|errors| panic!("{errors}"));
+    assumptions::of_model(&model, &request, Extras::default()).expect("it was loaded")
+}
+
+#[test]
+fn value_that_is_set_to_its_default_is_no_assumption() {
+    let keys = ["app_client.clients", "deployments.NAME.on_sigterm", "load_balancers.NAME.target_type"];
+    let count = |sets| assumed("rollout", sets).iter().filter(|it| keys.contains(&it.assumption.key)).count();
+    assert_eq!(count(&[]), 3);
+    assert_eq!(
+        count(&["app_client.clients=100", "deployments.web.on_sigterm=drain", "load_balancers.web.target_type=ip"]),
+        0
+    );
+}
+
+#[test]
+fn every_end_of_every_range_can_be_set() {
+    for assumption in assumptions::all().filter(|assumption| assumption.assumed_input().is_none()) {
+        for end in assumption.ends {
+            let set = sim_eks::Parameters::default().set(assumption.key, end.value);
+            assert!(set.is_ok(), "{}={}: {set:?}", assumption.key, end.value);
+        }
+    }
+    let unknowns = [
+        "dependencies.database.type=aurora",
+        "dependencies.database.standbys=1",
+        "dependencies.database.zone=null",
+        "calls.query.guessed=true",
+        "deployments.web.pre_stop_script=true",
+    ];
+    let mut inputs = assumed("zone-loss-with-database", &unknowns);
+    inputs.retain(|it| it.assumption.assumed_input().is_some());
+    let all_inputs = assumptions::all().filter(|assumption| assumption.assumed_input().is_some()).count();
+    assert_eq!(inputs.len(), all_inputs - 3, "all but NAT gateways, endpoint access and instance type");
+    for (_, sets) in inputs.iter().flat_map(|input| &input.ends) {
+        let sets: Vec<&str> = unknowns.into_iter().chain(sets.iter().map(String::as_str)).collect();
+        assert_eq!(
+            assumed("zone-loss-with-database", &sets)
+                .iter()
+                .filter(|it| it.assumption.assumed_input().is_some())
+                .count(),
+            inputs.len() - 1,
+            "{sets:?}"
+        );
+    }
+}
+
+#[test]
+fn explain_shows_the_plausible_range() {
+    let place = Place::new();
+    assert!(place.run("explain service_nlb.deregistration_time").1.contains("plausible   10s to 3m"));
+    assert!(place.run("explain deployments.web.on_sigterm").1.contains("plausible   ignore, or exit"));
+}
