@@ -54,6 +54,8 @@ pub struct Patches {
     pub cluster_steps: Vec<ManualStep>,
     /// What no file can express.
     pub manual_steps: Vec<ManualStep>,
+    /// Arguments of `--set` that keep what the import assumed of the old manifests, and would assume otherwise of the new ones.
+    pub kept_assumptions: Vec<String>,
     /// What to know before applying the patches, in sentences.
     pub notes: Vec<String>,
     /// The Secrets and secret values that [`COPY`] lacks.
@@ -99,7 +101,7 @@ impl Patches {
             }
         }
         let edited = editor.finish();
-        patches.notes = edited.notes;
+        (patches.notes, patches.kept_assumptions) = (edited.notes, edited.kept_assumptions);
         kustomize::write(manifests, &edited.objects, &mut patches);
         if let Some((path, diff)) = cluster_file.and_then(ClusterFile::into_diff) {
             patches.files.push((EKSCTL_DIFF.to_owned(), diff));

@@ -78,6 +78,7 @@ impl<'a> Patcher<'a> {
         let path = |set: &str| set.split('=').next().unwrap_or_default().trim().to_owned();
         inputs.sets.retain(|own| sets().all(|set| path(set) != path(own)));
         let is_manual = |set: &&String| patches.manual_steps.iter().any(|step| step.sets.contains(set));
+        inputs.sets.splice(..0, patches.kept_assumptions.clone());
         inputs.sets.extend(sets().filter(is_manual).cloned());
         inputs
     }

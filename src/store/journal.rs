@@ -117,8 +117,9 @@ fn next_entry(file: &mut BufReader<File>) -> Option<Entry> {
     let head = line(file).ok()??;
     let [plan, replication, length, sum] = head.split(' ').collect::<Vec<_>>()[..] else { return None };
     let (replication, mut record) = (replication.parse().ok()?, Vec::new());
-    file.take(length.parse().ok()?).read_to_end(&mut record).ok()?;
-    (checksum(plan, replication, &record) == sum).then(|| ((plan.to_owned(), replication), record))
+    let read = file.take(length.parse().ok()?).read_to_end(&mut record).ok()?;
+    (length.parse() == Ok(read) && checksum(plan, replication, &record) == sum)
+        .then(|| ((plan.to_owned(), replication), record))
 }
 
 /// Removes the journals of a study, except those that a running command writes. Returns whether there were any.

@@ -14,6 +14,7 @@ mod import;
 mod inputs;
 mod network;
 mod no_lost_work;
+mod patch;
 mod paths;
 mod reasons;
 mod sensitivity;

@@ -33,7 +33,10 @@ fn patch_writes_a_component_for_manifests_from_the_standard_input() {
     assert!(out.contains(check) && out.contains("--seed 2\n") && out.contains("lacks 1 secret"), "{out}{err}");
     assert!(place.read("fix/changes/deployment-web.yaml").contains("tolerationSeconds: "));
     assert!(place.read("fix/README.md").contains("kubectl patch deployment/web --type strategic --patch-file "));
-    assert!(!place.read("fix/manifests.yaml").contains("planted") && !place.path().join("fix/changes/outdated.yaml").exists());
+    assert!(
+        !place.read("fix/manifests.yaml").contains("planted")
+            && !place.path().join("fix/changes/outdated.yaml").exists()
+    );
     assert_eq!(place.read("in/cluster.yaml"), CLUSTER);
 }
 

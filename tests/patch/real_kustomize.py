@@ -75,7 +75,7 @@ def patches_give_the_model_of_their_settings(folder: Folder) -> None:
     inputs = shutil.copytree(FIXTURE, folder.work / "tests/patch")
 
     def model(manifests: str, *settings: str) -> Any:
-        command = ["ekssim", "run", "steady-state", "--set", "duration=10s", "--replications", "1", "--format", "json"]
+        command = ["ekssim", "run", "steady-state", "--set", "duration=2m", "--replications", "1", "--format", "json"]
         files = ["-f", "tests/patch/cluster.yaml", "-f", manifests, "--traffic", "web=1/s", "--traffic", "api=1/s"]
         record = json.loads(folder.run(*command, *files, *(f"--set={it}" for it in settings), code=None))
         return {key: record[key] for key in ("plan", "objects")}
@@ -83,7 +83,7 @@ def patches_give_the_model_of_their_settings(folder: Folder) -> None:
     promised = model("tests/patch/manifests.yaml", *(inputs / "settings.txt").read_text().splitlines())
     folder.run("git", "apply", "fix/eksctl.diff")
     folder.write("patched.yaml", folder.run("kubectl", "kustomize", "fix"))
-    found = differences(promised, model("patched.yaml"), "")
+    found = differences(promised, model("patched.yaml", "deployments.web.load=400m"), "")
     expect(not found, "\n".join(found))
 
 

@@ -1,6 +1,7 @@
 //! An answer as `result.json`.
 
 use super::Answer;
+use crate::text::json_problem;
 use serde::{Deserialize, Serialize};
 
 /// The JSON schema of `result.json`.
@@ -10,7 +11,7 @@ pub const RESULT_SCHEMA: &str = include_str!("../../templates/result.schema.json
 #[derive(Debug, thiserror::Error)]
 pub enum ResultError {
     /// Not JSON, or JSON of another kind.
-    #[error("not a result.json of ekssim: {0}")]
+    #[error("not a result.json of ekssim: {}", json_problem(.0))]
     NotAResult(#[from] serde_json::Error),
     /// A result in another version of the format.
     #[error("a result of schema {0}: this program reads schema {wanted}", wanted = Answer::SCHEMA)]

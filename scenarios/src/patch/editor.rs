@@ -130,23 +130,25 @@ pub(super) struct Editor<'a> {
     /// The model with all changes.
     pub model: &'a Model,
     notes: Vec<String>,
+    pub kept_assumptions: Vec<String>,
 }
 
 /// The objects with all changes, and what to know about them.
 pub(super) struct Edited {
     pub objects: Vec<Value>,
     pub notes: Vec<String>,
+    pub kept_assumptions: Vec<String>,
 }
 
 impl<'a> Editor<'a> {
     pub fn new(manifests: &'a Manifests, tables: Option<&Item>, model: &'a Model) -> Editor<'a> {
         let objects = manifests.objects.iter().map(|manifest| manifest.object.clone()).collect();
         let tables = tables.cloned().unwrap_or(Item { line: Line::default(), node: Node::Table(Vec::new()) });
-        Editor { manifests, objects, tables, model, notes: Vec::new() }
+        Editor { manifests, objects, tables, model, notes: Vec::new(), kept_assumptions: Vec::new() }
     }
 
     pub fn finish(self) -> Edited {
-        Edited { objects: self.objects, notes: self.notes }
+        Edited { objects: self.objects, notes: self.notes, kept_assumptions: self.kept_assumptions }
     }
 
     /// Edits the objects that a setting is about.

@@ -25,7 +25,19 @@ impl Editor<'_> {
     }
 
     pub fn edit_deployment(&mut self, target: &Target<'_>) -> Edit {
-        self.edit_workload(self.workload_of(target.before), target)
+        self.edit_workload(self.workload_of(target.before), target)?;
+        // The import takes pods to use what their HPA aims at, so more or larger pods would seem to bring more load with them.
+        let changes_size = ["replicas", "hpa_min", "hpa_max", "hpa_target", "cpu", "memory"]
+            .iter()
+            .any(|key| target.key.contains(key));
+        for key in ["load", "memory_used"].into_iter().filter(|_| changes_size) {
+            let Some(value) = target.before.text(key) else { continue };
+            let set = format!("deployments.\"{}/{}\".{key}={value}", target.namespace(), target.name());
+            if !self.kept_assumptions.contains(&set) {
+                self.kept_assumptions.push(set);
+            }
+        }
+        Ok(())
     }
 
     /// The Deployment of Karpenter or the Cluster Autoscaler.

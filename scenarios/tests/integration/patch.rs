@@ -38,6 +38,7 @@ fn settings_of_every_kind_become_the_expected_patches() {
     let settings = fs::read_to_string(Path::new(FIXTURE).join("settings.txt")).expect("readable");
     let patches = patches(&fixture(), &settings.lines().collect::<Vec<_>>());
     assert_eq!(patches.manual_steps, []);
+    assert_eq!(patches.kept_assumptions, ["deployments.\"shop/web\".load=400m"]);
     let all: String = patches.files.iter().map(|(name, text)| format!("==> {name}\n{text}")).collect();
     assert!(!all.contains("planted") && patches.secrets_left_out == 3, "{all}");
     let found = Path::new(env!("CARGO_TARGET_TMPDIR")).join("expected.txt");
