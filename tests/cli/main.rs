@@ -1,6 +1,7 @@
 //! The program as its users meet it: started, fed, interrupted, and judged by what it prints and leaves behind.
 
 mod aws_network;
+mod benchmark;
 mod blast_radius;
 mod check;
 mod command_line;
@@ -16,6 +17,7 @@ mod network;
 mod no_lost_work;
 mod patch;
 mod paths;
+mod planted;
 mod reasons;
 mod sensitivity;
 mod shards;

@@ -33,7 +33,7 @@ pub(super) static SUITE_1: LazyLock<Vec<BuiltIn>> = scenarios!("suite-1" in "sui
 
 /// The questions of suite 2, each with one objective on requests.
 pub(super) static SUITE_2: LazyLock<Vec<BuiltIn>> = scenarios!("suite-2" in "suite/2" on "suite/2/shop.toml":
-    "node-lost" "zone-lost" "zone-lossy" "two-zones-lost" "spot-wave" "node-upgrade"
+    "node-lost" "zone-lost" "two-zones-lost" "spot-wave" "node-upgrade"
     "peak-sold-out" "peak-nat-lost" "peak-allow-list"
 );
 

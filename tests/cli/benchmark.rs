@@ -1,0 +1,61 @@
+//! Suite 2 of the benchmark.
+
+use crate::formats::answer;
+use crate::support::Place;
+use ekssim::studies::Source;
+use ekssim::{Runs, Study, study_model};
+use scenarios::{Extras, Filenames, Suite, import};
+use std::path::PathBuf;
+
+/// For each question: an architecture that meets it, one that misses it, and the runs that it takes to see that.
+const SEPARATED: [(&str, &str, &str, u32); 8] = [
+    ("node-lost", "fargate", "auto-mode", 3),
+    ("zone-lost", "three-zones", "auto-mode", 2),
+    ("two-zones-lost", "three-zones", "two-zones", 1),
+    ("spot-wave", "karpenter-spot", "spot", 1),
+    ("node-upgrade", "three-zones", "karpenter", 3),
+    ("peak-sold-out", "karpenter", "three-zones", 1),
+    ("peak-nat-lost", "private", "single-nat", 1),
+    ("peak-allow-list", "three-zones", "single-nat", 1),
+];
+
+/// Whether the mean of some runs keeps the objective of a question.
+fn keeps_objective(question: &str, architecture: &str, runs: u32) -> bool {
+    let path = PathBuf::from(format!("{}/scenarios/architectures/{architecture}.toml", env!("CARGO_MANIFEST_DIR")));
+    let imported = import(&Filenames { paths: &[path], ..Filenames::default() }).unwrap();
+    let source = Source { extras: Extras { imported: Some(&imported), ..Extras::default() }, ..Source::default() };
+    let model = source.model(question, &[]).unwrap();
+    let report = study_model(model, &Study { runs: Runs::Exactly(runs), ..Study::default() }).unwrap();
+    let [objective] = &report.plan.objectives[..] else { panic!("{question} has one objective") };
+    assert!(objective.measure.starts_with("traffic."), "{question} judges requests");
+    let estimate = report.findings.total.iter().find(|estimate| estimate.name == objective.measure).unwrap();
+    objective.keeps(estimate.mean.unwrap())
+}
+
+#[test]
+fn every_question_of_suite_2_separates_two_reference_architectures() {
+    assert_eq!(Suite::second().questions.len(), SEPARATED.len());
+    for (question, (name, meets, misses, runs)) in Suite::second().questions.iter().zip(SEPARATED) {
+        assert_eq!(question.name, format!("suite-2/{name}"));
+        let kept = [meets, misses].map(|architecture| keeps_objective(question.name, architecture, runs));
+        assert_eq!(kept, [true, false], "{name}: {meets} and {misses}");
+    }
+}
+
+#[test]
+fn suite_2_replaces_its_shop_by_the_given_workloads() {
+    let place = Place::new();
+    place.write("mine.toml", "[[deployments]]\nname = \"front\"\nreplicas = 3\n");
+    let (code, shown, errors) = place.run("show suite-2/spot-wave -f mine.toml");
+    assert_eq!(code, 0, "{errors}");
+    assert!(shown.contains("front") && !shown.contains("cart"), "{shown}");
+
+    let found = answer(&place, "benchmark --suite 2 three-zones -f mine.toml --traffic front=1/s --replications 1");
+    assert_eq!((found["suite"].as_u64(), found["rows"].as_array().unwrap().len()), (Some(2), SEPARATED.len() + 1));
+}
+
+#[test]
+fn unknown_suite_is_refused() {
+    let (code, _, errors) = Place::new().run("benchmark --suite 3");
+    assert!(code == 2 && errors.contains("--suite: expected 1 or 2, found 3"), "{code} {errors}");
+}

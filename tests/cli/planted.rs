@@ -1,0 +1,142 @@
+//! Plants one or two defects in random healthy clusters. The diagnosis must name one of them, `advise` must reach MET, and the
+//! healthy cluster must get neither a diagnosis nor advice.
+//!
+//! By default a few cases run. `PLANTED_CASES=0..200 cargo test --test cli planted -- --nocapture` runs the full test.
+
+mod cluster;
+mod defects;
+
+use cluster::{Cluster, pick};
+use defects::{DEFECTS, Defect};
+use ekssim::studies::{Advice, Advisor, Assessment, Source};
+use ekssim::{Runs, Study, study_model};
+use reports::Judged;
+use reports::diagnosis::{Diagnosis, RankedCause, Subject};
+use sim_kernel::{Purpose, RunKey};
+use std::ops::Range;
+
+/// Replications of each version of a cluster.
+const RUNS: Runs = Runs::Exactly(6);
+/// Cases of the short form: every third kind of defect.
+const SHORT_STEP: usize = 3;
+
+/// A healthy cluster in an incident, and its defects.
+struct Case {
+    number: usize,
+    scenario: String,
+    /// Each with the `--set` arguments that plant it.
+    defects: Vec<(&'static Defect, Vec<String>)>,
+}
+
+impl Case {
+    /// The kinds take turns as the first defect. Half of the cases get a second one, where the incident has another.
+    fn numbered(number: usize) -> Case {
+        let draw = &mut RunKey::new(number as u64, 0).draw(Purpose::new("planted defects"), 0, 0);
+        let cluster = Cluster::random(draw);
+        let first = &DEFECTS[number % DEFECTS.len()];
+        let others: Vec<&Defect> =
+            DEFECTS.iter().filter(|other| other.incident == first.incident && other.area != first.area).collect();
+        let mut defects = vec![first];
+        if !others.is_empty() && draw.below(2) == 0 {
+            defects.push(pick(draw, &others));
+        }
+        let plant = |defect: &'static Defect| (defect, (defect.plant)(&cluster, pick(draw, &cluster.services[..2]).0));
+        Case { number, scenario: cluster.scenario(first.incident), defects: defects.into_iter().map(plant).collect() }
+    }
+
+    /// Whether a cause is that of a planted defect. If both are about workloads, it must name one that the defect changed.
+    fn is_planted(&self, found: &RankedCause<'_>) -> bool {
+        let fits_subject = |sets: &[String]| match found.subjects()[0] {
+            Subject::Workload(name) if sets[0].starts_with("deployments.") => {
+                let path = format!("deployments.{}.", name.trim_start_matches("default/"));
+                sets.iter().any(|set| set.starts_with(&path))
+            }
+            _ => true,
+        };
+        self.defects.iter().any(|(defect, sets)| defect.causes.contains(&found.cause) && fits_subject(sets))
+    }
+
+    fn sets(&self) -> Vec<String> {
+        self.defects.iter().flat_map(|(_, sets)| sets.clone()).collect()
+    }
+
+    /// What went wrong, each with the check that it fails.
+    fn failures(&self) -> Vec<(Check, String)> {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("case.toml");
+        std::fs::write(&path, &self.scenario).unwrap();
+        let path = path.to_str().unwrap();
+        let sets = self.sets();
+        let (healthy, defective) = (Source::default(), Source { sets: &sets, ..Source::default() });
+        let study = Study { seed: self.number as u64, runs: RUNS, ..Study::default() };
+        let advise = |source: Source<'_>| -> Advice {
+            let model = source.model(path, &[]).unwrap_or_else(|errors| panic!("case {}: {errors}", self.number));
+            Advisor::new(model, &|sets| source.model_variation(path, sets).ok()).advise(&study).unwrap()
+        };
+        let mut failures = Vec::new();
+
+        let advice = advise(healthy);
+        let alarm = main_cause(&advice.before).filter(|found| !found.is_ordinary).map(|found| found.text());
+        if advice.before.verdict != Some(Judged::Met) || alarm.is_some() || !advice.changes.is_empty() {
+            failures.push((Check::Healthy, format!("{:?}, {alarm:?}, {:?}", advice.before.verdict, advice.sets())));
+        }
+
+        let advice = advise(defective);
+        let found = main_cause(&advice.before);
+        if advice.before.verdict == Some(Judged::Met) || !found.as_ref().is_some_and(|found| self.is_planted(found)) {
+            let found = found.map(|found| (found.cause, found.subjects()[0], found.text()));
+            failures.push((Check::Diagnosis, format!("{:?}, {found:?}", advice.before.verdict)));
+        }
+
+        // The advice must also hold with another seed, in a run that knows nothing of the search.
+        let advised = defective.model_variation(path, &advice.sets()).unwrap();
+        let report = study_model(advised, &Study { seed: study.seed + 1000, ..study }).unwrap();
+        let verdicts = [advice.verdict(), reports::verdict(&report).outcome()];
+        if advice.changes.is_empty() || verdicts != [Some(Judged::Met); 2] {
+            failures.push((Check::Advice, format!("{verdicts:?}, {:?}", advice.sets())));
+        }
+        failures
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Check {
+    Healthy,
+    Diagnosis,
+    Advice,
+}
+
+/// The cause that the `why` line names.
+fn main_cause(assessment: &Assessment) -> Option<RankedCause<'_>> {
+    Diagnosis::of_verdict(&assessment.diagnoses, &assessment.model, &assessment.findings)?.main_cause()
+}
+
+fn case_numbers() -> Vec<usize> {
+    let Ok(text) = std::env::var("PLANTED_CASES") else { return (0..DEFECTS.len()).step_by(SHORT_STEP).collect() };
+    let range = |text: &str| -> Option<Range<usize>> {
+        let (from, to) = text.split_once("..")?;
+        Some(from.parse().ok()?..to.parse().ok()?)
+    };
+    text.split(',').flat_map(|text| range(text).expect("PLANTED_CASES holds ranges such as 0..200")).collect()
+}
+
+#[test]
+fn planted_defects_are_diagnosed_and_fixed() {
+    let numbers = case_numbers();
+    let mut failed = Vec::new();
+    for case in numbers.iter().copied().map(Case::numbered) {
+        for (check, details) in case.failures() {
+            let names: Vec<&str> = case.defects.iter().map(|(defect, _)| defect.name).collect();
+            println!("case {} ({}): {check:?} failed: {details}", case.number, names.join(" and "));
+            if numbers.len() == 1 {
+                println!("{}\n{}", case.scenario, reports::set_flags(&case.sets()));
+            }
+            failed.push(check);
+        }
+    }
+    let cases = numbers.len();
+    let passed = |check| cases - failed.iter().filter(|failed| **failed == check).count();
+    let [healthy, diagnosed, fixed] = [Check::Healthy, Check::Diagnosis, Check::Advice].map(passed);
+    println!("of {cases} cases: {diagnosed} diagnosed, {fixed} fixed, {healthy} healthy without a false diagnosis");
+    assert!(healthy == cases && diagnosed * 100 >= cases * 95 && fixed * 100 >= cases * 90);
+}

@@ -1,0 +1,236 @@
+//! The kinds of defects. Each makes a healthy cluster miss an objective in one incident.
+
+use super::cluster::{Cluster, Incident};
+use reports::diagnosis::Cause;
+
+/// A mistake in a cluster's configuration.
+pub struct Defect {
+    pub name: &'static str,
+    pub incident: Incident,
+    /// Defects of one area undo or exclude each other, so a case has at most one of them.
+    pub area: &'static str,
+    /// The causes that are a correct name for it.
+    pub causes: &'static [Cause],
+    /// The `--set` arguments that plant it. The text is a service that gets traffic, for defects that need one.
+    pub plant: fn(&Cluster, &str) -> Vec<String>,
+}
+
+fn of(service: &str, settings: &[&str]) -> Vec<String> {
+    settings.iter().map(|setting| format!("deployments.{service}.{setting}")).collect()
+}
+
+fn sets(settings: &[&str]) -> Vec<String> {
+    settings.iter().map(|setting| (*setting).to_owned()).collect()
+}
+
+pub const DEFECTS: &[Defect] = &[
+    Defect {
+        name: "a single replica",
+        incident: Incident::ZoneOutage,
+        area: "placement",
+        causes: &[Cause::SingleReplica],
+        plant: |_, service| of(service, &["replicas=1"]),
+    },
+    Defect {
+        name: "a node selector for one zone",
+        incident: Incident::ZoneOutage,
+        area: "placement",
+        causes: &[Cause::NodeSelector, Cause::ReplicasInOneZone],
+        plant: |_, service| {
+            of(service, &[r#"node_selector={ "topology.kubernetes.io/zone" = "eu-west-1c" }"#, "cpu=100m"])
+        },
+    },
+    Defect {
+        name: "a required spread over three zones",
+        incident: Incident::ZoneOutage,
+        area: "placement",
+        causes: &[Cause::TopologySpread],
+        plant: |_, service| {
+            of(service, &["topology_spread.0.when_unsatisfiable=DoNotSchedule", "topology_spread.0.min_domains=3"])
+        },
+    },
+    Defect {
+        name: "a long toleration",
+        incident: Incident::ZoneOutage,
+        area: "toleration",
+        causes: &[Cause::Toleration],
+        plant: |_, service| of(service, &["evicted_after=15m"]),
+    },
+    Defect {
+        name: "one NAT gateway before a public endpoint",
+        incident: Incident::ZoneOutage,
+        area: "network",
+        causes: &[Cause::SingleNatGateway, Cause::EndpointAccess],
+        plant: |_, _| sets(&["network.nat=Single", "network.access=public"]),
+    },
+    Defect {
+        name: "a database without a standby",
+        incident: Incident::ZoneOutage,
+        area: "database",
+        causes: &[Cause::DependencyOutage],
+        plant: |_, _| sets(&["dependencies.db.type=rds"]),
+    },
+    Defect {
+        name: "a low node group maximum",
+        incident: Incident::ScaleOut,
+        area: "autoscaler",
+        causes: &[Cause::NodeGroupMaximum],
+        plant: |cluster, _| vec![format!("cluster.node_groups.general.max={}", cluster.nodes + 1)],
+    },
+    Defect {
+        name: "a low NodePool limit",
+        incident: Incident::ScaleOut,
+        area: "autoscaler",
+        causes: &[Cause::NodeGroupMaximum],
+        plant: |_, _| sets(&["autoscaler.kind=karpenter", r#"node_pools=[{ name = "apps", cpu_limit = 4 }]"#]),
+    },
+    Defect {
+        name: "no node autoscaler",
+        incident: Incident::ScaleOut,
+        area: "autoscaler",
+        causes: &[Cause::NoSpareCapacity],
+        plant: |_, _| sets(&["autoscaler=null"]),
+    },
+    Defect {
+        name: "a single instance type",
+        incident: Incident::ScaleOut,
+        area: "autoscaler",
+        causes: &[Cause::InstanceCapacity],
+        plant: |cluster, _| {
+            vec![format!("cluster.node_groups.general.instance_types={:?}", &cluster.instance_types[..1])]
+        },
+    },
+    Defect {
+        name: "a low pod quota",
+        incident: Incident::ScaleOut,
+        area: "quota",
+        causes: &[Cause::ResourceQuota],
+        plant: |cluster, _| vec![format!(r#"resource_quotas=[{{ name = "team", pods = {} }}]"#, cluster.pods() + 2)],
+    },
+    Defect {
+        name: "a webhook that fails closed",
+        incident: Incident::ScaleOut,
+        area: "webhook",
+        causes: &[Cause::AdmissionWebhook],
+        plant: |_, _| sets(&["webhooks.policy.failure_policy=Fail"]),
+    },
+    Defect {
+        name: "small subnets",
+        incident: Incident::ScaleOut,
+        area: "network",
+        causes: &[Cause::IpAddresses],
+        plant: |_, _| sets(&["network.cidr=192.168.0.0/24"]),
+    },
+    Defect {
+        name: "a missing VPC endpoint",
+        incident: Incident::ScaleOut,
+        area: "network",
+        causes: &[Cause::MissingVpcEndpoint],
+        plant: |_, _| {
+            sets(&["network.nat=Disable", r#"network.vpc_endpoints=["ec2", "ecr.dkr", "s3", "sts", "autoscaling"]"#])
+        },
+    },
+    Defect {
+        name: "no preStop hook",
+        incident: Incident::Rollout,
+        area: "shutdown",
+        causes: &[Cause::PreStop],
+        plant: |cluster, _| of(cluster.services[0].0, &["pre_stop=null"]),
+    },
+    Defect {
+        name: "the Recreate strategy",
+        incident: Incident::Rollout,
+        area: "strategy",
+        causes: &[Cause::RolloutStrategy],
+        plant: |cluster, _| of(cluster.services[0].0, &["strategy=Recreate"]),
+    },
+    Defect {
+        name: "a liveness probe that kills a slow start",
+        incident: Incident::Rollout,
+        area: "probes",
+        causes: &[Cause::LivenessProbe],
+        plant: |cluster, _| of(cluster.services[0].0, &["answers_after=45s", r#"liveness_probe={ period = "10s" }"#]),
+    },
+    Defect {
+        name: "a disruption budget that allows nothing",
+        incident: Incident::NodeUpgrade,
+        area: "budget",
+        causes: &[Cause::DisruptionBudget],
+        plant: |_, service| of(service, &["pdb_max_unavailable=0"]),
+    },
+    Defect {
+        name: "a low CPU limit",
+        incident: Incident::SteadyState,
+        area: "load",
+        causes: &[Cause::CpuLimit],
+        plant: |_, service| of(service, &["cpu=50m", "cpu_limit=50m", "cpu_per_request=50ms", "service_time=55ms"]),
+    },
+    Defect {
+        name: "gRPC calls without balancing",
+        incident: Incident::SteadyState,
+        area: "load",
+        causes: &[Cause::PinnedConnections],
+        plant: |cluster, _| {
+            let front = of(cluster.services[0].0, &["replicas=2"]);
+            let back = of(cluster.services[1].0, &["replicas=12", "cpu=100m", "workers=1", "service_time=210ms"]);
+            [front, back, sets(&["calls.0.connections=multiplexed"])].concat()
+        },
+    },
+    Defect {
+        name: "too few replicas",
+        incident: Incident::SteadyState,
+        area: "load",
+        causes: &[Cause::TooFewReplicas],
+        plant: |_, service| of(service, &["replicas=2", "cpu=100m", "workers=1", "service_time=210ms"]),
+    },
+    Defect {
+        name: "a low HPA maximum",
+        incident: Incident::SteadyState,
+        area: "load",
+        causes: &[Cause::HpaMaximum],
+        plant: |_, service| {
+            let autoscaler = of(service, &["replicas=2", "hpa_min=2", "hpa_max=2", "hpa_target=50%"]);
+            [autoscaler, of(service, &["cpu=500m", "workers=1", "cpu_per_request=200ms", "service_time=210ms"])]
+                .concat()
+        },
+    },
+    Defect {
+        name: "a low CPU request beside a busy neighbour",
+        incident: Incident::SteadyState,
+        area: "load",
+        causes: &[Cause::NodeCpu],
+        plant: |cluster, service| {
+            let replicas = format!("replicas={}", cluster.nodes);
+            let neighbour = of(cluster.services[2].0, &[&replicas, "host_skew=1", "cpu=1", "load=200"]);
+            [neighbour, of(service, &["cpu=10m", "cpu_per_request=80ms", "service_time=85ms"])].concat()
+        },
+    },
+    Defect {
+        name: "a low memory limit",
+        incident: Incident::SteadyState,
+        area: "load",
+        causes: &[Cause::MemoryLimit],
+        plant: |_, service| {
+            let growth = format!(r#"deployment = "{service}", per_minute = "200Mi", up_to = "800Mi", at = "40s""#);
+            [of(service, &["memory_limit=512Mi"]), vec![format!(r#"faults=[{{ kind = "workload.leak", {growth} }}]"#)]]
+                .concat()
+        },
+    },
+    Defect {
+        name: "a low memory request",
+        incident: Incident::SteadyState,
+        area: "load",
+        causes: &[Cause::MemoryRequest],
+        plant: |cluster, _| {
+            let replicas = format!("replicas={}", cluster.nodes * cluster.vcpus);
+            of(cluster.services[2].0, &[&replicas, "cpu=10m", "memory=64Mi", "memory_used=5Gi"])
+        },
+    },
+    Defect {
+        name: "no security group rule for the bastion host",
+        incident: Incident::SteadyState,
+        area: "network",
+        causes: &[Cause::SecurityGroup],
+        plant: |_, _| sets(&["network.extra_cidrs=null"]),
+    },
+];
