@@ -76,22 +76,34 @@ pub(crate) fn amount(shown: &str) -> &str {
     shown.split(['±', '(', '[']).next().unwrap_or_default().trim_end()
 }
 
-/// A mean with the least and the greatest value of the runs: `99.80 % [99.20–100]`, `41 s [0–4m05s]`.
+/// A mean with the least and the greatest value of the runs, in the mean's unit: `99.6 % [98–100]`, `41 s [0–245]`.
 fn with_range(unit: Unit, mean: f64, [low, high]: [f64; 2]) -> String {
-    let end = |value: f64| match unit {
-        Unit::Share => share(value),
-        Unit::Usd => fixed(value, 2),
-        _ if value == 0.0 => "0".to_owned(),
-        _ => show(unit, value),
+    if unit == Unit::Seconds && mean >= 120.0 {
+        let end = |value: f64| if value < 60.0 { format!("{value:.0}s") } else { minutes(value) };
+        return format!("{} [{}–{}]", minutes(mean), end(low), end(high));
+    }
+    let (factor, suffix) = scale(unit, mean);
+    let short = |value: f64| match unit {
+        Unit::Share => without_trailing_zeros(share(value)),
+        _ => significant(value * factor, 2),
     };
-    let mean = if unit == Unit::Count && mean < 1.0 { significant(mean, 2) } else { show(unit, mean) };
-    format!("{mean} [{}–{}]", end(low), end(high))
+    format!("{}{suffix} [{}–{}]", short(mean), short(low), short(high))
+}
+
+/// A figure without the range of its runs, for a column that is too narrow for it.
+pub(crate) fn without_range(shown: &str) -> String {
+    let parts = shown.split_once(" [").and_then(|(figure, rest)| Some((figure, rest.split_once(']')?)));
+    match parts.filter(|(_, (range, _))| range.contains('–')) {
+        Some((figure, (_, mark))) => format!("{figure}{mark}"),
+        None => shown.to_owned(),
+    }
 }
 
 /// A figure and the ends of its interval, with the digits that its width deserves: `5m25s (4m50s to 6m01s)`,
 /// `99.983 % (99.973 to 99.989 %)`.
 pub fn show_between(unit: Unit, value: f64, [low, high]: [f64; 2]) -> String {
     let (scale, suffix) = match unit {
+        _ if show(unit, low) == show(unit, high) && unit == Unit::Seconds => return show(unit, value),
         Unit::Seconds if high >= 120.0 => return format!("{} ({} to {})", seconds(value), seconds(low), seconds(high)),
         _ => scale(unit, high),
     };
@@ -212,7 +224,10 @@ fn deserved(half: f64) -> usize {
 
 /// So many significant digits, no trailing zeros.
 pub fn significant(value: f64, digits: i32) -> String {
-    let shown = fixed(value, decimals_of(value, digits - 1));
+    without_trailing_zeros(fixed(value, decimals_of(value, digits - 1)))
+}
+
+fn without_trailing_zeros(shown: String) -> String {
     match shown.contains('.') {
         true => shown.trim_end_matches('0').trim_end_matches('.').to_owned(),
         false => shown,
@@ -285,9 +300,9 @@ mod tests {
     #[test]
     fn an_interval_with_impossible_values_gives_way_to_the_range() {
         for (unit, mean, half, range, shown) in [
-            (Unit::Seconds, 0.899, 6.557, [0.012, 5.3], "899 ms [12 ms–5.3 s]"),
-            (Unit::Seconds, 41.0, 109.0, [0.0, 245.0], "41 s [0–4m05s]"),
-            (Unit::Share, 0.996, 0.008, [0.98, 1.0], "99.60 % [98.00–100]"),
+            (Unit::Seconds, 0.899, 6.557, [0.012, 5.3], "899 ms [12–5,300]"),
+            (Unit::Seconds, 41.0, 109.0, [0.0, 245.0], "41 s [0–245]"),
+            (Unit::Share, 0.996, 0.008, [0.98, 1.0], "99.6 % [98–100]"),
             (Unit::Count, 0.04, 0.06, [0.0, 1.0], "0.04 [0–1]"),
             (Unit::Share, 0.83, 0.122, [0.5, 1.0], "83 % ±12"),
         ] {

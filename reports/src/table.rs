@@ -1,6 +1,7 @@
 //! Tables and tones of the terminal.
 
 use crate::Style;
+use crate::numbers::without_range;
 use crate::text::{cut, width, wrap};
 
 /// How a piece of text stands out.
@@ -116,7 +117,7 @@ impl Table {
     }
 
     fn cell(&self, text: &str, tone: Tone, column: usize, room: usize, colour: bool) -> String {
-        let text = cut(text, room);
+        let text = if width(text) > room { cut(&without_range(text), room) } else { text.to_owned() };
         let pad = " ".repeat(room.saturating_sub(width(&text)));
         let shown = if text.is_empty() { text } else { tone.paint(&text, colour) };
         let gap = " ".repeat(GAP);

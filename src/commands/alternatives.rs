@@ -31,7 +31,9 @@ pub(super) fn alternatives(arguments: &Compare) -> Result<Ended, Failure> {
         )));
     }
     let base = arguments.asked.of(&first);
-    let asker = Asker::new(&base)?;
+    let mut asker = Asker::new(&base)?;
+    let tries = arguments.tries.iter().map(|tried| vec![tried.clone()]);
+    asker.share_duration(&tries.chain([Vec::new()]).collect::<Vec<_>>())?;
     let mut plan = asker.with(&[])?;
     let mut others = Vec::new();
     for tried in &arguments.tries {

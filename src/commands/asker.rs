@@ -6,6 +6,9 @@ use ekssim::studies::Source;
 use scenarios::price_file::{self, OwnPrices};
 use scenarios::{Extras, Imported, TraceRequest};
 use sim_eks::Model;
+use sim_eks::quantity::show_duration;
+use sim_kernel::SimDuration;
+use std::collections::BTreeSet;
 
 /// A question, and what its files hold.
 pub(super) struct Asker<'q> {
@@ -34,6 +37,20 @@ impl<'q> Asker<'q> {
         let pods = TraceRequest { file: pods.as_deref(), from: *pods_from, length: *pods_for };
         let extras = Extras { pods, variables: variables(*env), imported: self.imported.as_ref() };
         Source { cluster: cluster.as_deref(), extras, sets: &self.sets, prices: Some(&self.prices), still: *still }
+    }
+
+    /// Gives all variations the same duration, where added faults or changes would extend each by its own amount.
+    pub fn share_duration(&mut self, variations: &[Vec<String>]) -> Result<(), Failure> {
+        let paths = || self.sets.iter().chain(variations.iter().flatten()).filter_map(|set| set.split('=').next());
+        let adds_step = |path: &str| ["faults+", "changes+"].contains(&path) || path.ends_with(".kind");
+        if !paths().any(adds_step) || paths().any(|path| path.trim() == "duration") {
+            return Ok(());
+        }
+        let durations = variations.iter().map(|sets| Ok(self.variation(sets)?.duration));
+        let durations: BTreeSet<SimDuration> = durations.collect::<Result<_, Failure>>()?;
+        let longest = durations.last().filter(|_| durations.len() > 1);
+        self.sets.extend(longest.map(|longest| format!("duration={}", show_duration(*longest))));
+        Ok(())
     }
 
     /// The model with further settings, as `--set` has them.

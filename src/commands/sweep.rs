@@ -17,7 +17,8 @@ use std::sync::Arc;
 pub fn sweep(arguments: &Sweep) -> Result<Ended, Failure> {
     let axes = arguments.paths.iter().map(|path| Axis::parse(path)).collect::<Result<Vec<_>, _>>()?;
     let question = arguments.asked.of(&arguments.scenario);
-    let asker = Asker::new(&question)?;
+    let mut asker = Asker::new(&question)?;
+    asker.share_duration(&combinations(&axes)?.iter().map(|settings| sets(settings)).collect::<Vec<_>>())?;
     let (mut all, mut objects) = (Vec::new(), Vec::new());
     for settings in combinations(&axes)? {
         let sets = sets(&settings);

@@ -2,6 +2,7 @@
 
 use crate::support::Place;
 use ekssim::Simulation;
+use reports::Judged;
 use serde_json::Value;
 use sim_eks::Model;
 use sim_eks::plan::Change;
@@ -22,7 +23,7 @@ fn manifest(name: &str, replicas: u32, cpu: &str) -> String {
 #[test]
 fn added_steps_equal_those_of_a_file() {
     let fault = "faults=[{ kind = 'zone.cut_off', zone = 'b', at = '5m', lasts = '10m' }]";
-    let change = "changes=[{ kind = 'deployment.scale', deployment = 'web', replicas = 20, at = '2m' }]";
+    let change = "changes=[{ kind = 'deployment.scale', deployment = 'web', replicas = 20, at = '6m' }]";
     let written = load("steady-state", &[fault, change]);
     let change = "changes+=deployment.scale,name=web,replicas=20";
     let added = load("steady-state", &["faults+=zone.cut_off,zone=b,at=5m,lasts=10m", change]);
@@ -90,17 +91,31 @@ fn steady_state_is_met_only_by_healthy_workloads() {
     let place = Place::new();
     place.write("healthy.yaml", &manifest("api", 2, "100m"));
     place.write("pending.yaml", &(manifest("api", 2, "100m") + &manifest("large", 1, "64")));
-    let code = |flags: &str| place.run(&format!("run steady-state {flags} --set duration=4m --replications 2 -q")).0;
-    assert_eq!(code("-f healthy.yaml"), 0);
-    assert_eq!(code("-f pending.yaml"), 99);
-    assert_eq!(code("-f healthy.yaml --fault pod.crash_loop,name=api,count=1,lasts=1m"), 99);
-    assert_eq!(code("-f healthy.yaml --traffic api=10/s"), 0);
-    assert_eq!(
-        code(
-            "-f healthy.yaml --traffic api=10/s --set deployments.api.workers=1 --set deployments.api.service_time=1s"
-        ),
-        99
-    );
+    let outcome = |flags: &str| {
+        let flags = flags.split(' ').collect::<Vec<_>>();
+        let simulation = Simulation::new("steady-state").file(place.path().join(flags[0])).set("duration=4m");
+        let report = flags[1..].iter().fold(simulation, |simulation, set| simulation.set(*set)).replications(1).run();
+        reports::verdict(&report.expect("a run")).outcome()
+    };
+    for healthy in ["healthy.yaml", "healthy.yaml traffic.api.rate=10/s"] {
+        assert_eq!(outcome(healthy), Some(Judged::Met), "{healthy}");
+    }
+    for unhealthy in [
+        "pending.yaml",
+        "healthy.yaml faults+=pod.crash_loop,name=api,count=1,lasts=1m",
+        "healthy.yaml traffic.api.rate=10/s deployments.api.workers=1 deployments.api.service_time=1s",
+        "healthy.yaml deployments.api.load=3 duration=8m deployments.api.replicas=1",
+    ] {
+        assert_eq!(outcome(unhealthy), Some(Judged::Missed), "{unhealthy}");
+    }
+}
+
+#[test]
+fn alternatives_share_the_duration_that_an_added_fault_needs() {
+    let line =
+        "compare steady-state --fault pod.crash_loop,name=web,lasts=5m --try faults.0.lasts=10m --replications 1";
+    let (code, _, errors) = Place::new().run(&format!("{line} --shard 1/1"));
+    assert_eq!(code, 0, "{errors}");
 }
 
 #[test]

@@ -8,11 +8,13 @@ use crate::{Judged, Report, Sentence, VariantFindings, Verdict, story};
 use sim_eks::Plan;
 use sim_eks::plan::{Change, Disturbance as Fault, StorageChange};
 use sim_eks::record::{DEPENDENCY_DOWNTIME, EventKind, is_about_dependencies};
-use sim_study::{Better, Estimate, Unit};
+use sim_study::{Better, Estimate, Objective, Unit};
 
 /// Figures in the sentence on effects, and in that on a variant.
 const EFFECTS: usize = 4;
 const DIFFERENCES: usize = 3;
+/// The share of a figure by which another may differ from it and still read as the same.
+const NEAR: f64 = 0.1;
 /// Clients under one heading, and facts in the sentence on the outcome.
 const CLIENTS: usize = 5;
 const OUTCOMES: usize = 3;
@@ -207,19 +209,29 @@ fn shown_by(change: &Change) -> &'static [&'static str] {
 fn variant(report: &Report, variant: &VariantFindings, told: &[&str]) -> Sentence {
     let objectives = &report.plan.objectives;
     let verdict = Verdict::of(objectives, &variant.findings);
-    let missed =
-        verdict.objectives.iter().filter(|of| of.outcome == Judged::Missed).map(|of| of.objective.measure.clone());
+    let missed: Vec<&Objective> =
+        verdict.objectives.iter().filter(|of| of.outcome == Judged::Missed).map(|of| &of.objective).collect();
     let bounded = objectives.iter().map(|objective| objective.measure.clone());
     let downtime = (!report.objects().dependencies.is_empty()).then(|| DEPENDENCY_DOWNTIME.to_owned());
     let is_new = told.iter().all(|name| !is_about_dependencies(name));
     let shown = downtime.filter(|_| is_new).into_iter().chain(measures(&report.plan));
-    let mut figures: Vec<String> = Vec::new();
-    for name in told.iter().map(|name| (*name).to_owned()).chain(missed).chain(shown).chain(bounded) {
-        let alike =
-            || Some(format!("{} (no difference found)", named(story::measure(&variant.findings.total, &name)?)));
+    // What a variant misses comes first, unless the verdict is about that anyway.
+    let is_told = |objective: &&&Objective| told.contains(&objective.measure.as_str());
+    let own_miss = missed.first().filter(|_| !missed.iter().any(|objective| is_told(&objective)));
+    let first =
+        own_miss.map(|objective| objective.measure.clone()).into_iter().chain(told.iter().map(|it| (*it).to_owned()));
+    let (mut names, mut figures): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
+    for name in first.chain(missed.iter().map(|objective| objective.measure.clone())).chain(shown).chain(bounded) {
+        if names.contains(&name) {
+            continue;
+        }
         // The first figure decides the verdict, and is told in any case.
-        let text = difference(report, variant, &name).or_else(|| alike().filter(|_| figures.is_empty()));
-        figures.extend(text.filter(|text| !figures.contains(text)));
+        let text = difference(report, variant, &name);
+        let text = text.or_else(|| without_sure_difference(report, variant, &name).filter(|_| figures.is_empty()));
+        let bound =
+            own_miss.filter(|it| it.measure == name).map_or_else(String::new, |it| format!(", wanted {}", it.text));
+        figures.extend(text.map(|text| text + &bound));
+        names.push(name);
     }
     figures.truncate(DIFFERENCES);
     // No measure says how long the replacement of drifted nodes takes.
@@ -246,5 +258,18 @@ fn difference(report: &Report, variant: &VariantFindings, name: &str) -> Option<
     let before = figure(here);
     let is_biased = survivors::is_biased(name, &report.findings, &variant.findings);
     let remark = if is_biased { format!(" ({})", survivors::REMARK) } else { String::new() };
-    is_sure.then(|| format!("{} instead of {}{remark}", named(there), amount(&before)))
+    let is_visible = amount(&figure(there)) != amount(&before);
+    (is_sure && is_visible).then(|| format!("{} instead of {}{remark}", named(there), amount(&before)))
+}
+
+/// A measure of a variant whose difference from the plan's is too small to see, or too uncertain to count.
+fn without_sure_difference(report: &Report, variant: &VariantFindings, name: &str) -> Option<String> {
+    let (here, there) = (story::measure(&report.findings.total, name)?, story::measure(&variant.findings.total, name)?);
+    let Some(other) = there.mean else { return Some(format!("{}: no value in any run", heading(name))) };
+    let lack = |mean: f64| if here.unit == Unit::Share && here.better == Better::Up { 1.0 - mean } else { mean };
+    let is_near = here.mean.is_some_and(|own| (own - other).abs() <= NEAR * lack(own).max(lack(other)));
+    Some(match is_near || amount(&figure(here)) == amount(&figure(there)) {
+        true => format!("{} (no difference found)", named(there)),
+        false => format!("{} against {} (too few runs to be sure of that)", named(there), amount(&figure(here))),
+    })
 }

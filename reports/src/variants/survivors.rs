@@ -30,7 +30,7 @@ fn is_of_started_pods(metric: &str) -> bool {
 }
 
 /// The share of successes among the requests whose latency a metric is.
-fn success_rate_of(metric: &str) -> Option<String> {
+pub(crate) fn success_rate_of(metric: &str) -> Option<String> {
     let of_all_calls = ["slo.", "etcd.write.", "etcd.read.", "api.queue_wait.", "api.watch_lag."];
     if of_all_calls.iter().any(|family| metric.starts_with(family)) {
         return Some("api.availability".to_owned());

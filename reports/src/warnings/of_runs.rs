@@ -1,22 +1,29 @@
 //! Warnings that only the runs can give: a resource that was exhausted, or a verdict that many runs contradict.
 
 use crate::numbers::show;
+use crate::variants::survivors::success_rate_of;
 use crate::{Judged, Judgement, Verdict, story};
 use serde::{Deserialize, Serialize};
 use sim_eks::Plan;
 use sim_eks::record::{CpuRecord, DetailedRecord};
-use sim_study::Findings;
+use sim_study::{Findings, Unit};
 
 /// The share of runs from which their misses qualify an objective that the mean meets. Assumed: one run in five is no outlier.
 const MANY_MISSES: f64 = 0.2;
 /// The kind of the warning about that.
 const MET_ON_AVERAGE: &str = "met_on_average";
 
+/// The kind of the warning that a latency is met by the requests that did not fail.
+const SURVIVORS: &str = "survivors";
+/// The success rate below which the failures would decide a 99th percentile.
+const FEW_SURVIVORS: f64 = 0.99;
+
 /// Something that the runs of a plan have shown, and that could change its verdict or its cost.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct RunWarning {
-    /// What it is about, for programs: `cpu_overload`, `bandwidth`, `cpu_credits`, `cpu_shortage` or `met_on_average`.
+    /// What it is about, for programs: `cpu_overload`, `bandwidth`, `cpu_credits`, `cpu_shortage`, `met_on_average` or
+    /// `survivors`.
     pub kind: String,
     /// The warning, without a final period.
     pub text: String,
@@ -31,14 +38,16 @@ impl RunWarning {
         let cpu: Vec<&CpuRecord> = records.iter().filter_map(|record| record.details.cpu.as_ref()).collect();
         let verdict = Verdict::of(&plan.objectives, findings);
         // A miss is the answer already, and its reason names a shortage of CPU.
-        let misses = verdict.objectives.iter().filter(|_| !verdict.missed).filter_map(many_misses);
-        let found = misses.map(|text| (MET_ON_AVERAGE, text)).chain(crate::cpu::warnings(plan, &cpu, verdict.missed));
+        let judgements = || verdict.objectives.iter().filter(|_| !verdict.missed);
+        let misses = judgements().filter_map(many_misses).map(|text| (MET_ON_AVERAGE, text));
+        let failures = judgements().find_map(|it| ignored_failures(it, findings)).map(|text| (SURVIVORS, text));
+        let found = misses.chain(failures).chain(crate::cpu::warnings(plan, &cpu, verdict.missed));
         found.map(|(kind, text)| RunWarning { kind: kind.to_owned(), text, configuration: None }).collect()
     }
 
     /// Whether it qualifies the verdict on an objective, and says nothing else about the runs.
     pub fn is_about_verdict(&self) -> bool {
-        self.kind == MET_ON_AVERAGE
+        [MET_ON_AVERAGE, SURVIVORS].contains(&self.kind.as_str())
     }
 
     /// The same warning as one of a variant or of a row of a study.
@@ -60,5 +69,15 @@ fn many_misses(judgement: &Judgement) -> Option<String> {
     (objective.share_of_runs.is_none() && f64::from(*missed) >= MANY_MISSES * f64::from(*runs).max(1.0)).then(|| {
         let (metric, bound) = (story::heading(&objective.measure), &objective.text);
         format!("{metric} {bound} is met only on average: {missed} of {runs} runs miss it, the worst with {worst}")
+    })
+}
+
+/// Says so if an objective on a latency is met while many of its requests fail.
+fn ignored_failures(judgement: &Judgement, findings: &Findings) -> Option<String> {
+    let Judgement { objective, outcome: Judged::Met, .. } = judgement else { return None };
+    let succeeded = story::measure(&findings.total, &success_rate_of(&objective.measure)?)?.mean?;
+    (succeeded < FEW_SURVIVORS).then(|| {
+        let (metric, failed) = (story::heading(&objective.measure), show(Unit::Share, 1.0 - succeeded));
+        format!("{metric} {} is met by the requests that succeed, and {failed} of the requests fail", objective.text)
     })
 }

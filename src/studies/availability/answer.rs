@@ -11,6 +11,8 @@ use sim_study::years::{
 
 /// Points of the picture's curve.
 const POINTS: u32 = 80;
+/// The metric that stands in for requests where there is no traffic.
+const CONNECTIONS: &str = "workload.connections.failed";
 
 pub(super) fn answer(asked: &Availability, causes: &[Cause], empty: Answer) -> Answer {
     let allowed = (1.0 - asked.keep) * MINUTES_OF_A_YEAR;
@@ -36,6 +38,11 @@ pub(super) fn answer(asked: &Availability, causes: &[Cause], empty: Answer) -> A
             _ => format!("{} takes {share:.0} % of that", asked.incidents[worst].name),
         })
     }));
+    if asked.measure == CONNECTIONS {
+        let text = "no requests were simulated, so this counts failed connections between pods and not what users see; \
+                    add --traffic NAME=RATE for that";
+        sentences.push(Sentence { label: Some("but"), text: text.to_owned(), outcome: None });
+    }
     let named = [
         ("chance", json!(chance)),
         ("minutes_a_year", json!(mean)),
