@@ -5,12 +5,11 @@ use super::patch::Patcher;
 use super::studying::report;
 use crate::arguments::Advise;
 use crate::exit::{Ended, Failure};
-use ekssim::studies::{self, Advisor, Inquiry, Remedy};
+use ekssim::studies::{self, Advice, Advisor, Answer, AssumptionCheck, Baseline, Depth, Inquiry};
 use ekssim::{Report, Runs, Study};
-use sim_eks::Model;
 use sim_study::StudyError;
 
-/// Tries what could help the cluster in a scenario, and shows what does.
+/// Searches for the changes that address the causes of a miss, and shows them.
 ///
 /// # Errors
 /// If the input is wrong or has no objective to improve, a signal came, or stdout cannot be written.
@@ -29,7 +28,8 @@ pub fn advise(arguments: &Advise) -> Result<Ended, Failure> {
     }
     let resolve = |sets: &[String]| asker.variation(sets).ok();
     let (advisor, mut advice) = (Advisor::new(plan, &resolve), None);
-    let search = |study: &Study<'_>| Ok(advice.insert(advisor.advise(study)?).answer());
+    let search =
+        |study: &Study<'_>| with_assumptions(advice.insert(advisor.advise(study)?), &asker, &arguments.scenario, study);
     let ended = report(&arguments.asked, Runs::default(), |study| advisor.work(study), search)?;
     // A shard has no advice.
     if let Some((patcher, advice)) = patcher.zip(advice) {
@@ -38,17 +38,26 @@ pub fn advise(arguments: &Advise) -> Result<Ended, Failure> {
     Ok(ended)
 }
 
-/// Adds to the report of a run what the fault does in other zones, and the change that helps most.
+/// The advice, with the test of the assumptions on which the promised result rests.
+fn with_assumptions(
+    advice: &Advice,
+    asker: &Asker<'_>,
+    scenario: &str,
+    study: &Study<'_>,
+) -> Result<Answer, StudyError> {
+    let (result, sets) = (advice.result(), advice.sets());
+    let baseline = Baseline::new(&result.model, &result.findings, &result.diagnoses, &result.records);
+    let check = AssumptionCheck::new(asker.source(), scenario, &sets);
+    Ok(match check.run(&baseline, Depth::Short, &Study { seed: result.seed, ..*study })? {
+        Some(sensitivity) => advice.answer().with_sensitivity(&sensitivity),
+        None => advice.answer(),
+    })
+}
+
+/// Adds to the report of a run what the fault does in other zones, and the changes that help.
 ///
 /// # Errors
 /// If a signal came, or the simulator fails.
 pub(super) fn follow_up(asker: &Asker<'_>, report: &mut Report, settings: &Study<'_>) -> Result<(), StudyError> {
-    let plan = report.model();
-    studies::follow_up_report(report, &|remedy| with(asker, &plan, remedy), settings)
-}
-
-/// The plan with a remedy; `None` if the cluster cannot have it, or has it already.
-fn with(asker: &Asker<'_>, plan: &Model, remedy: &Remedy) -> Option<Model> {
-    let other = asker.variation(&remedy.sets).ok()?;
-    (other.cluster != plan.cluster || !plan.differences(&other).is_empty()).then_some(other)
+    studies::follow_up_report(report, &|remedy| asker.variation(&remedy.sets).ok(), settings)
 }

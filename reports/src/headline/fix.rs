@@ -27,6 +27,11 @@ pub(super) fn sentence(document: &Document) -> Option<Sentence> {
 }
 
 impl Fix {
+    /// What a change adds to the monthly bill, in words: `at no extra cost`, `for 68 USD a month more`.
+    pub fn price(usd_a_month: f64) -> String {
+        price(usd_a_month)
+    }
+
     /// The change, its price and what it achieves, in a sentence without a final period.
     pub fn told(&self) -> String {
         let figure = |figure: &Figure| match figure.outcome {

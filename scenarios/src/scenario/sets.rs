@@ -3,6 +3,7 @@
 //! files (`settings`).
 
 pub(super) mod additions;
+mod implied;
 mod path;
 pub(super) mod related;
 
@@ -146,6 +147,7 @@ fn in_table(table: &mut Item, shape: &'static Shape, path: &[String], value: &st
             if CREATED.contains(&key.name) {
                 create(table, name, &rest[0], line);
             }
+            implied::add(table, name, &rest[0], line);
             let (item, rest) = listed(table, name, rest)?;
             if related::WORKLOADS.contains(&key.name) {
                 return in_workload(item, shape, rest, value, line);

@@ -1,20 +1,28 @@
-//! The library's entry to `ekssim advise`.
+//! The library's entry to `ekssim advise`: the verdict, the search, and the confirmation on runs that it has not seen.
 
-use super::remedies_for;
-use super::worth::{Worth, ranking};
+use super::sample::{Version, services_down};
+use super::search::{Evidence, Resolver, Search};
 use crate::studies::{Answer, Inquiry, Runner};
-use crate::trial::{Task, Trial};
+use crate::trial::Task;
 use crate::{Study, Work};
+use reports::blast_radius::BlastRadius;
 use reports::diagnosis::{Cause, Diagnosis};
-use reports::{Judged, Sentence, set_flags};
+use reports::{Judged, judge_all};
 use sim_eks::Model;
-use sim_study::{Findings, StudyError, paired};
+use sim_eks::record::DetailedRecord;
+use sim_study::{Findings, StudyError};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Searches for the changes with which a cluster meets its objectives.
+/// How often the search may run and have its result judged.
+const ATTEMPTS: u64 = 3;
+/// The distance between the seeds of a study's verdicts. It is far from the seeds that people try next.
+const SEED_STEP: u64 = 1_000_003;
+
+/// Searches for the changes with which a cluster meets its objectives and keeps its services up.
 pub struct Advisor<'a> {
     model: Arc<Model>,
-    resolve: &'a dyn Fn(&[String]) -> Option<Model>,
+    resolve: Resolver<'a>,
 }
 
 /// The changes that an [`Advisor`] recommends, and what they achieve.
@@ -25,8 +33,14 @@ pub struct Advice {
     pub before: Assessment,
     /// The changes to make together, in the order in which their settings apply. Empty if none is needed or none helps.
     pub changes: Vec<Recommendation>,
-    /// The cluster with all changes; `None` without any.
+    /// The cluster with all changes, on runs that the search has not seen; `None` without any.
     pub after: Option<Assessment>,
+    /// What all changes add to the monthly bill, in US dollars.
+    pub usd_a_month: f64,
+    /// The services, as `namespace/name`, that go down without the changes and stay up with them.
+    pub kept_up: Vec<String>,
+    /// The names of the changes that were tried and did not help.
+    pub rejected: Vec<String>,
     answer: Answer,
 }
 
@@ -34,14 +48,24 @@ pub struct Advice {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Assessment {
-    /// The model that was run.
+    /// The model that was run, with its faults in the worst zone.
     pub model: Arc<Model>,
+    /// The seed of its runs.
+    pub seed: u64,
     /// The verdict on all objectives together.
     pub verdict: Option<Judged>,
     /// The figures, in the worst zone.
     pub findings: Findings,
-    /// The causes of each objective's metric.
+    /// The causes of each objective's metric, in the worst zone.
     pub diagnoses: Vec<Diagnosis>,
+    /// The services that go down, over all zones.
+    pub blast_radius: BlastRadius,
+    /// One record for each case.
+    pub records: Vec<DetailedRecord>,
+    /// The diagnoses of the other zones.
+    elsewhere: Vec<Diagnosis>,
+    /// The indices of the objectives whose verdict is that of the cluster as it is, since no change can affect them.
+    pub(super) carried_over: Vec<usize>,
 }
 
 /// One recommended change.
@@ -58,6 +82,8 @@ pub struct Recommendation {
     pub usd_a_month: f64,
     /// Its drawback, as a sentence without a final period.
     pub drawback: String,
+    /// Whether an objective needs it. If not, it keeps services from going down.
+    pub serves_objectives: bool,
 }
 
 impl<'a> Advisor<'a> {
@@ -73,36 +99,85 @@ impl<'a> Advisor<'a> {
     /// As [`crate::study`].
     pub fn advise(&self, study: &Study<'_>) -> Result<Advice, StudyError> {
         let runner = Runner::new(study)?;
-        let assess = |model: &Arc<Model>| Ok(Assessment::new(model, runner.one(&Task::new(model, study))?));
-        let before = assess(&self.model)?;
-        let (mut tried, mut worths) = (Vec::new(), Vec::new());
-        for remedy in remedies_for(&self.model) {
-            let Some(model) = (self.resolve)(&remedy.sets) else { continue };
-            let with: Assessment = assess(&Arc::new(model))?;
-            let differences = paired(&before.findings, &with.findings);
-            worths.push(Worth::of(&self.model.objectives, &before.findings, &with.findings, &differences));
-            tried.push((remedy, with));
+        let before = Assessment::of(&self.model, study.seed, &runner)?;
+        let mut search = Search::new(&self.model, self.resolve, &runner, u32::MAX);
+        let mut after: Option<Assessment> = None;
+        for attempt in 1..=ATTEMPTS {
+            let last = after.as_ref().unwrap_or(&before);
+            if !search.improve(&last.evidence(), last.seed)? {
+                break;
+            }
+            after = Some(confirm(&search, &before, unseen_seed(study.seed, attempt), &runner)?);
         }
-        let mut advice = Advice { before, changes: Vec::new(), after: None, answer: study.answer("advise") };
-        if let Some((remedy, after)) = ranking(&worths).first().map(|at| tried.swap_remove(*at)) {
-            let month = |of: &Assessment| reports::month(&of.findings).unwrap_or(0.0);
-            let usd_a_month = month(&after) - month(&advice.before);
-            advice.answer.sentences.push(Sentence::change(set_flags(&remedy.sets)));
-            let (name, sets) = (remedy.name, remedy.sets);
-            advice.changes.push(Recommendation {
-                name,
-                sets,
-                cause: Cause::Other,
-                usd_a_month,
-                drawback: String::new(),
-            });
-            advice.after = Some(after);
-        }
+        let down_before: BTreeSet<String> =
+            services_down(&before.blast_radius).chain(search.down_before.clone()).collect();
+        let stays_up = |name: &String| {
+            let is_confirmed =
+                after.as_ref().is_some_and(|it| services_down(&it.blast_radius).all(|down| down != *name));
+            is_confirmed && !search.down_after.contains(name)
+        };
+        let mut advice = Advice {
+            changes: recommendations(&search),
+            usd_a_month: search.usd_a_month,
+            kept_up: down_before.into_iter().filter(stays_up).collect(),
+            rejected: search.tried.iter().filter(|(_, is_applied)| !is_applied).map(|(name, _)| name.clone()).collect(),
+            answer: Answer::default(),
+            before,
+            after,
+        };
+        advice.answer = super::answer::answer(&advice);
         Ok(advice)
     }
 }
 
+/// The seed on which the result of a search is judged. The search has selected on the runs of the earlier ones.
+pub(super) fn unseen_seed(seed: u64, attempt: u64) -> u64 {
+    seed.wrapping_add(attempt * SEED_STEP)
+}
+
+/// The ordinary verdict on the current version. An objective that is decided and that no change can affect keeps its
+/// verdict, which saves the many runs that API availability often takes.
+fn confirm(search: &Search<'_>, before: &Assessment, seed: u64, runner: &Runner<'_>) -> Result<Assessment, StudyError> {
+    let (Version { model, .. }, sets) = (&search.current, search.current.sets());
+    let judgements = judge_all(&model.objectives, &before.findings);
+    let is_settled = |index: &usize| {
+        matches!(judgements[*index].outcome, Judged::Met | Judged::Missed) && !search.goals[*index].depends_on(&sets)
+    };
+    let (mut carried_over, mut asked): (Vec<usize>, Vec<usize>) = (0..judgements.len()).partition(is_settled);
+    if asked.is_empty() {
+        std::mem::swap(&mut carried_over, &mut asked);
+    }
+    let mut narrowed = Model::clone(model);
+    narrowed.objectives = asked.iter().map(|index| model.objectives[*index].clone()).collect();
+    let mut after = Assessment::of(&Arc::new(narrowed), seed, runner)?;
+    Arc::make_mut(&mut after.model).objectives.clone_from(&model.objectives);
+    for judgement in carried_over.iter().map(|index| &judgements[*index]) {
+        after.findings.decisions.push(judgement.decision.clone());
+        after.diagnoses.extend(Diagnosis::find(&before.diagnoses, &judgement.objective.measure).cloned());
+    }
+    let outcomes: Vec<Judged> = judge_all(&model.objectives, &after.findings).iter().map(|it| it.outcome).collect();
+    after.verdict =
+        [Judged::Missed, Judged::Unknown, Judged::Open, Judged::Met].into_iter().find(|it| outcomes.contains(it));
+    Ok(Assessment { carried_over, ..after })
+}
+
+pub(super) fn recommendations(search: &Search<'_>) -> Vec<Recommendation> {
+    let recommend = |change: &super::remedies::Proposal| {
+        let effect = search.effects.get(change.kind.title);
+        Recommendation {
+            name: change.name(),
+            sets: change.sets(),
+            cause: change.cause,
+            usd_a_month: effect.map_or(0.0, |effect| effect.usd_a_month),
+            drawback: change.kind.drawback.to_owned(),
+            serves_objectives: effect.is_none_or(|effect| effect.serves_objectives),
+        }
+    };
+    search.current.changes.iter().map(recommend).collect()
+}
+
 impl Inquiry for Advisor<'_> {
+    /// The runs of the cluster as it is. All others depend on their diagnosis.
     fn work(&self, study: &Study<'_>) -> Work {
         Work::apart(vec![Task::new(&self.model, study)])
     }
@@ -118,9 +193,14 @@ impl Advice {
         self.changes.iter().flat_map(|change| change.sets.iter().cloned()).collect()
     }
 
+    /// The cluster once the changes are made.
+    pub fn result(&self) -> &Assessment {
+        self.after.as_ref().unwrap_or(&self.before)
+    }
+
     /// The verdict once the changes are made.
     pub fn verdict(&self) -> Option<Judged> {
-        self.after.as_ref().unwrap_or(&self.before).verdict
+        self.result().verdict
     }
 
     /// The advice for every output format.
@@ -130,8 +210,26 @@ impl Advice {
 }
 
 impl Assessment {
-    fn new(model: &Arc<Model>, trial: Trial) -> Assessment {
-        let Trial { outcome: verdict, findings, diagnoses, .. } = trial;
-        Assessment { model: Arc::clone(model), verdict, findings, diagnoses }
+    fn of(model: &Arc<Model>, seed: u64, runner: &Runner<'_>) -> Result<Assessment, StudyError> {
+        let trial = runner.one(&Task { seed, ..Task::new(model, runner.study) })?;
+        Ok(Assessment {
+            model: trial.model,
+            seed,
+            verdict: trial.outcome,
+            findings: trial.findings,
+            diagnoses: trial.diagnoses,
+            blast_radius: trial.blast_radius,
+            records: trial.records,
+            elsewhere: trial.other_zones.into_iter().flat_map(|zone| zone.diagnoses).collect(),
+            carried_over: Vec::new(),
+        })
+    }
+
+    fn evidence(&self) -> Evidence<'_> {
+        Evidence {
+            findings: &self.findings,
+            diagnoses: self.diagnoses.iter().chain(&self.elsewhere).collect(),
+            has_outages: services_down(&self.blast_radius).next().is_some(),
+        }
     }
 }

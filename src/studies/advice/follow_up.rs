@@ -1,25 +1,27 @@
-//! A few more runs once the verdict stands: the run that missed, the other zones, and the change that helps most.
+//! A few more runs once the verdict stands: the run that missed, the other zones, and the changes that help.
 //!
 //! Their budget is counted in events, never on a clock, so that the record stays the same on every machine.
 
-use super::worth::{Worth, ranking};
-use super::{Remedy, remedies_for};
-use crate::trial::{Among, Trial, ask};
+use super::Remedy;
+use super::advisor::{recommendations, unseen_seed};
+use super::goals::{Goal, NOTICEABLE};
+use super::remedies::list;
+use super::sample::services_down;
+use super::search::{Evidence, Search};
+use crate::studies::Runner;
+use crate::trial::{Among, Task, Trial, ask};
 use crate::{Document, Report, Runs, Study};
-use reports::{Fix, Judged, Tried, judge_all};
+use reports::{Figure, Fix, Judged, Tried, judge_all};
+use sim_eks::record::SERVICES_DOWN;
 use sim_eks::{Model, Run};
-use sim_study::{Findings, Objective, StudyError, Subject, paired};
+use sim_study::{Objective, StudyError, Subject};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 /// Events that the other zones may take, and the search for a fix: a second or two each.
 const EVENTS: u64 = 12_000_000;
-/// Runs of another zone, and of a change that is named. A study with fewer is a quick look, and gets no follow-up.
+/// Runs of another zone, and of the changes that are named. A study with fewer is a quick look, and gets no follow-up.
 const RUNS: u32 = 6;
-/// Runs of each change that pick the most promising ones, where the budget allows more than one.
-const SCREENING: u32 = 2;
-/// Promising changes that are run in full until one holds.
-const FINALISTS: usize = 2;
 /// Parts of a single run, after each of which it may be given up.
 const SLICES: u32 = 100;
 
@@ -42,7 +44,8 @@ pub fn follow_up_report(
         judged.iter().filter(|of| of.outcome == Judged::Missed).map(|of| &of.objective).collect();
     let plan = Arc::new(report.model().without_variants());
     let elsewhere = plan.elsewhere();
-    if missed.is_empty() && elsewhere.is_empty() {
+    let needs_fix = !missed.is_empty() || services_down(&report.blast_radius).next().is_some();
+    if !needs_fix && elsewhere.is_empty() {
         return Ok(());
     }
     let study = Study { progress: &|_, _| {}, finished: None, ..*study };
@@ -54,9 +57,12 @@ pub fn follow_up_report(
     }
     let Some(mut run) = run_within(&plan, 0, EVENTS / 2, &study)? else { return Ok(()) };
     let affordable = (EVENTS / run.work().max(1)) as u32;
-    report.document.follow_up.other_zones = other_zones(elsewhere, affordable, &study)?;
-    if !missed.is_empty() && affordable > RUNS {
-        report.document.follow_up.fix = fix(&plan, &report.findings, resolve, affordable - RUNS, &study)?;
+    if !elsewhere.is_empty() {
+        report.document.follow_up.other_zones = other_zones(elsewhere, affordable, &study)?;
+    }
+    if needs_fix && affordable > 2 * RUNS {
+        let resolve = |sets: &[String]| resolve(&Remedy { name: sets.join(" "), sets: sets.to_vec() });
+        report.document.follow_up.fix = fix(report, &plan, &resolve, affordable - RUNS, &study)?;
     }
     Ok(())
 }
@@ -106,28 +112,41 @@ fn other_zones(plans: Vec<(String, Model)>, affordable: u32, study: &Study<'_>) 
     plans.into_iter().filter(|_| runs > 0).map(tried).collect()
 }
 
-/// Screens every remedy within `affordable` runs, and confirms the best; `None` if there are too many for that.
+/// The search of `advise` within `affordable` runs, and a short confirmation on other runs. `None` if that was too little
+/// to try anything.
 fn fix(
-    plan: &Model,
-    without: &Findings,
-    resolve: &dyn Fn(&Remedy) -> Option<Model>,
+    report: &Report,
+    plan: &Arc<Model>,
+    resolve: &dyn Fn(&[String]) -> Option<Model>,
     affordable: u32,
     study: &Study<'_>,
 ) -> Result<Option<Fix>, StudyError> {
-    let resolved = remedies_for(plan).into_iter().filter_map(|remedy| Some((Arc::new(resolve(&remedy)?), remedy)));
-    let candidates: Vec<(Arc<Model>, Remedy)> = resolved.collect();
-    let Some(runs @ 1..) = affordable.checked_div(candidates.len() as u32) else { return Ok(None) };
-    let weigh = |other: &Arc<Model>, runs: u32| {
-        let with = trial(other, runs, study)?.findings;
-        Ok::<_, StudyError>((Worth::of(&plan.objectives, without, &with, &paired(without, &with)), with))
-    };
-    let screened = candidates.iter().map(|(other, _)| Ok(weigh(other, runs.min(SCREENING))?.0));
-    let screened = screened.collect::<Result<Vec<Worth>, StudyError>>()?;
-    for (other, remedy) in ranking(&screened).into_iter().take(FINALISTS).map(|at| &candidates[at]) {
-        let (worth, with) = weigh(other, RUNS)?;
-        if worth.is_pure_gain() {
-            return Ok(Some(worth.as_fix(remedy, plan, &with)));
-        }
+    let runner = Runner::new(study)?;
+    let mut search = Search::new(plan, resolve, &runner, affordable);
+    let has_outages = services_down(&report.blast_radius).next().is_some();
+    let evidence = Evidence { findings: &report.findings, diagnoses: report.diagnoses.iter().collect(), has_outages };
+    let is_missed = reports::verdict(report).missed;
+    let is_found = search.improve(&evidence, study.seed)?;
+    let not_found = (is_missed && !search.tried.is_empty()).then_some(Fix::NotFound { tried: search.tried.len() });
+    if !is_found {
+        return Ok(not_found);
     }
-    Ok(Some(Fix::NotFound { tried: candidates.len() }))
+    let runs = RUNS.div_ceil(plan.zones_judged() as u32);
+    let task = Task { seed: unseen_seed(study.seed, 1), ..Task::new(&search.current.model, study) };
+    let with = runner.one(&task.exactly(runs))?;
+    let changes = recommendations(&search);
+    let names: Vec<String> = changes.iter().map(|change| change.name.clone()).collect();
+    let mut change = Tried::of(&list(&names), plan, &with.findings, &[]);
+    change.runs = runs * plan.zones_judged() as u32;
+    let sets = search.current.sets();
+    let gap = |goal: &Goal, findings| goal.gap(plan, findings, 1.0);
+    let moved: Vec<&Goal> = search.goals.iter().filter(|goal| goal.is_failing && goal.depends_on(&sets)).collect();
+    let gain: f64 = moved.iter().map(|goal| gap(goal, &report.findings) - gap(goal, &with.findings)).sum();
+    let is_met = !moved.is_empty() && moved.iter().all(|goal| gap(goal, &with.findings) == 0.0);
+    let keeps_up = with.blast_radius.most_down < report.blast_radius.most_down;
+    change.figures.retain(|figure| moved.iter().any(|goal| goal.objective.measure == figure.estimate.name));
+    let down = with.findings.total.iter().find(|estimate| keeps_up && estimate.name == SERVICES_DOWN);
+    change.figures.extend(down.map(|estimate| Figure { outcome: Judged::Unknown, estimate: estimate.clone() }));
+    let holds = is_met || gain >= NOTICEABLE || keeps_up;
+    Ok(if holds { Some(Fix::Found { change, sets, usd_a_month: search.usd_a_month }) } else { not_found })
 }

@@ -1,12 +1,29 @@
-//! The changes that are worth a trial: what the owner of a cluster can do, where the cluster lacks it and the run can show it.
+//! What the owner of an EKS cluster can change, by the cause that it addresses.
+//!
+//! To add a remedy, write a [`Kind`] in the file of its topic and list it in [`KINDS`].
 
+mod capacity;
+mod containers;
+mod control_plane;
+mod demand;
+mod disruption;
 mod network;
 mod nodes;
+mod placement;
+mod proposal;
+mod replicas;
+mod scenario;
+mod target;
 mod traffic;
-mod workloads;
 
-use sim_eks::plan::{Change, Disturbance, Victims};
-use sim_eks::{Model, Plan};
+pub(super) use demand::Demand;
+pub(super) use proposal::{Effort, Proposal, list};
+pub(super) use scenario::possible_causes;
+pub(super) use target::Target;
+
+use proposal::Edit;
+use reports::diagnosis::Cause;
+use sim_eks::Model;
 
 /// One change to a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,55 +34,136 @@ pub struct Remedy {
     pub sets: Vec<String>,
 }
 
-/// Every kind of remedy; each says whether it applies. The most common ones come first.
-const KINDS: &[fn(&Model) -> Option<Remedy>] = &[
-    traffic::pre_stop_and_gate,
-    traffic::retry_budget,
-    traffic::keep_alive_pings,
-    traffic::client_retries,
-    traffic::balanced_calls,
-    traffic::twice_the_pods,
-    traffic::faster_checks,
-    traffic::prefer_close,
-    network::nat_in_each_zone,
-    network::both_endpoints,
-    nodes::one_more_in_each_zone,
-    workloads::shorter_toleration,
-    network::vpc_endpoints,
-    nodes::room_for_a_zone,
-    nodes::third_zone,
-    nodes::cluster_autoscaler,
-    nodes::karpenter,
-    nodes::standby_autoscaler,
-    nodes::higher_maximum,
-    nodes::more_instance_types,
-    nodes::on_demand,
-    nodes::no_rebalancing,
-    nodes::larger_tier,
-    network::zonal_shift,
-    network::fewer_warm_addresses,
-    network::larger_vpc,
-    workloads::one_more_replica,
-    workloads::capacity_buffer,
-    workloads::spread,
-    workloads::preferred_spread,
-    workloads::budget,
-    workloads::looser_budget,
-    workloads::looser_shared_budgets,
-    workloads::images_from_ecr,
-    workloads::memory_limit,
-    workloads::webhooks_fail_open,
-];
-
-/// The changes that could help a model. A scenario may still refuse one, such as a setting of a Deployment that it does not list.
-pub fn remedies_for(model: &Model) -> Vec<Remedy> {
-    KINDS.iter().filter_map(|kind| kind(model)).collect()
+/// A kind of remedy.
+pub(super) struct Kind {
+    /// What it is. The names of the objects that it changes follow: `a higher CPU limit for`.
+    pub title: &'static str,
+    /// The causes that it can remove or reduce.
+    pub causes: &'static [Cause],
+    pub effort: Effort,
+    /// What the owner gives up, as a sentence without a final period.
+    pub drawback: &'static str,
+    /// What to set on each of the target's objects; nothing if they have it already or cannot have it.
+    edits: fn(&Target<'_>) -> Vec<Edit>,
 }
 
-/// A remedy, if it has anything to set.
-fn remedy(name: impl Into<String>, sets: impl IntoIterator<Item = impl Into<String>>) -> Option<Remedy> {
-    let sets: Vec<String> = sets.into_iter().map(Into::into).collect();
-    (!sets.is_empty()).then(|| Remedy { name: name.into(), sets })
+/// Every kind of remedy. Of two that help equally at the same price, the earlier one is taken.
+const KINDS: &[&Kind] = &[
+    &replicas::SECOND_REPLICA,
+    &placement::ZONE_SPREAD,
+    &placement::NODE_SPREAD,
+    &placement::ANY_ZONE,
+    &placement::SPREAD_OVER_USABLE_NODES,
+    &placement::SCHEDULE_ANYWAY,
+    &placement::PREFERRED_AFFINITY,
+    &placement::TOLERATE_TAINTS,
+    &placement::ANY_NODE,
+    &disruption::SHORTER_TOLERATION,
+    &disruption::BUDGET,
+    &disruption::LOOSER_BUDGET,
+    &disruption::EVICT_UNHEALTHY,
+    &disruption::DO_NOT_DISRUPT,
+    &disruption::SURGE_FIRST,
+    &disruption::FASTER_ROLLOUT,
+    &disruption::SHORTER_GRACE_PERIOD,
+    &containers::HIGHER_CPU_LIMIT,
+    &containers::NO_CPU_LIMIT,
+    &containers::CPU_REQUEST,
+    &containers::NEIGHBOUR_LIMIT,
+    &containers::MEMORY_REQUEST,
+    &containers::HIGHER_MEMORY_LIMIT,
+    &containers::MEMORY_LIMIT,
+    &containers::STARTUP_PROBE,
+    &containers::PATIENT_LIVENESS_PROBE,
+    &containers::READINESS_PROBE,
+    &containers::PATIENT_READINESS_PROBE,
+    &containers::EARLIER_READINESS_PROBE,
+    &containers::CACHED_IMAGES,
+    &containers::IMAGES_FROM_ECR,
+    &containers::SMALLER_IMAGE,
+    &replicas::HPA_MAXIMUM,
+    &replicas::HPA_WINDOW,
+    &replicas::HPA_SCALE_UP,
+    &replicas::HPA_TARGET,
+    &replicas::MORE_REPLICAS,
+    &replicas::PARALLEL_PODS,
+    &replicas::QUOTA,
+    &capacity::HIGHER_MAXIMUM,
+    &capacity::MORE_NODES,
+    &capacity::MANY_MORE_NODES,
+    &capacity::LARGER_NODES,
+    &capacity::CLUSTER_AUTOSCALER,
+    &capacity::CAPACITY_BUFFER,
+    &capacity::STANDBY_AUTOSCALER,
+    &nodes::ALL_ZONES,
+    &nodes::THIRD_ZONE,
+    &nodes::SECOND_INSTANCE_TYPE,
+    &nodes::INTERRUPTION_QUEUE,
+    &nodes::ON_DEMAND,
+    &nodes::CONSOLIDATE_EMPTY_ONLY,
+    &nodes::NO_REBALANCING,
+    &nodes::AUTO_REPAIR,
+    &nodes::FASTER_UPDATE,
+    &nodes::UNLIMITED_CREDITS,
+    &nodes::LARGER_VOLUME,
+    &traffic::PRE_STOP,
+    &traffic::READINESS_GATE,
+    &traffic::GRACEFUL_SHUTDOWN,
+    &traffic::FASTER_CHECKS,
+    &traffic::CROSS_ZONE,
+    &traffic::ANY_ENDPOINT,
+    &traffic::DEREGISTRATION_DELAY,
+    &traffic::RESERVED_CAPACITY,
+    &traffic::LONGER_KEEP_ALIVE,
+    &traffic::KEEP_ALIVE_PINGS,
+    &traffic::BALANCED_CALLS,
+    &traffic::RETRY_BUDGET,
+    &traffic::DROP_ABANDONED,
+    &traffic::PREFER_CLOSE,
+    &traffic::RETRIES,
+    &network::NAT_IN_EACH_ZONE,
+    &network::API_RULE,
+    &network::WEBHOOK_RULE,
+    &network::ALLOWED_RANGES,
+    &network::BOTH_ENDPOINTS,
+    &network::VPC_ENDPOINTS,
+    &network::ZONAL_AUTOSHIFT,
+    &network::FEWER_WARM_ADDRESSES,
+    &network::LARGER_VPC,
+    &network::COREDNS_REPLICAS,
+    &network::COREDNS_MEMORY,
+    &network::NODE_LOCAL_DNS,
+    &network::STANDBY_DATABASE,
+    &network::FASTER_RECONNECTION,
+    &network::MULTI_AZ_CLUSTER,
+    &control_plane::OWN_NODE,
+    &control_plane::CLIENT_RATE_LIMIT,
+    &control_plane::WATCH,
+    &control_plane::LARGER_TIER,
+    &control_plane::WEBHOOK_EXEMPTS_ITSELF,
+    &control_plane::WEBHOOK_FAILS_OPEN,
+];
+
+/// The changes that address the target's cause.
+pub(super) fn proposals(target: &Target<'_>) -> Vec<Proposal> {
+    let kinds = KINDS.iter().filter(|kind| kind.causes.contains(&target.cause));
+    kinds.filter_map(|kind| Proposal::new(kind, target.cause, (kind.edits)(target))).collect()
+}
+
+/// The changes that could help a model which has not been diagnosed: those for every cause that its scenario can show.
+/// A scenario may still refuse one, such as a setting of a Deployment that it does not list.
+pub fn remedies_for(model: &Model) -> Vec<Remedy> {
+    let demand = Demand::of(model);
+    let mut remedies: Vec<Remedy> = Vec::new();
+    for cause in possible_causes(model) {
+        for proposal in proposals(&Target { model, demand: &demand, cause, subjects: &[], is_cluster_wide: true }) {
+            let remedy = proposal.remedy();
+            if !remedies.contains(&remedy) {
+                remedies.push(remedy);
+            }
+        }
+    }
+    remedies
 }
 
 /// A name in a path of `--set`, in quotes where it needs them.
@@ -73,57 +171,21 @@ fn quoted(name: &str) -> String {
     if name.contains(['.', '[', '"']) { format!("{name:?}") } else { name.to_owned() }
 }
 
-fn happens(plan: &Plan, is_meant: impl Fn(&Change) -> bool) -> bool {
-    plan.steps.iter().any(|step| is_meant(&step.change))
+/// Texts as the value of a `--set` that takes a list.
+fn texts<T: AsRef<str>>(texts: impl IntoIterator<Item = T>) -> String {
+    let texts: Vec<String> = texts.into_iter().map(|text| format!("{:?}", text.as_ref())).collect();
+    format!("[{}]", texts.join(","))
 }
 
-/// Whether a fault strikes a zone or its nodes, or the cluster leaves one.
-fn strikes_a_zone(plan: &Plan) -> bool {
-    happens(plan, |change| change.zone().is_some() || matches!(change, Change::ShiftCluster { .. }))
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-/// Whether nodes may turn NotReady with pods on them.
-fn loses_nodes(plan: &Plan) -> bool {
-    use Disturbance::{KubeletStop, NodeCredentials, Partition, Reboot, Stop, Termination};
-    happens(plan, |change| match change {
-        Change::Disturbance { what, .. } => matches!(
-            what,
-            Termination(_) | Stop(_) | Reboot(_) | Partition(Victims::Nodes(_)) | KubeletStop(_) | NodeCredentials(..)
-        ),
-        other => other.zone().is_some() || matches!(other, Change::NatLoss { .. }),
-    })
-}
-
-/// Whether nodes are drained, so that disruption budgets count.
-fn drains(plan: &Plan) -> bool {
-    use Change::*;
-    happens(plan, |change| {
-        matches!(
-            change,
-            DrainNodes { .. }
-                | UpdateNodeGroup { .. }
-                | NewAmi { .. }
-                | PatchFargate
-                | SpotReclaim { .. }
-                | ScaleNodeGroup { .. }
-        )
-    })
-}
-
-/// Whether pods may look for room in the run.
-fn needs_room(plan: &Plan) -> bool {
-    let comes_by_itself = plan.deployments.iter().any(|of| of.control.autoscaler.is_some() || of.control.job.is_some());
-    let grows = happens(plan, |change| change.resizes() || matches!(change, Change::UpdateDeployment { .. }));
-    plan.steps.is_empty()
-        || plan.pod_trace.is_some()
-        || comes_by_itself
-        || grows
-        || strikes_a_zone(plan)
-        || loses_nodes(plan)
-        || drains(plan)
-}
-
-/// The zones of the cluster's subnets.
-fn zones(plan: &Plan) -> usize {
-    plan.cluster.zones.iter().filter(|zone| zone.in_cluster).count()
+    #[test]
+    fn every_kind_has_a_cause_and_a_drawback_of_one_sentence() {
+        for kind in KINDS {
+            assert!(!kind.causes.is_empty(), "{}", kind.title);
+            assert!(!kind.drawback.is_empty() && !kind.drawback.contains(". "), "{}", kind.title);
+        }
+    }
 }

@@ -30,6 +30,12 @@ pub(super) const DEPLOYMENT: &[Key] = &[
         "How an update replaces its pods. Recreate is for a Deployment and OnDelete for a StatefulSet; Canary and BlueGreen are the strategies of Argo Rollouts.",
     ),
     MIN_READY,
+    key(
+        "pdb_unhealthy_pod_eviction_policy",
+        OneOf(&["IfHealthyBudget", "AlwaysAllow"]),
+        Default("IfHealthyBudget"),
+        "PodDisruptionBudget: whether a running pod that is not Ready can be evicted only while the budget is met, or always.",
+    ),
     key("paused", Flag, Default("false"), "Whether a Deployment is paused: it scales, but rolls out no update."),
     key("partition", Count(0, MANY), Default("0"), "The lowest ordinal of a StatefulSet that an update replaces."),
     key("canary_steps", Tables(&CANARY_STEP), Then("none"), "Canary: the steps before the new pods get all replicas."),

@@ -14,13 +14,20 @@ pub(super) const TOP_LEVEL: &[Key] = &[key(
 )];
 
 /// Keys of a Deployment or StatefulSet.
-pub(super) const DEPLOYMENT: &[Key] = keys![TEMPLATE, [VOLUME_CLAIMS, OBSERVED_PODS].as_slice()];
+pub(super) const DEPLOYMENT: &[Key] = keys![TEMPLATE, [VOLUME_CLAIMS, OBSERVED_PODS, STARTUP_PROBE].as_slice()];
 
 /// Keys of a Job.
 pub(super) const JOB: &[Key] = keys![[LABELS, VOLUME_CLAIMS].as_slice(), TEMPLATE];
 
 /// Keys of a DaemonSet.
 pub(super) const DAEMON_SET: &[Key] = keys![[DAEMON_SET_NAMESPACE, LABELS].as_slice(), TEMPLATE];
+
+const STARTUP_PROBE: Key = key(
+    "startup_probe",
+    Table(&PROBE),
+    Then("that of the main container, or none"),
+    "The startup probe of the main container, which must pass before its other probes begin.",
+);
 
 const DAEMON_SET_NAMESPACE: Key = key("namespace", Text, Default("kube-system"), "The namespace of its pods.");
 

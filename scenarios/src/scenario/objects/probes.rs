@@ -1,4 +1,4 @@
-//! Startup and liveness probes: expands the `liveness_probe` shorthand, and warns of containers that start too slowly.
+//! Startup and liveness probes: expands their shorthands, and warns of containers that start too slowly.
 
 use super::WorkloadTable;
 use super::findings::Findings;
@@ -22,7 +22,8 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
         let Some(index) = table.deployment_index(model) else { continue };
         let listed = model.containers_of(index).iter().find(|container| container.is_main);
         let mut main = listed.cloned().unwrap_or_else(|| only_container(table.fields, model, index));
-        main.liveness_probe = main.liveness_probe.or_else(|| shorthand(table.fields));
+        main.liveness_probe = main.liveness_probe.or_else(|| shorthand(table.fields, "liveness_probe"));
+        main.startup_probe = shorthand(table.fields, "startup_probe").or(main.startup_probe);
         let Some((probe, kind)) = main.probe_at_start() else { continue };
         let (name, allowed) = (model.workload_full_name(index), probe.start_allowance());
         let Some(takes) = start_time(table.fields, main.milli_cpu_limit) else {
@@ -35,7 +36,7 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
             findings.add(NoteKind::Warning, "probes", TOO_SLOW, &errors.place(table.fields.line), subject);
         }
         // Only a probe that may kill needs an object: without one, a plan says everything.
-        if takes > allowed || may_lack_cpu || table.fields.has("startup_cpu") {
+        if takes > allowed || may_lack_cpu || ["startup_cpu", "startup_probe"].iter().any(|key| table.fields.has(key)) {
             table.update(model, |workload| {
                 let containers = &mut workload.template.containers;
                 match containers.iter_mut().find(|container| container.is_main) {
@@ -69,10 +70,13 @@ fn only_container(fields: &Fields, model: &Model, index: usize) -> Container {
     container
 }
 
-fn shorthand(workload: &Fields) -> Option<Probe> {
-    let fields = workload.table("liveness_probe")?;
+fn shorthand(workload: &Fields, key: &str) -> Option<Probe> {
+    let fields = workload.table(key)?;
     let mut probe = Probe::default();
     probe.period = (*fields.duration("period")?).clamp(SECOND, HOUR);
+    if fields.has("initial_delay") {
+        probe.initial_delay = *fields.duration("initial_delay")?;
+    }
     probe.timeout = *fields.duration("timeout")?;
     probe.failures = *fields.count("failures")? as u32;
     Some(probe)

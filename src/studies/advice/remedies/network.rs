@@ -1,67 +1,328 @@
-//! Remedies in the VPC: ways out, ways to the API, and addresses.
+//! Remedies in the VPC, in cluster DNS and in dependencies outside the cluster.
 
-use super::{Remedy, happens, remedy, zones};
+use super::placement::keys_to_keep_apart;
+use super::replicas::replica_keys;
+use super::scenario::{changes, happens, zone_count};
+use super::{Cause, Edit, Effort, Kind, Target, texts};
+use reports::diagnosis::Subject;
 use sim_eks::Model;
-use sim_eks::plan::{Change, NodeGroup, Subnet};
+use sim_eks::objects::{Dependency, DependencyKind};
+use sim_eks::plan::{AutoscalerKind, Change, ClientPlace, EndpointAccess, Network, NodeGroup, Peer, Rule, Subnet};
+use std::net::IpAddr;
 
 /// The services that nodes, the VPC CNI and image pulls from ECR need.
-const NEEDED: [&str; 5] = ["ec2", "ecr.api", "ecr.dkr", "s3", "sts"];
+const NEEDED_BY_NODES: [&str; 5] = ["ec2", "ecr.api", "ecr.dkr", "s3", "sts"];
 
-pub(super) fn nat_in_each_zone(plan: &Model) -> Option<Remedy> {
-    let network = &plan.cluster.network;
-    let applies = has_private_nodes(plan) && !network.regional_nat && network.nat_gateways.len() < zones(plan);
-    remedy("a NAT gateway in each zone", applies.then_some("network.nat=HighlyAvailable"))
-}
+pub(super) const NAT_IN_EACH_ZONE: Kind = Kind {
+    title: "a NAT gateway in each zone",
+    causes: &[Cause::SingleNatGateway],
+    effort: Effort::Capacity,
+    drawback: "Outbound traffic gets new addresses, which every allow list must include",
+    edits: |target| {
+        let (model, network) = (target.model, &target.model.cluster.network);
+        let lacks_some = !network.regional_nat && network.nat_gateways.len() < zone_count(model);
+        vec![Edit::of_cluster((has_private_nodes(model) && lacks_some).then_some("network.nat=HighlyAvailable"))]
+    },
+};
 
-pub(super) fn vpc_endpoints(plan: &Model) -> Option<Remedy> {
-    let present: Vec<&str> = plan.cluster.network.vpc_endpoints.iter().map(|service| service.name()).collect();
-    let needed = NEEDED.into_iter().chain(plan.autoscaler.as_ref().map(|_| "autoscaling"));
+pub(super) const VPC_ENDPOINTS: Kind = Kind {
+    title: "VPC endpoints for",
+    causes: &[Cause::MissingVpcEndpoint, Cause::SingleNatGateway],
+    effort: Effort::Rework,
+    drawback: "Each interface endpoint is billed in every zone, and only these services are covered",
+    edits: |target| Vec::from_iter(vpc_endpoints(target.model)),
+};
+
+pub(super) const API_RULE: Kind = Kind {
+    title: "an inbound rule for port 443 in the control plane's security group for",
+    causes: &[Cause::SecurityGroup],
+    effort: Effort::Setting,
+    drawback: "Whoever has that address can reach the API server, though they must still authenticate",
+    edits: |target| Vec::from_iter(api_rule(target)),
+};
+
+pub(super) const WEBHOOK_RULE: Kind = Kind {
+    title: "an inbound rule for the webhooks' ports in the security group",
+    causes: &[Cause::SecurityGroup, Cause::AdmissionWebhook],
+    effort: Effort::Setting,
+    drawback: "The control plane can reach that port of every pod on these nodes",
+    edits: |target| webhook_rules(target.model),
+};
+
+pub(super) const ALLOWED_RANGES: Kind = Kind {
+    title: "public access to the API endpoint for",
+    causes: &[Cause::EndpointAccess],
+    effort: Effort::Setting,
+    drawback: "The list must be kept up to date when these addresses change",
+    edits: |target| each_access(target.model, |access| allowed_ranges(target, access)),
+};
+
+pub(super) const BOTH_ENDPOINTS: Kind = Kind {
+    title: "public and private access",
+    causes: &[Cause::EndpointAccess, Cause::SingleNatGateway],
+    effort: Effort::Workaround,
+    drawback: "The API endpoint can be reached in one more way, which needs its own restrictions",
+    edits: |target| {
+        let both = |it: &EndpointAccess| {
+            (it.public != it.private).then(|| ("access=public-and-private".to_owned(), String::new()))
+        };
+        each_access(target.model, both)
+    },
+};
+
+pub(super) const ZONAL_AUTOSHIFT: Kind = Kind {
+    title: "zonal autoshift",
+    causes: &[Cause::ZoneInDns, Cause::StaleEndpoints, Cause::Fault],
+    effort: Effort::Setting,
+    drawback: "AWS also shifts away from a zone in weekly practice runs, so the other zones need spare room",
+    edits: |target| {
+        let model = target.model;
+        let is_impaired = happens(model, |it| matches!(it, Change::ZoneImpairment { .. } | Change::ZoneCut { .. }));
+        vec![Edit::of_cluster((is_impaired && !model.cluster.zonal_shift).then_some("cluster.zonal_shift=true"))]
+    },
+};
+
+pub(super) const FEWER_WARM_ADDRESSES: Kind = Kind {
+    title: "fewer warm IP addresses",
+    causes: &[Cause::IpAddresses],
+    effort: Effort::Setting,
+    drawback: "The VPC CNI calls EC2 more often, so a burst of pods starts more slowly",
+    edits: |target| {
+        let applies = may_lack_addresses(target.model) && target.model.parameters.vpc_cni.warm_ip_target == 0;
+        Vec::from_iter(applies.then(|| Edit::of_cluster(["vpc_cni.warm_ip_target=2", "vpc_cni.minimum_ip_target=10"])))
+    },
+};
+
+pub(super) const LARGER_VPC: Kind = Kind {
+    title: "a larger VPC",
+    causes: &[Cause::IpAddresses],
+    effort: Effort::Rework,
+    drawback: "A subnet cannot be resized, so the nodes must move to new ones",
+    edits: |target| Vec::from_iter(larger_vpc(target.model)),
+};
+
+pub(super) const COREDNS_REPLICAS: Kind = Kind {
+    title: "more replicas, kept apart, of",
+    causes: &[Cause::ClusterDns],
+    effort: Effort::Setting,
+    drawback: "Each replica takes room on a node and watches the API server",
+    edits: |target| Vec::from_iter(coredns_replicas(target)),
+};
+
+pub(super) const COREDNS_MEMORY: Kind = Kind {
+    title: "a memory limit for CoreDNS of",
+    causes: &[Cause::ClusterDns],
+    effort: Effort::Setting,
+    drawback: "CoreDNS can take more of its node's memory",
+    edits: |target| {
+        let mib = 4.0 * target.model.parameters.coredns.memory_limit_mib;
+        vec![Edit::of_cluster([format!("coredns.memory_limit_mib={mib}")]).showing(format!("{mib}Mi"))]
+    },
+};
+
+pub(super) const NODE_LOCAL_DNS: Kind = Kind {
+    title: "NodeLocal DNSCache",
+    causes: &[Cause::ClusterDns],
+    effort: Effort::Rework,
+    drawback: "It is one more DaemonSet that every lookup depends on, and its hit rate of 90 % is assumed",
+    edits: |target| {
+        let lacks_it = target.model.parameters.coredns.node_cache_hits == 0.0;
+        vec![Edit::of_cluster(lacks_it.then_some("coredns.node_cache_hits=0.9"))]
+    },
+};
+
+pub(super) const STANDBY_DATABASE: Kind = Kind {
+    title: "a standby in another zone (Multi-AZ) for",
+    causes: &[Cause::DependencyOutage],
+    effort: Effort::Capacity,
+    drawback: "The standby about doubles the database's own bill, which is not in this price",
+    edits: |target| each_dependency(target, standby),
+};
+
+pub(super) const FASTER_RECONNECTION: Kind = Kind {
+    title: "a 10s socket timeout and no DNS cache in the clients of",
+    causes: &[Cause::DependencyFailover, Cause::DeadConnections, Cause::ClientDnsCache],
+    effort: Effort::Setting,
+    drawback: "A query that is silent for longer than that is cut off",
+    edits: |target| each_dependency(target, faster_reconnection),
+};
+
+pub(super) const MULTI_AZ_CLUSTER: Kind = Kind {
+    title: "a Multi-AZ DB cluster, which fails over faster, for",
+    causes: &[Cause::DependencyFailover],
+    effort: Effort::Rework,
+    drawback: "The database must be migrated and gets a third instance, which is not in this price",
+    edits: |target| {
+        let keys = vec!["type=rds-multi-az-cluster", "standbys=null", "standby_zones=null"];
+        each_dependency(target, |it| if it.kind == DependencyKind::RdsMultiAz { keys.clone() } else { Vec::new() })
+    },
+};
+
+fn vpc_endpoints(model: &Model) -> Option<Edit> {
+    let karpenter = &model.objects.node_autoscaling.karpenter;
+    let listed = model.cluster.network.vpc_endpoints.iter().map(|service| service.name());
+    let others = [("ssm", karpenter.has_ssm_endpoint), ("sqs", karpenter.has_sqs_endpoint)];
+    let present: Vec<&str> = listed.chain(others.into_iter().filter(|(_, has)| *has).map(|(name, _)| name)).collect();
+    let of_autoscaler: &[&str] = match model.autoscaler.as_ref().map(|autoscaler| &autoscaler.kind) {
+        Some(AutoscalerKind::Karpenter) => &["eks", "ssm", "sqs"],
+        Some(AutoscalerKind::ClusterAutoscaler { .. }) => &["autoscaling"],
+        None => &[],
+    };
+    let of_balancers = (!model.traffic.load_balancers.is_empty()).then_some("elasticloadbalancing");
+    let needed = NEEDED_BY_NODES.iter().chain(of_autoscaler).copied().chain(of_balancers);
     let missing: Vec<&str> = needed.filter(|service| !present.contains(service)).collect();
-    let applies = has_private_nodes(plan) && !missing.is_empty();
-    remedy("VPC endpoints", applies.then(|| format!("network.vpc_endpoints={}", [present, missing].concat().join(","))))
+    let set = format!("network.vpc_endpoints={}", [&present[..], &missing].concat().join(","));
+    (has_private_nodes(model) && !missing.is_empty()).then(|| Edit::of_object(&missing.join(", "), [set]))
 }
 
-pub(super) fn both_endpoints(plan: &Model) -> Option<Remedy> {
-    let access = &plan.cluster.network.access;
-    remedy(
-        "public and private access",
-        (access.public != access.private).then_some("network.access=public-and-private"),
-    )
+fn host_range(address: IpAddr) -> String {
+    format!("{address}/{}", if address.is_ipv4() { 32 } else { 128 })
 }
 
-pub(super) fn zonal_shift(plan: &Model) -> Option<Remedy> {
-    let is_impaired = happens(plan, |change| matches!(change, Change::ZoneImpairment { .. } | Change::ZoneCut { .. }));
-    remedy("zonal autoshift", (is_impaired && !plan.cluster.zonal_shift).then_some("cluster.zonal_shift=true"))
+/// Admits the clients in the VPC or a connected network that no rule admits. The list also repeats the ranges that it had.
+fn api_rule(target: &Target<'_>) -> Option<Edit> {
+    let network = &target.model.cluster.network;
+    let rules = network.control_plane_groups.iter().flat_map(|group| &network.security_groups[*group].inbound);
+    let rules: Vec<&Rule> = rules.filter(|rule| rule.has_port(Network::API_PORT)).collect();
+    let (mut names, mut ranges) = (Vec::new(), Vec::new());
+    for client in &target.model.clients {
+        let (range, groups) = match &client.place {
+            ClientPlace::Internet(_) => continue,
+            ClientPlace::Connected { network: index, .. } => (network.connected[*index].cidr.to_string(), &[][..]),
+            ClientPlace::Subnet { address, groups, .. } => (host_range(*address), &groups[..]),
+        };
+        let admits = |rule: &&Rule| match &rule.peer {
+            Peer::Cidr(cidr) => cidr.contains(&client.place.address()),
+            Peer::Group(group) => groups.contains(group),
+        };
+        if !rules.iter().any(admits) {
+            names.push(client.name.clone());
+            ranges.push(range);
+        }
+    }
+    let own = network.security_groups.get(Network::CONTROL_PLANE_GROUP)?.inbound.iter();
+    let present = own.filter(|rule| rule.has_port(Network::API_PORT)).filter_map(|rule| match &rule.peer {
+        Peer::Cidr(cidr) => Some(cidr.to_string()),
+        Peer::Group(_) => None,
+    });
+    let set = format!("network.extra_cidrs={}", present.chain(ranges.clone()).collect::<Vec<_>>().join(","));
+    (!names.is_empty()).then(|| Edit::of_object(&super::list(&names), [set]).showing(ranges.join(", ")))
 }
 
-pub(super) fn fewer_warm_addresses(plan: &Model) -> Option<Remedy> {
-    let applies = may_lack_addresses(plan) && plan.parameters.vpc_cni.warm_ip_target == 0;
-    remedy("fewer warm addresses", ["vpc_cni.warm_ip_target=2", "vpc_cni.minimum_ip_target=10"]).filter(|_| applies)
+/// Opens the ports of the cluster's own webhooks to the control plane, in node groups whose rules close them.
+fn webhook_rules(model: &Model) -> Vec<Edit> {
+    let network = &model.cluster.network;
+    let name = |group: usize| network.security_groups[group].name.clone();
+    let from_control_plane = |rule: &Rule| match &rule.peer {
+        Peer::Group(group) => network.control_plane_groups.contains(group),
+        Peer::Cidr(cidr) => cidr.contains(&IpAddr::from(network.cidr.network())),
+    };
+    let text = |rule: &Rule| match &rule.peer {
+        Peer::Cidr(cidr) => format!("{}-{} from {cidr}", rule.from_port, rule.to_port),
+        Peer::Group(group) => format!("{}-{} from {}", rule.from_port, rule.to_port, name(*group)),
+    };
+    let edit = |group: &NodeGroup| {
+        let rules = || group.security_groups.iter().flat_map(|own| &network.security_groups[*own].inbound);
+        let ports = model.webhooks.iter().filter(|hook| hook.deployment.is_some()).map(|hook| hook.port);
+        let closed = ports.filter(|port| !rules().any(|rule| rule.has_port(*port) && from_control_plane(rule)));
+        let source = name(*network.control_plane_groups.first()?);
+        let new: Vec<String> = closed.map(|port| format!("{port} from {source}")).collect();
+        let own = network.security_groups.get(*group.security_groups.first()?).filter(|_| !new.is_empty())?;
+        let inbound = texts(own.inbound.iter().map(text).chain(new));
+        Some(Edit::in_list("network.security_groups", &own.name, [format!("inbound={inbound}")]))
+    };
+    model.cluster.node_groups.iter().filter_map(edit).collect()
 }
 
-pub(super) fn larger_vpc(plan: &Model) -> Option<Remedy> {
-    let cidr = plan.cluster.network.cidr;
+/// Edits the endpoint's access as the cluster has it and as the scenario changes it. `edit` gives a key and its object.
+fn each_access(model: &Model, edit: impl Fn(&EndpointAccess) -> Option<(String, String)>) -> Vec<Edit> {
+    let changed = changes(model).enumerate().filter_map(|(index, change)| match change {
+        Change::EndpointAccess { access } => Some((format!("changes.{index}"), access)),
+        _ => None,
+    });
+    let all = std::iter::once(("network".to_owned(), &model.cluster.network.access)).chain(changed);
+    let edits = all.filter_map(|(table, access)| edit(access).map(|(key, object)| (format!("{table}.{key}"), object)));
+    let (sets, objects): (Vec<String>, Vec<String>) = edits.unzip();
+    vec![Edit::of_object(objects.first().map_or("", String::as_str), sets)]
+}
+
+/// Adds the NAT gateways, where nodes depend on them, and the clients on the internet that the diagnosis names.
+fn allowed_ranges(target: &Target<'_>, access: &EndpointAccess) -> Option<(String, String)> {
+    let model = target.model;
+    let is_refused = |address: IpAddr| access.public && !access.public_cidrs.iter().any(|cidr| cidr.contains(&address));
+    let (mut names, mut ranges) = (Vec::new(), Vec::from_iter(access.public_cidrs.iter().map(ToString::to_string)));
+    if !access.private && model.cluster.network.nat_gateways.iter().any(|nat| is_refused(nat.address)) {
+        names.push("the NAT gateways".to_owned());
+        ranges.push("nat-gateways".to_owned());
+    }
+    for client in &model.clients {
+        let is_asked =
+            model.objectives.iter().any(|it| it.measure.starts_with("api.") || it.measure.starts_with("ci."));
+        let is_named = is_asked || target.subjects.contains(&Subject::Client(client.name.clone()));
+        if let ClientPlace::Internet(address) = client.place
+            && is_named
+            && is_refused(address)
+            && !ranges.contains(&host_range(address))
+        {
+            names.push(client.name.clone());
+            ranges.push(host_range(address));
+        }
+    }
+    (!names.is_empty()).then(|| (format!("public_access_cidrs={}", ranges.join(",")), super::list(&names)))
+}
+
+fn larger_vpc(model: &Model) -> Option<Edit> {
+    let cidr = model.cluster.network.cidr;
     let [first, second, ..] = cidr.network().octets();
-    let applies = may_lack_addresses(plan) && cidr.prefix_len() > 16;
-    remedy("a larger VPC", applies.then(|| format!("network.cidr={first}.{second}.0.0/16")))
+    let applies = may_lack_addresses(model) && cidr.prefix_len() > 16;
+    applies.then(|| Edit::of_cluster([format!("network.cidr={first}.{second}.0.0/16")]))
 }
 
-fn subnets<'p>(plan: &'p Model, group: &'p NodeGroup) -> impl Iterator<Item = &'p Subnet> {
-    group.subnets.iter().filter_map(|at| plan.cluster.network.subnets.get(*at))
+fn subnets<'m>(model: &'m Model, group: &'m NodeGroup) -> impl Iterator<Item = &'m Subnet> {
+    group.subnets.iter().filter_map(|at| model.cluster.network.subnets.get(*at))
 }
 
-fn has_private_nodes(plan: &Model) -> bool {
-    let is_private = |group| subnets(plan, group).any(|subnet| !subnet.public);
-    !plan.cluster.fargate_profiles.is_empty() || plan.cluster.node_groups.iter().any(is_private)
+fn has_private_nodes(model: &Model) -> bool {
+    let is_private = |group| subnets(model, group).any(|subnet| !subnet.public);
+    !model.cluster.fargate_profiles.is_empty() || model.cluster.node_groups.iter().any(is_private)
 }
 
 /// Whether the nodes, at their largest number and with all their interfaces, could use up a subnet.
-fn may_lack_addresses(plan: &Model) -> bool {
-    let groups = &plan.cluster.node_groups;
+fn may_lack_addresses(model: &Model) -> bool {
+    let groups = &model.cluster.node_groups;
     let most = |group: &NodeGroup| {
         u64::from(group.max) * u64::from(group.preferred().max_enis * group.preferred().ipv4_per_eni)
     };
     let wanted: u64 = groups.iter().map(most).sum();
     let free = |subnet: &Subnet| subnet.free.map_or(1 << (32 - subnet.cidr.prefix_len()), u64::from);
-    groups.iter().flat_map(|group| subnets(plan, group)).any(|subnet| free(subnet) < wanted)
+    groups.iter().flat_map(|group| subnets(model, group)).any(|subnet| free(subnet) < wanted)
+}
+
+fn coredns_replicas(target: &Target<'_>) -> Option<Edit> {
+    let coredns = target.all_workloads().find(|workload| workload.full_name() == "kube-system/coredns")?;
+    let replicas = (2 * coredns.replicas).max(zone_count(target.model) as u32);
+    Some(coredns.edit([replica_keys(coredns, replicas), keys_to_keep_apart(coredns)].concat()).showing(replicas))
+}
+
+fn each_dependency(target: &Target<'_>, keys: impl Fn(&Dependency) -> Vec<&'static str>) -> Vec<Edit> {
+    let dependencies = target.model.objects.dependencies.iter();
+    let diagnosed = dependencies.filter(|dependency| target.includes(&Subject::Dependency(dependency.name.clone())));
+    diagnosed.map(|dependency| Edit::in_list("dependencies", &dependency.name, keys(dependency))).collect()
+}
+
+fn standby(dependency: &Dependency) -> Vec<&'static str> {
+    match dependency.kind {
+        DependencyKind::Rds => vec!["type=rds-multi-az"],
+        DependencyKind::Regional => Vec::new(),
+        _ if dependency.standbys.is_empty() => vec!["standbys=1"],
+        // Its standbys share the primary's zone.
+        _ if dependency.depends_on_one_zone() => vec!["standby_zones=null", "zones=null", "standbys=1"],
+        _ => Vec::new(),
+    }
+}
+
+fn faster_reconnection(dependency: &Dependency) -> Vec<&'static str> {
+    let timeout = (dependency.client_dead_after > Dependency::CLIENT_DEAD_AFTER).then_some("client_dead_after=10s");
+    let cache = (dependency.client_dns_cache.as_secs_f64() > 0.0).then_some("client_dns_cache=0s");
+    timeout.into_iter().chain(cache).collect()
 }

@@ -1,118 +1,220 @@
-//! Remedies of capacity: nodes, zones, autoscalers, and the tier of the control plane.
+//! Remedies in node groups and NodePools: zones, instance types, Spot, consolidation, repair and updates.
 
-use super::{Remedy, happens, needs_room, quoted, remedy, strikes_a_zone, zones};
+use super::capacity::edit_group;
+use super::scenario::{affects_a_zone, happens, zone_count};
+use super::target::Workload;
+use super::{Cause, Edit, Effort, Kind, Target};
 use sim_eks::Model;
-use sim_eks::plan::{AutoscalerKind, Change, NodeGroup};
-use sim_eks::quantity::Tier;
+use sim_eks::plan::{AutoscalerKind, Change, Consolidation, NodeGroup, ZoneId};
+use std::collections::BTreeSet;
 
-pub(super) fn one_more_in_each_zone(plan: &Model) -> Option<Remedy> {
-    let sets = running(plan).flat_map(|group| resized(plan, group, group.desired + group.zones.len() as u32));
-    let name =
-        if running(plan).count() > 1 { "one more node per group and zone" } else { "one more node in each zone" };
-    remedy(name, sets).filter(|_| needs_room(plan))
+pub(super) const ALL_ZONES: Kind = Kind {
+    title: "nodes in every zone for",
+    causes: &[Cause::ReplicasInOneZone, Cause::NoSpareCapacity, Cause::InstanceCapacity, Cause::AutoscalerUnavailable],
+    effort: Effort::Capacity,
+    drawback: "The node group must be replaced, and more of the traffic crosses zones",
+    edits: all_zones,
+};
+
+pub(super) const THIRD_ZONE: Kind = Kind {
+    title: "a third zone",
+    causes: &[Cause::NoSpareCapacity, Cause::ZonalVolume],
+    effort: Effort::Workaround,
+    drawback: "It needs new subnets and node groups, and more of the traffic crosses zones",
+    edits: |target| Vec::from_iter(third_zone(target.model)),
+};
+
+pub(super) const SECOND_INSTANCE_TYPE: Kind = Kind {
+    title: "a second instance type in",
+    causes: &[Cause::InstanceCapacity],
+    effort: Effort::Setting,
+    drawback: "The node group must be replaced, and its nodes differ in speed",
+    edits: |target| each_group(target, |group| second_instance_type(target.model, group)),
+};
+
+pub(super) const INTERRUPTION_QUEUE: Kind = Kind {
+    title: "an interruption queue for Karpenter",
+    causes: &[Cause::SpotInterruption],
+    effort: Effort::Setting,
+    drawback: "It needs an SQS queue and EventBridge rules",
+    edits: |target| {
+        let lacks_it = target.model.objects.node_autoscaling.karpenter.lacks_interruption_queue;
+        vec![Edit::of_cluster(lacks_it.then_some("autoscaler.interruption_queue=true"))]
+    },
+};
+
+pub(super) const ON_DEMAND: Kind = Kind {
+    title: "On-Demand instead of Spot for",
+    causes: &[Cause::SpotInterruption, Cause::InstanceCapacity],
+    effort: Effort::Capacity,
+    drawback: "The Spot discount is lost",
+    edits: on_demand,
+};
+
+pub(super) const CONSOLIDATE_EMPTY_ONLY: Kind = Kind {
+    title: "consolidation of empty nodes only in",
+    causes: &[Cause::Consolidation],
+    effort: Effort::Capacity,
+    drawback: "Nodes that are little used stay until they expire",
+    edits: |target| {
+        each_group(target, |group| {
+            let is_eager = group.pool.as_ref()?.consolidation != Consolidation::WhenEmpty;
+            is_eager.then(|| edit_group(group, ["consolidation=when-empty"]))
+        })
+    },
+};
+
+pub(super) const NO_REBALANCING: Kind = Kind {
+    title: "AZRebalance suspended in",
+    causes: &[Cause::ZoneRebalancing],
+    effort: Effort::Setting,
+    drawback: "The nodes stay unevenly spread after a zone returns",
+    edits: |target| each_group(target, |group| no_rebalancing(target.model, group)),
+};
+
+pub(super) const AUTO_REPAIR: Kind = Kind {
+    title: "node auto repair in",
+    causes: &[Cause::StatefulSetPodNotDeleted],
+    effort: Effort::Setting,
+    drawback: "Nodes that stay NotReady are replaced, with whatever is on their disks",
+    edits: |target| each_group(target, |group| auto_repair(target.model, group)),
+};
+
+pub(super) const FASTER_UPDATE: Kind = Kind {
+    title: "a higher maxUnavailable in the update of",
+    causes: &[Cause::NodeGroupUpdateConfig],
+    effort: Effort::Setting,
+    drawback: "More pods move at the same time",
+    edits: |target| each_group(target, |group| faster_update(target.model, group)),
+};
+
+pub(super) const UNLIMITED_CREDITS: Kind = Kind {
+    title: "unlimited CPU credits in",
+    causes: &[Cause::CpuCredits],
+    effort: Effort::Capacity,
+    drawback: "AWS bills the CPU above the baseline, which can cost more than a larger instance type",
+    edits: |target| each_group(target, |group| unlimited_credits(target.model, group)),
+};
+
+pub(super) const LARGER_VOLUME: Kind = Kind {
+    title: "a larger root volume in",
+    causes: &[Cause::DiskPressure],
+    effort: Effort::Capacity,
+    drawback: "The nodes must be replaced, and whatever fills their disks is only delayed",
+    edits: |target| each_group(target, |group| Some(larger_volume(target.model, group))),
+};
+
+fn each_group(target: &Target<'_>, edit: impl Fn(&NodeGroup) -> Option<Edit>) -> Vec<Edit> {
+    target.node_groups().into_iter().filter_map(edit).collect()
 }
 
-/// Static stability: the zones that are left have as many nodes as the cluster has today.
-pub(super) fn room_for_a_zone(plan: &Model) -> Option<Remedy> {
-    let zones = Some(zones(plan) as u32).filter(|zones| *zones > 1 && strikes_a_zone(plan))?;
-    let size = |group: &NodeGroup| (group.desired * zones).div_ceil(zones - 1);
-    let is_more = running(plan).any(|group| size(group) > group.desired + group.zones.len() as u32);
-    remedy("spare nodes for a whole zone", running(plan).flat_map(|group| resized(plan, group, size(group))))
-        .filter(|_| is_more)
+fn zone_names(model: &Model, in_cluster: bool) -> Vec<&str> {
+    let zones = model.cluster.zones.iter().filter(|zone| zone.in_cluster == in_cluster);
+    zones.map(|zone| zone.name.as_str()).collect()
 }
 
-pub(super) fn third_zone(plan: &Model) -> Option<Remedy> {
-    let (used, unused): (Vec<_>, Vec<_>) = plan.cluster.zones.iter().partition(|zone| zone.in_cluster);
-    let ([first, second], [third, ..]) = (&used[..], &unused[..]) else { return None };
-    let set = format!("cluster.zones={},{},{}", first.name, second.name, third.name);
-    remedy("a third zone", strikes_a_zone(plan).then_some(set))
-}
-
-pub(super) fn cluster_autoscaler(plan: &Model) -> Option<Remedy> {
-    let applies = plan.autoscaler.is_none() && needs_room(plan) && running(plan).next().is_some();
-    let room = groups(plan).filter(|group| group.max <= group.desired).map(doubled);
-    let sets = std::iter::once("autoscaler.kind=cluster-autoscaler".to_owned()).chain(room);
-    remedy("the Cluster Autoscaler", sets).filter(|_| applies)
-}
-
-pub(super) fn karpenter(plan: &Model) -> Option<Remedy> {
-    let set = match plan.autoscaler.as_ref().map(|scaler| &scaler.kind) {
-        Some(AutoscalerKind::Karpenter) => return None,
-        Some(AutoscalerKind::ClusterAutoscaler { .. }) => "autoscaler={kind=\"karpenter\"}",
-        None => "autoscaler.kind=karpenter",
+/// Only where the groups together lack a zone: one group for each zone is a sound layout.
+fn all_zones(target: &Target<'_>) -> Vec<Edit> {
+    let (model, groups) = (target.model, target.node_groups());
+    let covered: BTreeSet<ZoneId> = groups.iter().flat_map(|group| group.zones.iter().copied()).collect();
+    let zones = zone_count(model) as u32;
+    let widen = |group: &NodeGroup| {
+        let mut keys = vec![format!("zones={}", zone_names(model, true).join(","))];
+        if group.pool.is_none() && group.desired < zones {
+            keys.push(format!("desired={zones}"));
+            keys.extend((group.max < zones).then(|| format!("max={zones}")));
+        }
+        edit_group(group, keys)
     };
-    remedy("Karpenter", (needs_room(plan) && running(plan).next().is_some()).then_some(set))
+    let has_too_few_nodes =
+        groups.iter().all(|group| group.pool.is_none()) && groups.iter().map(|group| group.desired).sum::<u32>() < 2;
+    let applies = affects_a_zone(model) && (covered.len() < zones as usize || has_too_few_nodes);
+    let used = groups.into_iter().filter(|group| applies && (group.desired > 0 || group.pool.is_some()));
+    used.map(widen).collect()
 }
 
-/// A second pod, free to run on any node: the nodes that the first one selects may all be in one zone.
-pub(super) fn standby_autoscaler(plan: &Model) -> Option<Remedy> {
-    let pods = plan.deployments.get(plan.autoscaler.as_ref()?.deployment?)?;
-    let second = (pods.replicas < 2).then_some("autoscaler.replicas=2");
-    let anywhere = (!pods.node_selector.is_empty()).then_some("autoscaler.node_selector=null");
-    remedy("a standby autoscaler on any node", second.into_iter().chain(anywhere)).filter(|_| strikes_a_zone(plan))
-}
-
-pub(super) fn higher_maximum(plan: &Model) -> Option<Remedy> {
-    let applies = plan.autoscaler.as_ref()?.kind != AutoscalerKind::Karpenter && needs_room(plan);
-    remedy("twice the largest group size", groups(plan).map(doubled)).filter(|_| applies)
-}
-
-/// Other generations of the same size, where EC2 is short of a single type.
-pub(super) fn more_instance_types(plan: &Model) -> Option<Remedy> {
-    let mixed = |group: &NodeGroup| {
-        let [only] = &group.offerings[..] else { return None };
-        let own = &only.instance_type;
-        let is_short = |change: &Change| matches!(change, Change::CapacityShortage { instance_type: Some(short), .. } if short == own);
-        let (family, size) = own.split_once('.').filter(|_| happens(plan, is_short))?;
-        let category = family.chars().next().filter(|letter| "cmr".contains(*letter))?;
-        let generations = if only.arm { ["6g", "7g"] } else { ["5", "6i"] };
-        let other =
-            generations.iter().map(|generation| format!("{category}{generation}.{size}")).find(|other| other != own)?;
-        Some([set(group, "instance_type", "null"), set(group, "instance_types", format!("{own},{other}"))])
+fn third_zone(model: &Model) -> Option<Edit> {
+    let ([first, second], [third, ..]) = (&zone_names(model, true)[..], &zone_names(model, false)[..]) else {
+        return None;
     };
-    remedy("a second instance type", groups(plan).filter_map(mixed).flatten())
+    affects_a_zone(model).then(|| Edit::of_cluster([format!("cluster.zones={first},{second},{third}")]))
 }
 
-pub(super) fn on_demand(plan: &Model) -> Option<Remedy> {
-    let is_hit = happens(plan, |change| {
-        matches!(change, Change::SpotReclaim { .. } | Change::CapacityShortage { spot: true, .. })
-    });
-    let spot = groups(plan).filter(|group| is_hit && group.offerings.iter().any(|offering| offering.spot));
-    remedy("On-Demand instead of Spot", spot.map(|group| set(group, "spot", false)))
+/// Another generation of the same size, where EC2 is short of the group's only type.
+fn second_instance_type(model: &Model, group: &NodeGroup) -> Option<Edit> {
+    let [only] = &group.offerings[..] else { return None };
+    let own = &only.instance_type;
+    let is_short =
+        |change: &Change| matches!(change, Change::CapacityShortage { instance_type: Some(short), .. } if short == own);
+    let (family, size) = own.split_once('.').filter(|_| group.pool.is_none() && happens(model, is_short))?;
+    let families = match (family.chars().next()?, only.arm) {
+        ('t', false) => ["t3".to_owned(), "t3a".to_owned()],
+        (category @ ('c' | 'm' | 'r'), true) => [format!("{category}6g"), format!("{category}7g")],
+        (category @ ('c' | 'm' | 'r'), false) => [format!("{category}5"), format!("{category}6i")],
+        _ => return None,
+    };
+    let other = format!("{}.{size}", families.iter().find(|other| *other != family)?);
+    Some(edit_group(group, ["instance_type=null".to_owned(), format!("instance_types={own},{other}")]).showing(other))
 }
 
-pub(super) fn no_rebalancing(plan: &Model) -> Option<Remedy> {
-    let is_asked = plan.objectives.iter().any(|of| ["pods.killed", "nodes.moved"].contains(&of.measure.as_str()));
-    let kills = |group: &NodeGroup| group.zones.len() > 1 && !group.stays_uneven && (is_asked || !group.managed);
-    let applies = strikes_a_zone(plan) && plan.parameters.node_group.rebalance && running(plan).any(kills);
-    remedy("AZRebalance suspended", applies.then_some("node_group.rebalance=false"))
+/// A node group changes as a whole. In a NodePool that allows both, the diagnosed workloads ask for On-Demand.
+fn on_demand(target: &Target<'_>) -> Vec<Edit> {
+    const LABEL: &str = "karpenter.sh/capacity-type";
+    let offers = |group: &NodeGroup, spot: bool| group.offerings.iter().any(|offering| offering.spot == spot);
+    let of_groups =
+        each_group(target, |it| (it.pool.is_none() && offers(it, true)).then(|| edit_group(it, ["spot=false"])));
+    let select = |workload: Workload<'_>| {
+        let groups = &target.model.cluster.node_groups;
+        let mut pools = target.demand.fitting_groups[workload.index].iter().map(|at| &groups[*at]);
+        let has_choice = pools.any(|group| group.pool.is_some() && offers(group, true) && offers(group, false));
+        let applies = has_choice && workload.namespace != "kube-system" && !workload.node_selector.contains_key(LABEL);
+        applies.then(|| workload.edit([format!("node_selector.{LABEL:?}=on-demand")]))
+    };
+    [of_groups, target.each_workload(select)].concat()
 }
 
-pub(super) fn larger_tier(plan: &Model) -> Option<Remedy> {
-    let (_, name) = Tier::ALL.iter().skip_while(|(tier, _)| *tier != plan.parameters.control_plane.tier).nth(1)?;
-    remedy(format!("control plane tier {name}"), [format!("control_plane.tier={name}")])
+fn no_rebalancing(model: &Model, group: &NodeGroup) -> Option<Edit> {
+    let rebalances = group.pool.is_none() && group.zones.len() > 1 && !group.stays_uneven;
+    let edit = edit_group(group, ["rebalance=false"]).or(Edit::of_cluster(["node_group.rebalance=false"]));
+    (rebalances && model.parameters.node_group.rebalance).then_some(edit)
 }
 
-/// The node groups that are Auto Scaling groups.
-fn groups(plan: &Model) -> impl Iterator<Item = &NodeGroup> {
-    plan.cluster.node_groups.iter().filter(|group| group.pool.is_none())
+fn auto_repair(model: &Model, group: &NodeGroup) -> Option<Edit> {
+    if group.pool.is_some() {
+        let has_karpenter = model.autoscaler.as_ref()?.kind == AutoscalerKind::Karpenter;
+        let applies = has_karpenter && !model.parameters.karpenter.node_repair;
+        return applies.then(|| Edit::of_object(&group.name, ["karpenter.node_repair=true"]));
+    }
+    let edit = edit_group(group, ["auto_repair=true"]).or(edit_group(group, ["nodeRepairConfig.enabled=true"]));
+    (group.managed && !group.auto_repair).then_some(edit)
 }
 
-/// Those that have nodes.
-fn running(plan: &Model) -> impl Iterator<Item = &NodeGroup> {
-    groups(plan).filter(|group| group.desired > 0)
+/// Twice as many nodes at a time, and at least a third of the group.
+fn faster_update(model: &Model, group: &NodeGroup) -> Option<Edit> {
+    let (index, now) = super::scenario::changes(model).enumerate().find_map(|(index, change)| match change {
+        Change::UpdateNodeGroup { node_group, max_unavailable, .. } => {
+            (model.cluster.node_groups[*node_group].name == group.name).then_some((index, *max_unavailable))
+        }
+        _ => None,
+    })?;
+    let nodes = (2 * now).max(group.desired.div_ceil(3)).min(group.desired).min(100);
+    let edit = match now == group.max_unavailable {
+        true => edit_group(group, [format!("max_unavailable={nodes}")])
+            .or(edit_group(group, [format!("updateConfig.maxUnavailable={nodes}")])),
+        false => Edit::of_object(&group.name, [format!("changes.{index}.max_unavailable={nodes}")]),
+    };
+    (nodes > now).then(|| edit.showing(nodes))
 }
 
-fn set(group: &NodeGroup, key: &str, value: impl std::fmt::Display) -> String {
-    format!("cluster.node_groups.{}.{key}={value}", quoted(&group.name))
+fn unlimited_credits(model: &Model, group: &NodeGroup) -> Option<Edit> {
+    let own = model.objects.cpu.node_groups.get(&group.name).and_then(|limits| limits.has_unlimited_credits);
+    let instance_type = &group.preferred().instance_type;
+    let is_limited = instance_type.starts_with('t') && !own.unwrap_or(!instance_type.starts_with("t2"));
+    is_limited.then(|| edit_group(group, ["cpu_credits=unlimited"]).or(edit_group(group, ["cpuCredits=unlimited"])))
 }
 
-fn doubled(group: &NodeGroup) -> String {
-    set(group, "max", group.max.max(1) * 2)
-}
-
-/// A larger group. Its minimum follows where an autoscaler would remove the spare nodes.
-fn resized(plan: &Model, group: &NodeGroup, nodes: u32) -> Vec<String> {
-    let keys = [("desired", true), ("min", plan.autoscaler.is_some()), ("max", group.max < nodes)];
-    keys.into_iter().filter(|(_, is_needed)| *is_needed).map(|(key, _)| set(group, key, nodes)).collect()
+fn larger_volume(model: &Model, group: &NodeGroup) -> Edit {
+    let gib = 2 * group.volume_gib.unwrap_or(model.parameters.cost.volume_gib);
+    let edit = edit_group(group, [format!("volume_gib={gib}")]).or(edit_group(group, [format!("volumeSize={gib}")]));
+    edit.showing(format!("{gib} GiB"))
 }

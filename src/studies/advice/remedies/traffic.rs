@@ -1,164 +1,282 @@
-//! Remedies for failed requests: preStop hooks, readiness gates, health checks, retries, more pods.
+//! Remedies for failed requests: preStop hooks, readiness gates, health checks, connections and retries.
 
-use super::workloads::{for_each, set};
-use super::{Remedy, drains, happens, quoted, remedy, strikes_a_zone};
+use super::demand::{RESPONSE_S, UTILIZATION, round_up};
+use super::disruption::GRACE_S;
+use super::scenario::{drains, happens};
+use super::target::Workload;
+use super::{Cause, Edit, Effort, Kind, Target, quoted};
 use sim_eks::Model;
-use sim_eks::plan::traffic::{Call, LoadBalancer, Reuse, Source, TargetType};
-use sim_eks::plan::{Change, Deployment};
+use sim_eks::plan::Change;
+use sim_eks::plan::traffic::{ClientPolicy, LoadBalancer, LoadBalancerKind, OnSigterm, Reuse, TargetType};
 
 /// The quantile of each delay that a preStop hook has to outlast.
 const NEARLY_ALL: f64 = 0.999;
+/// The shortest interval of health checks that AWS allows, in seconds.
+const CHECK_INTERVAL_S: f64 = 5.0;
+/// The seconds by which a server's keep-alive timeout exceeds that of its clients.
+const KEEP_ALIVE_MARGIN_S: f64 = 15.0;
 
-/// Pods keep accepting until no traffic arrives any more, and old ones stay until new ones are healthy targets.
-pub(super) fn pre_stop_and_gate(plan: &Model) -> Option<Remedy> {
-    let with_pods =
-        plan.traffic.servers.iter().enumerate().filter(|(index, _)| !plan.traffic.is_shared_service(*index));
-    // The hook and the load balancer of a proxy matter only if its own pods leave.
-    let is_bystander =
-        |server: usize| plan.proxy_of(server).is_some_and(|it| !it.is_sidecar()) && !pods_leave(plan, server);
-    let hooks = with_pods.filter(|(index, _)| !is_bystander(*index)).flat_map(|(index, server)| {
-        let (of, needed) = (&plan.deployments[server.deployment], seconds_until_traffic_ends(plan, index));
-        let stop = of.control.start.stop;
-        let grace = stop.grace.unwrap_or(plan.parameters.pod.termination_grace).as_secs_f64();
-        let keys = [format!("pre_stop={needed}s"), format!("termination_grace={}s", needed + grace)];
-        let keys = keys.into_iter().filter(move |_| stop.pre_stop.as_secs_f64().min(grace) < needed);
-        keys.map(|key| set(of, &key)).chain(native_sidecar(plan, index, needed))
-    });
-    let mut hooks: Vec<String> = hooks.collect();
-    let mut seen = std::collections::BTreeSet::new();
-    hooks.retain(|hook| seen.insert(hook.clone()));
-    let ungated = real_balancers(plan).filter(|it| it.targets() == TargetType::Ip && !it.readiness_gate);
-    let ungated = ungated.filter(|it| pods_leave(plan, it.server));
-    let gates: Vec<String> = ungated.map(|it| of_balancer(it, "readiness_gate=true")).collect();
-    let name = match (hooks.is_empty(), gates.is_empty()) {
-        (false, false) => "a preStop sleep and a readiness gate",
-        (false, true) => "a longer preStop sleep",
-        (true, _) => "a readiness gate",
-    };
-    let any_leave = drains(plan) || happens(plan, |change| matches!(change, Change::UpdateDeployment { .. }));
-    remedy(name, hooks.into_iter().chain(gates)).filter(|_| any_leave)
+pub(super) const PRE_STOP: Kind = Kind {
+    title: "a preStop sleep for",
+    causes: &[Cause::PreStop, Cause::TerminationGracePeriod],
+    effort: Effort::Setting,
+    drawback: "Each pod takes that much longer to stop, and so do rollouts and drains",
+    edits: |target| target.each_workload(|workload| pre_stop(workload).filter(|_| is_suspect(target, workload))),
+};
+
+pub(super) const READINESS_GATE: Kind = Kind {
+    title: "a readiness gate for",
+    causes: &[Cause::ReadinessGate],
+    effort: Effort::Setting,
+    drawback: "Rollouts take longer, and stop while the AWS Load Balancer Controller is down",
+    edits: readiness_gate,
+};
+
+pub(super) const GRACEFUL_SHUTDOWN: Kind = Kind {
+    title: "a graceful shutdown on SIGTERM in",
+    causes: &[Cause::PreStop],
+    effort: Effort::Rework,
+    drawback: "The program must be changed to finish its requests before it exits",
+    edits: |target| {
+        target
+            .each_workload(|it| (it.server()?.1.on_sigterm != OnSigterm::Drain).then(|| it.edit(["on_sigterm=drain"])))
+    },
+};
+
+pub(super) const FASTER_CHECKS: Kind = Kind {
+    title: "health checks every 5s for",
+    causes: &[Cause::HealthCheck],
+    effort: Effort::Setting,
+    drawback: "A pod that is slow for a few seconds is taken out of service",
+    edits: |target| each_balancer(target, faster_checks),
+};
+
+pub(super) const CROSS_ZONE: Kind = Kind {
+    title: "cross-zone load balancing for",
+    causes: &[Cause::ZonalRouting, Cause::ZoneInDns],
+    effort: Effort::Capacity,
+    drawback: "AWS bills the traffic that a Network Load Balancer sends across zones",
+    edits: |target| {
+        let is_zonal = |it: &LoadBalancer| !it.cross_zone.unwrap_or(it.kind == LoadBalancerKind::Alb);
+        each_balancer(target, |balancer| is_zonal(balancer).then(|| edit_balancer(balancer, ["cross_zone=true"])))
+    },
+};
+
+pub(super) const ANY_ENDPOINT: Kind = Kind {
+    title: "no trafficDistribution for",
+    causes: &[Cause::ZonalRouting],
+    effort: Effort::Setting,
+    drawback: "More of the traffic crosses zones, which AWS bills",
+    edits: |target| {
+        let edit = |name: &str| Edit::in_list("services", name, ["traffic_distribution=null"]);
+        target.each_workload(|it| it.server().and_then(|(_, server)| server.distribution.map(|_| edit(&server.name))))
+    },
+};
+
+pub(super) const DEREGISTRATION_DELAY: Kind = Kind {
+    title: "a deregistration delay of 300s for",
+    causes: &[Cause::DeregistrationDelay],
+    effort: Effort::Setting,
+    drawback: "Targets stay in the draining state for longer",
+    edits: |target| {
+        let is_short = |it: &LoadBalancer| it.deregistration_delay.is_none_or(|delay| delay.as_secs_f64() < 300.0);
+        each_balancer(target, |it| is_short(it).then(|| edit_balancer(it, ["deregistration_delay=300s"])))
+    },
+};
+
+pub(super) const RESERVED_CAPACITY: Kind = Kind {
+    title: "reserved capacity for the load balancer",
+    causes: &[Cause::LoadBalancerCapacity],
+    effort: Effort::Capacity,
+    drawback: "AWS bills the reserved capacity units, which are not in this price",
+    edits: |target| each_balancer(target, |balancer| reserved_capacity(target.model, balancer)),
+};
+
+pub(super) const LONGER_KEEP_ALIVE: Kind = Kind {
+    title: "a longer keep-alive timeout in",
+    causes: &[Cause::IdleTimeout],
+    effort: Effort::Setting,
+    drawback: "The server holds more idle connections",
+    edits: |target| target.each_workload(longer_keep_alive),
+};
+
+pub(super) const KEEP_ALIVE_PINGS: Kind = Kind {
+    title: "keep-alive pings on gRPC connections",
+    causes: &[Cause::DeadConnections],
+    effort: Effort::Rework,
+    drawback: "Clients must be set to send them, and servers to permit them",
+    edits: |target| vec![keep_alive_pings(target.model)],
+};
+
+pub(super) const BALANCED_CALLS: Kind = Kind {
+    title: "client-side round robin on a headless Service for",
+    causes: &[Cause::PinnedConnections],
+    effort: Effort::Setting,
+    drawback: "The gRPC client must resolve dns:/// names, and it finds new pods only when it resolves again",
+    edits: |target| {
+        let pinned = target.model.traffic.calls().filter(|call| target.model.is_pinned(call));
+        let diagnosed = pinned.filter(|call| target.calls().iter().any(|other| other.name == call.name));
+        diagnosed.map(|call| Edit::in_list("calls", &call.name, ["balancing=round-robin"])).collect()
+    },
+};
+
+pub(super) const RETRY_BUDGET: Kind = Kind {
+    title: "a retry budget of 10 % for",
+    causes: &[Cause::RetryStorm],
+    effort: Effort::Setting,
+    drawback: "Some requests fail that a retry would have saved",
+    edits: |target| {
+        let is_unlimited = |client: &ClientPolicy| retries(target.model, client) && client.retry_budget.is_none();
+        each_client(target, is_unlimited, &["retry_budget=10%"])
+    },
+};
+
+pub(super) const DROP_ABANDONED: Kind = Kind {
+    title: "dropping requests whose client has timed out in",
+    causes: &[Cause::RetryStorm],
+    effort: Effort::Rework,
+    drawback: "The program must be changed to honour deadlines",
+    edits: |target| target.each_workload(drop_abandoned),
+};
+
+pub(super) const RETRIES: Kind = Kind {
+    title: "retries after 2s in the clients of",
+    causes: &[Cause::StaleEndpoints, Cause::HealthCheck, Cause::ZoneInDns, Cause::DeadConnections],
+    effort: Effort::Workaround,
+    drawback: "The clients must be yours to change, their requests safe to repeat, and retries add to an overload",
+    edits: |target| each_client(target, |client| !retries(target.model, client), &["timeout=2s", "retries=3"]),
+};
+
+pub(super) const PREFER_CLOSE: Kind = Kind {
+    title: "trafficDistribution PreferClose for",
+    causes: &[Cause::CrossZoneTraffic],
+    effort: Effort::Setting,
+    drawback: "The pods of a zone with many clients get more than their share of the load",
+    edits: |target| prefer_close(target.model),
+};
+
+fn edit_balancer<const N: usize>(balancer: &LoadBalancer, keys: [&str; N]) -> Edit {
+    Edit::in_list("load_balancers", &balancer.name, keys)
 }
 
-/// Whether a drain or a rollout replaces pods of a server.
-fn pods_leave(plan: &Model, server: usize) -> bool {
-    let members = plan.service_members().swap_remove(server);
-    let is_own =
-        |workload: usize| members.iter().chain([&server]).any(|it| plan.traffic.servers[*it].deployment == workload);
-    drains(plan)
-        || happens(plan, |change| matches!(change, Change::UpdateDeployment { deployment } if is_own(*deployment)))
+fn each_balancer(target: &Target<'_>, edit: impl Fn(&LoadBalancer) -> Option<Edit>) -> Vec<Edit> {
+    target.load_balancers().into_iter().filter_map(edit).collect()
 }
 
-/// The load balancers, without those that stand in for an entry that is not modelled.
-fn real_balancers(plan: &Model) -> impl Iterator<Item = &LoadBalancer> {
-    let settings = &plan.objects.traffic.load_balancers;
-    plan.traffic.load_balancers.iter().filter(|it| !settings.get(&it.name).is_some_and(|own| own.is_stand_in))
+/// Sets keys of all sources of traffic, and of the calls to the diagnosed workloads, whose client needs them.
+fn each_client(target: &Target<'_>, needs_it: impl Fn(&ClientPolicy) -> bool, keys: &[&str]) -> Vec<Edit> {
+    let sources = target.model.traffic.sources.iter().filter(|source| needs_it(&source.client));
+    let calls = target.calls().into_iter().filter(|call| needs_it(&call.client));
+    let sources = sources.map(|source| Edit::in_list("traffic", &source.name, keys));
+    sources.chain(calls.map(|call| Edit::in_list("calls", &call.name, keys))).collect()
 }
 
-/// Makes a sidecar native if it would exit before the traffic ends, whatever the application's preStop hook does.
-fn native_sidecar(plan: &Model, server: usize, needed_s: f64) -> Option<String> {
-    let sidecar = plan.proxy_of(server).filter(|it| it.is_sidecar() && !it.native)?;
-    (sidecar.exits_after().as_secs_f64() < needed_s).then(|| format!("proxies.{}.native=true", quoted(&sidecar.name)))
+fn retries(model: &Model, client: &ClientPolicy) -> bool {
+    client.retries.map_or(model.parameters.app_client.retries, u64::from) > 0
+}
+
+/// Whether a workload is diagnosed, or else whether the scenario replaces its pods.
+fn is_suspect(target: &Target<'_>, workload: Workload<'_>) -> bool {
+    let updates = |it: &Change| matches!(it, Change::UpdateDeployment { deployment } if *deployment == workload.index);
+    !target.subjects.is_empty() || drains(target.model) || happens(target.model, updates)
+}
+
+/// The pod keeps serving until no new request arrives, and so does its sidecar.
+fn pre_stop(workload: Workload<'_>) -> Option<Edit> {
+    let (model, (server, _)) = (workload.model, workload.server()?);
+    let (needed, stop) = (seconds_until_traffic_ends(model, server), workload.control.start.stop);
+    let sleep = stop.pre_stop.as_secs_f64().ceil().max(needed);
+    let grace = stop.grace.unwrap_or(model.parameters.pod.termination_grace).as_secs_f64();
+    let mut keys = Vec::from_iter((stop.pre_stop.as_secs_f64() < needed).then(|| format!("pre_stop={sleep}s")));
+    if grace < sleep + GRACE_S / 2.0 {
+        keys.push(format!("termination_grace={}s", sleep + GRACE_S));
+    }
+    let sidecar = model.proxy_of(server).filter(|proxy| proxy.is_sidecar() && !proxy.native);
+    let exits_early = sidecar.filter(|sidecar| sidecar.exits_after().as_secs_f64() < needed);
+    let native = exits_early.map(|sidecar| format!("proxies.{}.native=true", quoted(&sidecar.name)));
+    let value = if native.is_some() { format!("{sleep}s, with a native sidecar") } else { format!("{sleep}s") };
+    Some(workload.edit(keys).and(native).showing(value))
 }
 
 /// From a pod's deletion to its last new request, rounded up to 5 s.
-fn seconds_until_traffic_ends(plan: &Model, server: usize) -> f64 {
-    let layout = plan.traffic_layout();
-    let may_select = |service: usize| service == server || plan.traffic.is_shared_service(service);
+fn seconds_until_traffic_ends(model: &Model, server: usize) -> f64 {
+    let layout = model.traffic_layout();
+    let may_select = |service: usize| service == server || model.traffic.is_shared_service(service);
     let direct =
         layout.groups.iter().filter(|group| may_select(group.service.index()) && group.target_type == TargetType::Ip);
     let reconcile = layout.controller.reconcile.quantile(NEARLY_ALL);
     let times =
         direct.map(|group| reconcile + layout.balancers[group.balancer.index()].deregistration.quantile(NEARLY_ALL));
-    let callers = plan.traffic.servers.iter().enumerate();
+    let callers = model.traffic.servers.iter().enumerate();
     let callers = callers.filter(|(_, caller)| caller.calls.iter().any(|call| may_select(call.to)));
-    let lags = callers.filter_map(|(index, _)| Some(plan.proxy_of(index)?.endpoint_lag.quantile(NEARLY_ALL)));
+    let lags = callers.filter_map(|(index, _)| Some(model.proxy_of(index)?.endpoint_lag.quantile(NEARLY_ALL)));
     ((times.chain(lags).fold(layout.network.proxy_delay.quantile(NEARLY_ALL), f64::max) + 1.0) / 5.0).ceil() * 5.0
 }
 
-pub(super) fn retry_budget(plan: &Model) -> Option<Remedy> {
-    let unlimited = plan.traffic.sources.iter().filter(|it| retries(plan, it) && it.client.retry_budget.is_none());
-    remedy("a retry budget of 10 %", unlimited.map(|it| of_source(it, "retry_budget=10%")))
-}
-
-pub(super) fn client_retries(plan: &Model) -> Option<Remedy> {
-    let without = plan.traffic.sources.iter().filter(|it| strikes_a_zone(plan) && !retries(plan, it));
-    remedy(
-        "clients that retry after 2 s",
-        without.flat_map(|it| ["timeout=2s", "retries=3"].map(|key| of_source(it, key))),
-    )
-}
-
-pub(super) fn faster_checks(plan: &Model) -> Option<Remedy> {
-    let keys = ["check_interval=5s", "check_timeout=2s", "unhealthy_threshold=2"];
-    let usual = real_balancers(plan).filter(|it| strikes_a_zone(plan) && it.check_interval.is_none());
-    remedy("health checks every 5 s", usual.flat_map(|it| keys.map(|key| of_balancer(it, key))))
-}
-
-pub(super) fn keep_alive_pings(plan: &Model) -> Option<Remedy> {
-    let has_grpc = plan.traffic.calls().any(|call| call.client.connections == Reuse::Multiplexed);
-    let applies = has_grpc && strikes_a_zone(plan) && plan.parameters.app_client.dead_after.as_secs_f64() > 30.0;
-    remedy("keep-alive pings on gRPC connections", applies.then_some("app_client.dead_after=30s"))
-}
-
-/// The calls whose long-lived connections leave some pods without work.
-fn pinned_calls(plan: &Model) -> impl Iterator<Item = &Call> {
-    let servers = plan.traffic.servers.iter();
-    servers.flat_map(|server| server.calls.iter().filter(|call| plan.pinned_pods(server, call).is_some()))
-}
-
-pub(super) fn balanced_calls(plan: &Model) -> Option<Remedy> {
-    let sets = pinned_calls(plan).map(|call| format!("calls.{}.balancing=round-robin", quoted(&call.name)));
-    remedy("client-side round robin of gRPC calls, on a headless Service", sets)
-}
-
-/// Not for a workload that only pinned calls reach: its new pods would get none.
-pub(super) fn twice_the_pods(plan: &Model) -> Option<Remedy> {
-    let traffic = &plan.traffic;
-    let has_idle_pods = |server: usize| {
-        let pinned = pinned_calls(plan).filter(|call| call.to == server).count();
-        let senders = traffic.calls().map(|call| call.to).chain(traffic.sources.iter().map(|source| source.server));
-        pinned == 1 && senders.filter(|target| *target == server).count() == 1
+/// Only IP targets have readiness gates.
+fn readiness_gate(target: &Target<'_>) -> Vec<Edit> {
+    let traffic = &target.model.traffic;
+    let is_needed = |balancer: &LoadBalancer| {
+        let behind = traffic.servers[balancer.server].deployment;
+        let is_replaced =
+            target.all_workloads().any(|workload| workload.index == behind && is_suspect(target, workload));
+        balancer.targets() == TargetType::Ip && !balancer.readiness_gate && is_replaced
     };
-    let serves = |of: &Deployment| {
-        let mut servers = traffic.servers.iter().enumerate();
-        servers.any(|(index, server)| std::ptr::eq(&plan.deployments[server.deployment], of) && !has_idle_pods(index))
-    };
-    for_each(plan, "twice the replicas of", serves, |of| {
-        let twice = of.replicas * 2;
-        let bounds = of
-            .control
-            .autoscaler
-            .iter()
-            .flat_map(|hpa| [format!("hpa_min={twice}"), format!("hpa_max={}", hpa.max.max(twice))]);
-        bounds.chain([format!("replicas={twice}")]).collect()
-    })
+    each_balancer(target, |balancer| is_needed(balancer).then(|| edit_balancer(balancer, ["readiness_gate=true"])))
 }
 
-/// Where an objective is about cost.
-pub(super) fn prefer_close(plan: &Model) -> Option<Remedy> {
-    let traffic = &plan.traffic;
-    let is_proxied = |index: usize| {
+fn faster_checks(balancer: &LoadBalancer) -> Option<Edit> {
+    let is_slow = balancer.check_interval.is_none_or(|interval| interval.as_secs_f64() > CHECK_INTERVAL_S)
+        || balancer.unhealthy_threshold.is_some_and(|checks| checks > 2);
+    is_slow.then(|| edit_balancer(balancer, ["check_interval=5s", "check_timeout=2s", "unhealthy_threshold=2"]))
+}
+
+fn reserved_capacity(model: &Model, balancer: &LoadBalancer) -> Option<Edit> {
+    let sources = model.traffic.sources.iter();
+    let own =
+        sources.filter(|it| it.load_balancer.is_some_and(|at| model.traffic.load_balancers[at].name == balancer.name));
+    let peak = round_up(own.map(|source| source.demand.rates(RESPONSE_S)[1]).sum::<f64>() / UTILIZATION, 10);
+    (balancer.capacity? < peak as f64)
+        .then(|| edit_balancer(balancer, [&format!("capacity={peak}/s")]).showing(format!("{peak} requests/s")))
+}
+
+/// Longer than any client or load balancer keeps an idle connection to the server.
+fn longer_keep_alive(workload: Workload<'_>) -> Option<Edit> {
+    let (model, (index, server)) = (workload.model, workload.server()?);
+    let balancers = model.traffic.load_balancers.iter().filter(|balancer| balancer.server == index);
+    let of_balancers = balancers.map(|balancer| balancer.idle_timeout.unwrap_or(model.parameters.alb.idle_timeout));
+    let calls = model.traffic.calls().filter(|call| call.to == index);
+    let of_proxies = calls.filter_map(|call| model.proxy_policy(&call.name)?.keep_alive);
+    let longest = of_balancers.chain(of_proxies).fold(model.parameters.app_client.idle_timeout, Ord::max);
+    let seconds = longest.as_secs_f64().ceil() + KEEP_ALIVE_MARGIN_S;
+    let is_short = server.keep_alive?.as_secs_f64() < seconds;
+    is_short.then(|| workload.edit([format!("keep_alive={seconds}s")]).showing(format!("{seconds}s")))
+}
+
+fn keep_alive_pings(model: &Model) -> Edit {
+    let calls = model.traffic.calls().map(|call| &call.client);
+    let mut clients = calls.chain(model.traffic.sources.iter().map(|source| &source.client));
+    let has_grpc = clients.any(|client| client.connections == Reuse::Multiplexed);
+    let is_slow = model.parameters.app_client.dead_after.as_secs_f64() > 30.0;
+    Edit::of_cluster((has_grpc && is_slow).then_some("app_client.dead_after=30s"))
+}
+
+fn drop_abandoned(workload: Workload<'_>) -> Option<Edit> {
+    let (index, server) = workload.server()?;
+    let drops = workload.model.objects.traffic.servers.get(&server.name).is_some_and(|own| own.drops_abandoned);
+    let is_gateway = workload.model.proxy_of(index).is_some_and(|proxy| !proxy.is_sidecar());
+    (!drops && !is_gateway).then(|| workload.edit(["drops_abandoned=true"]))
+}
+
+/// For the Services that kube-proxy balances, where an objective is about cost.
+fn prefer_close(model: &Model) -> Vec<Edit> {
+    let traffic = &model.traffic;
+    let is_about_cost = model.objectives.iter().any(|objective| objective.measure.starts_with("cost."));
+    let uses_kube_proxy = |index: usize| {
         traffic.calls().any(|call| call.to == index)
             || traffic.load_balancers.iter().any(|it| it.server == index && it.targets() == TargetType::Instance)
     };
-    let servers = traffic
-        .servers
-        .iter()
-        .enumerate()
-        .filter(|(index, server)| server.distribution.is_none() && is_proxied(*index));
-    let sets = servers.map(|(_, server)| format!("services.{}.traffic_distribution=PreferClose", quoted(&server.name)));
-    remedy("trafficDistribution: PreferClose", sets)
-        .filter(|_| plan.objectives.iter().any(|it| it.measure.starts_with("cost.")))
-}
-
-fn retries(plan: &Model, source: &Source) -> bool {
-    source.client.retries.map_or(plan.parameters.app_client.retries, u64::from) > 0
-}
-
-fn of_source(source: &Source, key: &str) -> String {
-    format!("traffic.{}.{key}", quoted(&source.name))
-}
-
-fn of_balancer(balancer: &LoadBalancer, key: &str) -> String {
-    format!("load_balancers.{}.{key}", quoted(&balancer.name))
+    let servers = traffic.servers.iter().enumerate();
+    let servers = servers.filter(|(index, it)| is_about_cost && it.distribution.is_none() && uses_kube_proxy(*index));
+    servers.map(|(_, server)| Edit::in_list("services", &server.name, ["traffic_distribution=PreferClose"])).collect()
 }

@@ -21,11 +21,27 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
             fields.text("unhealthy_pod_eviction_policy").is_some_and(|policy| policy == "AlwaysAllow");
         model.objects.disruption_budgets.push(budget);
     }
+    workloads.iter().for_each(|table| expand_shorthand(table, model));
     if !model.objects.disruption_budgets.is_empty() {
         let warnings: Vec<Note> =
             [idle_budgets(workloads, model), blocked_drains(model)].into_iter().flatten().collect();
         model.notes.extend(warnings);
     }
+}
+
+/// A plan's own budgets have the default eviction policy, so a workload with another one gets an object.
+fn expand_shorthand(table: &WorkloadTable<'_>, model: &mut Model) {
+    const KEY: &str = "pdb_unhealthy_pod_eviction_policy";
+    if table.list != "deployments" || table.fields.text(KEY).is_none_or(|policy| policy != "AlwaysAllow") {
+        return;
+    }
+    let Some(index) = table.deployment_index(model) else { return };
+    let Some(limit) = model.deployments[index].control.budget.take() else { return };
+    let mut budget = PodDisruptionBudget::default();
+    (budget.source, budget.name) = (table.source.clone(), model.deployments[index].name.clone());
+    budget.selector = PodSelector::Workload(model.workload_full_name(index));
+    (budget.limit, budget.always_evicts_unhealthy) = (Some(limit), true);
+    model.objects.disruption_budgets.push(budget);
 }
 
 fn limit(fields: &Fields, errors: &mut Errors) -> Option<DisruptionBudget> {

@@ -1,0 +1,33 @@
+//! Tables that `--set` adds to a list when it names one that is not written there.
+
+use super::{child, in_toml, is_named, move_to, put};
+use crate::scenario::tree::{Item, Line, Node};
+
+/// The CoreDNS that every cluster has, as a table. A test compares it with the Deployment that is filled in.
+const COREDNS: &str = concat!(
+    r#"{ name = "coredns", namespace = "kube-system", replicas = 2, cpu = "100m", memory = "70Mi", "#,
+    r#"priority = "system-cluster-critical", max_unavailable = "1", pdb_max_unavailable = "1", "#,
+    r#"tolerations = ["CriticalAddonsOnly", "node-role.kubernetes.io/control-plane:NoSchedule"], "#,
+    r#"preferred_pod_anti_affinity = ["100: kube-system/coredns host"] }"#
+);
+
+/// Adds CoreDNS to the listed Deployments, or a topology spread constraint at the index after the last.
+pub(super) fn add(table: &mut Item, list: &str, wanted: &str, line: Line) {
+    let listed = table.list(list);
+    let node = match list {
+        "topology_spread" if wanted.parse() == Ok(listed.map_or(0, <[Item]>::len)) => Some(Node::Table(Vec::new())),
+        "deployments" if ["coredns", "kube-system/coredns"].contains(&wanted) => {
+            let is_missing = listed.is_some_and(|items| !items.iter().any(|item| is_named(item, wanted)));
+            in_toml(COREDNS).ok().filter(|_| is_missing)
+        }
+        _ => None,
+    };
+    let Some(node) = node else { return };
+    let mut item = Item { line, node };
+    move_to(&mut item, line);
+    match child(table, list).map(|list| &mut list.node) {
+        Some(Node::List(items)) => items.push(item),
+        Some(_) => {}
+        None => put(table, list, Item { line, node: Node::List(vec![item]) }),
+    }
+}

@@ -1,0 +1,225 @@
+//! The advice in words: what the changes achieve, each change with its price and drawback, and what remains.
+
+use super::remedies::list;
+use super::sample::outages;
+use super::{Advice, Assessment, Recommendation};
+use crate::{PROGRAM, Report};
+use reports::diagnosis::{Cause, Diagnosis};
+use reports::{
+    Answer, Cell, Column, Difference, Fix, Judged, Judgement, Row, RunWarning, Sentence, judge_all, set_flags,
+};
+use serde_json::{Value, json};
+use sim_eks::Model;
+use sim_eks::quantity::counted;
+use std::collections::BTreeMap;
+
+/// The most settings that the first sentences spell out.
+const SETS: usize = 12;
+
+pub(super) fn answer(advice: &Advice) -> Answer {
+    let before = report(&advice.before);
+    let mut answer = Answer { study: "advise".to_owned(), pictures: Vec::new(), ..before.choices(&[]) };
+    answer.rows[0].name = "as it is".to_owned();
+    answer.rows.extend(advice.after.as_ref().map(|after| row_after(advice, after, &answer.rows[0])));
+    answer.sentences = vec![Sentence::answer(advice.verdict(), first_sentence(advice))];
+    answer.sentences.extend(advice.changes.iter().map(change));
+    answer.sentences.extend(settings(advice));
+    answer.sentences.extend(remaining_misses(advice.result()));
+    answer.sentences.extend(remaining_outages(advice.result()));
+    answer.sentences.extend(as_it_is(&before));
+    answer.notes = notes(advice);
+    answer.named.insert("remedies".to_owned(), advice.changes.iter().map(change_as_json).collect());
+    answer.named.extend(advice.after.as_ref().map(|after| ("advised".to_owned(), result_as_json(advice, after))));
+    let Assessment { model, findings, records, .. } = advice.result();
+    answer.with_run_warnings(&RunWarning::of(model, findings, records)).with_warnings(&[&model.plan])
+}
+
+fn report(assessment: &Assessment) -> Report {
+    let Assessment { model, seed, findings, records, diagnoses, blast_radius, .. } = assessment.clone();
+    let mut report = Report::new(PROGRAM, seed, Model::clone(&model), findings, records);
+    (report.diagnoses, report.blast_radius) = (diagnoses, blast_radius);
+    report
+}
+
+fn labelled(label: &'static str, text: String) -> Sentence {
+    Sentence { label: Some(label), text, outcome: None }
+}
+
+fn judgements(assessment: &Assessment) -> Vec<Judgement> {
+    judge_all(&assessment.model.objectives, &assessment.findings)
+}
+
+fn heading(judgement: &Judgement) -> String {
+    Column::of_measure(&judgement.objective.measure).heading
+}
+
+fn first_sentence(advice: &Advice) -> String {
+    let Some(after) = &advice.after else { return without_changes(advice) };
+    let changes = format!("{}, {}", counted(advice.changes.len(), "change"), Fix::price(advice.usd_a_month));
+    let verdict = match after.verdict {
+        Some(Judged::Met) if advice.before.verdict == Some(Judged::Met) => {
+            format!("Every objective is met, but services go down. With {changes}")
+        }
+        Some(Judged::Met) => format!("MET with {changes}"),
+        Some(Judged::Missed) => format!("Still MISSED, but better with {changes}"),
+        _ => format!("Better with {changes}, though the runs do not decide every objective"),
+    };
+    let pairs = judgements(&advice.before).into_iter().zip(judgements(after)).enumerate();
+    let moved = pairs.filter(|(index, (was, _))| was.outcome != Judged::Met && !after.carried_over.contains(index));
+    let moved = moved.map(|(_, (was, is))| (heading(&is), brief(&is), brief(&was))).filter(|(_, is, was)| is != was);
+    let mut results: Vec<String> = moved.map(|(metric, is, was)| format!("{metric} {is} instead of {was}")).collect();
+    if !advice.kept_up.is_empty() {
+        let verb = if advice.kept_up.len() == 1 { "stays" } else { "stay" };
+        results.push(format!("{} {verb} up", list(&advice.kept_up)));
+    }
+    if results.is_empty() { verdict } else { format!("{verdict}: {}", results.join("; ")) }
+}
+
+/// A figure without its interval.
+fn brief(judgement: &Judgement) -> String {
+    let figure = judgement.figure();
+    figure.split(" (").next().unwrap_or_default().to_owned()
+}
+
+fn without_changes(advice: &Advice) -> String {
+    let tried = match advice.rejected.len() {
+        0 => "no setting addresses the cause".to_owned(),
+        1 => "the one change that addresses the cause made no difference".to_owned(),
+        count => format!("none of the {count} changes that were tried made a difference"),
+    };
+    let goes_down = outages(&advice.before.blast_radius).next().is_some();
+    match advice.before.verdict {
+        Some(Judged::Met) if goes_down => format!("Every objective is met, but services go down, and {tried}"),
+        Some(Judged::Met) => "Every objective is met already, and no change is needed".to_owned(),
+        Some(Judged::Missed) => format!("Nothing here helps: {tried}"),
+        _ => "No objective is missed, but the runs do not decide all of them, and no change was found that would"
+            .to_owned(),
+    }
+}
+
+fn change(change: &Recommendation) -> Sentence {
+    let purpose = if change.serves_objectives { "" } else { " (to keep services up; no objective needs it)" };
+    Sentence::fix(format!("{}, {}{purpose}. {}", change.name, Fix::price(change.usd_a_month), change.drawback))
+}
+
+fn settings(advice: &Advice) -> Option<Sentence> {
+    let sets = advice.sets();
+    match sets.len() {
+        0 => None,
+        1..=SETS => Some(Sentence::change(set_flags(&sets))),
+        count => {
+            Some(Sentence::change(format!("{count} settings, which --patch DIR writes as files and result.json lists")))
+        }
+    }
+}
+
+/// Each objective that stays missed, with its main cause and why nothing here removes that.
+fn remaining_misses(result: &Assessment) -> Vec<Sentence> {
+    let missed = judgements(result).into_iter().filter(|judgement| judgement.outcome == Judged::Missed);
+    let sentence = |judgement: Judgement| {
+        let mut text = format!("{} is {}, target {}", heading(&judgement), brief(&judgement), judgement.objective.text);
+        let diagnosis = Diagnosis::find(&result.diagnoses, &judgement.objective.measure);
+        if let Some(main) = diagnosis.and_then(Diagnosis::main_cause) {
+            text += &format!(": {}", main.text());
+            text.extend(obstacle(main.cause).map(|obstacle| format!(". {obstacle}")));
+        }
+        labelled("remains", text)
+    };
+    missed.map(sentence).collect()
+}
+
+/// The services that still go down, grouped by their cause.
+fn remaining_outages(result: &Assessment) -> Vec<Sentence> {
+    let mut by_cause: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for service in outages(&result.blast_radius) {
+        by_cause.entry(service.cause.as_deref().unwrap_or("cause unknown")).or_default().push(service.name.clone());
+    }
+    let sentence = |(cause, names): (&str, Vec<String>)| {
+        let verb = if names.len() == 1 { "goes" } else { "go" };
+        let known = [Cause::SingleReplica, Cause::ZonalVolume, Cause::StatefulSetPodNotDeleted];
+        let obstacle = known.into_iter().find(|known| known.label() == cause).and_then(obstacle);
+        let obstacle = obstacle.map_or_else(String::new, |obstacle| format!(". {obstacle}"));
+        labelled("remains", format!("{} still {verb} down ({cause}){obstacle}", list(&names)))
+    };
+    by_cause.into_iter().map(sentence).collect()
+}
+
+/// Why no setting removes a cause, and what else its owner can do.
+fn obstacle(cause: Cause) -> Option<&'static str> {
+    Some(match cause {
+        Cause::ZonalVolume => {
+            "An EBS volume cannot leave its zone: replicate the data in the application, or move it to EFS or a Multi-AZ database"
+        }
+        Cause::SingleReplica => {
+            "A second replica of a StatefulSet or of a pod with a volume needs replication of its data"
+        }
+        Cause::StatefulSetPodNotDeleted => {
+            "Kubernetes replaces such a pod only once its node is deleted or tainted node.kubernetes.io/out-of-service"
+        }
+        Cause::NodeMonitorGracePeriod | Cause::NodeEvictionRate | Cause::ControllerRate | Cause::VolumeAttachment => {
+            "EKS sets this, and a customer cannot change it"
+        }
+        Cause::ControlPlaneFailover => "AWS runs the control plane, and a customer cannot change how it fails over",
+        Cause::AwsQuota => "Ask AWS to raise the quota in Service Quotas",
+        Cause::InstanceCapacity => "Only a Capacity Reservation or nodes that already run make sure of capacity",
+        Cause::StartupTime | Cause::ServiceTime => "Only a change to the program can shorten this",
+        Cause::DependencyFailover => "A failover takes this long on AWS's side, so callers must retry or do without it",
+        Cause::Fault => "That lasts as long as the fault does",
+        _ => return None,
+    })
+}
+
+/// The verdict without any change, and its reason.
+pub(super) fn as_it_is(report: &Report) -> impl Iterator<Item = Sentence> {
+    report.headline().into_iter().filter_map(|sentence| match sentence.label {
+        None => Some(Sentence { label: Some("as it is"), ..sentence }),
+        Some("unhealthy" | "why" | "but") => Some(sentence),
+        Some(_) => None,
+    })
+}
+
+/// The prices differ by what the paired runs of the search showed, not by the luck of two seeds.
+fn row_after(advice: &Advice, after: &Assessment, before: &Row) -> Row {
+    let mut row = report(after).choices(&[]).rows.swap_remove(0);
+    after.carried_over.iter().for_each(|index| row.cells[*index] = before.cells[*index].clone());
+    if let (Some(cell), Some(usd)) = (row.cells.last_mut(), reports::month(&advice.before.findings)) {
+        *cell = Cell { difference: Some(Difference::usd(advice.usd_a_month)), ..Cell::usd(usd + advice.usd_a_month) };
+    }
+    let name = match &advice.changes[..] {
+        [only] => only.name.clone(),
+        changes => format!("with the {} changes", changes.len()),
+    };
+    Row { name, is_chosen: true, why: row.why.filter(|_| after.verdict != Some(Judged::Met)), ..row }
+}
+
+fn notes(advice: &Advice) -> Vec<String> {
+    let runs = |of: &Assessment| counted(of.findings.replications as usize, "replication");
+    let zones =
+        if advice.before.model.judges_every_zone() { " Every zone is judged, and the worst is shown." } else { "" };
+    let confirmed = advice.after.as_ref().map_or_else(String::new, |after| {
+        format!(" The changes were confirmed on {} of seed {}, which the search did not see.", runs(after), after.seed)
+    });
+    let basis = format!(
+        "As it is: {}.{confirmed}{zones} A month is that of the cluster before any fault.",
+        runs(&advice.before)
+    );
+    let rejected =
+        (!advice.rejected.is_empty()).then(|| format!("Tried and not taken: {}.", advice.rejected.join("; ")));
+    let patch = advice.after.as_ref().map(|_| "--patch DIR writes the changes as patches for your files.".to_owned());
+    std::iter::once(basis).chain(rejected).chain(patch).collect()
+}
+
+fn change_as_json(change: &Recommendation) -> Value {
+    json!({
+        "name": change.name,
+        "set": change.sets,
+        "cause": change.cause.name(),
+        "usd_a_month": change.usd_a_month,
+        "drawback": change.drawback,
+        "serves_objectives": change.serves_objectives,
+    })
+}
+
+fn result_as_json(advice: &Advice, after: &Assessment) -> Value {
+    json!({ "verdict": after.verdict, "seed": after.seed, "usd_a_month": advice.usd_a_month, "kept_up": advice.kept_up })
+}

@@ -1,0 +1,175 @@
+//! How far some runs are from the objectives, as numbers that two versions of a cluster can be compared by.
+
+use reports::{Judged, judge_all};
+use sim_eks::Plan;
+use sim_study::{Findings, Objective, Unit};
+
+/// The fall in a gap that counts as an improvement: about 5 % of the loss.
+pub(super) const NOTICEABLE: f64 = 0.05;
+/// The part of what an objective allows that the search aims for after the verdict on it stayed open.
+const CLOSE_CALL_MARGIN: f64 = 0.8;
+/// The gap of a missed objective whose metric has no value.
+const NO_VALUE: f64 = 3.0;
+
+/// An objective, and what the last full verdict said of it.
+#[derive(Clone, Debug)]
+pub(super) struct Goal {
+    pub objective: Objective,
+    /// Whether the search has to improve it. The others must only not get worse.
+    pub is_failing: bool,
+    /// The part of the allowed loss that it aims for.
+    margin: f64,
+}
+
+/// The parts of the model that a setting belongs to, from the narrowest in its effects to the widest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Reach {
+    Applications,
+    Nodes,
+    Everything,
+}
+
+impl Goal {
+    pub fn all(plan: &Plan) -> Vec<Goal> {
+        let goal = |objective: &Objective| Goal { objective: objective.clone(), is_failing: false, margin: 1.0 };
+        plan.objectives.iter().map(goal).collect()
+    }
+
+    /// Takes in a full verdict. An objective that stays open although nothing else ended the runs needs more margin.
+    pub fn update(goals: &mut [Goal], plan: &Plan, findings: &Findings) {
+        let judgements = judge_all(&plan.objectives, findings);
+        let is_any_missed = judgements.iter().any(|judgement| judgement.outcome == Judged::Missed);
+        for (goal, judgement) in goals.iter_mut().zip(&judgements) {
+            let is_open = judgement.outcome == Judged::Open;
+            if is_open && !is_any_missed && judgement.decision.interval.is_some() {
+                goal.margin *= CLOSE_CALL_MARGIN;
+            }
+            let is_behind = is_open && goal.gap(plan, findings, 1.0) > 0.0;
+            goal.is_failing = judgement.outcome == Judged::Missed || is_behind;
+        }
+    }
+
+    /// The logarithm of the loss over the allowed loss, or 0 within it. A logarithm makes objectives of different units
+    /// add up: halving any loss is worth the same. `margin` narrows the allowed loss further.
+    pub fn gap(&self, plan: &Plan, findings: &Findings, margin: f64) -> f64 {
+        let objective = &self.objective;
+        let Some(column) = findings.total.iter().position(|of| of.name == objective.measure) else { return 0.0 };
+        let unit = findings.total[column].unit;
+        let loss = |value: f64| match (objective.is_upper(), unit) {
+            (true, _) => value.max(0.0),
+            (false, Unit::Share) => (1.0 - value).max(0.0),
+            (false, _) => 1.0 / (1.0 + value.max(0.0)),
+        };
+        let (mut losses, mut unfinished, mut are_all_kept) = (Vec::new(), 0, true);
+        for run in &findings.runs {
+            let Some(value) = run.values.get(column).copied().flatten() else { continue };
+            // A wait that the end of the run cuts off only seems short.
+            let never_ends = objective.is_upper() && run.unfinished.contains(&(column as u32));
+            losses.push(if never_ends {
+                2.0 * plan.duration.as_secs_f64().max(objective.threshold)
+            } else {
+                loss(value)
+            });
+            unfinished += u32::from(never_ends);
+            are_all_kept &= objective.keeps(value);
+        }
+        let Some(used) = deciding_loss(&mut losses, objective.share_of_runs) else {
+            let is_missed = judge_all(std::slice::from_ref(objective), findings)[0].outcome == Judged::Missed;
+            return if is_missed { NO_VALUE } else { 0.0 };
+        };
+        let (allowed, least) = (loss(objective.threshold) * self.margin * margin, least_loss(objective, unit));
+        let excess = libm::log((used + least) / (allowed + least)).max(0.0);
+        let never = if objective.share_of_runs.is_none() { f64::from(unfinished) / losses.len() as f64 } else { 0.0 };
+        // A strict bound is missed by its own threshold.
+        let on_the_bound =
+            if !are_all_kept && used == loss(objective.threshold) && !objective.keeps(objective.threshold) {
+                NOTICEABLE
+            } else {
+                0.0
+            };
+        excess + never + on_the_bound
+    }
+
+    /// Whether these settings can move its metric. Nothing in a manifest changes whether an administrator reaches the API.
+    pub fn depends_on(&self, sets: &[String]) -> bool {
+        let metric = self.objective.measure.as_str();
+        let is_of_control_plane = ["api.availability", "api.outage", "etcd.election", "controllers.failover"]
+            .iter()
+            .any(|prefix| metric.starts_with(prefix));
+        let least = match is_of_control_plane {
+            true if [".admin", ".ci"].iter().any(|client| metric.ends_with(client)) => Reach::Everything,
+            true => Reach::Nodes,
+            false => Reach::Applications,
+        };
+        sets.iter().any(|set| reach(set) >= least)
+    }
+}
+
+fn reach(set: &str) -> Reach {
+    let mut path = set.split(['.', '=']);
+    match (path.next().unwrap_or_default(), path.next()) {
+        ("deployments" | "disruption_budgets" | "resource_quotas" | "dependencies" | "node_lifecycle", _)
+        | ("traffic" | "calls" | "services" | "load_balancers" | "proxies" | "app_client" | "coredns", _) => {
+            Reach::Applications
+        }
+        ("cluster", Some("node_groups")) | ("node_pools" | "autoscaler" | "capacity_buffers", _) => Reach::Nodes,
+        _ => Reach::Everything,
+    }
+}
+
+/// The mean loss, or the loss that this share of the runs stays within.
+fn deciding_loss(losses: &mut [f64], share_of_runs: Option<f64>) -> Option<f64> {
+    losses.sort_by(f64::total_cmp);
+    let runs = losses.len();
+    match share_of_runs {
+        _ if runs == 0 => None,
+        Some(share) => Some(losses[((share * runs as f64).ceil() as usize).clamp(1, runs) - 1]),
+        None => Some(losses.iter().sum::<f64>() / runs as f64),
+    }
+}
+
+/// A loss too small to matter, which keeps the ratio finite where an objective allows none.
+fn least_loss(objective: &Objective, unit: Unit) -> f64 {
+    match unit {
+        Unit::Share => 1e-6,
+        Unit::Seconds => 1e-3,
+        _ if objective.is_upper() => 0.1,
+        _ => 1e-6,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sim_study::Bound;
+
+    fn goal(metric: &str) -> Goal {
+        let objective = Objective {
+            measure: metric.to_owned(),
+            bound: Bound::AtLeast,
+            threshold: 0.99,
+            text: String::new(),
+            share_of_runs: None,
+            variant: None,
+        };
+        Goal { objective, is_failing: true, margin: 1.0 }
+    }
+
+    #[test]
+    fn api_availability_depends_on_the_network_but_not_on_manifests() {
+        let depends = |metric: &str, set: &str| goal(metric).depends_on(&[set.to_owned()]);
+        assert!(!depends("api.availability.admin", "deployments.web.replicas=2"));
+        assert!(!depends("api.availability.admin", "cluster.node_groups.general.desired=9"));
+        assert!(depends("api.availability.kubelet", "cluster.node_groups.general.desired=9"));
+        assert!(depends("api.availability.admin", "network.access=private"));
+        assert!(depends("api.availability.admin", "clients.agent.own_node=true"));
+        assert!(depends("workload.availability", "deployments.web.replicas=2"));
+    }
+
+    #[test]
+    fn a_share_of_runs_is_decided_by_its_quantile() {
+        let losses = [4.0, 1.0, 3.0, 2.0];
+        let deciding = |share| deciding_loss(&mut losses.clone(), share);
+        assert_eq!([None, Some(0.75), Some(1.0)].map(deciding), [Some(2.5), Some(3.0), Some(4.0)]);
+    }
+}

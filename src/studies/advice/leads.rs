@@ -1,0 +1,184 @@
+//! From diagnoses to the changes that are worth a trial, in the order in which to try them.
+
+use super::remedies::{Demand, Effort, Proposal, Target, possible_causes, proposals};
+use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
+use sim_eks::Model;
+use sim_eks::record::DOWNTIME;
+use std::collections::BTreeMap;
+
+/// A cause with a smaller share of the loss is left alone, unless it holds some workload beyond the objective.
+const LEAST_SHARE: f64 = 0.02;
+/// If more of a loss than this is unexplained, the causes that the scenario can show are tried too.
+const UNEXPLAINED_SHARE: f64 = 0.3;
+
+/// Why a cause is followed, the most urgent first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Urgency {
+    /// An objective is missed because of it.
+    Defect,
+    /// It adds to a miss, but a healthy cluster has it too.
+    Ordinary,
+    /// No diagnosis explains a miss, and the scenario can show this cause.
+    Suspect,
+    /// It takes a service down, though no objective forbids that.
+    Outage,
+}
+
+/// A cause to address, over all zones and metrics.
+#[derive(Clone, Debug)]
+pub(super) struct Lead {
+    pub cause: Cause,
+    pub urgency: Urgency,
+    pub subjects: Vec<Subject>,
+    /// The metrics in whose diagnoses it occurs.
+    metrics: Vec<String>,
+    /// Its shares of their losses, added up.
+    weight: f64,
+}
+
+/// Alternative changes for one lead.
+pub(super) struct Batch {
+    pub lead: Lead,
+    pub proposals: Vec<Proposal>,
+}
+
+#[derive(Default)]
+pub(super) struct Leads(BTreeMap<(Urgency, Cause), Lead>);
+
+impl Lead {
+    /// What its cause costs its subjects in some diagnoses.
+    pub fn amount_in(&self, diagnoses: &[Diagnosis]) -> f64 {
+        let own = diagnoses.iter().filter(|diagnosis| self.metrics.contains(&diagnosis.metric));
+        let parts = own.flat_map(|diagnosis| &diagnosis.parts);
+        parts.filter(|it| it.cause == self.cause && self.subjects.contains(&it.subject)).map(|it| it.amount).sum()
+    }
+
+    /// Whether one of its metrics is about the pods of all workloads, whichever of them a fault hits.
+    fn is_cluster_wide(&self) -> bool {
+        let is_wide =
+            |metric: &String| matches!(metric.split('.').collect::<Vec<_>>()[..], ["workload", _] | ["pods", ..]);
+        self.urgency == Urgency::Suspect || self.metrics.iter().any(is_wide)
+    }
+}
+
+impl Leads {
+    /// The causes of the missed metrics and, with `outages`, of services that go down.
+    pub fn new<'d>(
+        model: &Model,
+        diagnoses: impl Iterator<Item = &'d Diagnosis>,
+        missed: &[&str],
+        outages: bool,
+    ) -> Leads {
+        let (mut leads, mut explained) = (Leads::default(), Vec::new());
+        for diagnosis in diagnoses {
+            if missed.contains(&diagnosis.metric.as_str()) && leads.add_miss(diagnosis) {
+                explained.push(diagnosis.metric.as_str());
+            }
+            if outages && diagnosis.metric == DOWNTIME {
+                leads.add_outages(diagnosis);
+            }
+        }
+        for metric in missed.iter().filter(|metric| !explained.contains(metric)) {
+            possible_causes(model).into_iter().for_each(|cause| leads.add(Urgency::Suspect, cause, metric, &[], 0.0));
+        }
+        leads
+    }
+
+    /// Returns whether the diagnosis explains most of the loss.
+    fn add_miss(&mut self, diagnosis: &Diagnosis) -> bool {
+        let beyond = workloads_beyond_objective(diagnosis);
+        let (causes, mut unexplained) = (diagnosis.causes(), 0.0);
+        for ranked in &causes {
+            if ranked.cause == Cause::Other {
+                unexplained += ranked.share;
+                continue;
+            }
+            let counts = |part: &&&Part| {
+                (ranked.share >= LEAST_SHARE && part.impact > 0.0)
+                    || beyond.get(&part.subject).is_some_and(|loss| part.amount >= LEAST_SHARE * loss)
+            };
+            let subjects: Vec<&Subject> = ranked.parts.iter().filter(counts).map(|part| &part.subject).collect();
+            if !subjects.is_empty() {
+                let urgency = if ranked.is_ordinary { Urgency::Ordinary } else { Urgency::Defect };
+                self.add(urgency, ranked.cause, &diagnosis.metric, &subjects, ranked.share);
+            }
+        }
+        !causes.is_empty() && unexplained <= UNEXPLAINED_SHARE
+    }
+
+    /// What exposed each service; if nothing did, what struck it. The causes that only prolong an outage are left out.
+    fn add_outages(&mut self, diagnosis: &Diagnosis) {
+        let exposures = diagnosis.parts.iter().filter(|part| part.stage == Stage::Precondition);
+        let exposed: Vec<&Subject> = exposures.map(|part| &part.subject).collect();
+        for part in &diagnosis.parts {
+            let is_workload = matches!(part.subject, Subject::Workload(_));
+            let strikes = is_workload && !part.is_ordinary && !exposed.contains(&&part.subject);
+            if part.stage == Stage::Precondition || strikes {
+                self.add(Urgency::Outage, part.cause, DOWNTIME, &[&part.subject], 1.0);
+            }
+        }
+    }
+
+    fn add(&mut self, urgency: Urgency, cause: Cause, metric: &str, subjects: &[&Subject], weight: f64) {
+        let empty = || Lead { cause, urgency, subjects: Vec::new(), metrics: Vec::new(), weight: 0.0 };
+        let lead = self.0.entry((urgency, cause)).or_insert_with(empty);
+        lead.weight += weight;
+        if !lead.metrics.iter().any(|known| known == metric) {
+            lead.metrics.push(metric.to_owned());
+        }
+        for subject in subjects {
+            if !lead.subjects.contains(subject) {
+                lead.subjects.push((*subject).clone());
+            }
+        }
+    }
+
+    /// Adds to each lead the subjects that more runs found for the same cause.
+    pub fn widen(&mut self, others: &Leads) {
+        for (key, lead) in &mut self.0 {
+            let more = others.0.get(key).into_iter().flat_map(|other| &other.subjects);
+            let more: Vec<Subject> = more.filter(|subject| !lead.subjects.contains(subject)).cloned().collect();
+            lead.subjects.extend(more);
+        }
+    }
+
+    pub fn retain(&mut self, keeps: impl Fn(&Lead) -> bool) {
+        self.0.retain(|_, lead| keeps(lead));
+    }
+
+    /// The changes for all leads. Settings come before anything that costs money or work, and workarounds last.
+    pub fn batches(&self, model: &Model, demand: &Demand) -> Vec<Batch> {
+        let mut ranked = Vec::new();
+        for lead in self.0.values() {
+            let (cause, subjects, is_cluster_wide) = (lead.cause, &lead.subjects[..], lead.is_cluster_wide());
+            let mut by_effort: BTreeMap<Effort, Vec<Proposal>> = BTreeMap::new();
+            for proposal in proposals(&Target { model, demand, cause, subjects, is_cluster_wide }) {
+                // Money and work are weighed against each other by their price.
+                let effort =
+                    if proposal.kind.effort == Effort::Rework { Effort::Capacity } else { proposal.kind.effort };
+                by_effort.entry(effort).or_default().push(proposal);
+            }
+            for (effort, proposals) in by_effort {
+                let rank = (lead.urgency == Urgency::Outage, effort == Effort::Workaround, lead.urgency, effort);
+                ranked.push((rank, Batch { lead: lead.clone(), proposals }));
+            }
+        }
+        ranked.sort_by(|(a, one), (b, other)| a.cmp(b).then(other.lead.weight.total_cmp(&one.lead.weight)));
+        ranked.into_iter().map(|(_, batch)| batch).collect()
+    }
+}
+
+/// For a longest time, the workloads whose own time exceeds the objective, each with that time. A slower workload hides
+/// them in the metric, but they would decide it next.
+fn workloads_beyond_objective(diagnosis: &Diagnosis) -> BTreeMap<&Subject, f64> {
+    let Some(allowed) = diagnosis.allowed_loss else { return BTreeMap::new() };
+    let mut losses: BTreeMap<&Subject, (f64, u32, bool)> = BTreeMap::new();
+    for part in diagnosis.parts.iter().filter(|part| part.stage != Stage::Precondition) {
+        let (loss, runs, is_hidden) = losses.entry(&part.subject).or_default();
+        (*loss, *runs) = (*loss + part.amount, part.runs.max(*runs));
+        *is_hidden |= part.impact == 0.0 && part.amount > 0.0;
+    }
+    let is_beyond = |loss: f64, runs: u32| loss * f64::from(diagnosis.runs) > allowed * f64::from(runs);
+    let beyond = losses.into_iter().filter(|(_, (loss, runs, is_hidden))| *is_hidden && is_beyond(*loss, *runs));
+    beyond.map(|(subject, (loss, ..))| (subject, loss)).collect()
+}

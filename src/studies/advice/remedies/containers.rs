@@ -1,0 +1,238 @@
+//! Remedies in a pod's containers: requests, limits, probes and images.
+
+use super::demand::{UTILIZATION, round_up};
+use super::scenario::happens;
+use super::target::Workload;
+use super::{Cause, Edit, Effort, Kind, Target};
+use sim_eks::plan::traffic::Probe;
+use sim_eks::plan::{Change, Registry};
+
+/// The steps to which CPU (millicores) and memory (MiB) are rounded up.
+const CPU_STEP: u64 = 50;
+const MEMORY_STEP: u64 = 64;
+/// A memory limit leaves this factor above the peak.
+const MEMORY_HEADROOM: f64 = 1.25;
+/// The period of a startup probe, and the least time that it allows, in seconds.
+const STARTUP_PERIOD_S: f64 = 10.0;
+const STARTUP_MIN_S: f64 = 300.0;
+/// The timeout in seconds and the failures of a probe that tolerates load.
+const PATIENT_TIMEOUT_S: f64 = 5.0;
+const PATIENT_FAILURES: u32 = 6;
+/// An image above this size in MiB is worth shrinking.
+const LARGE_IMAGE_MIB: u64 = 1024;
+
+pub(super) const HIGHER_CPU_LIMIT: Kind = Kind {
+    title: "a higher CPU limit for",
+    causes: &[Cause::CpuLimit],
+    effort: Effort::Setting,
+    drawback: "The pods can take more of their node's spare CPU, and lose the Guaranteed class if they had it",
+    edits: |target| target.each_workload(higher_cpu_limit),
+};
+
+pub(super) const NO_CPU_LIMIT: Kind = Kind {
+    title: "no CPU limit for",
+    causes: &[Cause::CpuLimit],
+    effort: Effort::Setting,
+    drawback: "The pods can take all of their node's spare CPU, so their latency depends on their neighbours",
+    edits: |target| target.each_workload(|workload| workload.cpu_limit().map(|_| workload.edit(["cpu_limit=null"]))),
+};
+
+pub(super) const CPU_REQUEST: Kind = Kind {
+    title: "a CPU request that covers the use of",
+    causes: &[Cause::NodeCpu],
+    effort: Effort::Setting,
+    drawback: "Fewer pods fit on a node",
+    edits: cpu_requests,
+};
+
+pub(super) const NEIGHBOUR_LIMIT: Kind = Kind {
+    title: "a CPU limit for",
+    causes: &[Cause::NodeCpu],
+    effort: Effort::Rework,
+    drawback: "These pods are throttled even when their node has CPU to spare",
+    edits: |target| target.each_workload(neighbour_limit),
+};
+
+pub(super) const READINESS_PROBE: Kind = Kind {
+    title: "a readiness probe for",
+    causes: &[Cause::ReadinessProbe],
+    effort: Effort::Setting,
+    drawback: "An overloaded pod is taken out of service, which adds to the load on the others",
+    edits: |target| {
+        let keys = ["readiness_probe.period=5s", "readiness_probe.timeout=2s", "readiness_probe.failures=2"];
+        target.each_workload(|it| it.server()?.1.readiness_probe.is_none().then(|| it.edit(keys)))
+    },
+};
+
+pub(super) const MEMORY_REQUEST: Kind = Kind {
+    title: "a memory request that covers the use of",
+    causes: &[Cause::MemoryRequest],
+    effort: Effort::Setting,
+    drawback: "Fewer pods fit on a node",
+    edits: |target| target.all_workloads().filter_map(memory_request).collect(),
+};
+
+pub(super) const HIGHER_MEMORY_LIMIT: Kind = Kind {
+    title: "a higher memory limit for",
+    causes: &[Cause::MemoryLimit],
+    effort: Effort::Setting,
+    drawback: "The pods can take more of their node's memory, and a leak is only delayed",
+    edits: |target| target.each_workload(higher_memory_limit),
+};
+
+pub(super) const MEMORY_LIMIT: Kind = Kind {
+    title: "a memory limit for",
+    causes: &[Cause::MemoryRequest],
+    effort: Effort::Setting,
+    drawback: "The container is OOM-killed whenever it reaches the limit",
+    edits: |target| target.all_workloads().filter_map(memory_limit).collect(),
+};
+
+pub(super) const STARTUP_PROBE: Kind = Kind {
+    title: "a startup probe for",
+    causes: &[Cause::LivenessProbe],
+    effort: Effort::Setting,
+    drawback: "A container that hangs while it starts is restarted later",
+    edits: |target| target.each_workload(startup_probe),
+};
+
+pub(super) const PATIENT_LIVENESS_PROBE: Kind = Kind {
+    title: "a more tolerant liveness probe for",
+    causes: &[Cause::LivenessProbe],
+    effort: Effort::Setting,
+    drawback: "A container that hangs is restarted later",
+    edits: |target| target.each_workload(|it| patient(it, "liveness_probe", probes_under_load(it)[0]?)),
+};
+
+pub(super) const PATIENT_READINESS_PROBE: Kind = Kind {
+    title: "a more tolerant readiness probe for",
+    causes: &[Cause::ReadinessProbe],
+    effort: Effort::Setting,
+    drawback: "A pod that cannot answer gets requests for longer",
+    edits: |target| target.each_workload(|it| patient(it, "readiness_probe", probes_under_load(it)[1]?)),
+};
+
+pub(super) const EARLIER_READINESS_PROBE: Kind = Kind {
+    title: "an earlier readiness probe for",
+    causes: &[Cause::StartupTime, Cause::ReadinessProbe],
+    effort: Effort::Setting,
+    drawback: "The probe must really tell whether the program is ready, since no delay covers for it",
+    edits: |target| target.each_workload(earlier_readiness_probe),
+};
+
+pub(super) const CACHED_IMAGES: Kind = Kind {
+    title: "imagePullPolicy IfNotPresent for",
+    causes: &[Cause::ImageRegistry, Cause::ImagePullTime],
+    effort: Effort::Setting,
+    drawback: "A node keeps its old image when a tag is overwritten",
+    edits: |target| {
+        target.each_workload(|it| it.control.start.image.always.then(|| it.edit(["image_pull_policy=IfNotPresent"])))
+    },
+};
+
+pub(super) const IMAGES_FROM_ECR: Kind = Kind {
+    title: "images from ECR for",
+    causes: &[Cause::ImageRegistry],
+    effort: Effort::Rework,
+    drawback: "The images need a copy or a pull-through cache in ECR, whose storage is not in this price",
+    edits: |target| {
+        let elsewhere = target.exposed_workloads().into_iter();
+        let elsewhere = elsewhere.filter(|workload| workload.control.start.image.registry != Registry::Ecr);
+        elsewhere.map(|workload| workload.edit(["registry=ecr"])).collect()
+    },
+};
+
+pub(super) const SMALLER_IMAGE: Kind = Kind {
+    title: "a smaller image for",
+    causes: &[Cause::ImagePullTime],
+    effort: Effort::Workaround,
+    drawback: "The image must be rebuilt, and it may not be possible to make it this small",
+    edits: |target| target.each_workload(smaller_image),
+};
+
+/// At least one core, below which a single thread is throttled in the middle of a request.
+fn higher_cpu_limit(workload: Workload<'_>) -> Option<Edit> {
+    let doubled = 2.0 * workload.cpu_limit()? as f64;
+    let limit = round_up(doubled.max(2.0 * workload.cpu_use()).max(1000.0), CPU_STEP);
+    Some(workload.edit([format!("cpu_limit={limit}m")]).showing(format!("{limit}m")))
+}
+
+/// A saturated node divides its CPU by requests, so those that serve requests come first.
+fn cpu_requests(target: &Target<'_>) -> Vec<Edit> {
+    let has_traffic = target.model.has_traffic();
+    let workloads = target.all_workloads().filter(|workload| !has_traffic || workload.server().is_some());
+    let request = |workload: Workload<'_>| {
+        let wanted = round_up(workload.cpu_use() / UTILIZATION, CPU_STEP);
+        let request = wanted.min(workload.cpu_limit().unwrap_or(u64::MAX));
+        let is_short = wanted > CPU_STEP && request > workload.requests.milli_cpu;
+        is_short.then(|| workload.edit([format!("cpu={request}m")]).showing(format!("{request}m")))
+    };
+    workloads.filter_map(request).collect()
+}
+
+/// Holds a workload that serves no requests, and uses more CPU than it requests, to its request.
+fn neighbour_limit(workload: Workload<'_>) -> Option<Edit> {
+    let limit = workload.requests.milli_cpu.max(2 * CPU_STEP);
+    let is_unbounded = workload.cpu_limit().is_none_or(|now| now > limit) && workload.cpu_use() > limit as f64;
+    (is_unbounded && workload.server().is_none() && workload.model.has_traffic())
+        .then(|| workload.edit([format!("cpu_limit={limit}m")]).showing(format!("{limit}m")))
+}
+
+fn memory_request(workload: Workload<'_>) -> Option<Edit> {
+    let limit = workload.control.memory.limit_mib.unwrap_or(u64::MAX);
+    let request = round_up(workload.memory_use() as f64, MEMORY_STEP).min(limit);
+    (workload.memory_use().min(limit) > workload.requests.memory_mib)
+        .then(|| workload.edit([format!("memory={request}Mi")]).showing(format!("{request}Mi")))
+}
+
+fn higher_memory_limit(workload: Workload<'_>) -> Option<Edit> {
+    let (limit, peak) = (workload.control.memory.limit_mib?, workload.memory_use());
+    let wanted = if peak > limit { peak as f64 * MEMORY_HEADROOM } else { 2.0 * limit as f64 };
+    let limit = round_up(wanted, MEMORY_STEP);
+    Some(workload.edit([format!("memory_limit={limit}Mi")]).showing(format!("{limit}Mi")))
+}
+
+/// Twice the usual use, for a workload that leaks and would otherwise push its neighbours off the node.
+fn memory_limit(workload: Workload<'_>) -> Option<Edit> {
+    let leaks =
+        |change: &Change| matches!(change, Change::LeakMemory { deployment, .. } if *deployment == workload.index);
+    let limit = 2 * workload.requests.memory_mib.max(workload.control.memory.used_mib.unwrap_or(0)).max(MEMORY_STEP);
+    (workload.control.memory.limit_mib.is_none() && happens(workload.model, leaks))
+        .then(|| workload.edit([format!("memory_limit={limit}Mi")]).showing(format!("{limit}Mi")))
+}
+
+/// Allows twice the known start time, and twice what the probes allow now.
+fn startup_probe(workload: Workload<'_>) -> Option<Edit> {
+    let (probe, _) = workload.main_container()?.probe_at_start()?;
+    let takes = workload.control.start.readiness.map_or(0.0, |start| start.answers_after.as_secs_f64());
+    let allowed = (2.0 * takes.max(probe.start_allowance().as_secs_f64())).max(STARTUP_MIN_S);
+    let failures = (allowed / STARTUP_PERIOD_S).ceil();
+    let keys = [format!("startup_probe.period={STARTUP_PERIOD_S}s"), format!("startup_probe.failures={failures}")];
+    Some(workload.edit(keys).showing(format!("up to {}s", failures * STARTUP_PERIOD_S)))
+}
+
+/// The liveness and the readiness probe, where they wait behind requests or a `load`.
+fn probes_under_load(workload: Workload<'_>) -> [Option<Probe>; 2] {
+    let of_load = workload.model.objects.cpu.workloads.get(&workload.full_name());
+    let of_load = of_load.map(|own| [own.liveness_probe, own.readiness_probe]);
+    workload.server().map(|(_, server)| [server.liveness_probe, server.readiness_probe]).or(of_load).unwrap_or_default()
+}
+
+fn patient(workload: Workload<'_>, key: &str, probe: Probe) -> Option<Edit> {
+    let timeout =
+        (probe.timeout.as_secs_f64() < PATIENT_TIMEOUT_S).then(|| format!("{key}.timeout={PATIENT_TIMEOUT_S}s"));
+    let failures = (probe.failures < PATIENT_FAILURES).then(|| format!("{key}.failures={PATIENT_FAILURES}"));
+    Some(workload.edit(timeout.into_iter().chain(failures)))
+}
+
+/// For a probe that notices a started program more than one default period late.
+fn earlier_readiness_probe(workload: Workload<'_>) -> Option<Edit> {
+    let probe = workload.control.start.readiness?;
+    let is_late = probe.passes_after().as_secs_f64() > probe.answers_after.as_secs_f64() + STARTUP_PERIOD_S;
+    is_late.then(|| workload.edit(["readiness_initial_delay=0s", "readiness_period=5s"]))
+}
+
+fn smaller_image(workload: Workload<'_>) -> Option<Edit> {
+    let size = workload.control.start.image.size_mib.filter(|size| *size > LARGE_IMAGE_MIB)? / 2;
+    Some(workload.edit([format!("image_size={size}Mi")]).showing(format!("{size}Mi")))
+}

@@ -1,0 +1,93 @@
+//! Remedies for the load on the Kubernetes API, and for admission webhooks.
+
+use super::{Cause, Edit, Effort, Kind, Target};
+use reports::diagnosis::Subject;
+use sim_eks::plan::{Webhook, WorkloadCall, WorkloadClient};
+use sim_eks::quantity::Tier;
+
+/// The requests per second of kube-controller-manager's own clients, as the limit for a user's controller.
+const QPS: u64 = 20;
+
+pub(super) const OWN_NODE: Kind = Kind {
+    title: "a field selector for the pods of its own node in",
+    causes: &[Cause::ApiClientLoad],
+    effort: Effort::Setting,
+    drawback: "The agent no longer sees the pods of other nodes",
+    edits: |target| {
+        let reads_all = |client: &WorkloadClient| {
+            let reads_pods = matches!(client.does, WorkloadCall::List | WorkloadCall::Watch);
+            reads_pods && client.replicas.is_none() && !client.selection.own_node
+        };
+        each_client(target, reads_all, &["own_node=true"])
+    },
+};
+
+pub(super) const CLIENT_RATE_LIMIT: Kind = Kind {
+    title: "a limit of 20 requests a second, with backoff, in",
+    causes: &[Cause::ApiClientLoad],
+    effort: Effort::Setting,
+    drawback: "The client takes longer to work through a backlog",
+    edits: |target| {
+        let is_unbounded = |client: &WorkloadClient| client.qps > QPS || !client.back_off;
+        let keys = |client: &WorkloadClient| {
+            let (qps, burst) = (client.qps.min(QPS), client.burst.min(QPS * 3 / 2));
+            [format!("qps={qps}"), format!("burst={burst}"), "back_off=true".to_owned()]
+        };
+        let clients = clients(target).filter(|client| is_unbounded(client));
+        clients.map(|client| Edit::in_list("clients", &client.name, keys(client))).collect()
+    },
+};
+
+pub(super) const WATCH: Kind = Kind {
+    title: "a watch instead of repeated lists in",
+    causes: &[Cause::ApiClientLoad],
+    effort: Effort::Rework,
+    drawback: "The program must be changed to use an informer, which keeps all the objects in memory",
+    edits: |target| each_client(target, |client| client.does == WorkloadCall::List, &["does=watch"]),
+};
+
+pub(super) const LARGER_TIER: Kind = Kind {
+    title: "control plane tier",
+    causes: &[Cause::ApiClientLoad, Cause::ControlPlaneCapacity, Cause::ControllerRate, Cause::EtcdQuota],
+    effort: Effort::Capacity,
+    drawback: "A provisioned control plane is billed by the hour, whatever its load",
+    edits: |target| {
+        let tiers = Tier::ALL.iter().skip_while(|(tier, _)| *tier != target.model.parameters.control_plane.tier);
+        let next = tiers.skip(1).take(1);
+        next.map(|(_, name)| Edit::of_cluster([format!("control_plane.tier={name}")]).showing(name)).collect()
+    },
+};
+
+pub(super) const WEBHOOK_EXEMPTS_ITSELF: Kind = Kind {
+    title: "an exemption of its own pods from the webhook",
+    causes: &[Cause::AdmissionWebhook],
+    effort: Effort::Setting,
+    drawback: "The webhook's own pods are no longer checked",
+    edits: |target| {
+        each_webhook(target, |hook| hook.deployment.is_some() && !hook.exempts_itself, "exempts_itself=true")
+    },
+};
+
+pub(super) const WEBHOOK_FAILS_OPEN: Kind = Kind {
+    title: "failurePolicy Ignore for",
+    causes: &[Cause::AdmissionWebhook],
+    effort: Effort::Rework,
+    drawback: "While the webhook is down, objects are admitted without its checks and changes",
+    edits: |target| each_webhook(target, |_| true, "failure_policy=Ignore"),
+};
+
+fn clients<'m>(target: &Target<'m>) -> impl Iterator<Item = &'m WorkloadClient> + use<'m> {
+    let target = *target;
+    target.model.workloads.iter().filter(move |client| target.includes(&Subject::Client(client.name.clone())))
+}
+
+fn each_client(target: &Target<'_>, needs_it: impl Fn(&WorkloadClient) -> bool, keys: &[&str]) -> Vec<Edit> {
+    clients(target).filter(|client| needs_it(client)).map(|it| Edit::in_list("clients", &it.name, keys)).collect()
+}
+
+/// Sets a key of the diagnosed webhooks that fail closed and need it.
+fn each_webhook(target: &Target<'_>, needs_it: impl Fn(&Webhook) -> bool, key: &str) -> Vec<Edit> {
+    let strict = target.model.webhooks.iter().filter(|hook| !hook.ignores_failure && needs_it(hook));
+    let diagnosed = strict.filter(|hook| target.includes(&Subject::Webhook(hook.name.clone())));
+    diagnosed.map(|hook| Edit::in_list("webhooks", &hook.name, [key])).collect()
+}

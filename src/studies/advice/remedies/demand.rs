@@ -1,0 +1,115 @@
+//! What each workload needs at the peak of a scenario. Remedies compute their values from it.
+
+use super::scenario::surviving_share;
+use super::target::Workload;
+use sim_eks::Model;
+use sim_eks::objects::{HorizontalPodAutoscaler, Metric, MetricResource, MetricTarget};
+use sim_eks::plan::{Change, Disturbance};
+
+/// The utilization of CPU and of workers that a pod is sized for. Assumed: queues grow quickly above it.
+pub(super) const UTILIZATION: f64 = 0.7;
+/// The CPU that a pod without a limit is taken to get, in millicores.
+const ONE_CORE: f64 = 1000.0;
+/// The response time with which the rate of closed-loop users is estimated, in seconds.
+pub(super) const RESPONSE_S: f64 = 0.1;
+
+/// Facts about the Deployments and StatefulSets of one model, each by its index.
+pub(in crate::studies::advice) struct Demand {
+    pub(super) autoscalers: Vec<Option<HorizontalPodAutoscaler>>,
+    /// The node groups and NodePools that its pods fit.
+    pub(super) fitting_groups: Vec<Vec<usize>>,
+    /// The CPU that all its pods use together, in millicores.
+    milli_cpu: Vec<f64>,
+    /// The number of pods whose workers its requests keep busy.
+    busy_pods: Vec<f64>,
+}
+
+impl Demand {
+    pub fn of(model: &Model) -> Demand {
+        let load = |index| peak_load(model, index) as f64;
+        let mut milli_cpu: Vec<f64> = (0..model.deployments.len()).map(load).collect();
+        let mut busy_pods = vec![0.0; milli_cpu.len()];
+        let defaults = &model.parameters.server;
+        for source in &model.traffic.sources {
+            let [_, peak] = source.demand.rates(RESPONSE_S);
+            let visits = model.visits_per_request(source, source.server);
+            let servers = model.traffic.servers.iter().enumerate();
+            for (index, server) in servers.filter(|(index, _)| !model.traffic.is_shared_service(*index)) {
+                let rate = peak * visits[index];
+                let time = model.given_service_time(server, source).unwrap_or(&defaults.service_time).mean();
+                let cpu = server.cpu_per_request.unwrap_or(defaults.cpu_per_request).as_secs_f64().min(time);
+                milli_cpu[server.deployment] += rate * cpu * ONE_CORE;
+                busy_pods[server.deployment] += rate * time / server.workers.map_or(defaults.workers as f64, f64::from);
+            }
+        }
+        let (autoscalers, fitting_groups) = (model.pod_autoscalers(), sim_eks::fitting_groups(model));
+        Demand { autoscalers, fitting_groups, milli_cpu, busy_pods }
+    }
+}
+
+fn peak_load(model: &Model, index: usize) -> u64 {
+    let changed = model.steps.iter().filter_map(|step| match step.change {
+        Change::ChangeLoad { deployment, milli_cpu } if deployment == index => Some(milli_cpu),
+        _ => None,
+    });
+    changed.chain(model.deployments[index].control.load_milli_cpu).max().unwrap_or(0)
+}
+
+impl Workload<'_> {
+    /// The CPU that one pod uses at the peak, in millicores.
+    pub fn cpu_use(self) -> f64 {
+        let constant = self.model.objects.cpu.workloads.get(&self.full_name()).map_or(0, |own| own.main_milli);
+        self.demand.milli_cpu[self.index] / f64::from(self.peak_replicas().max(1)) + constant as f64
+    }
+
+    /// The memory that one pod is known to use at the peak, in MiB. A leak without an end does not count.
+    pub fn memory_use(self) -> u64 {
+        let usual = self.control.memory.used_mib.unwrap_or(self.requests.memory_mib);
+        let peaks = self.model.steps.iter().filter_map(|step| match &step.change {
+            Change::LeakMemory { deployment, up_to_mib, .. } if *deployment == self.index => *up_to_mib,
+            Change::Disturbance { what: Disturbance::PodStress(pods, more), .. } if pods.deployment == self.index => {
+                Some(usual + more.memory_mib)
+            }
+            _ => None,
+        });
+        peaks.fold(usual, u64::max)
+    }
+
+    /// The most replicas that the scenario or its HorizontalPodAutoscaler asks for.
+    pub fn peak_replicas(self) -> u32 {
+        let scaled = self.model.steps.iter().filter_map(|step| match step.change {
+            Change::ScaleDeployment { deployment, replicas } if deployment == self.index => Some(replicas),
+            _ => None,
+        });
+        let autoscaled = self.autoscaler().map(|hpa| self.autoscaled_replicas().min(hpa.max_replicas));
+        scaled.chain(autoscaled).fold(self.replicas, u32::max)
+    }
+
+    /// The replicas that its HorizontalPodAutoscaler would ask for without a maximum; 0 unless that scales on CPU.
+    pub fn autoscaled_replicas(self) -> u32 {
+        let per_pod = self.cpu_target().map(|target| target * self.requests.milli_cpu as f64);
+        per_pod.filter(|cpu| *cpu > 0.0).map_or(0, |cpu| (self.demand.milli_cpu[self.index] / cpu).ceil() as u32)
+    }
+
+    /// The CPU utilization at which its HorizontalPodAutoscaler aims, as a fraction of the request.
+    pub fn cpu_target(self) -> Option<f64> {
+        self.autoscaler()?.metrics.iter().find_map(|metric| match metric {
+            Metric::Resource { resource: MetricResource::Cpu, target: MetricTarget::Utilization(target), .. } => {
+                Some(*target)
+            }
+            _ => None,
+        })
+    }
+
+    /// The replicas that serve its peak load, even without a zone that the scenario takes.
+    pub fn needed_replicas(self) -> u32 {
+        let cpu = self.cpu_limit().map_or(ONE_CORE.max(self.requests.milli_cpu as f64), |limit| limit as f64);
+        let pods = (self.demand.milli_cpu[self.index] / cpu).max(self.demand.busy_pods[self.index]);
+        (pods / UTILIZATION / surviving_share(self.model)).ceil() as u32
+    }
+}
+
+/// Rounds up to a multiple of `step`.
+pub(super) fn round_up(value: f64, step: u64) -> u64 {
+    ((value / step as f64).ceil() as u64).saturating_mul(step)
+}

@@ -1,0 +1,217 @@
+//! Remedies for how pods leave: tolerations, disruption budgets, consolidation and rollouts.
+
+use super::target::Workload;
+use super::{Cause, Edit, Effort, Kind, Target};
+use sim_eks::objects::{PodDisruptionBudget, PodSelector, UpdateStrategy};
+use sim_eks::plan::{AutoscalerKind, DisruptionBudget, NoteKind, WorkloadKind};
+use sim_eks::stations::services::disruption_budget::disruptions_allowed;
+
+/// The shorter toleration, in seconds.
+const TOLERATION_S: f64 = 30.0;
+/// The taints that the node lifecycle controller gives a lost node.
+const LOST_NODE_TAINTS: [&str; 2] = ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"];
+/// The default of `terminationGracePeriodSeconds`.
+pub(super) const GRACE_S: f64 = 30.0;
+
+pub(super) const SHORTER_TOLERATION: Kind = Kind {
+    title: "tolerationSeconds of 30 for",
+    causes: &[Cause::Toleration],
+    effort: Effort::Setting,
+    drawback: "Pods are also replaced when their node is only briefly unreachable",
+    edits: shorter_toleration,
+};
+
+pub(super) const BUDGET: Kind = Kind {
+    title: "a disruption budget of one pod for",
+    causes: &[Cause::NoDisruptionBudget, Cause::Consolidation],
+    effort: Effort::Setting,
+    drawback: "Node drains and upgrades take longer, because the pods leave one at a time",
+    edits: |target| target.exposed_workloads().into_iter().filter_map(strict_budget).collect(),
+};
+
+pub(super) const LOOSER_BUDGET: Kind = Kind {
+    title: "a looser disruption budget for",
+    causes: &[Cause::DisruptionBudget],
+    effort: Effort::Setting,
+    drawback: "More replicas may be missing while nodes are drained",
+    edits: |target| target.each_workload(looser_budget),
+};
+
+pub(super) const EVICT_UNHEALTHY: Kind = Kind {
+    title: "unhealthyPodEvictionPolicy AlwaysAllow for",
+    causes: &[Cause::DisruptionBudget],
+    effort: Effort::Setting,
+    drawback: "A drain also evicts pods that are still starting",
+    edits: |target| target.each_workload(evict_unhealthy),
+};
+
+pub(super) const DO_NOT_DISRUPT: Kind = Kind {
+    title: "an annotation against consolidation for",
+    causes: &[Cause::Consolidation],
+    effort: Effort::Setting,
+    drawback: "The autoscaler keeps the nodes of these pods, however little they are used",
+    edits: |target| target.each_workload(do_not_disrupt),
+};
+
+pub(super) const SURGE_FIRST: Kind = Kind {
+    title: "a rolling update with maxUnavailable 0 for",
+    causes: &[Cause::RolloutStrategy],
+    effort: Effort::Setting,
+    drawback: "Two versions run at the same time, and the update needs room for extra pods",
+    edits: |target| target.each_workload(surge_first),
+};
+
+pub(super) const FASTER_ROLLOUT: Kind = Kind {
+    title: "a rolling update with maxSurge 50 % for",
+    causes: &[Cause::RolloutStrategy],
+    effort: Effort::Capacity,
+    drawback: "The update needs room for half as many pods again, and a bad version spreads faster",
+    edits: |target| target.each_workload(faster_rollout),
+};
+
+pub(super) const SHORTER_GRACE_PERIOD: Kind = Kind {
+    title: "a shorter termination grace period for",
+    causes: &[Cause::TerminationGracePeriod],
+    effort: Effort::Setting,
+    drawback: "Work that takes longer than this to finish is killed",
+    edits: |target| target.each_workload(shorter_grace_period),
+};
+
+fn shorter_toleration(target: &Target<'_>) -> Vec<Edit> {
+    let model = target.model;
+    // Example pods have no table of their own; the default stands for the manifests that they represent.
+    if model.notes.iter().any(|note| note.kind == NoteKind::Filled && note.field == "workload") {
+        let is_long = model.parameters.node_lifecycle.toleration.as_secs_f64() > TOLERATION_S;
+        let set = is_long.then(|| format!("node_lifecycle.toleration={TOLERATION_S}s"));
+        return vec![Edit::of_object("all pods", set)];
+    }
+    let running = target.exposed_workloads().into_iter().filter(|workload| workload.peak_replicas() > 0);
+    running.map(|workload| workload.edit(toleration_keys(workload))).collect()
+}
+
+fn toleration_keys(workload: Workload<'_>) -> Vec<String> {
+    let timed = workload.template().into_iter().flat_map(|pod| &pod.timed_tolerations).enumerate();
+    let of_lost_nodes: Vec<_> = timed
+        .filter(|(_, it)| it.toleration.key.as_deref().is_none_or(|key| LOST_NODE_TAINTS.contains(&key)))
+        .collect();
+    let long = of_lost_nodes.iter().filter(|(_, timed)| timed.duration.as_secs_f64() > TOLERATION_S);
+    let mut keys: Vec<String> =
+        long.map(|(index, _)| format!("timed_tolerations.{index}.duration={TOLERATION_S}s")).collect();
+    let is_covered =
+        |taint: &&str| of_lost_nodes.iter().any(|(_, it)| it.toleration.key.as_deref().is_none_or(|key| key == *taint));
+    let otherwise = workload.control.evicted_after.unwrap_or(workload.model.parameters.node_lifecycle.toleration);
+    if !LOST_NODE_TAINTS.iter().all(is_covered) && otherwise.as_secs_f64() > TOLERATION_S {
+        keys.push(format!("evicted_after={TOLERATION_S}s"));
+    }
+    keys
+}
+
+/// A PodDisruptionBudget of a workload: its own shorthand, or a listed one.
+struct Budget<'m> {
+    limit: Option<DisruptionBudget>,
+    /// The replicas of all workloads that it selects.
+    pods: u32,
+    listed: Option<&'m PodDisruptionBudget>,
+    evicts_unhealthy: bool,
+}
+
+impl<'m> Budget<'m> {
+    fn of(workload: Workload<'m>) -> Option<Budget<'m>> {
+        let model = workload.model;
+        if let Some(limit) = workload.control.budget {
+            return Some(Budget { limit: Some(limit), pods: workload.replicas, listed: None, evicts_unhealthy: false });
+        }
+        let labels = (!model.objects.disruption_budgets.is_empty()).then(|| model.label_index())?;
+        model.objects.disruption_budgets.iter().find_map(|budget| {
+            let selected = Some(labels.select(&budget.selector)).filter(|all| all.contains(&workload.index))?;
+            let pods = selected.into_iter().filter_map(|index| Some(model.deployments.get(index)?.replicas)).sum();
+            let listed = (!matches!(budget.selector, PodSelector::Workload(_))).then_some(budget);
+            Some(Budget { limit: budget.limit, pods, listed, evicts_unhealthy: budget.always_evicts_unhealthy })
+        })
+    }
+
+    /// The evictions that it allows while all pods are Ready.
+    fn allowed(&self) -> Option<u32> {
+        Some(disruptions_allowed(self.limit?, self.pods, self.pods))
+    }
+
+    fn edit(&self, workload: Workload<'_>, keys: &[String]) -> Edit {
+        match self.listed {
+            Some(budget) => {
+                Edit::in_list("disruption_budgets", &format!("{}/{}", workload.namespace, budget.name), keys)
+            }
+            None => workload.edit(keys.iter().map(|key| format!("pdb_{key}"))),
+        }
+    }
+
+    fn allowing(&self, workload: Workload<'_>, pods: u32) -> Edit {
+        let has_minimum = matches!(self.limit, Some(DisruptionBudget::MinAvailable(_)));
+        let minimum = has_minimum.then(|| "min_available=null".to_owned());
+        self.edit(workload, &minimum.into_iter().chain([format!("max_unavailable={pods}")]).collect::<Vec<_>>())
+    }
+}
+
+/// Never a second budget: the Eviction API refuses every pod that two budgets select.
+fn strict_budget(workload: Workload<'_>) -> Option<Edit> {
+    match Budget::of(workload) {
+        _ if workload.replicas < 2 => None,
+        None => Some(workload.edit(["pdb_max_unavailable=1"])),
+        Some(budget) => (budget.allowed()? > 1).then(|| budget.allowing(workload, 1)),
+    }
+}
+
+/// One pod for a budget that blocks every drain, and a quarter of the pods for one that slows it.
+fn looser_budget(workload: Workload<'_>) -> Option<Edit> {
+    let budget = Budget::of(workload)?;
+    let allowed = budget.allowed()?;
+    let wanted = if allowed == 0 { 1 } else { budget.pods / 4 };
+    (wanted > allowed).then(|| budget.allowing(workload, wanted).showing(format!("maxUnavailable {wanted}")))
+}
+
+fn evict_unhealthy(workload: Workload<'_>) -> Option<Edit> {
+    let budget = Budget::of(workload).filter(|budget| !budget.evicts_unhealthy && budget.allowed() != Some(0))?;
+    Some(budget.edit(workload, &["unhealthy_pod_eviction_policy=AlwaysAllow".to_owned()]))
+}
+
+fn do_not_disrupt(workload: Workload<'_>) -> Option<Edit> {
+    let template = workload.template();
+    let (key, annotation, is_there) = match workload.model.autoscaler.as_ref()?.kind {
+        AutoscalerKind::Karpenter => {
+            ("do_not_disrupt=true", "karpenter.sh/do-not-disrupt", template.is_some_and(|pod| pod.do_not_disrupt))
+        }
+        AutoscalerKind::ClusterAutoscaler { .. } => {
+            ("safe_to_evict=false", "safe-to-evict: false", template.is_some_and(|it| it.safe_to_evict == Some(false)))
+        }
+    };
+    (!is_there).then(|| workload.edit([key]).showing(annotation))
+}
+
+/// The strategy of a Deployment whose pods can run side by side: a volume serves one node only.
+fn strategy(workload: Workload<'_>) -> Option<UpdateStrategy> {
+    let applies = workload.control.kind == WorkloadKind::Deployment && !super::placement::has_volume(workload);
+    applies.then(|| workload.model.workload(workload.index).map(|own| own.rollout.strategy.clone()).unwrap_or_default())
+}
+
+fn surge_first(workload: Workload<'_>) -> Option<Edit> {
+    let keys = match strategy(workload)? {
+        UpdateStrategy::Recreate => vec!["strategy=RollingUpdate", "max_unavailable=0"],
+        UpdateStrategy::RollingUpdate if workload.control.max_unavailable != Some(0) => vec!["max_unavailable=0"],
+        _ => return None,
+    };
+    let surge = (workload.control.max_surge == Some(0)).then_some("max_surge=25%");
+    Some(workload.edit(keys.into_iter().chain(surge)))
+}
+
+fn faster_rollout(workload: Workload<'_>) -> Option<Edit> {
+    let surge = workload.control.max_surge.unwrap_or(workload.replicas.div_ceil(4));
+    let applies = strategy(workload)? == UpdateStrategy::RollingUpdate && surge < workload.replicas.div_ceil(2);
+    applies.then(|| workload.edit(["max_surge=50%"]))
+}
+
+/// The default after the preStop hook.
+fn shorter_grace_period(workload: Workload<'_>) -> Option<Edit> {
+    let stop = workload.control.start.stop;
+    let grace = stop.grace.unwrap_or(workload.model.parameters.pod.termination_grace).as_secs_f64();
+    let enough = (stop.pre_stop.as_secs_f64() + GRACE_S).ceil();
+    (grace > enough).then(|| workload.edit([format!("termination_grace={enough}s")]).showing(format!("{enough}s")))
+}

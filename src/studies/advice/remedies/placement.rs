@@ -1,0 +1,215 @@
+//! Remedies for where pods run: topology spread, affinity, node selectors and taints.
+
+use super::scenario::{affects_a_zone, drains, loses_nodes, zone_count};
+use super::target::Workload;
+use super::{Cause, Edit, Effort, Kind, Target, texts};
+use sim_eks::objects::{HOSTNAME_LABEL, TopologySpread, ZONE_LABEL, canonical_label};
+use sim_eks::plan::{NodeRequirement, PodTerm, Topology};
+
+pub(super) const ZONE_SPREAD: Kind = Kind {
+    title: "a spread over zones for",
+    causes: &[Cause::ReplicasInOneZone],
+    effort: Effort::Setting,
+    drawback: "A pod stays Pending if the zone that it must go to has no room",
+    edits: |target| spread(target, ZONE_LABEL),
+};
+
+pub(super) const NODE_SPREAD: Kind = Kind {
+    title: "a spread over nodes for",
+    causes: &[Cause::ReplicasOnOneNode],
+    effort: Effort::Setting,
+    drawback: "A pod stays Pending if the node that it must go to has no room, and an autoscaler keeps more nodes",
+    edits: |target| spread(target, HOSTNAME_LABEL),
+};
+
+pub(super) const ANY_ZONE: Kind = Kind {
+    title: "no fixed zone for",
+    causes: &[Cause::ReplicasInOneZone, Cause::NodeSelector],
+    effort: Effort::Setting,
+    drawback: "More of the traffic crosses zones, which AWS bills",
+    edits: |target| target.each_workload(any_zone),
+};
+
+pub(super) const SPREAD_OVER_USABLE_NODES: Kind = Kind {
+    title: "nodeTaintsPolicy Honor in the topology spread of",
+    causes: &[Cause::TopologySpread],
+    effort: Effort::Setting,
+    drawback: "Pods that move during an outage do not move back by themselves",
+    edits: spread_over_usable_nodes,
+};
+
+pub(super) const SCHEDULE_ANYWAY: Kind = Kind {
+    title: "ScheduleAnyway for",
+    causes: &[Cause::TopologySpread],
+    effort: Effort::Setting,
+    drawback: "The spread becomes a preference, so replicas can end up together",
+    edits: |target| target.each_workload(|workload| Some(relax_spread(workload, "when_unsatisfiable=ScheduleAnyway"))),
+};
+
+pub(super) const PREFERRED_AFFINITY: Kind = Kind {
+    title: "preferred instead of required pod affinity for",
+    causes: &[Cause::PodAffinity],
+    effort: Effort::Setting,
+    drawback: "The rule becomes a preference, which the scheduler breaks when it has no other place",
+    edits: |target| target.each_workload(|workload| Some(preferred_affinity(workload))),
+};
+
+pub(super) const TOLERATE_TAINTS: Kind = Kind {
+    title: "a toleration of the nodes' taints for",
+    causes: &[Cause::NodeSelector],
+    effort: Effort::Rework,
+    drawback: "The pods can take room on nodes that were set aside for others",
+    edits: |target| target.each_workload(tolerate_taints),
+};
+
+pub(super) const ANY_NODE: Kind = Kind {
+    title: "no node selector or node affinity for",
+    causes: &[Cause::NodeSelector],
+    effort: Effort::Rework,
+    drawback: "The pods can run on nodes that they were kept from, so check why the rule is there",
+    edits: |target| target.each_workload(|workload| Some(any_node(workload))),
+};
+
+/// Whose replicas happen to be together differs from run to run, so this covers all that have as few as the diagnosed ones.
+fn spread(target: &Target<'_>, key: &str) -> Vec<Edit> {
+    let most = target.workloads().iter().map(|workload| workload.replicas).max().unwrap_or(0);
+    let diagnosed: Vec<usize> = target.workloads().iter().map(|workload| workload.index).collect();
+    let is_exposed = |workload: &Workload<'_>| {
+        let is_alike = workload.replicas <= most.min(2) && !has_volume(*workload);
+        workload.replicas > 1 && (diagnosed.contains(&workload.index) || is_alike)
+    };
+    let exposed = target.exposed_workloads().into_iter().filter(is_exposed);
+    exposed.map(|workload| workload.edit(spread_keys(workload, key))).collect()
+}
+
+/// The keys that keep two replicas apart in whatever the scenario takes away.
+pub(super) fn keys_to_keep_apart(workload: Workload<'_>) -> Vec<String> {
+    let over_zones = affects_a_zone(workload.model) && zone_count(workload.model) > 1;
+    spread_keys(workload, if over_zones { ZONE_LABEL } else { HOSTNAME_LABEL })
+}
+
+/// The keys of a required spread. It honours taints, because a failed zone would otherwise count as the emptiest one and
+/// keep replacements Pending.
+fn spread_keys(workload: Workload<'_>, key: &str) -> Vec<String> {
+    let (shorthand, skew) = shorthand_spread(workload, key);
+    let listed = spreads(workload).iter().enumerate().find(|(_, spread)| spread.topology_key == key);
+    match (skew, listed) {
+        (Some(1), _) => Vec::new(),
+        (Some(_), _) => vec![format!("{shorthand}=1")],
+        (None, Some((_, spread))) if !spread.schedule_anyway && spread.max_skew == 1 => Vec::new(),
+        (None, Some((index, _))) => {
+            constraint(index, &["max_skew=1", "when_unsatisfiable=DoNotSchedule", "node_taints_policy=Honor"])
+        }
+        (None, None) => {
+            constraint(spreads(workload).len(), &[&format!("topology_key={key}"), "node_taints_policy=Honor"])
+        }
+    }
+}
+
+fn spread_over_usable_nodes(target: &Target<'_>) -> Vec<Edit> {
+    let model = target.model;
+    let has_taints = model.cluster.node_groups.iter().any(|group| !group.taints.is_empty());
+    let applies = has_taints || loses_nodes(model) || affects_a_zone(model) || drains(model);
+    target.each_workload(|workload| applies.then(|| relax_spread(workload, "node_taints_policy=Honor")))
+}
+
+/// Gives each required constraint a setting. A shorthand has no such key, and is replaced by the constraint it stands for.
+fn relax_spread(workload: Workload<'_>, setting: &str) -> Edit {
+    let is_about_taints = setting.starts_with("node_taints_policy");
+    let mut keys = Vec::new();
+    for (index, spread) in spreads(workload).iter().enumerate().filter(|(_, spread)| !spread.schedule_anyway) {
+        if !(is_about_taints && spread.honors_taints) {
+            keys.extend(constraint(index, &[setting]));
+        }
+        // minDomains needs DoNotSchedule, and makes a missing zone count as an empty one.
+        keys.extend(spread.min_domains.map(|_| format!("topology_spread.{index}.min_domains=null")));
+    }
+    let mut next = spreads(workload).len();
+    for key in [ZONE_LABEL, HOSTNAME_LABEL] {
+        let (shorthand, Some(skew)) = shorthand_spread(workload, key) else { continue };
+        keys.extend((key == ZONE_LABEL && workload.spread_zones).then(|| "spread_zones=false".to_owned()));
+        if key == HOSTNAME_LABEL || workload.control.placing.zone_skew.is_some() {
+            keys.push(format!("{shorthand}=null"));
+        }
+        keys.extend(constraint(next, &[&format!("topology_key={key}"), &format!("max_skew={skew}"), setting]));
+        next += 1;
+    }
+    workload.edit(keys)
+}
+
+/// The shorthand for a spread over zones or nodes, and the skew that it allows the workload.
+fn shorthand_spread(workload: Workload<'_>, key: &str) -> (&'static str, Option<u32>) {
+    let placing = &workload.control.placing;
+    match key {
+        ZONE_LABEL => ("zone_skew", placing.zone_skew.or(workload.spread_zones.then_some(1))),
+        _ => ("host_skew", placing.host_skew),
+    }
+}
+
+fn spreads(workload: Workload<'_>) -> &[TopologySpread] {
+    workload.template().map_or(&[], |pod| &pod.scheduling.topology_spread)
+}
+
+fn constraint(index: usize, settings: &[&str]) -> Vec<String> {
+    settings.iter().map(|setting| format!("topology_spread.{index}.{setting}")).collect()
+}
+
+/// Whether its pods are bound to a zone by a volume.
+pub(super) fn has_volume(workload: Workload<'_>) -> bool {
+    workload.control.volume_gib.is_some() || workload.template().is_some_and(|pod| !pod.volume_claims.is_empty())
+}
+
+fn preferred_affinity(workload: Workload<'_>) -> Edit {
+    let listed = workload.template().into_iter().flat_map(|pod| &pod.scheduling.affinity_terms).enumerate();
+    let required = listed.filter(|(_, term)| term.weight.is_none());
+    let mut keys: Vec<String> = required.map(|(index, _)| format!("pod_affinity_terms.{index}.weight=100")).collect();
+    let preference = |term: &&PodTerm| {
+        let domain = if term.topology == Topology::Zone { "zone" } else { "host" };
+        format!("{}: {} {domain}", term.weight.unwrap_or(100), workload.model.workload_full_name(term.to))
+    };
+    for (key, is_anti) in [("pod_affinity", false), ("pod_anti_affinity", true)] {
+        let terms: Vec<&PodTerm> = workload.control.placing.pod_terms.iter().filter(|it| it.anti == is_anti).collect();
+        if terms.iter().any(|term| term.weight.is_none()) {
+            keys.extend([format!("{key}=null"), format!("preferred_{key}={}", texts(terms.iter().map(preference)))]);
+        }
+    }
+    workload.edit(keys)
+}
+
+/// Drops what ties the pods to zones. Rules that also require something else stay.
+fn any_zone(workload: Workload<'_>) -> Option<Edit> {
+    let is_zone = |key: &str| canonical_label(key) == ZONE_LABEL;
+    let mut keys = Vec::new();
+    if workload.node_selector.keys().any(|key| is_zone(key)) {
+        let others = workload.node_selector.iter().filter(|(key, _)| !is_zone(key));
+        let others: Vec<String> = others.map(|(key, value)| format!("{key:?}={value:?}")).collect();
+        let value = if others.is_empty() { "null".to_owned() } else { format!("{{{}}}", others.join(",")) };
+        keys.push(format!("node_selector={value}"));
+    }
+    let is_only_zones = |rules: &[NodeRequirement]| !rules.is_empty() && rules.iter().all(|rule| is_zone(&rule.key));
+    if is_only_zones(&workload.control.placing.node_affinity) {
+        keys.push("node_affinity=null".to_owned());
+    }
+    if workload.template().is_some_and(|pod| is_only_zones(&pod.scheduling.node_terms.concat())) {
+        keys.push("node_affinity_terms=null".to_owned());
+    }
+    (!has_volume(workload)).then(|| workload.edit(keys))
+}
+
+fn any_node(workload: Workload<'_>) -> Edit {
+    let rules = [
+        ("node_selector=null", !workload.node_selector.is_empty()),
+        ("node_affinity=null", !workload.control.placing.node_affinity.is_empty()),
+        ("node_affinity_terms=null", workload.template().is_some_and(|pod| !pod.scheduling.node_terms.is_empty())),
+    ];
+    workload.edit(rules.into_iter().filter(|(_, is_there)| *is_there).map(|(key, _)| key))
+}
+
+/// For a workload that fits no node and tolerates nothing: the taints of the first group that its selector matches.
+fn tolerate_taints(workload: Workload<'_>) -> Option<Edit> {
+    let applies = workload.demand.fitting_groups[workload.index].is_empty() && workload.tolerations.is_empty();
+    let mut tainted = workload.model.cluster.node_groups.iter().filter(|group| !group.taints.is_empty());
+    let group =
+        tainted.find(|it| workload.node_selector.iter().all(|(key, value)| it.labels.get(key) == Some(value)))?;
+    applies.then(|| workload.edit([format!("tolerations={}", texts(group.taints.iter().map(|taint| &taint.key)))]))
+}

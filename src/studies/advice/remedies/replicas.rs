@@ -1,0 +1,170 @@
+//! Remedies for the number of pods: replicas, HorizontalPodAutoscalers and quotas.
+
+use super::placement::{has_volume, keys_to_keep_apart};
+use super::target::Workload;
+use super::{Cause, Edit, Effort, Kind, Target};
+use sim_eks::objects::{QuotaResource, ResourceQuota, ScalingRules, SelectPolicy};
+use sim_eks::plan::WorkloadKind;
+use sim_eks::quantity::counted;
+
+/// The longer scale-down stabilization window, and the longest that Kubernetes allows, in minutes.
+const WINDOWS_MIN: [f64; 2] = [30.0, 60.0];
+/// The lower CPU target of a HorizontalPodAutoscaler.
+const LOW_TARGET: f64 = 0.5;
+/// A quota leaves this factor above the peak, for the surge of a rollout and for pods that wait on a lost node.
+const QUOTA_HEADROOM: f64 = 1.5;
+
+pub(super) const SECOND_REPLICA: Kind = Kind {
+    title: "a second replica, kept apart from the first, for",
+    causes: &[Cause::SingleReplica, Cause::AdmissionWebhook],
+    effort: Effort::Setting,
+    drawback: "The program must be able to run twice, which one that keeps its data in the pod cannot",
+    edits: |target| target.exposed_workloads().into_iter().filter_map(second_replica).collect(),
+};
+
+pub(super) const MORE_REPLICAS: Kind = Kind {
+    title: "more replicas of",
+    causes: &[Cause::TooFewReplicas, Cause::HpaDelay],
+    effort: Effort::Capacity,
+    drawback: "The extra pods take room on the nodes even when the load is low",
+    edits: |target| target.each_workload(|workload| more_replicas(workload).filter(|_| can_use_more(target, workload))),
+};
+
+pub(super) const HPA_MAXIMUM: Kind = Kind {
+    title: "a higher maxReplicas for",
+    causes: &[Cause::HpaMaximum],
+    effort: Effort::Setting,
+    drawback: "The extra pods need nodes while the load lasts, and put more load on what they call",
+    edits: |target| target.each_workload(hpa_maximum),
+};
+
+pub(super) const HPA_WINDOW: Kind = Kind {
+    title: "a longer scale-down stabilization window for",
+    causes: &[Cause::HpaDelay],
+    effort: Effort::Setting,
+    drawback: "Idle pods, and their nodes, stay for longer after a peak",
+    edits: |target| target.each_workload(hpa_window),
+};
+
+pub(super) const HPA_SCALE_UP: Kind = Kind {
+    title: "the default scale-up behavior for",
+    causes: &[Cause::HpaDelay],
+    effort: Effort::Setting,
+    drawback: "A short spike adds pods that are not needed",
+    edits: |target| target.each_workload(hpa_scale_up),
+};
+
+pub(super) const HPA_TARGET: Kind = Kind {
+    title: "a CPU target of 50 % for",
+    causes: &[Cause::HpaDelay],
+    effort: Effort::Capacity,
+    drawback: "More pods run for the same load",
+    edits: |target| target.each_workload(|it| (it.cpu_target()? > LOW_TARGET).then(|| it.edit(["hpa_target=50%"]))),
+};
+
+pub(super) const PARALLEL_PODS: Kind = Kind {
+    title: "podManagementPolicy Parallel for",
+    causes: &[Cause::RolloutStrategy, Cause::StartupTime],
+    effort: Effort::Rework,
+    drawback: "The StatefulSet must be recreated, and its pods must not depend on starting in order",
+    edits: |target| target.each_workload(parallel_pods),
+};
+
+pub(super) const QUOTA: Kind = Kind {
+    title: "a higher ResourceQuota",
+    causes: &[Cause::ResourceQuota],
+    effort: Effort::Setting,
+    drawback: "The namespace can take more of the cluster",
+    edits: |target| target.model.objects.resource_quotas.iter().filter_map(|it| higher_quota(target, it)).collect(),
+};
+
+/// Not for a StatefulSet or a pod with a volume: a second copy of a database needs replication, not a setting.
+fn second_replica(workload: Workload<'_>) -> Option<Edit> {
+    let is_stateless = workload.control.kind == WorkloadKind::Deployment && !has_volume(workload);
+    let least = workload.autoscaler().map_or(workload.replicas, |hpa| hpa.min_replicas.min(workload.replicas));
+    (is_stateless && least == 1)
+        .then(|| workload.edit([replica_keys(workload, 2), keys_to_keep_apart(workload)].concat()))
+}
+
+fn more_replicas(workload: Workload<'_>) -> Option<Edit> {
+    let replicas = workload.needed_replicas().max(workload.replicas + workload.replicas.div_ceil(2));
+    let shares_volume = workload.control.kind == WorkloadKind::Deployment && has_volume(workload);
+    (workload.replicas > 0 && !shares_volume).then(|| workload.edit(replica_keys(workload, replicas)).showing(replicas))
+}
+
+/// Whether new pods would get work: there is some, and it does not all arrive over connections that stay on the old pods.
+fn can_use_more(target: &Target<'_>, workload: Workload<'_>) -> bool {
+    let Some((index, _)) = workload.server() else { return workload.cpu_use() > 0.0 };
+    let (model, traffic) = (target.model, &target.model.traffic);
+    let calls = traffic.servers.iter().flat_map(|caller| caller.calls.iter().map(move |call| (caller, call)));
+    let is_pinned: Vec<bool> = calls
+        .filter(|(_, call)| call.to == index)
+        .map(|(caller, call)| model.pinned_pods(caller, call).is_some())
+        .collect();
+    is_pinned != [true] || traffic.sources.iter().any(|source| source.server == index)
+}
+
+/// The keys for at least this many replicas, whatever its HorizontalPodAutoscaler does.
+pub(super) fn replica_keys(workload: Workload<'_>, replicas: u32) -> Vec<String> {
+    let mut keys = Vec::from_iter((workload.replicas < replicas).then(|| format!("replicas={replicas}")));
+    if let Some(hpa) = workload.autoscaler() {
+        keys.push(format!("hpa_min={replicas}"));
+        keys.extend((hpa.max_replicas < replicas).then(|| format!("hpa_max={replicas}")));
+    }
+    keys
+}
+
+fn hpa_maximum(workload: Workload<'_>) -> Option<Edit> {
+    let now = workload.autoscaler()?.max_replicas;
+    let most = workload.autoscaled_replicas().max(workload.needed_replicas()).max(now + now.div_ceil(2));
+    Some(workload.edit([format!("hpa_max={most}")]).showing(most))
+}
+
+fn hpa_window(workload: Workload<'_>) -> Option<Edit> {
+    let own = workload.autoscaler()?.behavior.as_ref().and_then(|behavior| behavior.scale_down.stabilization_window);
+    let now = own.unwrap_or(workload.model.parameters.hpa.scale_down_stabilization).as_secs_f64() / 60.0;
+    let minutes = WINDOWS_MIN.into_iter().find(|minutes| *minutes > now)?;
+    Some(workload.edit([format!("hpa_scale_down.stabilization_window={minutes}m")]).showing(format!("{minutes}m")))
+}
+
+fn hpa_scale_up(workload: Workload<'_>) -> Option<Edit> {
+    let ScalingRules { stabilization_window, select_policy, policies, .. } =
+        &workload.autoscaler()?.behavior.as_ref()?.scale_up;
+    let waits = stabilization_window.is_some_and(|window| window.as_secs_f64() > 0.0);
+    (waits || *select_policy != SelectPolicy::Max || !policies.is_empty()).then(|| workload.edit(["hpa_scale_up=null"]))
+}
+
+fn parallel_pods(workload: Workload<'_>) -> Option<Edit> {
+    let is_ordered = workload.control.kind == WorkloadKind::StatefulSet && !workload.control.is_parallel;
+    (is_ordered && workload.peak_replicas() > 1).then(|| workload.edit(["pod_management=Parallel"]))
+}
+
+/// Raises each amount that leaves too little above what the namespace's workloads need at their peak.
+fn higher_quota(target: &Target<'_>, quota: &ResourceQuota) -> Option<Edit> {
+    target.workloads().iter().find(|workload| workload.namespace == quota.namespace)?;
+    let workloads: Vec<Workload<'_>> = target.all_workloads().filter(|it| it.namespace == quota.namespace).collect();
+    let raised = |(resource, hard): (&QuotaResource, &u64)| {
+        let (key, unit, per_pod): (_, _, fn(Workload<'_>) -> u64) = match resource {
+            QuotaResource::Pods => ("pods", "", |_| 1),
+            QuotaResource::CpuRequests => ("cpu", "m", |it| it.requests.milli_cpu),
+            QuotaResource::MemoryRequests => ("memory", "Mi", |it| it.requests.memory_mib),
+            QuotaResource::CpuLimits => ("cpu_limit", "m", |it| it.cpu_limit().unwrap_or(0)),
+            QuotaResource::MemoryLimits => ("memory_limit", "Mi", |it| it.control.memory.limit_mib.unwrap_or(0)),
+            QuotaResource::Gpus => ("gpus", "", |it| u64::from(it.control.placing.gpus)),
+            _ => return None,
+        };
+        let peak: u64 = workloads.iter().map(|workload| per_pod(*workload) * u64::from(workload.peak_replicas())).sum();
+        let wanted = (peak as f64 * QUOTA_HEADROOM).ceil() as u64;
+        let shown = if unit.is_empty() {
+            counted(wanted as usize, key.trim_end_matches('s'))
+        } else {
+            format!("{key} {wanted}{unit}")
+        };
+        (wanted > *hard).then(|| (format!("{key}={wanted}{unit}"), shown))
+    };
+    let (keys, values): (Vec<String>, Vec<String>) = quota.hard.iter().filter_map(raised).unzip();
+    Some(
+        Edit::in_list("resource_quotas", &format!("{}/{}", quota.namespace, quota.name), keys)
+            .showing(values.join(", ")),
+    )
+}

@@ -1,0 +1,184 @@
+//! The objects that a diagnosed cause points to.
+
+use super::{Demand, Edit, quoted};
+use reports::diagnosis::{Cause, Subject};
+use sim_eks::Model;
+use sim_eks::objects::{Container, HorizontalPodAutoscaler, PodTemplate};
+use sim_eks::plan::traffic::{Call, LoadBalancer, Server};
+use sim_eks::plan::{Deployment, NodeGroup};
+use std::collections::BTreeSet;
+
+/// A cause in a model, with the objects that have it.
+#[derive(Clone, Copy)]
+pub(in crate::studies::advice) struct Target<'m> {
+    pub model: &'m Model,
+    pub demand: &'m Demand,
+    pub cause: Cause,
+    /// The diagnosed objects. If none is of the kind that a remedy changes, it takes all of that kind.
+    pub subjects: &'m [Subject],
+    /// Whether the missed metric covers all workloads.
+    pub is_cluster_wide: bool,
+}
+
+/// A Deployment or StatefulSet of a model.
+#[derive(Clone, Copy)]
+pub(super) struct Workload<'m> {
+    pub model: &'m Model,
+    pub demand: &'m Demand,
+    pub index: usize,
+}
+
+impl<'m> Target<'m> {
+    pub(super) fn all_workloads(&self) -> impl Iterator<Item = Workload<'m>> + use<'m> {
+        let Target { model, demand, .. } = *self;
+        let all = (0..model.deployments.len()).map(move |index| Workload { model, demand, index });
+        all.filter(move |workload| !model.is_bare(workload.index) && workload.control.job.is_none())
+    }
+
+    /// The diagnosed workloads, and those behind the diagnosed load balancers, calls and webhooks.
+    pub(super) fn workloads(&self) -> Vec<Workload<'m>> {
+        let named: BTreeSet<usize> = self.subjects.iter().flat_map(|subject| self.workloads_of(subject)).collect();
+        self.all_workloads().filter(|workload| named.is_empty() || named.contains(&workload.index)).collect()
+    }
+
+    /// The same, but all workloads if the metric covers them all: which ones a fault hits differs from run to run.
+    pub(super) fn exposed_workloads(&self) -> Vec<Workload<'m>> {
+        if self.is_cluster_wide { self.all_workloads().collect() } else { self.workloads() }
+    }
+
+    /// An edit for each diagnosed workload that needs one.
+    pub(super) fn each_workload(&self, edit: impl Fn(Workload<'m>) -> Option<Edit>) -> Vec<Edit> {
+        self.workloads().into_iter().filter_map(edit).collect()
+    }
+
+    fn workloads_of(&self, subject: &Subject) -> Vec<usize> {
+        let (model, traffic) = (self.model, &self.model.traffic);
+        let server = match subject {
+            Subject::Workload(name) => {
+                return (0..model.deployments.len())
+                    .filter(|index| model.workload_full_name(*index) == *name)
+                    .collect();
+            }
+            Subject::Webhook(name) => {
+                return model
+                    .webhooks
+                    .iter()
+                    .filter(|hook| hook.name == *name)
+                    .filter_map(|it| it.deployment)
+                    .collect();
+            }
+            Subject::LoadBalancer(name) => {
+                traffic.load_balancers.iter().find(|it| it.name == *name).map(|it| it.server)
+            }
+            Subject::Client(name) => traffic.sources.iter().find(|it| it.name == *name).map(|source| source.server),
+            Subject::Call { to, .. } => traffic.servers.iter().position(|server| server.name == *to),
+            _ => None,
+        };
+        server.map_or_else(Vec::new, |server| workloads_behind(model, server))
+    }
+
+    /// The diagnosed node groups and NodePools, or else those that the diagnosed workloads can run on.
+    pub(super) fn node_groups(&self) -> Vec<&'m NodeGroup> {
+        let groups = &self.model.cluster.node_groups;
+        let is_named = |group: &&NodeGroup| self.subjects.contains(&Subject::NodeGroup(group.name.clone()));
+        if groups.iter().any(|group| is_named(&group)) {
+            return groups.iter().filter(is_named).collect();
+        }
+        let workloads = self.workloads();
+        let fitting: BTreeSet<usize> =
+            workloads.iter().flat_map(|workload| &self.demand.fitting_groups[workload.index]).copied().collect();
+        fitting.into_iter().map(|index| &groups[index]).collect()
+    }
+
+    /// The diagnosed load balancers, or else those of the diagnosed workloads. One that stands in for an entry which is
+    /// not modelled has no settings to change.
+    pub(super) fn load_balancers(&self) -> Vec<&'m LoadBalancer> {
+        let settings = &self.model.objects.traffic.load_balancers;
+        let workloads: Vec<usize> = self.workloads().iter().map(|workload| workload.index).collect();
+        let is_real = |balancer: &&LoadBalancer| !settings.get(&balancer.name).is_some_and(|own| own.is_stand_in);
+        let is_diagnosed = |balancer: &&LoadBalancer| {
+            workloads_behind(self.model, balancer.server).iter().any(|workload| workloads.contains(workload))
+        };
+        self.model.traffic.load_balancers.iter().filter(is_real).filter(is_diagnosed).collect()
+    }
+
+    /// The calls that applications make themselves, without a proxy, to the diagnosed workloads.
+    pub(super) fn calls(&self) -> Vec<&'m Call> {
+        let workloads: Vec<usize> = self.workloads().iter().map(|workload| workload.index).collect();
+        let is_diagnosed =
+            |call: &&Call| workloads_behind(self.model, call.to).iter().any(|workload| workloads.contains(workload));
+        let direct = self.model.traffic.calls().filter(|call| self.model.proxy_policy(&call.name).is_none());
+        direct.filter(is_diagnosed).collect()
+    }
+
+    /// Whether a client, dependency or webhook is diagnosed, or none of its kind is.
+    pub(super) fn includes(&self, object: &Subject) -> bool {
+        let is_same_kind = |subject: &Subject| std::mem::discriminant(subject) == std::mem::discriminant(object);
+        self.subjects.contains(object) || !self.subjects.iter().any(is_same_kind)
+    }
+}
+
+/// The workloads whose pods answer for a server, which may be a Service over several of them.
+fn workloads_behind(model: &Model, server: usize) -> Vec<usize> {
+    let servers = match model.traffic.is_shared_service(server) {
+        true => model.service_members().swap_remove(server),
+        false => vec![server],
+    };
+    servers.into_iter().filter_map(|server| Some(model.traffic.servers.get(server)?.deployment)).collect()
+}
+
+impl<'m> Workload<'m> {
+    /// Sets keys of its table. The pods of a node autoscaler are described by the autoscaler's table.
+    pub fn edit<K: AsRef<str>>(self, keys: impl IntoIterator<Item = K>) -> Edit {
+        let model = self.model;
+        let runs = |autoscaler: &Option<sim_eks::plan::NodeAutoscaler>| {
+            autoscaler.as_ref().is_some_and(|autoscaler| autoscaler.deployment == Some(self.index))
+        };
+        let table = match (runs(&model.autoscaler), runs(&model.objects.node_autoscaling.second)) {
+            (true, _) => "autoscaler".to_owned(),
+            (_, true) => "second_autoscaler".to_owned(),
+            _ => format!("deployments.{}", quoted(&self.full_name())),
+        };
+        let is_unique = model.deployments.iter().filter(|other| other.name == self.name).count() == 1;
+        let name = if is_unique { self.name.clone() } else { self.full_name() };
+        Edit::of_object(&name, keys.into_iter().map(|key| format!("{table}.{}", key.as_ref())))
+    }
+
+    pub fn full_name(self) -> String {
+        self.model.workload_full_name(self.index)
+    }
+
+    pub fn template(self) -> Option<&'m PodTemplate> {
+        Some(&self.model.workload(self.index)?.template)
+    }
+
+    pub fn main_container(self) -> Option<&'m Container> {
+        self.model.containers_of(self.index).iter().find(|container| container.is_main)
+    }
+
+    /// The program in its pods that answers requests, with its index among the servers.
+    pub fn server(self) -> Option<(usize, &'m Server)> {
+        let traffic = &self.model.traffic;
+        let is_own =
+            |(index, server): &(usize, &Server)| server.deployment == self.index && !traffic.is_shared_service(*index);
+        traffic.servers.iter().enumerate().find(is_own)
+    }
+
+    pub fn autoscaler(self) -> Option<&'m HorizontalPodAutoscaler> {
+        self.demand.autoscalers.get(self.index)?.as_ref()
+    }
+
+    /// The CPU limit of its main container in millicores.
+    pub fn cpu_limit(self) -> Option<u64> {
+        let of_container = self.main_container().and_then(|container| container.milli_cpu_limit);
+        of_container.or_else(|| self.server()?.1.cpu_limit_milli).filter(|limit| *limit > 0)
+    }
+}
+
+impl std::ops::Deref for Workload<'_> {
+    type Target = Deployment;
+
+    fn deref(&self) -> &Deployment {
+        &self.model.deployments[self.index]
+    }
+}

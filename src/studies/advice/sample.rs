@@ -1,0 +1,99 @@
+//! A few runs of one version of the cluster, in every zone, with the same random numbers as the other versions.
+
+use super::goals::Goal;
+use super::remedies::{Demand, Proposal};
+use crate::studies::Runner;
+use crate::trial::Task;
+use reports::blast_radius::{BlastRadius, DownService};
+use reports::diagnosis::Diagnosis;
+use sim_eks::Model;
+use sim_study::{Findings, StudyError};
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// The cluster with some changes.
+#[derive(Clone)]
+pub(super) struct Version {
+    pub changes: Vec<Proposal>,
+    pub model: Arc<Model>,
+}
+
+/// What the runs of a version show.
+pub(super) struct Sample {
+    pub model: Arc<Model>,
+    /// Of each zone.
+    findings: Vec<Findings>,
+    /// Of all zones, one after another.
+    pub diagnoses: Vec<Diagnosis>,
+    /// The services that went down in any run.
+    pub down: BTreeSet<String>,
+    /// The number of services that go down in a run, added up over the zones.
+    pub outages: f64,
+    demand: OnceCell<Demand>,
+}
+
+impl Version {
+    /// The `--set` arguments of all its changes.
+    pub fn sets(&self) -> Vec<String> {
+        sets_of(&self.changes)
+    }
+}
+
+pub(super) fn sets_of(changes: &[Proposal]) -> Vec<String> {
+    changes.iter().flat_map(Proposal::sets).collect()
+}
+
+/// The services that were running and went down. Outages of a few seconds come and go by chance, and are left out.
+pub(super) fn outages(blast_radius: &BlastRadius) -> impl Iterator<Item = &DownService> {
+    blast_radius.down.iter().filter(|service| !service.never_served && service.downtime_s >= 30.0)
+}
+
+/// The names of those services.
+pub(super) fn services_down(blast_radius: &BlastRadius) -> impl Iterator<Item = String> {
+    outages(blast_radius).map(|service| service.name.clone())
+}
+
+impl Sample {
+    /// Runs all models side by side, `runs` times in each zone.
+    pub fn take(models: &[Arc<Model>], seed: u64, runs: u32, runner: &Runner<'_>) -> Result<Vec<Sample>, StudyError> {
+        let zones: Vec<Vec<Arc<Model>>> = models.iter().map(each_zone).collect();
+        let task = |model| Task { seed, ..Task::new(model, runner.study) }.exactly(runs);
+        let tasks: Vec<Task> = zones.iter().flatten().map(task).collect();
+        let results = runner.all(&tasks, |_, trial| (trial.findings, trial.diagnoses, trial.blast_radius))?;
+        let mut results = results.into_iter();
+        let sample = |(model, zones): (&Arc<Model>, &Vec<Arc<Model>>)| {
+            let (findings, diagnoses, down, demand) = Default::default();
+            let mut sample = Sample { model: Arc::clone(model), findings, diagnoses, down, outages: 0.0, demand };
+            for (findings, diagnoses, blast_radius) in results.by_ref().take(zones.len()) {
+                sample.findings.push(findings);
+                sample.diagnoses.extend(diagnoses);
+                sample.down.extend(services_down(&blast_radius));
+                sample.outages +=
+                    outages(&blast_radius).map(|it| f64::from(it.runs_down) / f64::from(runs)).sum::<f64>();
+            }
+            sample
+        };
+        Ok(models.iter().zip(&zones).map(sample).collect())
+    }
+
+    pub fn demand(&self) -> &Demand {
+        self.demand.get_or_init(|| Demand::of(&self.model))
+    }
+
+    /// A goal's gap, as the mean over the zones.
+    pub fn gap(&self, goal: &Goal, margin: f64) -> f64 {
+        let gaps = self.findings.iter().map(|findings| goal.gap(&self.model, findings, margin));
+        gaps.sum::<f64>() / self.findings.len() as f64
+    }
+
+    /// The monthly bill in US dollars.
+    pub fn usd_a_month(&self) -> f64 {
+        self.findings.iter().filter_map(reports::month).sum::<f64>() / self.findings.len() as f64
+    }
+}
+
+fn each_zone(model: &Arc<Model>) -> Vec<Arc<Model>> {
+    let zones: Vec<_> = model.in_every_zone().into_iter().map(|(_, model)| Arc::new(model.in_this_zone())).collect();
+    if zones.is_empty() { vec![Arc::clone(model)] } else { zones }
+}

@@ -1,0 +1,294 @@
+//! The search: apply the best change for the main cause, diagnose again, repeat, and drop what was not needed.
+//!
+//! All versions of the cluster run with the same random numbers, on few replications. The caller confirms the result.
+
+mod progress;
+mod pruning;
+
+use super::goals::Goal;
+use super::leads::{Batch, Lead, Leads, Urgency};
+use super::remedies::{Effort, Proposal};
+use super::sample::{Sample, Version, sets_of};
+use crate::studies::Runner;
+use progress::Progress;
+use reports::diagnosis::Diagnosis;
+use sim_eks::Model;
+use sim_study::{Findings, StudyError};
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::sync::Arc;
+
+/// Runs, over all zones, in which a change is screened, and in which the changes are checked and pruned.
+const SCREENING_RUNS: u32 = 2;
+const CHECKING_RUNS: u32 = 6;
+/// The most changes that are applied, and the most that are tried.
+const STEPS_MAX: usize = 16;
+const TRIALS_MAX: usize = 60;
+/// The causes that a change uncovers, and whose remedies are tried together with it.
+const FOLLOW_UPS: usize = 2;
+
+/// Gives the model with further `--set` arguments, or `None` if they are refused.
+pub(super) type Resolver<'a> = &'a dyn Fn(&[String]) -> Option<Model>;
+
+/// The results of the ordinary verdict on the current version.
+pub(super) struct Evidence<'e> {
+    pub findings: &'e Findings,
+    pub diagnoses: Vec<&'e Diagnosis>,
+    pub has_outages: bool,
+}
+
+pub(super) struct Search<'a> {
+    original: Arc<Model>,
+    resolve: Resolver<'a>,
+    runner: &'a Runner<'a>,
+    pub goals: Vec<Goal>,
+    /// The cluster with the changes so far.
+    pub current: Version,
+    seed: u64,
+    /// The runs of each sample, in each zone.
+    runs: u32,
+    /// The runs that may still be made.
+    budget: u32,
+    samples: BTreeMap<(Vec<String>, u32), Rc<Sample>>,
+    /// The settings of the changes that did not help.
+    rejected: BTreeSet<Vec<String>>,
+    /// The names of all changes that were tried, and whether each was applied.
+    pub tried: Vec<(String, bool)>,
+    /// What is known of each change that survived pruning, by its title.
+    pub effects: BTreeMap<&'static str, pruning::Effect>,
+    /// The services that went down without any change, and those that did with the current ones.
+    pub down_before: BTreeSet<String>,
+    pub down_after: BTreeSet<String>,
+    /// What the current changes add to the monthly bill, in US dollars.
+    pub usd_a_month: f64,
+}
+
+/// A version with one more change, and what its runs show.
+struct Step {
+    version: Version,
+    sample: Rc<Sample>,
+    progress: Progress,
+}
+
+impl<'a> Search<'a> {
+    /// `budget` is the number of runs that it may make.
+    pub fn new(model: &Arc<Model>, resolve: Resolver<'a>, runner: &'a Runner<'a>, budget: u32) -> Self {
+        Search {
+            original: Arc::clone(model),
+            resolve,
+            runner,
+            goals: Goal::all(model),
+            current: Version { changes: Vec::new(), model: Arc::clone(model) },
+            seed: runner.study.seed,
+            runs: 1,
+            budget,
+            samples: BTreeMap::new(),
+            rejected: BTreeSet::new(),
+            tried: Vec::new(),
+            effects: BTreeMap::new(),
+            down_before: BTreeSet::new(),
+            down_after: BTreeSet::new(),
+            usd_a_month: 0.0,
+        }
+    }
+
+    /// Addresses what a verdict on the current version has found, on the first runs of that verdict's seed. Returns
+    /// whether the changes are others than before.
+    pub fn improve(&mut self, evidence: &Evidence<'_>, seed: u64) -> Result<bool, StudyError> {
+        Goal::update(&mut self.goals, &self.current.model, evidence.findings);
+        (self.seed, self.samples) = (seed, BTreeMap::new());
+        let (start, model) = (self.current.clone(), Arc::clone(&self.current.model));
+        let failing: Vec<&Goal> = self.goals.iter().filter(|goal| goal.is_failing).collect();
+        let leads_of = |goals: &[&Goal], outages| {
+            let metrics: Vec<&str> = goals.iter().map(|goal| goal.objective.measure.as_str()).collect();
+            Leads::new(&model, evidence.diagnoses.iter().copied(), &metrics, outages)
+        };
+        let (mut known, demand) = (leads_of(&failing, evidence.has_outages), super::remedies::Demand::of(&model));
+        let is_promising = |leads: &Leads| leads.batches(&model, &demand).iter().any(|it| !self.untried(it).is_empty());
+        if !is_promising(&known) {
+            return Ok(false);
+        }
+        // A miss may occur only in some runs. The samples grow until they have shown each one that has a remedy.
+        let mut unseen: Vec<Goal> =
+            failing.iter().filter(|it| is_promising(&leads_of(&[it], false))).copied().cloned().collect();
+        let (zones, most) = (model.zones_judged() as u32, evidence.findings.replications.max(1));
+        let checking = CHECKING_RUNS.div_ceil(zones).min(most);
+        self.runs = SCREENING_RUNS.div_ceil(zones).min(most);
+        while let Some(sample) = self.sample(&self.current.clone())? {
+            unseen.retain(|goal| sample.gap(goal, 1.0) == 0.0);
+            if self.current.changes.is_empty() {
+                self.down_before.extend(sample.down.iter().cloned());
+            }
+            self.descend(sample, &mut known)?;
+            let has_changed = self.current.sets() != start.sets();
+            if self.runs >= most || (self.runs >= checking && (unseen.is_empty() || has_changed)) {
+                break;
+            }
+            self.runs = (3 * self.runs).min(if self.runs < checking { checking } else { most });
+        }
+        self.prune(&start)?;
+        Ok(self.current.sets() != start.sets())
+    }
+
+    /// Applies changes until the sample shows nothing more to do, or none helps.
+    fn descend(&mut self, mut sample: Rc<Sample>, known: &mut Leads) -> Result<(), StudyError> {
+        for _ in 0..STEPS_MAX {
+            let mut leads = self.leads(&sample);
+            leads.widen(known);
+            let batches = leads.batches(&sample.model, sample.demand());
+            let Some(step) = self.next_step(&batches, &sample)? else { break };
+            // The subjects that the verdict named for these causes have been dealt with.
+            known.retain(|lead| step.version.changes.iter().all(|change| change.cause != lead.cause));
+            let names: Vec<String> = step.version.changes.iter().map(Proposal::name).collect();
+            self.tried.iter_mut().for_each(|(name, is_applied)| *is_applied |= names.contains(name));
+            (self.current, sample) = (step.version, step.sample);
+        }
+        Ok(())
+    }
+
+    fn leads(&self, sample: &Sample) -> Leads {
+        let missed = self.goals.iter().filter(|goal| goal.is_failing && sample.gap(goal, 1.0) > 0.0);
+        let metrics: Vec<&str> = missed.map(|goal| goal.objective.measure.as_str()).collect();
+        Leads::new(&sample.model, sample.diagnoses.iter(), &metrics, sample.outages > 0.0)
+    }
+
+    /// The best change of the first batch that has a helpful one.
+    fn next_step(&mut self, batches: &[Batch], sample: &Sample) -> Result<Option<Step>, StudyError> {
+        let (from, mut failed) = (self.current.clone(), Vec::new());
+        for batch in batches {
+            let proposals = self.untried(batch);
+            let mut steps = self.try_each(&from, &proposals, &batch.lead, sample)?;
+            if let Some(best) = progress::best(&steps) {
+                return Ok(Some(steps.swap_remove(best)));
+            }
+            if let Some(step) = steps.iter().find(|step| step.progress.trades_problems())
+                && let Some(further) = self.follow_up(step, &batch.lead, sample)?
+            {
+                return Ok(Some(further));
+            }
+            self.rejected.extend(proposals.iter().map(Proposal::sets));
+            let is_harmless = |step: &Step| !step.progress.is_harmful();
+            let first = steps.into_iter().find(is_harmless).and_then(|mut step| step.version.changes.pop());
+            let is_diagnosed = matches!(batch.lead.urgency, Urgency::Defect | Urgency::Ordinary);
+            failed.extend(first.filter(|it| is_diagnosed && it.kind.effort != Effort::Workaround));
+        }
+        self.try_together(&failed, sample)
+    }
+
+    /// The proposals of a batch that have not failed, and that can move one of the metrics in question.
+    fn untried(&self, batch: &Batch) -> Vec<Proposal> {
+        let can_help = |sets: &[String]| {
+            batch.lead.urgency == Urgency::Outage || self.goals.iter().any(|it| it.is_failing && it.depends_on(sets))
+        };
+        let is_new = |proposal: &&Proposal| !self.rejected.contains(&proposal.sets()) && can_help(&proposal.sets());
+        batch.proposals.iter().filter(is_new).cloned().collect()
+    }
+
+    /// A change may remove its cause and uncover another, as a larger request leaves pods without room.
+    fn follow_up(&mut self, step: &Step, lead: &Lead, before: &Sample) -> Result<Option<Step>, StudyError> {
+        let missed = self.goals.iter().filter(|goal| step.sample.gap(goal, 1.0) > 0.0);
+        let metrics: Vec<&str> = missed.map(|goal| goal.objective.measure.as_str()).collect();
+        let mut leads = Leads::new(&step.sample.model, step.sample.diagnoses.iter(), &metrics, false);
+        leads.retain(|new| new.amount_in(&step.sample.diagnoses) > 2.0 * new.amount_in(&before.diagnoses));
+        for batch in leads.batches(&step.sample.model, step.sample.demand()).iter().take(FOLLOW_UPS) {
+            let mut steps = self.try_each(&step.version, &batch.proposals, lead, before)?;
+            if let Some(best) = progress::best(&steps) {
+                return Ok(Some(steps.swap_remove(best)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Some changes show nothing alone and work together.
+    fn try_together(&mut self, proposals: &[Proposal], before: &Sample) -> Result<Option<Step>, StudyError> {
+        let changes = proposals.iter().fold(self.current.changes.clone(), |changes, next| with(&changes, next));
+        let Some(version) = Some(changes).filter(|_| proposals.len() > 1).and_then(|it| self.version(it)) else {
+            return Ok(None);
+        };
+        let Some(sample) = self.sample(&version)? else { return Ok(None) };
+        let progress = self.progress(before, &sample, &sets_of(proposals), None);
+        Ok(progress.is_step_forward().then_some(Step { version, sample, progress }))
+    }
+
+    /// Runs `from` with each proposal, and compares each with `before`.
+    fn try_each(
+        &mut self,
+        from: &Version,
+        proposals: &[Proposal],
+        lead: &Lead,
+        before: &Sample,
+    ) -> Result<Vec<Step>, StudyError> {
+        let mut versions: Vec<Version> = Vec::new();
+        for proposal in proposals.iter().take(TRIALS_MAX.saturating_sub(self.tried.len())) {
+            let Some(version) = self.changed(from, proposal) else { continue };
+            if versions.iter().all(|other| other.sets() != version.sets()) {
+                versions.push(version);
+            }
+        }
+        let (samples, earlier) = (self.samples(&versions)?, self.current.sets());
+        let mut steps = Vec::new();
+        for (version, sample) in versions.into_iter().zip(samples) {
+            let name = version.changes.last().map(Proposal::name).unwrap_or_default();
+            if self.tried.iter().all(|(known, _)| *known != name) {
+                self.tried.push((name, false));
+            }
+            let new: Vec<String> = version.sets().into_iter().filter(|set| !earlier.contains(set)).collect();
+            let progress = self.progress(before, &sample, &new, Some(lead));
+            steps.push(Step { version, sample, progress });
+        }
+        Ok(steps)
+    }
+
+    /// A version with one more change, or with as much of it as the input can take.
+    fn changed(&self, from: &Version, proposal: &Proposal) -> Option<Version> {
+        let version = self.version(with(&from.changes, proposal)).or_else(|| {
+            let accepts = |sets: &[String]| (self.resolve)(&[&from.sets(), sets].concat()).is_some();
+            self.version(with(&from.changes, &proposal.accepted_by(accepts)?))
+        })?;
+        (version.model.cluster != from.model.cluster || !from.model.differences(&version.model).is_empty())
+            .then_some(version)
+    }
+
+    fn version(&self, changes: Vec<Proposal>) -> Option<Version> {
+        if changes.is_empty() {
+            return Some(Version { changes, model: Arc::clone(&self.original) });
+        }
+        let mut model = (self.resolve)(&sets_of(&changes))?.without_variants();
+        model.objectives.clone_from(&self.original.objectives);
+        Some(Version { changes, model: Arc::new(model) })
+    }
+
+    /// The sample of a version; `None` if the budget does not allow it.
+    fn sample(&mut self, version: &Version) -> Result<Option<Rc<Sample>>, StudyError> {
+        Ok(self.samples(std::slice::from_ref(version))?.pop())
+    }
+
+    /// The samples of as many of the first versions as the budget allows.
+    fn samples(&mut self, versions: &[Version]) -> Result<Vec<Rc<Sample>>, StudyError> {
+        let (mut keys, mut missing, mut models) = (Vec::new(), Vec::new(), Vec::new());
+        for version in versions {
+            let key = (version.sets(), self.runs);
+            if !self.samples.contains_key(&key) {
+                let cost = self.runs.saturating_mul(version.model.zones_judged() as u32);
+                let Some(left) = self.budget.checked_sub(cost) else { break };
+                self.budget = left;
+                missing.push(key.clone());
+                models.push(Arc::clone(&version.model));
+            }
+            keys.push(key);
+        }
+        let taken = Sample::take(&models, self.seed, self.runs, self.runner)?;
+        self.samples.extend(missing.into_iter().zip(taken.into_iter().map(Rc::new)));
+        Ok(keys.iter().map(|key| Rc::clone(&self.samples[key])).collect())
+    }
+}
+
+/// The changes with one more at their end, which takes in an earlier one of its kind.
+fn with(changes: &[Proposal], proposal: &Proposal) -> Vec<Proposal> {
+    let (same, mut others): (Vec<Proposal>, Vec<Proposal>) =
+        changes.iter().cloned().partition(|change| change.kind.title == proposal.kind.title);
+    let mut merged = proposal.clone();
+    same.iter().for_each(|earlier| merged.absorb(earlier));
+    others.push(merged);
+    others
+}

@@ -1,0 +1,46 @@
+//! The released way to get advice from the library: the caller runs each remedy as a variant, and this ranks them.
+
+use super::Remedy;
+use super::answer::as_it_is;
+use super::goals::{Goal, NOTICEABLE};
+use crate::{Report, Runs};
+use reports::{Answer, Fix, Sentence, set_flags};
+use serde_json::json;
+use sim_eks::Plan;
+use sim_eks::quantity::counted;
+use sim_study::Findings;
+
+/// How often to run a plan and its remedies: one round of placements, or as often as a very large cluster says.
+pub fn runs_of_advice(plan: &Plan) -> Runs {
+    Runs::Exactly(if crate::looks::is_large(plan) { plan.replications.min(Runs::FIRST) } else { Runs::FIRST })
+}
+
+/// The single changes that help, the best first and the cheaper of equals. The variants of the report are the plans of
+/// `remedies`, in their order. [`super::Advisor`] also finds changes that only help together.
+pub fn advice_of(report: &Report, remedies: &[Remedy]) -> Answer {
+    let (plan, goals) = (&report.plan, Goal::all(&report.plan));
+    let gap = |findings: &Findings| goals.iter().map(|goal| goal.gap(plan, findings, 1.0)).sum::<f64>();
+    let usd = |findings: &Findings| reports::month(findings).unwrap_or(0.0);
+    let before = gap(&report.findings);
+    let scores: Vec<(f64, f64)> =
+        report.variants.iter().take(remedies.len()).map(|of| (gap(&of.findings), usd(&of.findings))).collect();
+    let helps = |at: &usize| before - scores[*at].0 >= NOTICEABLE.min(before) && before > 0.0;
+    let mut order: Vec<usize> = (0..scores.len()).filter(helps).collect();
+    order.sort_by(|a, b| scores[*a].0.total_cmp(&scores[*b].0).then(scores[*a].1.total_cmp(&scores[*b].1)));
+    let tried = counted(remedies.len(), "change");
+    let text = match order.first() {
+        Some(&at) => {
+            format!("Best of {tried}: {}, {}", remedies[at].name, Fix::price(scores[at].1 - usd(&report.findings)))
+        }
+        None if before == 0.0 => "Every objective is met already".to_owned(),
+        None => format!("Nothing here helps: {tried} tried"),
+    };
+    let mut answer = Answer { study: "advise".to_owned(), ..report.choices(&order) };
+    answer.sentences = vec![Sentence::answer(None, text)];
+    answer.sentences.extend(order.first().map(|&at| Sentence::change(set_flags(&remedies[at].sets))));
+    answer.sentences.extend(as_it_is(report));
+    (0..).zip(&mut answer.rows).for_each(|(at, row)| row.is_chosen = at == 1);
+    let ranked = order.iter().map(|&at| json!({ "name": remedies[at].name, "set": remedies[at].sets }));
+    answer.named.insert("remedies".to_owned(), ranked.collect());
+    answer.with_warnings(&[plan])
+}
