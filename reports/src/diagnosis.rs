@@ -4,6 +4,7 @@
 //! `why`, `advise` and the test of assumptions all read the result.
 
 mod api;
+pub(crate) mod baseline;
 mod bill;
 mod cause;
 mod counted;
@@ -16,6 +17,7 @@ mod part;
 mod pods;
 mod ranking;
 mod remarks;
+mod sentence;
 mod stage;
 mod traffic;
 
@@ -27,13 +29,13 @@ pub use stage::Stage;
 
 use crate::Verdict;
 use serde::{Deserialize, Serialize};
-use sim_eks::record::DetailedRecord;
+use sim_eks::record::{DOWNTIME, DetailedRecord};
 use sim_eks::{Model, Plan};
 use sim_study::Findings;
 use std::collections::BTreeMap;
 
-/// The metric whose diagnosis explains each service's outage.
-const DOWNTIME: &str = "workload.downtime";
+/// A cause of an outage is named beside its precondition from this fraction of the outage on.
+const PROLONGS: f64 = 0.3;
 
 /// The causes of one metric's value.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -51,7 +53,7 @@ pub struct Diagnosis {
     pub allowed_loss: Option<f64>,
     /// The largest impact first. Empty if nothing was lost.
     pub parts: Vec<Part>,
-    /// The number of replications in which each cause had an impact.
+    /// The number of replications in which each cause had an impact and was not ordinary.
     pub runs_by_cause: BTreeMap<Cause, u32>,
     /// What kept the metric at its best, if nothing was lost.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -78,9 +80,19 @@ impl Diagnosis {
         let bounding = objectives.filter(|objective| objective.is_upper() != is_share_to_keep);
         let allowed_loss = bounding.map(|objective| loss_of(objective.threshold)).min_by(f64::total_cmp);
         let parts = mean::merged(parts(model, record, metric));
-        let runs_by_cause = parts.iter().filter(|part| part.impact > 0.0).map(|part| (part.cause, 1)).collect();
+        let is_unusual = |part: &&Part| part.impact > 0.0 && !part.is_ordinary;
+        let runs_by_cause = parts.iter().filter(is_unusual).map(|part| (part.cause, 1)).collect();
         let remark = parts.is_empty().then(|| metrics::spared(model, record, metric)).flatten();
         Some(Diagnosis { metric: metric.to_owned(), runs: 1, loss, allowed_loss, parts, runs_by_cause, remark })
+    }
+
+    /// The mean diagnosis of a metric over some runs of a model, for callers that have only stored records.
+    pub fn of_records(model: &Model, records: &[DetailedRecord], metric: &str) -> Option<Diagnosis> {
+        let mut all = Diagnoses::default();
+        for (index, record) in (0..).zip(records) {
+            all.add(index, Vec::from_iter(Diagnosis::of_metric(model, record, metric)));
+        }
+        all.mean().pop()
     }
 
     /// The diagnosis of a metric among those of a run or study.
@@ -93,17 +105,17 @@ impl Diagnosis {
         let verdict = Verdict::of(&plan.objectives, findings);
         verdict.deciding().iter().find_map(|judgement| Diagnosis::find(diagnoses, &judgement.objective.measure))
     }
-
-    /// The main cause as a clause without figures, for a table.
-    pub fn summary(&self) -> Option<String> {
-        self.main_cause().map(|main| main.text().to_owned()).or_else(|| self.remark.clone())
-    }
 }
 
 /// Why a workload (`namespace/name`) went down completely, in a few words for a table.
 pub fn outage_cause(diagnoses: &[Diagnosis], workload: &str) -> Option<String> {
     let own = Diagnosis::find(diagnoses, DOWNTIME)?.of_workload(workload);
-    Some(own.main_cause()?.cause.label())
+    let causes = own.causes();
+    let precondition = causes.iter().find(|cause| cause.is_precondition());
+    let prolongs = |cause: &&RankedCause<'_>| !cause.is_precondition() && !cause.is_ordinary && cause.share >= PROLONGS;
+    let named: Vec<String> =
+        precondition.into_iter().chain(causes.iter().find(prolongs)).map(|it| it.cause.label()).collect();
+    if named.is_empty() { Some(causes.first()?.cause.label()) } else { Some(named.join(", ")) }
 }
 
 fn parts(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<Part> {

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// A setting, limit, client or fault that costs time or requests.
+/// A setting, limit, client or fault that costs time or requests. Of causes that rank alike, the earlier comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -11,10 +11,10 @@ pub enum Cause {
     SingleReplica,
     /// All replicas run in the failed zone.
     ReplicasInOneZone,
-    /// All replicas run on the lost or drained nodes.
-    ReplicasOnOneNode,
     /// No PodDisruptionBudget keeps a drain from evicting too many replicas.
     NoDisruptionBudget,
+    /// All replicas run on the lost or drained nodes.
+    ReplicasOnOneNode,
     /// A PodDisruptionBudget refuses evictions.
     DisruptionBudget,
     /// `maxUnavailable`, `maxSurge` or `Recreate`.

@@ -1,8 +1,11 @@
 //! Averages the diagnoses of single runs.
 
-use super::{Cause, Diagnosis, Part, Stage, Subject};
+use super::{Diagnosis, Part};
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+
+/// The parts that a mean keeps: those with the largest impacts, then amounts.
+const PARTS_MAX: usize = 2_000;
 
 /// The diagnoses of the runs of one model, by replication and metric.
 #[derive(Clone, Debug, Default)]
@@ -30,7 +33,8 @@ impl Diagnoses {
 fn mean(runs: &[&Diagnosis]) -> Diagnosis {
     let count = runs.len() as f64;
     let sums = summed(runs.iter().flat_map(|run| &run.parts).cloned());
-    let parts = sums.into_iter().map(|sum| Part { events: Vec::new(), ..sum.scaled(1.0 / count) }).collect();
+    let parts =
+        sums.into_iter().take(PARTS_MAX).map(|sum| Part { events: Vec::new(), ..sum.scaled(1.0 / count) }).collect();
     let mut runs_by_cause = BTreeMap::new();
     for cause in runs.iter().flat_map(|run| run.runs_by_cause.keys()) {
         *runs_by_cause.entry(*cause).or_default() += 1;
@@ -51,11 +55,11 @@ pub(super) fn merged(parts: Vec<Part>) -> Vec<Part> {
     summed(parts).into_iter().map(|part| Part { runs: 1, ..part }).collect()
 }
 
-/// Adds up the parts with the same stage, cause and subject. Each sum has the text of its largest part.
+/// Adds up the parts with the same stage, cause, subject and workload, the ordinary ones apart. Each sum has the text of its largest part.
 fn summed(parts: impl IntoIterator<Item = Part>) -> Vec<Part> {
-    let mut sums: BTreeMap<(Stage, Cause, Subject), (Part, f64)> = BTreeMap::new();
+    let mut sums: BTreeMap<_, (Part, f64)> = BTreeMap::new();
     for part in parts {
-        match sums.entry((part.stage, part.cause, part.subject.clone())) {
+        match sums.entry((part.stage, part.cause, part.subject.clone(), part.workload.clone(), part.is_ordinary)) {
             Entry::Vacant(entry) => {
                 let amount = part.amount;
                 entry.insert((part, amount));

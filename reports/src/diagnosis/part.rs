@@ -13,6 +13,9 @@ pub struct Part {
     pub cause: Cause,
     /// The object that has this setting or limit.
     pub subject: Subject,
+    /// The workload that lacked pods because of it, as `namespace/name`. It need not be the subject.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workload: Option<String>,
     /// What it costs the subject, as the mean over all replications: seconds for a metric of workloads or a duration,
     /// otherwise the number of requests, pods or events.
     pub amount: f64,
@@ -24,6 +27,9 @@ pub struct Part {
     /// Whether a healthy cluster has it too, as it has the default toleration or a start of usual length.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_ordinary: bool,
+    /// Whether it kept pods from running even before the first fault or change.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub predates_fault: bool,
     /// The cause as a clause, without figures of a single run.
     pub text: String,
     /// A clause with evidence from the run in which the part was largest.
@@ -65,7 +71,6 @@ pub enum Subject {
     Webhook(String),
 }
 
-#[allow(dead_code)]
 impl Part {
     /// A part of one run, whose whole amount counts in the metric.
     pub(crate) fn new(stage: Stage, cause: Cause, subject: Subject, amount: f64, text: impl Into<String>) -> Part {
@@ -73,6 +78,8 @@ impl Part {
             stage,
             cause,
             subject,
+            workload: None,
+            predates_fault: false,
             amount,
             impact: amount,
             runs: 1,

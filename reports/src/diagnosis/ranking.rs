@@ -4,7 +4,7 @@ use super::{Cause, Diagnosis, Part, Stage, Subject};
 use std::collections::BTreeMap;
 
 /// An ordinary cause counts this much beside an unusual one of the same size, since it can only be shortened, not removed.
-const ORDINARY_WEIGHT: f64 = 0.25;
+const ORDINARY_WEIGHT: f64 = 0.5;
 
 /// One cause of a diagnosis, with all its subjects and stages.
 #[derive(Clone, Debug, PartialEq)]
@@ -56,7 +56,10 @@ impl Diagnosis {
                 chosen.map(|part| part.impact).sum()
             };
             let share = if total > 0.0 { (impact_of(true).max(impact_of(false)) / total).min(1.0) } else { 0.0 };
-            let runs = self.runs_by_cause.get(&cause).copied().unwrap_or(0);
+            // Causes that account for the same time must not be told apart by rounding errors.
+            let share = (share * 1e6).round() / 1e6;
+            let counted = self.runs_by_cause.get(&cause).copied().filter(|_| !is_ordinary);
+            let runs = counted.or(parts.iter().map(|part| part.runs).max()).unwrap_or(0);
             causes.push(RankedCause { cause, share, is_ordinary, runs, parts });
         }
         let amount = |cause: &RankedCause<'_>| cause.parts.iter().map(|part| part.amount).fold(0.0, f64::max);
@@ -84,13 +87,17 @@ impl Diagnosis {
         stages.into_iter().collect()
     }
 
-    /// The parts whose subject is one workload (`namespace/name`), as if the metric were that workload's own.
+    /// The parts that cost one workload (`namespace/name`) its pods, as if the metric were that workload's own.
     pub fn of_workload(&self, workload: &str) -> Diagnosis {
-        let is_own = |part: &&Part| matches!(&part.subject, Subject::Workload(name) if name == workload);
+        let is_own = |part: &&Part| match (&part.workload, &part.subject) {
+            (Some(name), _) | (None, Subject::Workload(name)) => name == workload,
+            _ => false,
+        };
         let mut parts: Vec<Part> =
             self.parts.iter().filter(is_own).map(|part| Part { impact: part.amount, ..part.clone() }).collect();
         parts.sort_by(|a, b| b.impact.total_cmp(&a.impact));
-        let runs_by_cause = parts.iter().rev().map(|part| (part.cause, part.runs)).collect();
+        let runs_by_cause =
+            parts.iter().rev().filter(|part| !part.is_ordinary).map(|part| (part.cause, part.runs)).collect();
         let own = Diagnosis { metric: self.metric.clone(), runs: self.runs, parts, runs_by_cause, ..Self::default() };
         Diagnosis { loss: own.total_impact(), ..own }
     }
@@ -104,7 +111,7 @@ impl Diagnosis {
     /// How far the removal of a cause goes toward the objective. Removing more than the objective needs is worth no more.
     fn benefit(&self, cause: &RankedCause<'_>) -> f64 {
         let excess = self.allowed_loss.filter(|allowed| *allowed < self.loss).map(|allowed| 1.0 - allowed / self.loss);
-        let weight = if cause.is_ordinary && excess.is_some() { ORDINARY_WEIGHT } else { 1.0 };
+        let weight = if cause.is_ordinary { ORDINARY_WEIGHT } else { 1.0 };
         (cause.share * weight).min(excess.unwrap_or(1.0))
     }
 }

@@ -42,3 +42,27 @@ pub enum Stage {
     #[serde(other)]
     Other,
 }
+
+impl Stage {
+    /// Its name in a report.
+    pub fn label(self) -> &'static str {
+        match self {
+            Stage::Precondition => "precondition",
+            Stage::Detection => "detection",
+            Stage::TaintQueue => "taint queue",
+            Stage::Toleration => "toleration",
+            Stage::Eviction => "eviction",
+            Stage::Creation => "creation",
+            Stage::Scheduling => "scheduling",
+            Stage::NodeLaunch => "node launch",
+            Stage::Attachment => "attachment",
+            Stage::ImagePull => "image pull",
+            Stage::Readiness => "readiness",
+            Stage::Connection => "connection",
+            Stage::Routing => "routing",
+            Stage::Queueing => "queueing",
+            Stage::Serving => "serving",
+            Stage::Other => "other",
+        }
+    }
+}

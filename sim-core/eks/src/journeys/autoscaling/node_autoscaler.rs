@@ -198,8 +198,11 @@ impl World {
             let state = &self.cluster.pods[pod.index()];
             let cause = state.node.and_then(|node| self.cluster.nodes[node.index()].story).or(state.story);
             let name = self.scaler_name(scaler);
-            let note =
-                || Message::from(format!("{name} does nothing for pods without room: {why}")).with_nat_gateway(nat);
+            let lacks_aws = self.autoscaler_pod_works(pod);
+            let note = || {
+                let message = Message::from(format!("{name} does nothing for pods without room: {why}"));
+                if lacks_aws { message.with_reason(why).with_nat_gateway(nat) } else { message }
+            };
             self.probes.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerIdle, scaler as u64, note);
         }
         false

@@ -1,0 +1,75 @@
+//! The waits of a record from before the engine recorded them, rebuilt from the last pod of each recovery.
+
+use super::run::Run;
+use sim_eks::record::{
+    EventKind, Fact, LastPod, PodWait, SchedulingFailure, Shortage, WaitPhase, WaitStep, WorkloadWaits,
+};
+use std::collections::BTreeMap;
+
+/// One wait for each last pod of the record, in the order of the workloads.
+pub(super) fn waits(run: &Run<'_>) -> Vec<WorkloadWaits> {
+    let mut all: BTreeMap<usize, WorkloadWaits> = BTreeMap::new();
+    for pod in run.record.last_pod.iter().chain(run.record.last_pods.values()) {
+        let Some(workload) = run.workload_named(&pod.workload) else { continue };
+        let (own, wait) = (all.entry(workload).or_default(), wait_of(run, workload, pod));
+        if own.waits.iter().all(|known| known.until != wait.until) {
+            own.workload = workload;
+            own.missing_s += super::run::seconds((wait.from(), wait.until));
+            own.pending_at_end = own.pending_at_end.max(pod.missing);
+            let mut shortage = Shortage::default();
+            (shortage.from, shortage.worst_at, shortage.until) = (wait.from(), wait.from(), wait.until);
+            (shortage.serving, shortage.wanted) =
+                (run.model.deployments[workload].replicas.saturating_sub(1), run.model.deployments[workload].replicas);
+            own.shortages.push(shortage);
+            own.waits.push(wait);
+            own.rejections = vec![any_rejection(run)];
+        }
+    }
+    all.into_values().collect()
+}
+
+/// Such a record does not say which filter rejected a pod, or which groups fit it.
+fn any_rejection(run: &Run<'_>) -> SchedulingFailure {
+    let mut failure = SchedulingFailure::default();
+    failure.groups = (0..run.model.cluster.node_groups.len()).collect();
+    failure.is_autoscaled = run.model.autoscaler.is_some();
+    failure
+}
+
+fn wait_of(run: &Run<'_>, workload: usize, pod: &LastPod) -> PodWait {
+    let mut wait = PodWait::default();
+    (wait.until, wait.is_unfinished, wait.origin) = (pod.serves.unwrap_or(run.end), pod.serves.is_none(), pod.story);
+    let window = (pod.missed_since, wait.until);
+    let is_about_it = |event: &&Fact| run.workload_of(event).is_none_or(|other| other == workload);
+    let first = |kinds: &[EventKind]| kinds.iter().find_map(|kind| run.events_in(*kind, window).find(is_about_it));
+    let has_volume = run.model.deployments[workload].control.volume_gib.is_some();
+    wait.volume_zone =
+        first(&[EventKind::PodBoundToZone]).filter(|_| has_volume).and_then(|_| run.failed_zones(window).next());
+    let not_ready = first(&[EventKind::NodeNotReady, EventKind::NodeNotReadyFalsely]);
+    let created =
+        pod.created.filter(|created| *created > pod.missed_since || pod.bound.is_none_or(|at| at > pod.missed_since));
+    let is_new = created.is_some_and(|at| at > pod.missed_since || not_ready.is_none());
+    let unbound = if first(&[EventKind::PodNoRoom, EventKind::PodBoundToZone]).is_some() {
+        WaitPhase::Unschedulable
+    } else {
+        WaitPhase::Queued
+    };
+    let mut phases = match not_ready {
+        Some(event) => vec![(Some(pod.missed_since), WaitPhase::Detection), (Some(event.first), WaitPhase::Toleration)],
+        None => vec![(Some(pod.missed_since), WaitPhase::Creation)],
+    };
+    if is_new {
+        let started = pod.starts.map(|at| at + pod.images).filter(|_| pod.runs.is_some() || pod.kept_by.is_none());
+        phases.extend([(created, unbound), (pod.bound, WaitPhase::Attachment), (pod.starts, WaitPhase::ImagePull)]);
+        phases.extend([(started, WaitPhase::Starting), (pod.runs, WaitPhase::Endpoint)]);
+    }
+    for (at, phase) in phases {
+        let Some(at) = at.map(|at| at.clamp(pod.missed_since, wait.until.max(pod.missed_since))) else { break };
+        wait.steps.retain(|step| step.at < at);
+        let event = if phase.is_on_failed_node() { not_ready.map(|event| event.id) } else { pod.kept_by };
+        let mut step = WaitStep::new(at, phase, event);
+        step.rejection = (phase == WaitPhase::Unschedulable).then_some(0);
+        wait.steps.push(step);
+    }
+    wait
+}

@@ -1,0 +1,277 @@
+//! Preconditions: what removed a workload's pods, and why that took so many at once.
+
+use super::memory;
+use super::run::Run;
+use crate::diagnosis::{Cause, Part, Stage, Subject};
+use sim_eks::objects::UpdateStrategy;
+use sim_eks::plan::ZoneId;
+use sim_eks::record::{EventKind, Fact, PodWait, Shortage, WaitPhase, WorkloadWaits};
+use sim_kernel::{SimDuration, SimTime};
+use std::collections::BTreeSet;
+
+/// The time in which the endpoints follow the loss of a pod.
+const PROPAGATION: SimDuration = SimDuration::from_secs(2);
+
+/// What removed a pod from a working node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Trigger {
+    Spot,
+    Consolidation,
+    Rebalancing,
+    /// Any other drain: kubectl, a node group update, drift, expiry.
+    Drain,
+    Rollout,
+    Preemption,
+    Memory,
+    Disk,
+    /// A fault that strikes pods.
+    Fault,
+}
+
+/// The replicas that were missing at one moment.
+struct Loss<'w> {
+    /// The workload and the wait of the one that was lost last.
+    of: &'w WorkloadWaits,
+    last: &'w PodWait,
+    /// Where they had served.
+    places: Vec<(u32, ZoneId)>,
+    missing: u32,
+    wanted: u32,
+}
+
+/// What began a wait, with its event.
+fn trigger<'r>(run: &Run<'r>, of: &WorkloadWaits, wait: &PodWait) -> Option<(Trigger, &'r Fact)> {
+    let first = wait.steps.first()?;
+    if first.phase == WaitPhase::Stopping {
+        let evictions = [EventKind::MemoryEvicted, EventKind::DiskEvicted];
+        if let Some(event) = run.event_about(of.workload, &evictions, (first.at, first.at)) {
+            return Some((if event.is(EventKind::DiskEvicted) { Trigger::Disk } else { Trigger::Memory }, event));
+        }
+    }
+    let mut drain = None;
+    for event in run.chain(first.event.filter(|_| first.phase.is_on_failed_node()).or(wait.origin)) {
+        let found = match event.event_kind()? {
+            EventKind::SpotNotice | EventKind::SpotRecommendation | EventKind::KarpenterInterrupted => Trigger::Spot,
+            EventKind::KarpenterRemovesUnderutilized
+            | EventKind::KarpenterReplacesUnderutilized
+            | EventKind::AutoscalerRemoves => Trigger::Consolidation,
+            EventKind::GroupRebalances => Trigger::Rebalancing,
+            EventKind::NodeDrain
+            | EventKind::UpdateUpgrade
+            | EventKind::KarpenterReplacesDrifted
+            | EventKind::KarpenterExpired
+            | EventKind::KarpenterRemovesSurplus
+            | EventKind::FargatePatch => Trigger::Drain,
+            EventKind::DeploymentUpdated if run.workload_of(event) == Some(of.workload) => Trigger::Rollout,
+            EventKind::PodPreempted => Trigger::Preemption,
+            EventKind::FaultBegins if drain.is_none() => Trigger::Fault,
+            // Why the node was one too many follows further up.
+            EventKind::NodeDrained => {
+                drain = Some((Trigger::Drain, event));
+                continue;
+            }
+            // What lies behind these is the story of a node's or pod's arrival.
+            EventKind::NodeReady
+            | EventKind::NodeReplacementReady
+            | EventKind::NodeReadyAgain
+            | EventKind::DeploymentScaled => break,
+            _ => continue,
+        };
+        return Some((found, event));
+    }
+    drain
+}
+
+/// The setting that removed a pod, as the precondition of one second of its wait. Faults and the user's own drains are none.
+pub(super) fn avoidable_loss(run: &Run<'_>, of: &WorkloadWaits, wait: &PodWait) -> Option<Part> {
+    let (trigger, event) = trigger(run, of, wait)?;
+    let (name, workload) = (run.name(of.workload), of.workload);
+    let of_cluster = |cause, text: String| Part::new(Stage::Precondition, cause, Subject::Cluster, 1.0, text);
+    let part = match trigger {
+        Trigger::Consolidation => {
+            let autoscaler =
+                if event.is(EventKind::AutoscalerRemoves) { "the Cluster Autoscaler" } else { "Karpenter" };
+            of_cluster(
+                Cause::Consolidation,
+                format!("{autoscaler} removes underused nodes, and evicts pods before their replacements serve"),
+            )
+        }
+        Trigger::Rebalancing => {
+            let text = "an Auto Scaling group rebalances its zones, and evicts pods before their replacements serve";
+            let subject =
+                run.details(event).and_then(|it| it.node_group.clone()).map_or(Subject::Cluster, Subject::NodeGroup);
+            Part { subject, ..of_cluster(Cause::ZoneRebalancing, text.to_owned()).ordinary() }
+        }
+        Trigger::Rollout => rollout_strategy(run, workload),
+        Trigger::Preemption => {
+            let by = run.workload_of(event).map_or_else(|| "another workload".to_owned(), |by| run.name(by));
+            let text = format!("pods of {name} are preempted for those of {by}, which have a higher priority");
+            run.part_of(workload, Stage::Precondition, Cause::Preemption, text)
+        }
+        Trigger::Memory => memory::cause_of(run, event),
+        Trigger::Disk => {
+            of_cluster(Cause::DiskPressure, "the disks of nodes fill up, and their kubelets evict pods".to_owned())
+        }
+        Trigger::Spot | Trigger::Drain | Trigger::Fault => return None,
+    };
+    Some(as_precondition(run, workload, part.resting_on(run.chain_ids(Some(event.id)))))
+}
+
+fn as_precondition(run: &Run<'_>, workload: usize, part: Part) -> Part {
+    Part { stage: Stage::Precondition, workload: Some(run.model.workload_full_name(workload)), ..part }
+}
+
+fn rollout_strategy(run: &Run<'_>, workload: usize) -> Part {
+    let (name, planned) = (run.name(workload), &run.model.deployments[workload]);
+    let rollout = run.model.workload(workload).map(|object| &object.rollout);
+    let is_recreated = rollout.is_some_and(|rollout| rollout.strategy == UpdateStrategy::Recreate);
+    let text = match is_recreated {
+        true => format!("{name} has the strategy Recreate, which stops all old pods before it starts a new one"),
+        false => format!("a rollout of {name} stops old pods before their replacements serve (maxUnavailable)"),
+    };
+    let is_default = planned.control.max_unavailable.is_none() && rollout.is_none_or(|it| it.max_unavailable.is_none());
+    Part {
+        is_ordinary: is_default && !is_recreated,
+        ..run.part_of(workload, Stage::Precondition, Cause::RolloutStrategy, text)
+    }
+}
+
+/// The preconditions of one second of an outage that began at a time.
+pub(super) fn of_outage(run: &Run<'_>, workloads: &[&WorkloadWaits], at: SimTime, replicas: u32) -> Vec<Part> {
+    loss_at(workloads, at, replicas, replicas).map(|loss| preconditions(run, &loss, at)).unwrap_or_default()
+}
+
+/// The preconditions of the worst moment of a shortage.
+pub(super) fn of_shortage(run: &Run<'_>, of: &WorkloadWaits, shortage: &Shortage) -> Vec<Part> {
+    let loss = loss_at(&[of], shortage.worst_at, shortage.wanted.saturating_sub(shortage.serving), shortage.wanted);
+    loss.map(|loss| preconditions(run, &loss, shortage.worst_at)).unwrap_or_default()
+}
+
+fn loss_at<'w>(workloads: &[&'w WorkloadWaits], at: SimTime, missing: u32, wanted: u32) -> Option<Loss<'w>> {
+    let all = workloads.iter().flat_map(|of| of.waits.iter().map(move |wait| (*of, wait)));
+    let open: Vec<_> = all.filter(|(_, wait)| wait.from() <= at + PROPAGATION && wait.until > at).collect();
+    let (of, last) = *open.iter().max_by_key(|(_, wait)| (wait.lost_on.is_some(), wait.from()))?;
+    Some(Loss { of, last, places: open.iter().filter_map(|(_, wait)| wait.lost_on).collect(), missing, wanted })
+}
+
+fn preconditions(run: &Run<'_>, loss: &Loss<'_>, at: SimTime) -> Vec<Part> {
+    let Some(first) = loss.last.steps.first() else { return Vec::new() };
+    let trigger = trigger(run, loss.of, loss.last);
+    let is_deleted = matches!(first.phase, WaitPhase::Creation | WaitPhase::Terminating);
+    let is_cut_off =
+        first.phase == WaitPhase::TaintQueue && super::obstacles::api_outage(run, (at, loss.last.until)).is_some();
+    let mut parts = match trigger.map(|(trigger, _)| trigger) {
+        Some(Trigger::Rollout) if is_deleted || loss.last.lost_on.is_none() => {
+            let part = rollout_strategy(run, loss.of.workload);
+            let is_ordinary = part.is_ordinary && loss.missing < loss.wanted;
+            let is_stateful_single = loss.wanted == 1 && part.is_ordinary;
+            vec![if is_stateful_single {
+                single_replica(run, loss, ", which a rollout replaces")
+            } else {
+                Part { is_ordinary, ..part }
+            }]
+        }
+        Some(drain @ (Trigger::Spot | Trigger::Consolidation | Trigger::Rebalancing | Trigger::Drain))
+            if is_deleted =>
+        {
+            of_drain(run, loss, drain)
+        }
+        // Nodes that all lose the API at once would have taken any placement down.
+        _ if is_cut_off => Vec::new(),
+        _ if first.phase.is_on_failed_node() => placement(run, loss, at).into_iter().collect(),
+        Some(Trigger::Spot | Trigger::Rebalancing | Trigger::Drain) => placement(run, loss, at).into_iter().collect(),
+        Some(Trigger::Fault) if first.phase == WaitPhase::Stopping => placement(run, loss, at).into_iter().collect(),
+        Some(Trigger::Fault) if loss.wanted == 1 => vec![single_replica(run, loss, "")],
+        Some(Trigger::Fault) => trigger
+            .map(|(_, fault)| Part::new(Stage::Precondition, Cause::Fault, Subject::Cluster, 1.0, &fault.text))
+            .into_iter()
+            .collect(),
+        _ => Vec::new(),
+    };
+    match trigger {
+        Some((Trigger::Spot, _)) => {
+            let text = "EC2 reclaims Spot Instances";
+            parts.push(Part::new(Stage::Precondition, Cause::SpotInterruption, Subject::Cluster, 1.0, text).ordinary());
+        }
+        Some((Trigger::Rollout, _)) => {}
+        _ => parts.extend(avoidable_loss(run, loss.of, loss.last)),
+    }
+    let events = run.chain_ids(trigger.map(|(_, event)| event.id).or(loss.last.origin));
+    parts
+        .into_iter()
+        .map(|part| as_precondition(run, loss.of.workload, part.resting_on(events.iter().copied())))
+        .collect()
+}
+
+impl Loss<'_> {
+    /// `both replicas`, `all 3 replicas`, `2 of the 3 replicas`.
+    fn replicas(&self) -> String {
+        match (self.missing >= self.wanted, self.wanted) {
+            (true, 2) => "both replicas".to_owned(),
+            (true, all) => format!("all {all} replicas"),
+            (false, all) => format!("{} of the {all} replicas", self.missing),
+        }
+    }
+
+    fn nodes(&self) -> usize {
+        self.places.iter().map(|(node, _)| node).collect::<BTreeSet<_>>().len()
+    }
+}
+
+fn single_replica(run: &Run<'_>, loss: &Loss<'_>, circumstance: &str) -> Part {
+    let text = format!("{} has a single replica{circumstance}", run.name(loss.of.workload));
+    run.part_of(loss.of.workload, Stage::Precondition, Cause::SingleReplica, text)
+}
+
+/// Why the failure of a zone or of some nodes took so many replicas.
+fn placement(run: &Run<'_>, loss: &Loss<'_>, at: SimTime) -> Option<Part> {
+    let (workload, name, replicas) = (loss.of.workload, run.name(loss.of.workload), loss.replicas());
+    let (_, zone) = *loss.places.first()?;
+    if loss.wanted == 1 {
+        return Some(single_replica(run, loss, ""));
+    }
+    if run.has_failed(zone, (at, at)) && loss.places.iter().all(|(_, other)| *other == zone) {
+        let zones = run.model.cluster.zones.iter().filter(|zone| zone.in_cluster).count().max(1) as u32;
+        let is_ordinary = 2 * loss.missing < loss.wanted && loss.missing <= loss.wanted.div_ceil(zones);
+        let verb = if loss.missing == 1 { "runs" } else { "run" };
+        let text = format!("{replicas} of {name} {verb} in the failed zone {}", run.zone_name(zone));
+        return Some(Part {
+            is_ordinary,
+            ..run.part_of(workload, Stage::Precondition, Cause::ReplicasInOneZone, text)
+        });
+    }
+    let text = match loss.nodes() {
+        1 => format!("the lost node ran {replicas} of {name}"),
+        nodes => format!("the {nodes} lost nodes ran {replicas} of {name}"),
+    };
+    let is_ordinary = loss.nodes() >= loss.places.len();
+    Some(Part { is_ordinary, ..run.part_of(workload, Stage::Precondition, Cause::ReplicasOnOneNode, text) })
+}
+
+/// Why a drain evicted so many replicas at once.
+fn of_drain(run: &Run<'_>, loss: &Loss<'_>, drain: Trigger) -> Vec<Part> {
+    let (workload, name, replicas) = (loss.of.workload, run.name(loss.of.workload), loss.replicas());
+    let who = match drain {
+        Trigger::Spot => "a Spot interruption",
+        Trigger::Consolidation => "the node autoscaler",
+        Trigger::Rebalancing => "zone rebalancing",
+        _ => "node maintenance",
+    };
+    if loss.wanted == 1 {
+        return vec![single_replica(run, loss, &format!(", and {who} drains its node"))];
+    }
+    let nodes = if loss.nodes() == 1 { "the node" } else { "the nodes" };
+    let drained = format!("{who} drains {nodes} with {replicas} of {name}");
+    let budget = match loss.of.has_disruption_budget {
+        true => "whose PodDisruptionBudget allows that",
+        false => "which has no PodDisruptionBudget",
+    };
+    let unprotected =
+        run.part_of(workload, Stage::Precondition, Cause::NoDisruptionBudget, format!("{drained}, {budget}"));
+    let is_ordinary = loss.missing == 1 || loss.of.has_disruption_budget && 2 * loss.missing < loss.wanted;
+    let mut parts = vec![Part { is_ordinary, ..unprotected }];
+    if loss.nodes() == 1 && loss.missing > 1 {
+        parts.push(run.part_of(workload, Stage::Precondition, Cause::ReplicasOnOneNode, drained));
+    }
+    parts
+}

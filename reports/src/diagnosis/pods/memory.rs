@@ -1,0 +1,69 @@
+//! Why containers were OOM-killed and pods evicted for memory.
+
+use super::phases::of_cluster;
+use super::run::Run;
+use crate::diagnosis::{Cause, Part, Stage};
+use sim_eks::plan::Disturbance;
+use sim_eks::record::{EventKind, Fact};
+
+/// The parts of `memory.killed` or `memory.evicted`. Amounts are containers or pods.
+pub(super) fn counted(run: &Run<'_>, metric: &str) -> Vec<Part> {
+    let kinds: &[EventKind] = if metric == "memory.killed" {
+        &[EventKind::MemoryLimit, EventKind::MemoryNoneLeft]
+    } else {
+        &[EventKind::MemoryEvicted]
+    };
+    let events = kinds.iter().flat_map(|kind| run.events(*kind));
+    events.map(|event| cause_of(run, event).scaled(event.count as f64)).collect()
+}
+
+/// The limit or the request behind an OOM kill or an eviction.
+pub(super) fn cause_of(run: &Run<'_>, event: &Fact) -> Part {
+    let victim = run.workload_of(event).filter(|victim| *victim < run.model.deployments.len());
+    let part = match victim.filter(|_| event.is(EventKind::MemoryLimit)) {
+        Some(victim) => at_limit(run, victim, event),
+        None => node_without_memory(run, victim, event),
+    };
+    part.resting_on(run.chain_ids(Some(event.id)))
+}
+
+fn leaks(run: &Run<'_>, workload: usize, event: &Fact) -> bool {
+    let mut leaks = run.events(EventKind::MemoryLeak).iter().filter(|leak| leak.first <= event.last);
+    leaks.any(|leak| run.workload_of(leak) == Some(workload))
+}
+
+fn at_limit(run: &Run<'_>, workload: usize, event: &Fact) -> Part {
+    let (name, memory) = (run.name(workload), run.model.deployments[workload].control.memory);
+    let limit = memory.limit_mib.map_or_else(String::new, |limit| format!(" of {limit}Mi"));
+    let text = match memory.used_mib.filter(|used| Some(*used) > memory.limit_mib) {
+        _ if leaks(run, workload, event) => format!("{name} leaks memory, and is OOM-killed at its limit{limit}"),
+        Some(used) => format!("{name} uses {used}Mi of memory, and is OOM-killed at its limit{limit}"),
+        None => format!("{name} is OOM-killed at its memory limit{limit}"),
+    };
+    run.part_of(workload, Stage::Other, Cause::MemoryLimit, text)
+}
+
+/// Blames the workload that leaks, or else the one that uses most beyond its request. That need not be the victim.
+fn node_without_memory(run: &Run<'_>, victim: Option<usize>, event: &Fact) -> Part {
+    let workloads = &run.model.deployments;
+    let excess = |index: usize| {
+        workloads[index].control.memory.used_mib.unwrap_or(0).saturating_sub(workloads[index].requests.memory_mib)
+    };
+    let leaking = (0..workloads.len()).find(|index| leaks(run, *index, event));
+    let stress = run.fault_in((event.first, event.last), |fault| {
+        matches!(fault, Disturbance::NodeStress { .. } | Disturbance::PodStress(..))
+    });
+    let greediest = (0..workloads.len())
+        .filter(|index| excess(*index) > 0)
+        .max_by_key(|index| (excess(*index), Some(*index) == victim));
+    let Some(culprit) = leaking.or(greediest.filter(|_| stress.is_none())) else {
+        return of_cluster(Cause::Fault, stress.unwrap_or_else(|| event.text.clone()));
+    };
+    let (name, requested) = (run.name(culprit), workloads[culprit].requests.memory_mib);
+    let effect = if event.is(EventKind::MemoryEvicted) { "evict pods" } else { "OOM-kill containers" };
+    let usage = match leaking {
+        Some(_) => format!("{name} leaks memory beyond its request of {requested}Mi"),
+        None => format!("{name} uses {}Mi of memory but requests {requested}Mi", requested + excess(culprit)),
+    };
+    run.part_of(culprit, Stage::Other, Cause::MemoryRequest, format!("{usage}, so its nodes run out and {effect}"))
+}

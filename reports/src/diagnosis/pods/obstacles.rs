@@ -1,0 +1,270 @@
+//! The causes behind timeline events that hold pods up: the API, admission, AWS and the autoscalers.
+
+use super::phases::of_cluster;
+use super::run::{Run, Window, overlap, recurs_for, seconds};
+use crate::diagnosis::{Cause, Part, Stage, Subject, api, baseline};
+use crate::warnings;
+use sim_eks::plan::{AwsService, Disturbance};
+use sim_eks::record::{ClosedWay, EventKind, Fact};
+use sim_kernel::SimDuration;
+
+/// How long the Cluster Autoscaler and Karpenter leave a node group or an instance type alone after a refusal, at least.
+const BACKOFF: SimDuration = SimDuration::from_secs(180);
+
+/// Whether an event recurs through a third of a window. What recurs only briefly is no obstacle.
+fn persists(event: &Fact, window: Window) -> bool {
+    3.0 * recurs_for(event, window) > seconds(window)
+}
+
+fn of_event(run: &Run<'_>, cause: Cause, event: &Fact) -> Part {
+    of_cluster(cause, &event.text).resting_on(run.chain_ids(Some(event.id)))
+}
+
+/// An event as a consequence of the injected fault, in the words of that fault.
+fn of_fault(run: &Run<'_>, event: &Fact) -> Part {
+    let fault = run.chain(Some(event.id)).find(|event| event.is(EventKind::FaultBegins)).unwrap_or(event);
+    of_cluster(Cause::Fault, &fault.text).resting_on(run.chain_ids(Some(event.id)))
+}
+
+/// What kept etcd or the nodes of healthy zones from working for more than half of a window.
+pub(super) fn api_outage(run: &Run<'_>, window: Window) -> Option<Part> {
+    let has_long_election = run.value("etcd.election").is_some_and(|longest| 2.0 * longest > seconds(window));
+    let leaderless = has_long_election.then(|| api::leaderless(run.model, run.record, window.0, window.1)).flatten();
+    if let Some(part) = leaderless.filter(|part| 2.0 * part.amount > seconds(window)) {
+        return Some(Part { amount: 1.0, impact: 1.0, ..part });
+    }
+    let closed_for = |way: &ClosedWay| -> f64 {
+        let closed = way.closed.iter().filter_map(|(from, until)| overlap((*from, until.unwrap_or(run.end)), window));
+        closed.map(seconds).sum()
+    };
+    let is_of_healthy_zone =
+        |way: &ClosedWay| way.nodes.as_ref().is_some_and(|nodes| !run.has_failed(nodes.zone, window));
+    let mut ways = run.record.closed_ways.iter().enumerate().filter(|(_, way)| is_of_healthy_zone(way));
+    let (index, _) = ways.find(|(_, way)| 2.0 * closed_for(way) > seconds(window))?;
+    let effects = [EventKind::NodeNotReadyFalsely, EventKind::EvictionsStop];
+    let events =
+        effects.into_iter().filter_map(|kind| run.events(kind).first()).flat_map(|event| run.chain_ids(Some(event.id)));
+    Some(api::closed_way(run.model, run.record, index).resting_on(events))
+}
+
+fn failed_nat_gateway(run: &Run<'_>, zone: &str) -> Part {
+    let is_in_failed_zone = run.failed_zones(run.measured()).any(|failed| run.zone_name(failed) == zone);
+    let failure =
+        if is_in_failed_zone { format!("is in the failed zone {zone}") } else { format!("in {zone} has failed") };
+    let assumed = match warnings::is_nat_assumed(run.model) {
+        true => "if the NAT gateways are as assumed (no file describes them), ",
+        false => "",
+    };
+    of_cluster(
+        Cause::SingleNatGateway,
+        format!("{assumed}nodes cannot reach AWS services: their NAT gateway {failure}"),
+    )
+}
+
+/// Why a pod or a node could not reach an AWS service, by the event that says so.
+pub(super) fn aws_unreachable(run: &Run<'_>, event: &Fact) -> Part {
+    let details = run.details(event);
+    let window = (event.first, event.last);
+    let part = if let Some(zone) = details.and_then(|details| details.nat_gateway.as_deref()) {
+        failed_nat_gateway(run, zone)
+    } else if let Some(outage) =
+        run.fault_in(window, |fault| matches!(fault, Disturbance::AwsOutage(_) | Disturbance::AwsErrors(..)))
+    {
+        of_cluster(Cause::Fault, outage)
+    } else if run.chain(Some(event.id)).any(|event| event.is_any(&[EventKind::FaultBegins, EventKind::StsTrouble])) {
+        of_fault(run, event)
+    } else {
+        let is_after_change = run.chain(Some(event.id)).any(|event| event.is(EventKind::VpcChange));
+        let cause = if is_after_change { Cause::SecurityGroup } else { Cause::MissingVpcEndpoint };
+        let is_of_pod = event.is(EventKind::PodNoService);
+        of_cluster(
+            cause,
+            details.and_then(|details| details.reason.as_deref()).filter(|_| is_of_pod).unwrap_or(&event.text),
+        )
+    };
+    part.resting_on(run.chain_ids(Some(event.id)))
+}
+
+/// What refused the creation of a workload's pods during a window.
+pub(super) fn refused_creation(run: &Run<'_>, workload: usize, window: Window) -> Option<Part> {
+    if let Some(event) = run.event_about(workload, &[EventKind::PodOverQuota], window) {
+        let namespace = run.model.namespace_of(workload);
+        let quota = run.model.objects.resource_quotas.iter().find(|quota| quota.namespace == namespace);
+        let predates_fault = run.spans_baseline(window) && run.spans_baseline((event.first, run.end));
+        let already = if predates_fault { format!("already {}, ", baseline::when(run.model)) } else { String::new() };
+        let text =
+            format!("{already}a ResourceQuota of namespace {namespace} refuses new pods of {}", run.name(workload));
+        let mut part = run.part_of(workload, Stage::Other, Cause::ResourceQuota, text).resting_on([event.id]);
+        part.detail = run
+            .details(event)
+            .and_then(|details| details.reason.as_ref())
+            .map(|it| format!("the API server said \"{it}\""));
+        return Some(Part { predates_fault, ..part.defined_at(quota.map_or("", |quota| &quota.source)) });
+    }
+    let unanswered = run.events_in(EventKind::WebhookUnanswered, window).max_by_key(|event| event.count);
+    let all_unanswered: f64 =
+        run.events_in(EventKind::WebhookUnanswered, window).map(|event| recurs_for(event, window)).sum();
+    if let Some(part) =
+        unanswered.filter(|_| 4.0 * all_unanswered > seconds(window)).and_then(|it| closed_webhook(run, it, window))
+    {
+        return Some(part);
+    }
+    let full = run.events_in(EventKind::EtcdNoSpace, window).next()?;
+    Some(of_event(run, Cause::EtcdQuota, full))
+}
+
+/// The webhook that fails closed and did not answer: one whose own pods were missing, if there are several.
+fn closed_webhook(run: &Run<'_>, event: &Fact, window: Window) -> Option<Part> {
+    let ignores_all = run.model.parameters.webhook.ignore_failures;
+    let closed = run.model.webhooks.iter().filter(|webhook| !webhook.ignores_failure && !ignores_all);
+    let lacked_pods = |workload: usize| {
+        let mut shortages = run.waits_of(workload).into_iter().flat_map(|own| &own.shortages);
+        shortages.any(|shortage| shortage.serving == 0 && overlap((shortage.from, shortage.until), window).is_some())
+    };
+    let name = &closed.min_by_key(|webhook| !webhook.deployment.is_some_and(lacked_pods))?.name;
+    let text = format!("the admission webhook {name} does not answer and fails closed, so no pod can be created");
+    let part = Part::new(Stage::Other, Cause::AdmissionWebhook, Subject::Webhook(name.clone()), 1.0, text);
+    Some(part.resting_on(run.chain_ids(Some(event.id))))
+}
+
+/// Why a pod's node had no IP address for it.
+pub(super) fn no_address(run: &Run<'_>, event: &Fact, window: Window) -> Part {
+    let before = (run.measured().0.min(window.0), window.1);
+    let behind = run.event(event.cause);
+    if let Some(unreached) = run.events_in(EventKind::Ec2Unreached, window).next() {
+        return aws_unreachable(run, unreached);
+    }
+    if let Some(short) = behind
+        .filter(|it| it.is(EventKind::SubnetShort))
+        .or_else(|| run.events_in(EventKind::SubnetShort, before).next())
+    {
+        let part =
+            of_cluster(Cause::IpAddresses, "a subnet has run out of IP addresses, so pods stay in ContainerCreating");
+        return part.with_detail(&short.text).resting_on([short.id, event.id]);
+    }
+    if let Some(failed) = run.events_in(EventKind::AwsNoAttachment, window).next() {
+        return of_fault(run, failed);
+    }
+    match run.events_in(EventKind::Ec2Throttled, window).next() {
+        Some(throttled) => of_event(run, Cause::AwsQuota, throttled),
+        None => of_cluster(Cause::IpAddresses, "pods wait until the VPC CNI has an IP address for them")
+            .resting_on([event.id]),
+    }
+}
+
+/// Why a pod's image could not be pulled.
+pub(super) fn no_image(run: &Run<'_>, workload: usize, event: &Fact) -> Part {
+    match event.event_kind() {
+        Some(EventKind::PodNoService) => aws_unreachable(run, event),
+        Some(EventKind::AwsNoImage) => of_fault(run, event),
+        _ => {
+            let reason = run.details(event).and_then(|details| details.reason.as_deref()).unwrap_or(&event.text);
+            let text = format!("the image of {} cannot be pulled: {reason}", run.name(workload));
+            run.part_of(workload, Stage::Other, Cause::ImageRegistry, text).resting_on(run.chain_ids(Some(event.id)))
+        }
+    }
+}
+
+/// What kept new nodes of some groups from coming during a window.
+pub(super) fn no_new_nodes(run: &Run<'_>, window: Window, groups: &[usize]) -> Option<Part> {
+    let lasting = |kind| run.events_in(kind, window).find(|event| persists(event, window));
+    let since_backoff = (window.0 - BACKOFF.min(window.0.saturating_since(sim_kernel::SimTime::ZERO)), window.1);
+    let any = |kind| run.events_in(kind, since_backoff).next();
+    let refusals = [EventKind::GroupNoCapacity, EventKind::KarpenterNoCapacity].into_iter();
+    let refusals = refusals.flat_map(|kind| run.events_in(kind, since_backoff));
+    let mut refused: Vec<(&Fact, Part)> =
+        refusals.filter_map(|event| Some((event, refused_launch(run, event, groups)?))).collect();
+    refused.sort_by_key(|(event, _)| !persists(event, window));
+    // While EC2 has no instances, no autoscaler could have done better.
+    if let Some((_, part)) = refused.first().filter(|(event, _)| persists(event, window)) {
+        return Some(part.clone());
+    }
+    let unhealthy =
+        || lasting(EventKind::AutoscalerUnhealthy).map(|event| of_event(run, Cause::AutoscalerUnavailable, event));
+    let never_ready = [EventKind::NodeNeverJoins, EventKind::NodeNeverInitialises];
+    let throttled = [EventKind::GroupThrottled, EventKind::KarpenterThrottled];
+    (lasting(EventKind::AutoscalerIdle).map(|event| idle_autoscaler(run, event)))
+        .or_else(unhealthy)
+        .or_else(|| lasting(EventKind::PodNoService).map(|event| aws_unreachable(run, event)))
+        .or_else(|| never_ready.into_iter().find_map(any).map(|event| of_fault(run, event)))
+        .or_else(|| refused.into_iter().next().map(|(_, part)| part))
+        .or_else(|| lasting(EventKind::AwsNoInstance).map(|event| of_fault(run, event)))
+        .or_else(|| throttled.into_iter().find_map(lasting).map(|event| of_event(run, Cause::AwsQuota, event)))
+}
+
+fn idle_autoscaler(run: &Run<'_>, event: &Fact) -> Part {
+    // The event has a reason only if the autoscaler ran and could not reach AWS.
+    if run.details(event).is_some_and(|details| details.reason.is_some() || details.nat_gateway.is_some()) {
+        return aws_unreachable(run, event);
+    }
+    let planned = run.model.autoscaler.as_ref();
+    let text = format!("{} is itself down, so no node is added", planned.map_or("the autoscaler", |it| it.name()));
+    let part = match planned.and_then(|autoscaler| autoscaler.deployment) {
+        Some(workload) => run.part_of(workload, Stage::Other, Cause::AutoscalerUnavailable, text),
+        None => of_cluster(Cause::AutoscalerUnavailable, text),
+    };
+    part.resting_on(run.chain_ids(Some(event.id)))
+}
+
+/// Why EC2 refused a launch of one of some groups; `None` if it was another group, or only the failed zone was tried.
+fn refused_launch(run: &Run<'_>, event: &Fact, groups: &[usize]) -> Option<Part> {
+    let index = run.group_of(event).filter(|group| groups.contains(group))?;
+    let group = &run.model.cluster.node_groups[index];
+    let name = format!("{} {}", if group.pool.is_some() { "NodePool" } else { "node group" }, group.name);
+    let window = (event.first, event.last);
+    let is_outage = |fault: &Disturbance| *fault == Disturbance::AwsOutage(AwsService::Ec2);
+    let (cause, text) = if let Some(outage) = run.fault_in(window, is_outage) {
+        (Cause::Fault, outage)
+    } else if run.event(event.cause).is_some_and(|cause| cause.is(EventKind::CapacityShort)) {
+        let first = &group.offerings.first()?.instance_type;
+        let has_one_type = group.offerings.iter().all(|offering| offering.instance_type == *first);
+        let types = if has_one_type {
+            format!("its only instance type, {first}")
+        } else {
+            "any of its instance types".to_owned()
+        };
+        (Cause::InstanceCapacity, format!("{name} finds no capacity in EC2 for {types}"))
+    } else if let Some(quota) = run.fault_in(window, |fault| matches!(fault, Disturbance::VcpuQuota { .. })) {
+        (Cause::AwsQuota, format!("{name} cannot grow: {quota}"))
+    } else if group.pool.is_none() && run.events(EventKind::GroupShift).is_empty()
+        || !run.events(EventKind::SubnetShort).is_empty()
+    {
+        (Cause::IpAddresses, format!("the subnets of {name} have no IP address left for a new node"))
+    } else {
+        return None;
+    };
+    let part = Part::new(Stage::Other, cause, Subject::NodeGroup(group.name.clone()), 1.0, text);
+    Some(part.resting_on(run.chain_ids(Some(event.id))))
+}
+
+/// What kept Fargate from launching a micro-VM during a window.
+pub(super) fn no_micro_vm(run: &Run<'_>, workload: usize, window: Window) -> Option<Part> {
+    const OBSTACLES: [(EventKind, Cause); 3] = [
+        (EventKind::FargateQuota, Cause::AwsQuota),
+        (EventKind::FargateNoCapacity, Cause::InstanceCapacity),
+        (EventKind::FargateThrottled, Cause::AwsQuota),
+    ];
+    if let Some(event) = run.event_about(workload, &[EventKind::FargateNoSize], window) {
+        return Some(run.part_of(workload, Stage::Other, Cause::NoSpareCapacity, &event.text).resting_on([event.id]));
+    }
+    let is_meant =
+        |event: &&Fact| persists(event, window) || event.is(EventKind::FargateThrottled) && seconds(window) > 90.0;
+    let of_kind = |(kind, cause)| run.events_in(kind, window).find(is_meant).map(|event| of_event(run, cause, event));
+    OBSTACLES.into_iter().find_map(of_kind)
+}
+
+/// The taint that kept pods off some nodes in the middle of a window.
+pub(super) fn taint_in_force(run: &Run<'_>, window: Window) -> Option<Part> {
+    let middle = window.0 + window.1.saturating_since(window.0) / 2;
+    let so_far = |kinds: [EventKind; 2]| {
+        kinds.into_iter().flat_map(|kind| run.events(kind)).filter(move |event| event.first <= middle)
+    };
+    let has_ended =
+        |taint: &Fact| so_far([EventKind::FaultEnds, EventKind::DiskRelief]).any(|end| end.cause == Some(taint.id));
+    let taint = so_far([EventKind::TaintSet, EventKind::DiskPressure]).filter(|taint| !has_ended(taint)).last()?;
+    let cause = if taint.is(EventKind::DiskPressure) { Cause::DiskPressure } else { Cause::NoSpareCapacity };
+    Some(
+        of_cluster(cause, format!("{}, and no other node has room", taint.text))
+            .resting_on(run.chain_ids(Some(taint.id))),
+    )
+}

@@ -1,0 +1,324 @@
+//! The cause of each phase of a wait, and whether a healthy cluster has it too.
+
+use super::run::{Run, Window};
+use super::spans::Span;
+use super::{memory, obstacles, scheduling};
+use crate::diagnosis::{Cause, Part, Stage, Subject, cpu};
+use sim_eks::plan::{Disturbance, WorkloadKind};
+use sim_eks::quantity::show_duration;
+use sim_eks::record::{EventKind, WaitPhase};
+use sim_kernel::SimDuration;
+
+// A phase is ordinary up to these lengths. They are assumed, and decide only the order and the wording of causes.
+/// The `tolerationSeconds` that admission gives every pod.
+const DEFAULT_TOLERATION: SimDuration = SimDuration::from_secs(300);
+/// The taint queue of six nodes, a start, or the attachment of a volume.
+const USUAL_S: f64 = 60.0;
+/// An image pull, or the default grace period with the kubelet's reports.
+const SHORT_S: f64 = 40.0;
+/// A step that takes only requests to the API.
+const PROMPT_S: f64 = 15.0;
+
+/// The causes of one second of a phase: one in its stage, and perhaps a precondition.
+pub(super) fn causes(run: &Run<'_>, span: &Span<'_>) -> Vec<Part> {
+    let outage = needs_api(span).then(|| obstacles::api_outage(run, span.window)).flatten();
+    let mut parts = match (outage, span.step.phase) {
+        (Some(outage), _) => vec![outage],
+        (None, WaitPhase::Unschedulable) => scheduling::unschedulable(run, span),
+        (None, _) => vec![cause(run, span)],
+    };
+    let origin = run.chain_ids(span.step.event.or(span.wait.origin));
+    for part in &mut parts {
+        if part.stage != Stage::Precondition {
+            part.stage = stage_of(span.step.phase);
+        }
+        part.workload = Some(run.model.workload_full_name(span.workload()));
+        part.events.extend(origin.iter().filter(|id| !part.events.contains(id)).collect::<Vec<_>>());
+    }
+    parts
+}
+
+fn stage_of(phase: WaitPhase) -> Stage {
+    match phase {
+        WaitPhase::Detection => Stage::Detection,
+        WaitPhase::TaintQueue => Stage::TaintQueue,
+        WaitPhase::Toleration => Stage::Toleration,
+        WaitPhase::Orphaned | WaitPhase::Stopping | WaitPhase::Terminating => Stage::Eviction,
+        WaitPhase::Creation => Stage::Creation,
+        WaitPhase::Gated | WaitPhase::Queued | WaitPhase::Unschedulable => Stage::Scheduling,
+        WaitPhase::NodeLaunch => Stage::NodeLaunch,
+        WaitPhase::Attachment => Stage::Attachment,
+        WaitPhase::ImagePull => Stage::ImagePull,
+        _ => Stage::Readiness,
+    }
+}
+
+/// Whether an outage of the API could be what made a phase long.
+fn needs_api(span: &Span<'_>) -> bool {
+    let runs_on_its_own = matches!(
+        span.step.phase,
+        WaitPhase::Gated | WaitPhase::ImagePull | WaitPhase::Restarting | WaitPhase::Unresponsive | WaitPhase::Starting
+    );
+    let usual = if span.step.phase == WaitPhase::Detection { 2.0 * USUAL_S } else { PROMPT_S };
+    !runs_on_its_own && span.length() > usual
+}
+
+fn cause(run: &Run<'_>, span: &Span<'_>) -> Part {
+    let phase = span.step.phase;
+    let is_on_failed_node = phase.is_on_failed_node() || phase == WaitPhase::Terminating;
+    // However soon such a pod is evicted, its replacement cannot run.
+    if let Some(volume) = scheduling::stranded_volume(run, span).filter(|_| is_on_failed_node) {
+        return volume;
+    }
+    match phase {
+        WaitPhase::Detection => detection(run, span),
+        WaitPhase::TaintQueue => taint_queue(run, span),
+        WaitPhase::Toleration => toleration(run, span.workload()),
+        WaitPhase::Orphaned => {
+            of_cluster(Cause::ControllerRate, "pods of a deleted Node wait for the pod garbage collector").ordinary()
+        }
+        WaitPhase::Stopping | WaitPhase::Terminating => termination(run, span),
+        WaitPhase::Creation => creation(run, span.workload(), span.window),
+        WaitPhase::Gated => {
+            own(run, span, Cause::Other, format!("pods of {} wait at a scheduling gate", run.name(span.workload())))
+        }
+        WaitPhase::Queued => {
+            let text = "the scheduler binds pods one at a time, within its API rate limit";
+            ordinary_up_to(PROMPT_S, span, of_cluster(Cause::ControllerRate, text))
+        }
+        WaitPhase::NodeLaunch => scheduling::node_launch(run, span),
+        WaitPhase::Attachment => attachment(run, span),
+        WaitPhase::ImagePull => image_pull(run, span),
+        WaitPhase::Starting => start(run, span),
+        WaitPhase::Restarting | WaitPhase::Unready => failing_container(run, span),
+        WaitPhase::Unresponsive => injected_fault(run, span),
+        WaitPhase::ShiftedAway => {
+            of_cluster(Cause::Fault, "a zonal shift keeps the pods of its zone out of all Services")
+        }
+        _ => {
+            let text = "a pod serves once its kubelet and the EndpointSlice controller have reported it";
+            ordinary_up_to(PROMPT_S, span, of_cluster(Cause::ControllerRate, text))
+        }
+    }
+}
+
+/// A part of one second whose subject is the cluster. [`causes`] sets its stage.
+pub(super) fn of_cluster(cause: Cause, text: impl Into<String>) -> Part {
+    Part::new(Stage::Other, cause, Subject::Cluster, 1.0, text)
+}
+
+/// The same for the workload that waits.
+pub(super) fn own(run: &Run<'_>, span: &Span<'_>, cause: Cause, text: impl Into<String>) -> Part {
+    run.part_of(span.workload(), Stage::Other, cause, text)
+}
+
+pub(super) fn ordinary_up_to(seconds: f64, span: &Span<'_>, part: Part) -> Part {
+    Part { is_ordinary: span.length() <= seconds, ..part }
+}
+
+/// The fault that struck the pod, in the timeline's words.
+fn injected_fault(run: &Run<'_>, span: &Span<'_>) -> Part {
+    let begun = run.events(EventKind::FaultBegins).iter().copied().rfind(|fault| fault.first <= span.window.1);
+    match begun.or_else(|| run.chain(span.wait.origin).last()) {
+        Some(fault) => of_cluster(Cause::Fault, &fault.text).resting_on([fault.id]),
+        None => own(run, span, Cause::Other, format!("pods of {} do not answer", run.name(span.workload()))),
+    }
+}
+
+fn detection(run: &Run<'_>, span: &Span<'_>) -> Part {
+    let grace = run.model.parameters.node_lifecycle.grace_period;
+    if span.length() > grace.as_secs_f64() + 2.0 * USUAL_S {
+        return of_cluster(Cause::Fault, "nodes that others cannot reach stay Ready, so their pods are not replaced");
+    }
+    let text = format!("a silent node is marked NotReady after {}", show_duration(grace));
+    Part { is_ordinary: grace.as_secs_f64() <= USUAL_S, ..of_cluster(Cause::NodeMonitorGracePeriod, text) }
+}
+
+fn taint_queue(run: &Run<'_>, span: &Span<'_>) -> Part {
+    let rules = &run.model.parameters.node_lifecycle;
+    let until_now = |kind| run.events(kind).iter().rfind(|event| event.first <= span.window.1).map(|event| event.last);
+    let is_long = span.length() > USUAL_S;
+    if is_long && until_now(EventKind::EvictionsStop).is_some() && span.next_phase() != Some(WaitPhase::Toleration) {
+        let root = run.chain(span.step.event).last().map_or("no node is Ready", |event| &event.text);
+        return of_cluster(Cause::Fault, format!("{root}, and no pod is evicted while no node is Ready"));
+    }
+    let is_partial = until_now(EventKind::ZonePartial) > until_now(EventKind::ZoneFull);
+    let text = if is_long && is_partial {
+        let share = (100.0 * rules.unhealthy_zone_threshold).round();
+        format!(
+            "the control plane slows or stops evictions in a zone where {share} % of the nodes or more are NotReady"
+        )
+    } else if rules.eviction_rate > 0.0 {
+        let interval = show_duration(SimDuration::from_millis((1000.0 / rules.eviction_rate).round() as u64));
+        format!("the control plane taints only one lost node every {interval} (the node eviction rate)")
+    } else {
+        "the control plane taints no lost node (the node eviction rate is 0)".to_owned()
+    };
+    ordinary_up_to(USUAL_S, span, of_cluster(Cause::NodeEvictionRate, text))
+}
+
+fn toleration(run: &Run<'_>, workload: usize) -> Part {
+    let name = run.name(workload);
+    let tolerated = run.model.unreachable_toleration(workload);
+    let text = match tolerated {
+        Some(DEFAULT_TOLERATION) => {
+            let text = "pods of a lost node are evicted after 5m (the default tolerationSeconds)";
+            return Part { source: None, ..run.part_of(workload, Stage::Other, Cause::Toleration, text).ordinary() };
+        }
+        Some(time) => {
+            format!("pods of {name} on a lost node are evicted after {} (tolerationSeconds)", show_duration(time))
+        }
+        None => format!("pods of {name} tolerate an unreachable node without a time limit, so they are never evicted"),
+    };
+    let is_ordinary = tolerated.is_some_and(|time| time < DEFAULT_TOLERATION);
+    Part { is_ordinary, ..run.part_of(workload, Stage::Other, Cause::Toleration, text) }
+}
+
+fn termination(run: &Run<'_>, span: &Span<'_>) -> Part {
+    let (name, planned) = (run.name(span.workload()), &run.model.deployments[span.workload()]);
+    let stop = planned.control.start.stop.takes(run.model.parameters.pod.termination_grace);
+    let is_stateful = planned.control.kind == WorkloadKind::StatefulSet;
+    let is_stuck = span.earlier_steps().iter().any(|step| step.phase.is_on_failed_node())
+        || span.length() > stop.as_secs_f64() + 2.0 * USUAL_S;
+    if is_stateful && is_stuck {
+        let text = format!("the StatefulSet {name} replaces a pod of a lost node only once that pod is deleted");
+        return ordinary_up_to(PROMPT_S, span, own(run, span, Cause::StatefulSetPodNotDeleted, text));
+    }
+    let text =
+        format!("pods of {name} take {} to stop (preStop and terminationGracePeriodSeconds)", show_duration(stop));
+    ordinary_up_to(SHORT_S, span, own(run, span, Cause::TerminationGracePeriod, text))
+}
+
+/// Why a workload's controller created no pod during a window.
+pub(super) fn creation(run: &Run<'_>, workload: usize, window: Window) -> Part {
+    let seconds = super::run::seconds(window);
+    let refusal = (seconds > 2.0).then(|| obstacles::refused_creation(run, workload, window)).flatten();
+    refusal.unwrap_or_else(|| {
+        let text = "controllers create pods no faster than their API rate limit allows";
+        Part { is_ordinary: seconds <= PROMPT_S, ..of_cluster(Cause::ControllerRate, text) }
+    })
+}
+
+fn attachment(run: &Run<'_>, span: &Span<'_>) -> Part {
+    let held_up_by = run.event(span.step.event).filter(|event| event.last >= span.window.0);
+    if let Some(event) = held_up_by.filter(|event| event.is(EventKind::PodNoAddress)) {
+        return ordinary_up_to(PROMPT_S, span, obstacles::no_address(run, event, span.window));
+    }
+    let planned = &run.model.deployments[span.workload()];
+    if span.wait.volume_zone.is_none() && planned.control.volume_gib.is_none() {
+        let text = "a kubelet starts a pod once it has seen it and its node has a network";
+        return ordinary_up_to(SHORT_S, span, of_cluster(Cause::StartupTime, text));
+    }
+    let slows_volumes = |fault: &Disturbance| {
+        matches!(fault, Disturbance::SlowVolumes(..) | Disturbance::StuckVolumes(_) | Disturbance::AwsOutage(_))
+    };
+    if let Some(fault) = run.fault_in(span.window, slows_volumes).filter(|_| span.length() > USUAL_S) {
+        return of_cluster(Cause::Fault, fault);
+    }
+    let name = run.name(span.workload());
+    let text = match run.event_about(span.workload(), &[EventKind::VolumeWait], span.window) {
+        Some(_) => format!("the EBS volume of {name} must first be detached from its old node"),
+        None => format!("the EBS volume of {name} must be attached and mounted"),
+    };
+    ordinary_up_to(USUAL_S, span, own(run, span, Cause::VolumeAttachment, text))
+}
+
+fn image_pull(run: &Run<'_>, span: &Span<'_>) -> Part {
+    const REFUSALS: [EventKind; 3] = [EventKind::PodNoImage, EventKind::PodNoService, EventKind::AwsNoImage];
+    let refusal = run.event(span.step.event).filter(|event| event.is_any(&REFUSALS) && event.last >= span.window.0);
+    if let Some(event) = refusal {
+        return ordinary_up_to(PROMPT_S, span, obstacles::no_image(run, span.workload(), event));
+    }
+    let (name, start) = (run.name(span.workload()), &run.model.deployments[span.workload()].control.start);
+    let inits: SimDuration = start.init_containers.iter().map(|init| init.runs).sum();
+    if 2.0 * inits.as_secs_f64() > span.length() {
+        let text = format!("the init containers of {name} run for {}", show_duration(inits));
+        return ordinary_up_to(USUAL_S, span, own(run, span, Cause::StartupTime, text));
+    }
+    let size = start.image.size_mib.map_or_else(String::new, |size| format!(" ({size} MiB)"));
+    ordinary_up_to(
+        SHORT_S,
+        span,
+        own(run, span, Cause::ImagePullTime, format!("nodes must pull the image of {name}{size}")),
+    )
+}
+
+fn start(run: &Run<'_>, span: &Span<'_>) -> Part {
+    let (workload, name) = (span.workload(), run.name(span.workload()));
+    if span.next_phase() == Some(WaitPhase::Restarting) {
+        return failing_container(run, span);
+    }
+    let readiness = run.model.deployments[workload].control.start.readiness.map(|probe| probe.passes_after());
+    if span.length() > readiness.unwrap_or_default().as_secs_f64() + SHORT_S {
+        let no_credentials = run.event(span.step.event).filter(|event| event.is(EventKind::TrafficNoCredentials));
+        let stalls = |fault: &Disturbance| {
+            matches!(fault, Disturbance::PausedVolumes(_) | Disturbance::PortBlackhole(_) | Disturbance::Latency(..))
+        };
+        let held_up = (no_credentials.map(|event| obstacles::aws_unreachable(run, event)))
+            .or_else(|| cpu::shortage(run.model, run.record, workload))
+            .or_else(|| run.fault_in(span.window, stalls).map(|fault| of_cluster(Cause::Fault, fault)));
+        if let Some(part) = held_up {
+            return part;
+        }
+    }
+    let text = match readiness.filter(|time| *time > SimDuration::ZERO) {
+        Some(time) => format!("pods of {name} take {} to start and pass their readiness probe", show_duration(time)),
+        None => format!("pods of {name} must start and pass their readiness probe"),
+    };
+    ordinary_up_to(USUAL_S, span, own(run, span, Cause::StartupTime, text))
+}
+
+/// The cause of the restarts of the pod that had most. The amount is `restarts`.
+pub(super) fn restarts(run: &Run<'_>, restarts: f64) -> Vec<Part> {
+    let all = run.all_waits().into_iter().flat_map(|of| of.waits.iter().flat_map(move |wait| Span::all(of, wait)));
+    // The pauses between restarts double, so the longest wait is that of the pod with most.
+    let longest =
+        all.filter(|span| span.step.phase == WaitPhase::Restarting).max_by(|a, b| a.seconds.total_cmp(&b.seconds));
+    let parts = longest.map(|span| causes(run, &span)).unwrap_or_default();
+    parts.into_iter().map(|part| part.scaled(restarts)).collect()
+}
+
+/// Why a container is restarted or unready.
+fn failing_container(run: &Run<'_>, span: &Span<'_>) -> Part {
+    const RESTARTS: [EventKind; 5] = [
+        EventKind::PodProbeFailed,
+        EventKind::MemoryLimit,
+        EventKind::MemoryNoneLeft,
+        EventKind::CpuRestarted,
+        EventKind::TrafficRestarted,
+    ];
+    const UNREADY: [EventKind; 2] = [EventKind::CpuUnready, EventKind::TrafficUnready];
+    let (workload, name) = (span.workload(), run.name(span.workload()));
+    let is_unready = span.step.phase == WaitPhase::Unready;
+    let kinds: &[EventKind] = if is_unready { &UNREADY } else { &RESTARTS };
+    let Some(event) = run.event_about(workload, kinds, (span.wait.from().min(span.window.0), span.window.1)) else {
+        let text = format!("pods of {name} wait for their load balancer's readiness gate");
+        return if is_unready {
+            own(run, span, Cause::StartupTime, text).ordinary()
+        } else {
+            injected_fault(run, span)
+        };
+    };
+    let part = match event.event_kind() {
+        Some(EventKind::PodProbeFailed) => {
+            let readiness = run.model.deployments[workload].control.start.readiness;
+            let needs =
+                readiness.map_or_else(String::new, |it| format!(", which takes {}", show_duration(it.answers_after)));
+            let text = format!("a liveness or startup probe kills {name} before it has started{needs}");
+            let part = cpu::shortage(run.model, run.record, workload)
+                .unwrap_or_else(|| own(run, span, Cause::LivenessProbe, text));
+            Part { predates_fault: run.spans_baseline((span.wait.from(), span.wait.until)), ..part }
+        }
+        Some(EventKind::MemoryLimit | EventKind::MemoryNoneLeft) => memory::cause_of(run, event),
+        _ => cpu::shortage(run.model, run.record, workload).unwrap_or_else(|| match is_unready {
+            true => own(run, span, Cause::ReadinessProbe, format!("pods of {name} fail their readiness probe")),
+            false => own(
+                run,
+                span,
+                Cause::LivenessProbe,
+                format!("pods of {name} fail their liveness probe and are restarted"),
+            ),
+        }),
+    };
+    part.resting_on(run.chain_ids(Some(event.id)))
+}

@@ -1,0 +1,228 @@
+//! Why a pod had no node: the filter that rejected it, and what kept new nodes from coming.
+
+use super::obstacles;
+use super::phases::{of_cluster, ordinary_up_to, own};
+use super::run::Run;
+use super::spans::Span;
+use crate::diagnosis::{Cause, Part, Stage, Subject, baseline};
+use sim_eks::objects::ZONE_LABEL;
+use sim_eks::plan::Disturbance;
+use sim_eks::record::{DecidingFilter, EventKind, SchedulingFailure, WaitPhase};
+
+/// An autoscaler that orders a node within this time has not hesitated. Assumed.
+const PROMPT_DECISION_S: f64 = 90.0;
+/// The launch of a node or micro-VM is ordinary up to this length. Assumed.
+const USUAL_LAUNCH_S: f64 = 240.0;
+/// A pod that finds a node within this time has only waited for terminating pods to leave.
+const TERMINATION_S: f64 = 45.0;
+
+/// The part for a pod whose EBS volume is in a failed zone.
+pub(super) fn stranded_volume(run: &Run<'_>, span: &Span<'_>) -> Option<Part> {
+    let zone = span.wait.volume_zone.filter(|zone| run.has_failed(*zone, span.window))?;
+    let text = format!("the EBS volume of {} is in the failed zone {}", run.name(span.workload()), run.zone_name(zone));
+    let event = run.event_about(span.workload(), &[EventKind::PodBoundToZone], (span.wait.from(), span.wait.until));
+    Some(own(run, span, Cause::ZonalVolume, text).resting_on(event.map(|event| event.id)))
+}
+
+/// The causes of one second in which the scheduler found no node.
+pub(super) fn unschedulable(run: &Run<'_>, span: &Span<'_>) -> Vec<Part> {
+    if let Some(volume) = stranded_volume(run, span) {
+        return vec![volume];
+    }
+    let unknown = SchedulingFailure::default();
+    let failure = span.step.rejection.and_then(|index| span.of.rejections.get(index)).unwrap_or(&unknown);
+    let pending = run.event_about(span.workload(), &[EventKind::PodNoRoom, EventKind::PodBoundToZone], span.window);
+    let mut parts = causes_of_failure(run, span, failure);
+    let is_unhealthy = run.spans_baseline(span.window) && parts.iter().any(|part| !part.is_ordinary);
+    let already = is_unhealthy.then(|| baseline::unschedulable(run.model, run.record, span.workload())).flatten();
+    for part in &mut parts {
+        part.events.extend(pending.map(|event| event.id));
+        if part.detail.is_none() && !failure.message.is_empty() && !part.is_ordinary && explains(part.cause) {
+            part.detail = Some(format!("in one run the scheduler said \"{}\"", failure.message.trim_end_matches('.')));
+        }
+        if let Some(already) = already.as_ref().filter(|_| !run.model.steps.is_empty() || failure.groups.is_empty()) {
+            let is_implied = failure.groups.is_empty() || part.cause == Cause::NoSpareCapacity;
+            part.detail = (!is_implied).then(|| part.text.clone());
+            part.text.clone_from(already);
+        }
+        part.predates_fault = already.is_some();
+    }
+    parts
+}
+
+/// Whether the scheduler's count of nodes by filter shows a cause.
+fn explains(cause: Cause) -> bool {
+    matches!(cause, Cause::TopologySpread | Cause::PodAffinity | Cause::NodeSelector | Cause::NoSpareCapacity)
+}
+
+fn causes_of_failure(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure) -> Vec<Part> {
+    let is_brief = span.length() <= TERMINATION_S && span.next_phase().is_some();
+    let constraint = constraint(run, span, failure);
+    let is_prompt =
+        span.next_phase().is_some_and(|next| next == WaitPhase::NodeLaunch || next == WaitPhase::Unschedulable)
+            && span.length() <= PROMPT_DECISION_S;
+    if failure.is_autoscaled && (is_prompt || is_brief) && failure.limited_group.is_none_or(|_| is_brief) {
+        return vec![launch_time(run).ordinary()];
+    }
+    if failure.groups.is_empty() {
+        return vec![constraint.unwrap_or_else(|| no_fitting_group(run, span, failure))];
+    }
+    let obstacle = obstacles::no_new_nodes(run, span.window, &failure.groups);
+    let is_of_pods = matches!(failure.filter, DecidingFilter::TopologySpread | DecidingFilter::PodAffinity);
+    let Some(constraint) = constraint.filter(|_| is_of_pods) else {
+        return vec![obstacle.unwrap_or_else(|| lack_of_nodes(run, span, failure, is_brief))];
+    };
+    // Where even empty nodes are rejected, more nodes of the same kind may not help.
+    let supply =
+        obstacle.or_else(|| (!failure.rejects_empty_nodes).then(|| lack_of_nodes(run, span, failure, is_brief)));
+    match supply {
+        Some(supply) if supply.is_ordinary => vec![supply],
+        Some(supply) => vec![Part { stage: Stage::Precondition, ..constraint }, supply],
+        None => vec![Part { is_ordinary: is_brief, ..constraint }],
+    }
+}
+
+/// The rule of the pod's own that rejected the nodes, if one did.
+fn constraint(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure) -> Option<Part> {
+    let name = run.name(span.workload());
+    let has_failed_zone = run.failed_zones(span.window).next().is_some();
+    let effect = match (failure.rejects_empty_nodes, has_failed_zone) {
+        (true, true) => "allows no further pod on the nodes outside the failed zone",
+        (true, false) => "allows no further pod on any node",
+        (false, _) => "keeps its pods off the nodes that have room",
+    };
+    let (cause, text) = match failure.filter {
+        DecidingFilter::TopologySpread => {
+            let skew = max_skew(run, span.workload());
+            (
+                Cause::TopologySpread,
+                format!("the topology spread constraint of {name} (maxSkew {skew}, DoNotSchedule) {effect}"),
+            )
+        }
+        DecidingFilter::PodAffinity => {
+            (Cause::PodAffinity, format!("the required pod affinity or anti-affinity of {name} {effect}"))
+        }
+        DecidingFilter::Labels => {
+            let selector = baseline::selector(&run.model.deployments[span.workload()]);
+            let place = if has_failed_zone { " outside the failed zone" } else { "" };
+            (Cause::NodeSelector, format!("no node{place} has the labels and taints that {name}{selector} needs"))
+        }
+        DecidingFilter::VolumeZone => {
+            let zone = span.wait.volume_zone.map_or("its zone", |zone| run.zone_name(zone));
+            (Cause::ZonalVolume, format!("the EBS volume of {name} ties it to {zone}, where no node can take it"))
+        }
+        _ => return None,
+    };
+    Some(own(run, span, cause, text))
+}
+
+/// The `maxSkew` of a workload's `DoNotSchedule` constraint, that over zones if it has several.
+fn max_skew(run: &Run<'_>, workload: usize) -> u32 {
+    let placing = &run.model.deployments[workload].control.placing;
+    let constraints = run.model.workload(workload).into_iter().flat_map(|own| &own.template.scheduling.topology_spread);
+    let hard =
+        constraints.filter(|spread| !spread.schedule_anyway).min_by_key(|spread| spread.topology_key != ZONE_LABEL);
+    placing.zone_skew.or(hard.map(|spread| spread.max_skew)).or(placing.host_skew).unwrap_or(1)
+}
+
+/// What the nodes lack, as the object of "no node has".
+fn lacking(filter: DecidingFilter) -> &'static str {
+    match filter {
+        DecidingFilter::Cpu => "enough unrequested CPU",
+        DecidingFilter::Memory => "enough unrequested memory",
+        DecidingFilter::Gpus => "a free GPU",
+        DecidingFilter::PodSlots => "a free pod slot (maxPods)",
+        _ => "room",
+    }
+}
+
+fn no_fitting_group(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure) -> Part {
+    let place = if run.failed_zones(span.window).next().is_some() { " outside the failed zone" } else { "" };
+    let (name, lacking) = (run.name(span.workload()), lacking(failure.filter));
+    let text = format!("no node has {lacking} for {name}, and no node group can launch one that fits{place}");
+    own(run, span, Cause::NoSpareCapacity, text)
+}
+
+/// Why no node was added, where nothing failed: a limit, or no autoscaler.
+fn lack_of_nodes(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure, is_brief: bool) -> Part {
+    let (name, lacking) = (run.name(span.workload()), lacking(failure.filter));
+    if let Some(limit) = failure.limited_group.and_then(|group| group_limit(run, span, group, lacking)) {
+        return limit;
+    }
+    if let Some(taint) = obstacles::taint_in_force(run, span.window) {
+        return taint;
+    }
+    if failure.is_autoscaled {
+        let refusals = [EventKind::AutoscalerCannot, EventKind::KarpenterCannot];
+        let refusal = refusals.into_iter().find_map(|kind| run.events_in(kind, span.window).next());
+        return match refusal.filter(|_| span.length() > USUAL_LAUNCH_S) {
+            Some(event) => of_cluster(Cause::AutoscalerUnavailable, &event.text).resting_on([event.id]),
+            None => ordinary_up_to(USUAL_LAUNCH_S, span, launch_time(run)),
+        };
+    }
+    let autoscaler = match &run.model.autoscaler {
+        Some(autoscaler) => format!("{} manages no node group that fits it", autoscaler.name()),
+        None => "the cluster has no autoscaler".to_owned(),
+    };
+    let text = format!("no node has {lacking} for {name}, and {autoscaler}");
+    Part { is_ordinary: is_brief, ..own(run, span, Cause::NoSpareCapacity, text) }
+}
+
+fn group_limit(run: &Run<'_>, span: &Span<'_>, group: usize, lacking: &str) -> Option<Part> {
+    let planned = run.model.cluster.node_groups.get(group)?;
+    let name = &planned.name;
+    let (limit, refusal) = match &planned.pool {
+        None => {
+            let refusal = run.events_in(EventKind::AutoscalerCannot, span.window).next();
+            (format!("node group {name} is at its maximum size of {}", planned.max), refusal)
+        }
+        Some(pool) => {
+            // That a NodePool has limits does not say that it has reached them.
+            let refusal = run.events_in(EventKind::KarpenterCannot, span.window).next()?;
+            let limit =
+                pool.cpu_limit.map_or("fixed number of nodes".to_owned(), |cpus| format!("limit of {cpus} CPUs"));
+            (format!("NodePool {name} is at its {limit}"), Some(refusal))
+        }
+    };
+    let text = format!("{limit}, and no node has {lacking}");
+    let part = Part::new(Stage::Other, Cause::NodeGroupMaximum, Subject::NodeGroup(name.clone()), 1.0, text);
+    Some(part.resting_on(refusal.map(|event| event.id)))
+}
+
+fn launch_time(run: &Run<'_>) -> Part {
+    let who = run.model.autoscaler.as_ref().map_or("their node group", |autoscaler| autoscaler.name());
+    of_cluster(Cause::NodeLaunchTime, format!("pods wait while {who} launches new nodes"))
+}
+
+/// The cause of one second in which a pod's node or micro-VM was being launched.
+pub(super) fn node_launch(run: &Run<'_>, span: &Span<'_>) -> Part {
+    let planned = &run.model.deployments[span.workload()];
+    let is_fargate = run.model.cluster.fargate_profile_of(planned).is_some();
+    let is_slow =
+        |fault: &Disturbance| matches!(fault, Disturbance::SlowLaunch(by) if 3.0 * by.as_secs_f64() > span.length());
+    let slowed = run.fault_in(span.window, is_slow).map(|fault| of_cluster(Cause::Fault, fault));
+    if is_fargate {
+        let usual = || {
+            ordinary_up_to(
+                USUAL_LAUNCH_S,
+                span,
+                of_cluster(Cause::NodeLaunchTime, "Fargate launches a micro-VM for each pod"),
+            )
+        };
+        return obstacles::no_micro_vm(run, span.workload(), span.window).or(slowed).unwrap_or_else(usual);
+    }
+    let stalled = (span.length() > USUAL_LAUNCH_S).then(|| obstacles::no_new_nodes(run, span.window, &[])).flatten();
+    if let Some(part) = slowed.or(stalled) {
+        return part;
+    }
+    // Without an autoscaler, the node is the replacement of a lost one. The pod would not have waited for it if it had fitted elsewhere.
+    let before =
+        Span::all(span.of, span.wait).take(span.index).last().filter(|it| it.step.phase == WaitPhase::Unschedulable);
+    let reason = before.filter(|_| run.model.autoscaler.is_none()).and_then(|before| unschedulable(run, &before).pop());
+    let launch = [EventKind::AutoscalerDecides, EventKind::KarpenterProvisions, EventKind::NodeReady];
+    let events = launch.into_iter().filter_map(|kind| run.events_in(kind, (span.wait.from(), span.window.1)).next());
+    let part = reason
+        .filter(|part| !part.is_ordinary)
+        .unwrap_or_else(|| ordinary_up_to(USUAL_LAUNCH_S, span, launch_time(run)));
+    part.resting_on(events.map(|event| event.id))
+}

@@ -1,0 +1,180 @@
+//! Where rollouts and node group updates spend their time, and which PodDisruptionBudgets block drains.
+
+use super::run::{Run, Window, overlap, seconds};
+use super::spans::{self, Blame};
+use super::{obstacles, scaled_to};
+use crate::diagnosis::{Cause, Part, Stage, Subject};
+use sim_eks::objects::UpdateStrategy;
+use sim_eks::plan::{Amount, DisruptionBudget};
+use sim_eks::quantity::{counted, show_duration};
+use sim_eks::record::{EventKind, Fact};
+use sim_kernel::SimDuration;
+
+/// A budget that makes a drain wait no longer than this for each refused pod is doing its job. Assumed.
+const USUAL_REFUSAL_S: f64 = 300.0;
+
+/// The longest rollout, which took `value` seconds.
+pub(super) fn rollout(run: &Run<'_>, value: f64) -> Vec<Part> {
+    let window_of = |update: &Fact| {
+        let is_its_end = |end: &&&Fact| end.last > update.first && run.workload_of(end) == run.workload_of(update);
+        let ends = run.events(EventKind::DeploymentRolledOut).iter().find(is_its_end).map_or(run.end, |end| end.last);
+        (update.first, ends.min(update.first + SimDuration::from_secs_f64(value)))
+    };
+    let updates = run.events(EventKind::DeploymentUpdated).iter();
+    let each = updates.filter_map(|update| Some((run.workload_of(update)?, window_of(update), update.id)));
+    let Some((workload, window, event)) = each.max_by(|a, b| seconds(a.1).total_cmp(&seconds(b.1))) else {
+        return Vec::new();
+    };
+    let own: Vec<_> = run.waits_of(workload).into_iter().collect();
+    let blamed = spans::blame(&own, &[window], Blame::SlowestWithSurge);
+    let mut parts = spans::parts(run, &blamed.spans);
+    let lists_all = own.iter().all(|own| own.unlisted == 0);
+    for gap in blamed.uncovered {
+        let refused = obstacles::refused_creation(run, workload, gap).or_else(|| obstacles::api_outage(run, gap));
+        let part = refused.or_else(|| lists_all.then(|| between_pods(run, workload)));
+        parts.extend(part.map(|part| Part { stage: Stage::Creation, ..part.scaled(seconds(gap)) }));
+    }
+    let mut parts = scaled_to(parts, value);
+    let waits = own.iter().flat_map(|own| &own.waits).filter_map(|wait| overlap((wait.from(), wait.until), window));
+    let longest = waits.map(seconds).fold(0.0, f64::max);
+    if longest > 0.0 && value > 2.0 * longest {
+        parts.push(batches(run, workload).scaled(value - longest));
+    }
+    parts.into_iter().map(|part| part.resting_on([event])).collect()
+}
+
+/// Why a rollout waits while none of its pods does.
+fn between_pods(run: &Run<'_>, workload: usize) -> Part {
+    let name = run.name(workload);
+    let rollout = run.model.workload(workload).map(|object| object.rollout.clone()).unwrap_or_default();
+    let text = match rollout.strategy {
+        _ if rollout.paused => format!("the rollout of {name} is paused"),
+        UpdateStrategy::OnDelete => format!("{name} replaces only pods that something else deletes (OnDelete)"),
+        UpdateStrategy::Progressive(_) => format!("the rollout of {name} pauses between its steps"),
+        _ if rollout.min_ready > SimDuration::ZERO => {
+            format!("new pods of {name} count only after {} (minReadySeconds)", show_duration(rollout.min_ready))
+        }
+        _ => {
+            let text = format!("the controller of {name} goes on once it has seen its pods change");
+            return run.part_of(workload, Stage::Creation, Cause::ControllerRate, text).ordinary();
+        }
+    };
+    run.part_of(workload, Stage::Creation, Cause::RolloutStrategy, text)
+}
+
+/// That a rollout goes in batches, as the precondition of the time beyond the first.
+fn batches(run: &Run<'_>, workload: usize) -> Part {
+    let control = &run.model.deployments[workload].control;
+    let rollout = run.model.workload(workload).map(|object| &object.rollout);
+    let is_default = control.max_surge.or(control.max_unavailable).is_none()
+        && rollout.is_none_or(|rollout| rollout.max_surge.or(rollout.max_unavailable).is_none());
+    let text = format!("{} replaces only a few pods at a time (maxSurge and maxUnavailable)", run.name(workload));
+    Part { is_ordinary: is_default, ..run.part_of(workload, Stage::Precondition, Cause::RolloutStrategy, text) }
+}
+
+/// The longest update of a node group, which took `value` seconds.
+pub(super) fn node_group_update(run: &Run<'_>, value: f64) -> Vec<Part> {
+    let next = |kind, update: &Fact| {
+        let mut events = run.events(kind).iter().copied();
+        events.find(|event| event.first >= update.first && run.group_of(event) == run.group_of(update))
+    };
+    let ends = |update: &Fact| next(EventKind::UpdateEnds, update).map_or(run.end, |end| end.first);
+    let updates = run.events(EventKind::UpdateBegins).iter().copied();
+    let Some(update) = updates.max_by_key(|update| ends(update).saturating_since(update.first)) else {
+        return Vec::new();
+    };
+    let Some(index) = run.group_of(update) else { return Vec::new() };
+    let group = &run.model.cluster.node_groups[index];
+    let of_group =
+        |stage, cause, text: String| Part::new(stage, cause, Subject::NodeGroup(group.name.clone()), 1.0, text);
+    let failure = next(EventKind::UpdateFails, update);
+    let drains_begin = next(EventKind::UpdateUpgrade, update).map_or(ends(update), |event| event.first);
+    let (launching, draining) = ((update.first, drains_begin), (drains_begin, ends(update)));
+    let text = format!("EKS launches new nodes of {} before it drains the old ones", group.name);
+    let launch = obstacles::no_new_nodes(run, launching, &[index]).unwrap_or_else(|| Part {
+        is_ordinary: seconds(draining) > 0.0,
+        ..of_group(Stage::Other, Cause::NodeLaunchTime, text)
+    });
+    let mut parts = vec![Part { stage: Stage::NodeLaunch, ..launch.scaled(seconds(launching)) }];
+    let mut blocked = blocked_drains(run, draining, failure);
+    let blocked_s = blocked.iter().map(|part| part.amount).sum::<f64>().min(seconds(draining));
+    blocked = scaled_to(blocked, blocked_s);
+    parts.extend(blocked);
+    let text = format!(
+        "EKS drains and replaces {} of {} at a time",
+        counted(group.max_unavailable as usize, "node"),
+        group.name
+    );
+    parts.push(
+        of_group(Stage::Eviction, Cause::NodeGroupUpdateConfig, text).ordinary().scaled(seconds(draining) - blocked_s),
+    );
+    parts.retain(|part| part.amount > 0.0);
+    let events = [Some(update), failure].into_iter().flatten().map(|event| event.id);
+    scaled_to(parts, value).into_iter().map(|part| part.resting_on(events.clone())).collect()
+}
+
+/// The seconds for which budgets refused evictions in a window. If the update failed, the last refusal has the time after that.
+fn blocked_drains(run: &Run<'_>, window: Window, failure: Option<&Fact>) -> Vec<Part> {
+    let retry = run.model.parameters.controllers.eviction_retry.as_secs_f64();
+    let refusals: Vec<&Fact> = run.events_in(EventKind::PodRefused, window).collect();
+    let fatal = failure.and_then(|_| refusals.iter().max_by_key(|event| (event.last, event.count)));
+    let mut parts = Vec::new();
+    for event in &refusals {
+        let Some(workload) = run.workload_of(event) else { continue };
+        let mut time = (event.count as f64 * retry).min(seconds((event.first, event.last)) + retry);
+        let is_fatal = fatal.is_some_and(|fatal| fatal.id == event.id);
+        time += if is_fatal { seconds((event.last, window.1)) } else { 0.0 };
+        let replicas = run.model.deployments.get(workload).map_or(1, |planned| planned.replicas.max(1));
+        let is_ordinary = !is_fatal && time <= USUAL_REFUSAL_S * f64::from(replicas) && event.last < window.1;
+        let part = stuck_replacement(run, workload, event)
+            .unwrap_or_else(|| Part { is_ordinary, ..budget(run, workload, event) });
+        parts.push(Part { stage: Stage::Eviction, ..part.scaled(time) });
+    }
+    parts
+}
+
+/// What kept a workload's other pods from serving while its budget refused evictions, if that was not ordinary.
+fn stuck_replacement(run: &Run<'_>, workload: usize, refusal: &Fact) -> Option<Part> {
+    let window = (refusal.first, refusal.last);
+    let parts = spans::parts(run, &spans::blame(&[run.waits_of(workload)?], &[window], Blame::Slowest).spans);
+    let main = parts.into_iter().find(|part| !part.is_ordinary && 2.0 * part.amount > seconds(window))?;
+    let text = format!("{}, so the PodDisruptionBudget of {} blocks the drain", main.text, run.name(workload));
+    Some(Part { amount: 1.0, impact: 1.0, text, ..main }.resting_on([refusal.id]))
+}
+
+/// The refused evictions, by budget. Amounts are refusals.
+pub(super) fn refused_evictions(run: &Run<'_>) -> Vec<Part> {
+    let of_event = |event: &&Fact| {
+        let workload = run.workload_of(event)?;
+        let part = stuck_replacement(run, workload, event).unwrap_or_else(|| budget(run, workload, event));
+        Some(Part { stage: Stage::Eviction, ..part.scaled(event.count as f64) })
+    };
+    run.events(EventKind::PodRefused).iter().filter_map(of_event).collect()
+}
+
+/// The budget that refused to evict a workload's pod, with its limit and its file.
+fn budget(run: &Run<'_>, workload: usize, refusal: &Fact) -> Part {
+    let index = run.model.label_index();
+    let mut budgets = run.model.objects.disruption_budgets.iter();
+    let object = budgets.find(|budget| index.select(&budget.selector).contains(&workload));
+    let planned = run.model.deployments.get(workload);
+    let amount = |amount: Amount| match amount {
+        Amount::Pods(pods) => pods.to_string(),
+        Amount::Share(share) => format!("{:.0}%", 100.0 * share),
+    };
+    let limit = match planned.and_then(|planned| planned.control.budget).or(object.and_then(|budget| budget.limit)) {
+        Some(DisruptionBudget::MinAvailable(least)) => format!(" (minAvailable: {})", amount(least)),
+        Some(DisruptionBudget::MaxUnavailable(most)) => format!(" (maxUnavailable: {})", amount(most)),
+        None => String::new(),
+    };
+    let name = run.name(workload);
+    let text = match object {
+        Some(budget) => format!("the PodDisruptionBudget {}{limit} refuses to evict pods of {name}", budget.name),
+        None => format!("the PodDisruptionBudget of {name}{limit} refuses evictions"),
+    };
+    let mut part = run
+        .part_of(workload, Stage::Eviction, Cause::DisruptionBudget, text)
+        .resting_on(run.chain_ids(Some(refusal.id)));
+    part.source = object.map(|budget| budget.source.clone()).filter(|source| !source.is_empty()).or(part.source);
+    part
+}

@@ -1,0 +1,140 @@
+//! A diagnosis in words: the `why` sentence, the line of stages, and the JSON for programs.
+
+use super::{Diagnosis, RankedCause, Stage, Subject};
+use crate::numbers::show;
+use crate::story::counted;
+use serde_json::{Value, json};
+use sim_study::{Estimate, Unit};
+
+/// A cause below this fraction of the loss is not named beside the main one.
+const NOTABLE: f64 = 0.2;
+/// A cause or stage with this fraction of the loss has all of it.
+const ALL: f64 = 0.995;
+/// A stage below this fraction of the loss is left out of the line of stages.
+const NEGLIGIBLE: f64 = 0.005;
+/// The causes, and the subjects of each, that `result.json` lists.
+const LISTED: usize = 20;
+
+impl Diagnosis {
+    /// The main cause as a clause without figures, for a table.
+    pub fn summary(&self) -> Option<String> {
+        let Some(main) = self.main_cause() else { return self.remark.clone() };
+        Some(match self.in_some_runs(&main) {
+            Some(runs) => format!("{} ({runs})", main.text()),
+            None => main.text().to_owned(),
+        })
+    }
+
+    /// Why the metric has its value, without a final period. Its figures are fractions of `estimate`, so that they agree
+    /// with the verdict's.
+    pub fn sentence(&self, estimate: Option<&Estimate>) -> Option<String> {
+        let causes = self.causes();
+        let Some((main, others)) = causes.split_first() else { return self.remark.clone() };
+        let second = others.iter().find(|other| self.is_notable(other) && other.text() != main.text());
+        let is_met = self.allowed_loss.is_none_or(|allowed| self.loss <= allowed);
+        let opening = if main.is_ordinary && second.is_none() && is_met { "nothing unusual: " } else { "" };
+        let detail = main.parts[0].detail.as_ref().map_or_else(String::new, |detail| format!("; {detail}"));
+        let mut sentences = vec![format!("{opening}{}{detail}", named(main))];
+        let size = self.part_of_loss(main.share, estimate).map(|part| format!("accounts for {part}"));
+        let frequency = self.in_some_runs(main).map(|runs| format!("happens {runs}"));
+        let predicates: Vec<String> = frequency.into_iter().chain(size).collect();
+        sentences.extend((!predicates.is_empty()).then(|| format!("This {}", predicates.join(" and "))));
+        sentences.extend(second.map(|second| match self.in_some_runs(second) {
+            Some(runs) => format!("Also, {runs}, {}", named(second)),
+            None => format!("Also, {}", named(second)),
+        }));
+        if estimate.is_some_and(|estimate| self.runs < estimate.n) {
+            sentences.push(format!("This rests on the {} that the record keeps", counted(u64::from(self.runs), "run")));
+        }
+        Some(sentences.join(". "))
+    }
+
+    /// The stages with their times or percentages: `detection 48 s, toleration 5m, readiness 9 s`. `None` unless there are several.
+    pub fn stages_in_words(&self, estimate: Option<&Estimate>) -> Option<String> {
+        let total = self.total_impact();
+        let stages = self.stages().into_iter().map(|(stage, impact)| (stage, impact / total));
+        let shown: Vec<(Stage, f64)> = stages.filter(|(_, share)| *share >= NEGLIGIBLE).collect();
+        let figure = |share: f64| match duration(estimate) {
+            Some(seconds) => rounded(share * seconds),
+            None => percent(share),
+        };
+        let each: Vec<String> =
+            shown.iter().map(|(stage, share)| format!("{} {}", stage.label(), figure(*share))).collect();
+        (each.len() > 1).then(|| each.join(", "))
+    }
+
+    /// The diagnosis as an entry of `diagnosis` in `result.json`.
+    pub(crate) fn to_result(&self, estimate: Option<&Estimate>) -> Value {
+        let total = self.total_impact();
+        let stage = |(stage, impact): (Stage, f64)| {
+            let share = impact / total;
+            json!({ "stage": stage, "share": share, "seconds": duration(estimate).map(|seconds| share * seconds) })
+        };
+        let cause = |ranked: &RankedCause<'_>| {
+            let subjects: Vec<&Subject> = ranked.subjects().into_iter().take(LISTED).collect();
+            json!({
+                "cause": ranked.cause,
+                "text": ranked.text(),
+                "source": ranked.parts[0].source,
+                "subjects": subjects,
+                "share": ranked.share,
+                "runs": ranked.runs,
+                "ordinary": ranked.is_ordinary,
+                "precondition": ranked.is_precondition(),
+            })
+        };
+        let causes: Vec<Value> = self.causes().iter().take(LISTED).map(cause).collect();
+        let stages: Vec<Value> = self.stages().into_iter().map(stage).collect();
+        json!({ "metric": self.metric, "runs": self.runs, "causes": causes, "stages": stages })
+    }
+
+    /// Whether a further cause is large, or would miss the objective by itself once the main one is gone.
+    fn is_notable(&self, cause: &RankedCause<'_>) -> bool {
+        let is_longest_time = self.parts.iter().any(|part| part.impact == 0.0) && self.metric.starts_with("workload.");
+        let misses_alone = |allowed: f64| cause.parts.iter().any(|part| part.impact == 0.0 && part.amount > allowed);
+        !cause.is_ordinary && (cause.share >= NOTABLE || is_longest_time && self.allowed_loss.is_some_and(misses_alone))
+    }
+
+    /// `in 5 of 18 runs`, unless a cause is in all or is ordinary.
+    fn in_some_runs(&self, cause: &RankedCause<'_>) -> Option<String> {
+        let is_in_some = !cause.is_ordinary && (1..self.runs).contains(&cause.runs);
+        is_in_some.then(|| format!("in {} of {} runs", cause.runs, self.runs))
+    }
+
+    /// `5m of the 5m44s`, `62 % of the loss`; `None` for all of it.
+    fn part_of_loss(&self, share: f64, estimate: Option<&Estimate>) -> Option<String> {
+        if share >= ALL || share <= 0.0 {
+            return None;
+        }
+        Some(match (duration(estimate), estimate) {
+            (Some(seconds), Some(estimate)) => {
+                let until = if estimate.unfinished >= estimate.n { " until the run ends" } else { "" };
+                format!("{} of the {}{until}", rounded(share * seconds), show(Unit::Seconds, seconds))
+            }
+            (_, Some(estimate)) if estimate.unit == Unit::Share => format!("{} of the loss", percent(share)),
+            _ => format!("{} of the total", percent(share)),
+        })
+    }
+}
+
+/// A cause's clause with its file and line, and the number of other workloads that have it.
+fn named(cause: &RankedCause<'_>) -> String {
+    let others = cause.subjects().iter().skip(1).filter(|subject| matches!(subject, Subject::Workload(_))).count();
+    let is_general = cause.is_ordinary || cause.parts[0].predates_fault;
+    let others = (others > 0 && !is_general).then(|| format!("likewise {}", counted(others as u64, "other workload")));
+    let remarks: Vec<String> = cause.parts[0].source.iter().cloned().chain(others).collect();
+    if remarks.is_empty() { cause.text().to_owned() } else { format!("{} [{}]", cause.text(), remarks.join(", ")) }
+}
+
+/// The mean of a metric that is a time.
+fn duration(estimate: Option<&Estimate>) -> Option<f64> {
+    estimate.filter(|estimate| estimate.unit == Unit::Seconds)?.mean
+}
+
+fn rounded(seconds: f64) -> String {
+    show(Unit::Seconds, if seconds >= 10.0 { seconds.round() } else { seconds })
+}
+
+fn percent(share: f64) -> String {
+    if share < 0.01 { "under 1 %".to_owned() } else { format!("{:.0} %", 100.0 * share) }
+}
