@@ -26,7 +26,7 @@ pub use growth::{Growth, GrowthError};
 pub use reports::Answer;
 pub(crate) use runner::Runner;
 pub use sensitivity::{AssumptionCheck, Baseline, Depth};
-pub use size::{Candidate, Size};
+pub use size::{Candidate, Size, Sizing, SizingError, SizingOptions};
 pub use source::Source;
 pub use sweep::Sweep;
 

@@ -194,13 +194,16 @@ measured. Nothing is changed: take over a --set where you know it to be true."
 
 pub const SIZE_HELP: &str = concat!(
     heading!("Examples:"),
-    "  ekssim size az-failure -f cluster.yaml -f manifests/ --nodes 6..12 --types m6i.large,m6i.xlarge
+    "  ekssim size az-failure -f cluster.yaml -f manifests/
+  ekssim size az-failure -f cluster.yaml -f manifests/ --nodes 6..12 --types m6i.large,m6i.xlarge
   ekssim size az-failure -f shop.toml --traffic-grows 4x
   ekssim size az-failure -f shop.toml network.nat=Single,HighlyAvailable
 
 ",
     heading!("Answer:"),
-    "  The cheapest candidate that meets every objective of the scenario, and those on both sides of it. It is the right one \
-in at least 95 of 100 cases; a candidate that is too close to call is named.
+    "  The cheapest size that meets every objective of the scenario and keeps replicated services up, the nodes that it runs, \
+the resource that limits it, and the lines to change. It is the right candidate in at least 95 of 100 cases; one that is too \
+close to call is named.
+  If no size helps, as with an EBS volume in the failed zone, it gives the cause and the size that capacity needs.
   The exit code is 99 if every candidate misses."
 );

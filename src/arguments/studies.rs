@@ -17,17 +17,22 @@ pub struct Size {
     #[arg(value_name = "PATH=VALUES")]
     pub paths: Vec<String>,
 
-    /// Numbers of nodes to choose from, such as 6..12 [default: up to twice what the group has, times the growth]
+    /// Numbers of nodes to choose from, of all sized groups together, such as 6..12 [default: from what the pods need to
+    /// twice what the groups have, times the growth]
     #[arg(long, value_name = "A..B")]
     pub nodes: Option<String>,
 
-    /// Instance types to choose from, such as m6i.large,m6i.xlarge [default: the one that the group has]
+    /// Instance types to choose from, such as m6i.large,m6i.xlarge [default: the one that each group has]
     #[arg(long, value_name = "TYPE", value_delimiter = ',')]
     pub types: Vec<String>,
 
-    /// The node group that is sized, if the cluster has several
-    #[arg(long, value_name = "NAME")]
-    pub group: Option<String>,
+    /// A node group or NodePool to size; may be repeated [default: all]
+    #[arg(long = "group", value_name = "NAME")]
+    pub groups: Vec<String>,
+
+    /// Accept a size that takes a replicated service completely down, or has all its nodes in one zone
+    #[arg(long)]
+    pub allow_downtime: bool,
 
     /// How much more traffic there will be, such as 4x: all Deployments and StatefulSets grow as much, but those of kube-system
     #[arg(long, value_name = "TIMES", value_parser = times)]

@@ -21,6 +21,7 @@ mod planted;
 mod reasons;
 mod sensitivity;
 mod shards;
+mod size;
 mod snapshot;
 mod studies;
 mod support;

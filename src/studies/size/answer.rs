@@ -1,111 +1,375 @@
-//! What `size` says: the cheapest candidate, what limits its neighbours, and the lines to change.
+//! What `size` says: the chosen size, the nodes that it runs, what limits it, and the lines to change.
 
-use super::{Entry, Size};
-use reports::{Answer, Cell, Detail, Row, Sentence};
+use super::bound::Demand;
+use super::causes::{self, Miss};
+use super::ladder::loses_a_zone;
+use super::limit::{Limit, listed};
+use super::running::Running;
+use super::search::{Choice, Comparisons, Entry, Fargate, Search, Searcher, price, surplus_credits};
+use crate::trial::Trial;
+use reports::{Answer, Cell, Column, Detail, Row, Sentence};
 use serde_json::{Value, json};
 use sim_eks::quantity::counted;
-use sim_study::Judged;
+use sim_study::{Judged, Unit};
 
 /// Open candidates that are named.
 const NAMED: usize = 5;
 
-pub(super) fn answer(asked: &Size, entries: &[Entry<'_>], best: Option<usize>, zones: &[Row], empty: Answer) -> Answer {
-    let objectives = entries.first().map_or(&[][..], |entry| &entry.candidate.combination.plan.objectives);
-    let row = |(at, entry): (usize, &Entry<'_>)| {
-        let is_chosen = best == Some(at);
-        Some(Row { is_chosen, is_minor: !is_chosen && !is_at_an_edge(entries, at), ..entry.row.clone()? })
-    };
-    let rows: Vec<Row> = entries.iter().enumerate().filter_map(row).collect();
-    let cheaper = &entries[..best.unwrap_or(entries.len())];
-    let mut sentences = best.map_or_else(|| none_meets(entries), |at| found(&entries[at], cheaper, entries.len()));
-    sentences.extend(too_close(cheaper));
-    sentences.extend(zones.iter().filter(|zone| zone.outcome == Some(Judged::Missed)).map(|zone| {
-        Sentence::answer(zone.outcome, format!("but: it misses if the fault strikes {}{}", zone.name, because(zone)))
+/// The size that the answer is about.
+struct Chosen<'c> {
+    searcher: &'c Searcher<'c>,
+    at: usize,
+    entry: &'c Entry<'c>,
+    trial: &'c Trial,
+    running: Option<Running<'c>>,
+}
+
+pub(super) fn answer(searcher: &Searcher<'_>, comparisons: &Comparisons, empty: Answer) -> Answer {
+    let (search, entries) = (searcher.search, &searcher.entries);
+    let chosen = searcher.chosen.as_ref().map(|(at, trial)| Chosen {
+        searcher,
+        at: *at,
+        entry: &entries[*at],
+        trial,
+        running: Running::of(trial),
+    });
+    let mut sentences = chosen.as_ref().map_or_else(|| none_meets(searcher), |chosen| chosen.sentences(comparisons));
+    let is_met = searcher.is_met();
+    sentences.extend(too_close(&entries[..chosen.as_ref().filter(|_| is_met).map_or(entries.len(), |it| it.at)]));
+    sentences.extend(fargate(search, comparisons, chosen.as_ref().and_then(|chosen| chosen.entry.usd_a_month)));
+
+    let objectives = entries.first().map_or(&[][..], |entry| &entry.choice.model.objectives);
+    let mut columns = reports::columns(objectives, &[]);
+    let zones = comparisons.zones.iter().map(|zone| Row { why: None, ..zone.clone() }).collect();
+    let zones = Detail { heading: "the answer, with the fault in".to_owned(), columns: columns.clone(), rows: zones };
+    let nodes = chosen.as_ref().and_then(|chosen| chosen.running.as_ref()).map(Running::table);
+    columns.extend(search.keeps_services_up.then(|| Column::new("replicated_down", "replicated services down")));
+    let rows = rows(searcher, comparisons);
+    let mut named = [("best".to_owned(), Value::Null)].into_iter().collect::<std::collections::BTreeMap<_, _>>();
+    named.extend(chosen.map(|chosen| (if is_met { "best" } else { "capacity" }.to_owned(), chosen.json())));
+    named.extend(search.missing_requests.iter().map(|missing| {
+        let fields = json!({ "pods": missing.pods, "of": missing.all_pods, "workloads": missing.workloads });
+        ("missing_requests".to_owned(), fields)
     }));
-    let effort = format!(
-        "{} of {} were run; the page has them all. Dearer ones and other zones get a first look only, which may leave them open.",
-        rows.len(),
-        counted(entries.len(), "candidate")
-    );
-    let columns = reports::columns(objectives, &[]);
-    let zones = zones.iter().map(|zone| Row { why: None, ..zone.clone() }).collect();
     Answer {
         verdict: sentences[0].outcome,
         sentences,
-        named: [("best".to_owned(), best.map_or(Value::Null, |at| named(&entries[at])))].into(),
-        heading: asked.title.clone(),
-        details: vec![Detail {
-            heading: "the answer, with the fault in".to_owned(),
-            columns: columns.clone(),
-            rows: zones,
-        }],
+        named,
+        heading: search.title.clone(),
+        details: std::iter::once(zones).chain(nodes.filter(|table| !table.rows.is_empty())).collect(),
         columns,
         pictures: reports::frontiers(objectives, &rows),
         rows,
-        notes: asked.notes.iter().cloned().chain([effort]).collect(),
+        notes: search.notes.iter().cloned().chain([effort(entries)]).collect(),
         ..empty
     }
 }
 
-fn found(best: &Entry<'_>, cheaper: &[Entry<'_>], all: usize) -> Vec<Sentence> {
-    let candidate = best.candidate;
-    let (name, price) = (&candidate.combination.name, Cell::usd(best.usd_a_month).text);
-    let first = format!("{name}, {price} a month: the cheapest of {all} that meets every objective");
-    let mut sentences = vec![Sentence::answer(Some(Judged::Met), first)];
-    match cheaper.iter().rfind(|entry| entry.candidate.family() == candidate.family()) {
-        Some(smaller) => sentences.extend(misses(smaller)),
-        None if candidate.nodes > 1 => {
-            sentences.push(Sentence::answer(None, "but: no smaller size was tried, and one may do: widen --nodes"));
-        }
-        None => {}
+/// The row of a candidate that was run.
+pub(super) fn row(search: &Search, choice: &Choice, trial: &Trial, limit: Option<&Limit>) -> Row {
+    let mut row = Row { name: choice.name.clone(), settings: choice.settings.clone(), ..trial.row(&choice.model, &[]) };
+    let down = causes::down(trial, true).len();
+    row.cells.extend(search.keeps_services_up.then(|| Cell::figure(Unit::Count, down as f64, down.to_string())));
+    match limit {
+        Some(limit) => Row { outcome: Some(Judged::Missed), why: Some(limit.text.clone()), ..row },
+        None if row.outcome == Some(Judged::Missed) => row,
+        None => Row { why: None, ..row },
     }
-    match &candidate.changes[..] {
-        [] => sentences.push(Sentence::change("none; the cluster has this size")),
-        changes => sentences.extend(changes.iter().map(Sentence::change)),
-    }
-    sentences
 }
 
-fn none_meets(entries: &[Entry<'_>]) -> Vec<Sentence> {
+/// The row of a candidate that the capacity bound rejects.
+pub(super) fn rejected_row(search: &Search, choice: &Choice, limit: &Limit) -> Row {
+    let columns = choice.model.objectives.len() + 1 + usize::from(search.keeps_services_up);
+    Row {
+        name: choice.name.clone(),
+        settings: choice.settings.clone(),
+        outcome: Some(Judged::Missed),
+        cells: vec![Cell::words(""); columns],
+        why: Some(limit.text.clone()),
+        ..Row::default()
+    }
+}
+
+fn rows(searcher: &Searcher<'_>, comparisons: &Comparisons) -> Vec<Row> {
+    let (search, entries) = (searcher.search, &searcher.entries);
+    let of_entry = |(at, entry): (usize, &Entry<'_>)| {
+        let is_chosen = searcher.chosen.as_ref().is_some_and(|(chosen, _)| *chosen == at);
+        let largest = searcher.families.get(&entry.choice.family).and_then(|family| family.largest.as_ref());
+        let as_largest = largest.filter(|(largest, _)| *largest == at);
+        let row = entry.row.clone().or_else(|| Some(row(search, entry.choice, &as_largest?.1, None)))?;
+        Some(Row { is_chosen, is_minor: !is_chosen && !is_at_an_edge(entries, at), ..row })
+    };
+    let mut rows: Vec<Row> = entries.iter().enumerate().filter_map(of_entry).collect();
+    if let (Some(Fargate::Candidate(choice)), Some(trial)) = (&search.fargate, &comparisons.fargate) {
+        rows.push(row(search, choice, trial, None));
+    }
+    rows
+}
+
+/// Whether the next size of the same family has another verdict or another limit, or was not run.
+fn is_at_an_edge(entries: &[Entry<'_>], at: usize) -> bool {
+    let result = |entry: &Entry<'_>| (entry.outcome(), entry.limit.as_ref().map(|limit| limit.key));
+    let next = entries[at + 1..].iter().find(|other| other.choice.family == entries[at].choice.family);
+    next.is_none_or(|next| result(next) != result(&entries[at]))
+}
+
+fn effort(entries: &[Entry<'_>]) -> String {
+    let run = entries.iter().filter(|entry| entry.runs > 0).count();
+    let rejected = entries.iter().filter(|entry| entry.usd_a_month.is_none()).count();
+    format!(
+        "Of {}, {rejected} failed the capacity check and {run} ran; the page lists them. Dearer ones get a first look only, \
+         which may leave them open.",
+        counted(entries.len(), "candidate")
+    )
+}
+
+fn labelled(label: &'static str, text: String) -> Sentence {
+    Sentence { label: Some(label), text, outcome: None }
+}
+
+fn usd(amount: Option<f64>) -> String {
+    Cell::usd(amount.unwrap_or(0.0)).text
+}
+
+impl Chosen<'_> {
+    fn sentences(&self, comparisons: &Comparisons) -> Vec<Sentence> {
+        let mut sentences = vec![self.headline()];
+        sentences.extend(missing_requests(self.searcher.search));
+        sentences.extend(self.beyond_size());
+        sentences.extend(self.smaller());
+        sentences.extend(
+            self.running
+                .iter()
+                .flat_map(|running| [self.nodes(running, comparisons), self.headroom(running)])
+                .flatten(),
+        );
+        sentences.extend(self.outages());
+        match &self.entry.choice.changes.lines[..] {
+            [] => sentences.push(Sentence::change("none; the cluster has this size")),
+            lines => sentences.extend(lines.iter().map(Sentence::change)),
+        }
+        for zone in
+            comparisons.zones.iter().filter(|zone| self.searcher.is_met() && zone.outcome == Some(Judged::Missed))
+        {
+            let why = zone.why.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
+            sentences.push(Sentence::answer(
+                zone.outcome,
+                format!("but: it misses if the fault strikes {}{why}", zone.name),
+            ));
+        }
+        sentences
+    }
+
+    fn headline(&self) -> Sentence {
+        let (search, choice) = (self.searcher.search, self.entry.choice);
+        let name = match self.running.as_ref().map(Running::nodes).filter(|nodes| *nodes != choice.nodes) {
+            Some(nodes) if choice.nodes == 0 => format!("{} from {}", counted(nodes as usize, "node"), choice.name),
+            Some(nodes) => format!("{} in all, starting from {}", counted(nodes as usize, "node"), choice.name),
+            None => choice.name.clone(),
+        };
+        let is_unsure = search.missing_requests.as_ref().is_some_and(|missing| missing.is_decisive());
+        let claim = match (self.searcher.is_met(), is_unsure) {
+            (true, false) => format!("the cheapest of {} that meets every objective", self.searcher.entries.len()),
+            (true, true) => {
+                "it meets every objective, but too many requests are missing to size this cluster".to_owned()
+            }
+            (false, false) => "enough capacity, but no size meets every objective".to_owned(),
+            (false, true) => {
+                "no size meets every objective, and too many requests are missing to size this cluster".to_owned()
+            }
+        };
+        let credits = if surplus_credits(&self.trial.findings) > 0.0 { " with surplus CPU credits" } else { "" };
+        let price = usd(self.entry.usd_a_month);
+        Sentence::answer(self.entry.outcome(), format!("{name}, {price} a month{credits}: {claim}"))
+    }
+
+    /// The size that was compared with this one to see what no size fixes.
+    fn largest(&self) -> Option<(&Choice, &Trial)> {
+        let (at, trial) = self.searcher.families.get(&self.entry.choice.family)?.largest.as_ref()?;
+        Some((self.searcher.entries[*at].choice, trial))
+    }
+
+    /// The objectives that it misses for other reasons than its size.
+    fn beyond_size(&self) -> Vec<Sentence> {
+        let mut misses: Vec<Miss<'_>> = Vec::new();
+        for miss in causes::misses(self.trial) {
+            if misses.iter().all(|known| known.objective != miss.objective) {
+                misses.push(miss);
+            }
+        }
+        let sentence = |miss: &Miss<'_>| {
+            let cause = miss.cause_beyond_size().map(|cause| format!("{cause} ")).unwrap_or_default();
+            let largest = self.largest().map(|(choice, _)| format!(": {} misses too", choice.name)).unwrap_or_default();
+            let figure = miss.figure();
+            Sentence::why(format!(
+                "{cause}({figure}). More nodes do not help{largest}. Run `ekssim advise` for what does"
+            ))
+        };
+        misses.iter().map(sentence).collect()
+    }
+
+    /// Why the next smaller size is not enough.
+    fn smaller(&self) -> Option<Sentence> {
+        let own = self.entry.choice;
+        let before = self.searcher.entries[..self.at].iter();
+        let smaller = before.filter(|entry| entry.choice.family == own.family && entry.choice.nodes <= own.nodes);
+        match smaller.max_by_key(|entry| entry.choice.nodes) {
+            Some(entry) => misses(entry),
+            None if own.nodes > 1 && self.searcher.search.is_range_given => {
+                Some(Sentence::answer(None, "but: no smaller size was tried, and one may do: widen --nodes"))
+            }
+            None => None,
+        }
+    }
+
+    fn nodes(&self, running: &Running<'_>, comparisons: &Comparisons) -> Option<Sentence> {
+        let today =
+            comparisons.today.as_ref().and_then(|trial| Some((Running::of(trial)?.nodes(), price(&trial.findings))));
+        let today = today.filter(|_| !self.entry.choice.changes.lines.is_empty());
+        let today =
+            today.map(|(nodes, price)| format!(". Today: {}, {} a month", counted(nodes as usize, "node"), usd(price)));
+        (running.peak > 0).then(|| labelled("nodes", running.text() + &today.unwrap_or_default()))
+    }
+
+    /// How full the nodes are, and whether the other zones can take over without new ones.
+    fn headroom(&self, running: &Running<'_>) -> Option<Sentence> {
+        let (_, mut text) = running.fullest()?;
+        let own = self.entry.choice;
+        let lacking = |choice: &Choice| {
+            let demand = Demand::of(&choice.model);
+            let counts: Vec<u32> = choice.model.cluster.node_groups.iter().map(|group| group.desired).collect();
+            demand.shortage_after_zone_loss(&demand.supply(&counts))
+        };
+        let has_pools = own.model.cluster.node_groups.iter().any(|group| group.pool.is_some());
+        if has_pools {
+            text.push_str(&match own.model.capacity_buffers.len() {
+                0 => ". No capacity buffer keeps room on the NodePools".to_owned(),
+                buffers => format!(", including the room of {}", counted(buffers, "capacity buffer")),
+            });
+        }
+        if loses_a_zone(&own.model) && lacking(own).is_some() {
+            text.push_str(". After the loss of a zone, some pods wait for new nodes");
+            let mut larger = self.searcher.entries[self.at..].iter().filter(|entry| entry.choice.family == own.family);
+            if let Some(entry) = larger.find(|entry| lacking(entry.choice).is_none()) {
+                let (name, price) = (&entry.choice.name, usd(entry.usd_a_month));
+                text.push_str(&format!("; {name} would have room for their requests, for {price} a month"));
+            }
+        } else if loses_a_zone(&own.model) && !has_pools {
+            text.push_str(". The other zones have room for the requests of a lost one");
+        }
+        Some(labelled("headroom", text))
+    }
+
+    /// The services that go down although the size is enough.
+    fn outages(&self) -> Vec<Sentence> {
+        let mut texts = Vec::new();
+        if let Some(zone) =
+            self.running.as_ref().and_then(Running::only_zone).filter(|_| loses_a_zone(&self.trial.model))
+        {
+            texts.push(format!("all nodes run in {zone}, whose loss takes every service down"));
+        }
+        if !causes::down(self.trial, true).is_empty() {
+            let advice = match self.largest().filter(|_| self.searcher.search.keeps_services_up) {
+                Some((largest, _)) => format!(
+                    "No size prevents this: {} has such outages too. `ekssim advise` finds what does, such as a spread constraint",
+                    largest.name
+                ),
+                None => "This size was not required to keep replicated services up".to_owned(),
+            };
+            texts.push(format!("the fault takes {}. {advice}", causes::outages(self.trial)));
+        }
+        let single: Vec<&str> = causes::down(self.trial, false).iter().map(|service| &*service.name).collect();
+        if !single.is_empty() {
+            let verb = if single.len() == 1 { "has one replica and goes" } else { "have one replica each and go" };
+            texts.push(format!("{} {verb} down at any size", listed(&single)));
+        }
+        texts.into_iter().map(|text| labelled("down", text)).collect()
+    }
+
+    fn json(&self) -> Value {
+        let (choice, running) = (self.entry.choice, self.running.as_ref());
+        let names = |replicated| causes::down(self.trial, replicated).iter().map(|it| &it.name).collect::<Vec<_>>();
+        json!({
+            "nodes": choice.nodes,
+            "instance_type": choice.instance_type,
+            "usd_a_month": self.entry.usd_a_month.map(|usd| (usd * 100.0).round() / 100.0),
+            "set": choice.changes.sets,
+            "changes": choice.changes.lines,
+            "nodes_before": running.map(Running::nodes),
+            "nodes_peak": running.map(|running| running.peak),
+            "groups": running.map(Running::json),
+            "fullest": running.and_then(Running::fullest).map(|(resource, _)| resource.key()),
+            "replicated_down": names(true),
+            "single_replica_down": names(false),
+        })
+    }
+}
+
+fn missing_requests(search: &Search) -> Option<Sentence> {
+    let missing = search.missing_requests.as_ref()?;
+    let consequence = match (missing.is_decisive(), search.may_shrink) {
+        (true, false) => {
+            "Such pods fit on any node, so no smaller size than today's was tried. Set their requests and run this again"
+        }
+        (true, true) => "Such pods fit on any node, so a smaller size than today's is not shown to be safe",
+        (false, _) => "The size leaves nothing for them, so check what they use before you remove nodes",
+    };
+    Some(labelled("check", format!("{}. {consequence}", missing.text())))
+}
+
+fn none_meets(searcher: &Searcher<'_>) -> Vec<Sentence> {
+    let entries = &searcher.entries;
     let all = counted(entries.len(), "candidate");
     let first = match entries.iter().all(|entry| entry.outcome() == Some(Judged::Missed)) {
         true => Sentence::answer(Some(Judged::Missed), format!("none of {all} meets every objective")),
         false => Sentence::answer(Some(Judged::Open), format!("none of {all} is shown to meet every objective")),
     };
-    let next = || Sentence::answer(None, "next: widen --nodes or --types, or ask `ekssim advise` what else would help");
-    std::iter::once(first).chain(entries.last().and_then(misses).into_iter().flat_map(|why| [why, next()])).collect()
+    let is_downtime = entries.last().and_then(|entry| entry.limit.as_ref()).is_some_and(|limit| limit.key == "zones");
+    let next = match is_downtime {
+        true => "next: widen --nodes, or accept the outage with --allow-downtime",
+        false => "next: widen --nodes or --types, or ask `ekssim advise` what else would help",
+    };
+    let why = entries.last().and_then(misses).into_iter().flat_map(|why| [why, Sentence::answer(None, next)]);
+    std::iter::once(first).chain(missing_requests(searcher.search)).chain(why).collect()
 }
 
 fn misses(entry: &Entry<'_>) -> Option<Sentence> {
-    let row = entry.row.as_ref().filter(|row| row.outcome == Some(Judged::Missed))?;
-    Some(Sentence::why(format!("{} misses{}", row.name, because(row))))
-}
-
-fn because(row: &Row) -> String {
-    row.why.as_ref().map_or_else(String::new, |why| format!(": {why}"))
+    Some(Sentence::why(format!("{} misses: {}", entry.choice.name, entry.limit.as_ref()?.text)))
 }
 
 fn too_close(cheaper: &[Entry<'_>]) -> Option<Sentence> {
     let open: Vec<&Entry<'_>> = cheaper.iter().filter(|entry| entry.outcome() == Some(Judged::Open)).collect();
     let runs = counted(open.first()?.runs as usize, "run");
-    let names: Vec<&str> = open.iter().take(NAMED).map(|entry| &*entry.candidate.combination.name).collect();
+    let names: Vec<&str> = open.iter().take(NAMED).map(|entry| &*entry.choice.name).collect();
     let more = if open.len() > NAMED { format!(" and {} more", open.len() - NAMED) } else { String::new() };
     let text = format!("too close to call in {runs}: {}{more} (--max-replications raises the limit)", names.join(", "));
     Some(Sentence::answer(Some(Judged::Open), text))
 }
 
-/// Whether the next size of the same family has another verdict, or was not run.
-fn is_at_an_edge(entries: &[Entry<'_>], at: usize) -> bool {
-    let next = entries[at + 1..].iter().find(|other| other.candidate.family() == entries[at].candidate.family());
-    next.is_none_or(|next| next.outcome() != entries[at].outcome())
-}
-
-fn named(Entry { candidate, usd_a_month, .. }: &Entry<'_>) -> Value {
-    json!({
-        "nodes": candidate.nodes,
-        "instance_type": candidate.instance_type,
-        "usd_a_month": (usd_a_month * 100.0).round() / 100.0,
-        "set": candidate.sets,
-        "changes": candidate.changes,
-    })
+/// Fargate is an alternative and never the answer: the move needs more than another number in a file.
+fn fargate(search: &Search, comparisons: &Comparisons, usd_of_nodes: Option<f64>) -> Option<Sentence> {
+    let choice = match search.fargate.as_ref()? {
+        Fargate::Impossible(reason) => return Some(labelled("Fargate", format!("not a candidate, because {reason}"))),
+        Fargate::Candidate(choice) => choice,
+    };
+    let trial = comparisons.fargate.as_ref()?;
+    let cost = price(&trial.findings);
+    let text = match causes::misses(trial).next() {
+        Some(miss) => format!("{} a month, but it misses: {}", usd(cost), miss.limit(choice).text),
+        None if !causes::down(trial, true).is_empty() => {
+            format!("{} a month, but the fault takes {}", usd(cost), causes::outages(trial))
+        }
+        None => {
+            let runs = counted(trial.findings.replications as usize, "run");
+            let is_attractive = usd_of_nodes.is_none_or(|nodes| cost < Some(nodes));
+            let how =
+                ". It needs a profile for all namespaces, IP targets on load balancers, and no privileged containers";
+            format!(
+                "{} a month, and it misses no objective in {runs}{}",
+                usd(cost),
+                if is_attractive { how } else { "" }
+            )
+        }
+    };
+    Some(labelled("Fargate", text))
 }

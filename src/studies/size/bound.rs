@@ -1,0 +1,251 @@
+//! The capacity bound: conditions that every schedule of the pods must meet, checked without a run.
+//!
+//! A size that fails it cannot hold its pods. One that passes may still be too fragmented, which only a run shows.
+
+use super::groups::is_autoscaled;
+use super::limit::{Limit, Resource, listed};
+use sim_eks::plan::ZoneId;
+use sim_eks::quantity::counted;
+use sim_eks::{Capacity, Model, PodKind};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Pods of which more than this many fit on a node are counted by their totals alone.
+const LARGE_POD_FITS: i64 = 16;
+
+/// The pods of a model, and the nodes that they can run on.
+pub(super) struct Demand<'m> {
+    pub model: &'m Model,
+    /// Workloads on Fargate have no replicas here.
+    pub capacity: Capacity,
+}
+
+/// The number of nodes of each kind; `None` for a NodePool, which launches them as needed.
+pub(super) struct Supply(Vec<Option<u32>>);
+
+impl<'m> Demand<'m> {
+    pub fn of(model: &'m Model) -> Demand<'m> {
+        let mut capacity = Capacity::of(model);
+        for (pods, workload) in capacity.pods.iter_mut().zip(&model.deployments) {
+            if model.cluster.fargate_profile_of(workload).is_some() {
+                pods.replicas = 0;
+                pods.fits.clear();
+            }
+        }
+        Demand { model, capacity }
+    }
+
+    /// The model's own nodes. Autoscaled groups count at their maximum, unless they are among those that are `sized`.
+    pub fn own_supply(&self, sized: &[usize]) -> Supply {
+        let groups = self.model.cluster.node_groups.iter().enumerate();
+        let counts = groups.map(|(index, group)| {
+            if is_autoscaled(self.model, group) && !sized.contains(&index) { group.max } else { group.desired }
+        });
+        self.supply(&counts.collect::<Vec<_>>())
+    }
+
+    /// Spreads the nodes of each group over its zones: observed nodes stay where they are, and others fill the emptiest zone.
+    pub fn supply(&self, counts: &[u32]) -> Supply {
+        let cluster = &self.model.cluster;
+        let mut supply = Vec::new();
+        for (group, &count) in cluster.node_groups.iter().zip(counts) {
+            let observed = self.model.objects.nodes.iter().filter(|node| node.group == group.name);
+            let zones = observed.filter_map(|node| cluster.zone(&node.zone));
+            let places = zones.filter_map(|zone| group.zones.iter().position(|own| *own == zone));
+            let mut by_zone = vec![0; group.zones.len()];
+            places.take(count as usize).for_each(|place| by_zone[place] += 1);
+            for _ in by_zone.iter().sum::<u32>()..count {
+                by_zone.iter_mut().min().into_iter().for_each(|emptiest| *emptiest += 1);
+            }
+            supply.extend(by_zone.into_iter().map(|nodes| group.pool.is_none().then_some(nodes)));
+        }
+        Supply(supply)
+    }
+
+    /// The zones that have nodes, or a NodePool.
+    pub fn zones(&self, supply: &Supply) -> BTreeSet<ZoneId> {
+        let kinds = self.capacity.nodes.iter().zip(&supply.0);
+        kinds.filter(|(_, nodes)| **nodes != Some(0)).map(|(kind, _)| kind.zone).collect()
+    }
+
+    /// Whether any pod could run in more than one zone.
+    pub fn has_pods_for_several_zones(&self) -> bool {
+        let zone = |kind: &usize| self.capacity.nodes[*kind].zone;
+        let mut running = self.capacity.pods.iter().filter(|pods| pods.replicas > 0);
+        running.any(|pods| pods.fits.iter().any(|kind| zone(kind) != zone(&pods.fits[0])))
+    }
+
+    /// The workloads with pods that fit no node, not even an empty one.
+    pub fn fitting_nowhere(&self) -> BTreeSet<usize> {
+        let pods = self.capacity.pods.iter().enumerate();
+        pods.filter(|(_, pods)| pods.replicas > 0 && pods.fits.is_empty()).map(|(index, _)| index).collect()
+    }
+
+    /// Says that a workload fits no node.
+    pub fn no_node_for(&self, workload: usize) -> Limit {
+        let needs = self.capacity.pods[workload].needs;
+        let (cpu, memory) = (Resource::Cpu.show(needs[0]), Resource::Memory.show(needs[1]));
+        let name = self.model.workload_full_name(workload);
+        Limit::new(
+            "node-type",
+            format!("no node of this type takes a pod of {name}, which requests {cpu} and {memory}"),
+        )
+    }
+
+    /// What the nodes lack to hold all pods.
+    pub fn shortage(&self, supply: &Supply) -> Option<Limit> {
+        self.shortage_without(supply, None)
+    }
+
+    /// What the other zones lack to hold all pods that can move, in the first zone whose loss leaves too little.
+    pub fn shortage_after_zone_loss(&self, supply: &Supply) -> Option<Limit> {
+        self.zones(supply).into_iter().find_map(|zone| {
+            let shortage = self.shortage_without(supply, Some(zone))?;
+            let name = &self.model.cluster.zones[zone.index()].name;
+            Some(Limit::new("zone-capacity", format!("without {name}, {}", shortage.text)))
+        })
+    }
+
+    fn shortage_without(&self, supply: &Supply, lost: Option<ZoneId>) -> Option<Limit> {
+        let mut demands = Vec::new();
+        for (workload, pods) in self.capacity.pods.iter().enumerate() {
+            let mut pods = pods.clone();
+            pods.fits.retain(|kind| Some(self.capacity.nodes[*kind].zone) != lost);
+            if pods.replicas > 0 && !pods.fits.is_empty() {
+                demands.push((workload, pods));
+            }
+        }
+        self.lacking_total(&demands, supply, lost).or_else(|| self.lacking_slots(&demands, supply))
+    }
+
+    /// Compares the requests of the pods that are confined to some kinds of nodes with what those nodes have.
+    fn lacking_total(&self, demands: &[(usize, PodKind)], supply: &Supply, lost: Option<ZoneId>) -> Option<Limit> {
+        let mut by_kinds: BTreeMap<&[usize], [i64; 4]> = BTreeMap::new();
+        for (_, pods) in demands {
+            let total = by_kinds.entry(&pods.fits).or_default();
+            for (total, need) in total.iter_mut().zip(pods.needs) {
+                *total = total.saturating_add(need.saturating_mul(pods.replicas.into()));
+            }
+        }
+        let all: BTreeSet<usize> = by_kinds.keys().flat_map(|kinds| kinds.iter().copied()).collect();
+        let all: Vec<usize> = all.into_iter().collect();
+        let mut shortages = Vec::new();
+        for kinds in by_kinds.keys().copied().chain([&all[..]]) {
+            for resource in Resource::ALL {
+                let confined = by_kinds.iter().filter(|(own, _)| is_subset(own, kinds));
+                let needed = confined.map(|(_, total)| total[resource as usize]).fold(0, i64::saturating_add);
+                let available = self.available(kinds, supply, resource);
+                if needed > available {
+                    shortages.push((available as f64 / needed as f64, kinds, resource, needed, available));
+                }
+            }
+        }
+        let (_, kinds, resource, needed, available) = shortages.into_iter().min_by(|a, b| a.0.total_cmp(&b.0))?;
+        let [lacking, needed, available] = [needed - available, needed, available].map(|amount| resource.show(amount));
+        let (name, place) = (resource.name(), self.place(kinds, lost));
+        Some(Limit::new(
+            resource.key(),
+            format!("{name}{place}: {needed} needed, {available} available, {lacking} short"),
+        ))
+    }
+
+    /// What some kinds of nodes have of a resource. A NodePool has what its limits allow.
+    fn available(&self, kinds: &[usize], supply: &Supply, resource: Resource) -> i64 {
+        let (mut total, mut pools) = (0_i64, BTreeSet::new());
+        for &kind in kinds {
+            let node = &self.capacity.nodes[kind];
+            let amount = match supply.0[kind] {
+                Some(nodes) => node.free[resource as usize].saturating_mul(nodes.into()),
+                None if pools.insert(node.group) => pool_limit(self.model, node.group, resource).unwrap_or(i64::MAX),
+                None => 0,
+            };
+            total = total.saturating_add(amount);
+        }
+        total
+    }
+
+    /// Counts whole pods where the totals hide what is left over on each node, or only one may run on a node.
+    fn lacking_slots(&self, demands: &[(usize, PodKind)], supply: &Supply) -> Option<Limit> {
+        let mut seen = BTreeSet::new();
+        for (workload, pods) in demands {
+            let Some(nodes) = pods.fits.iter().map(|kind| supply.0[*kind]).collect::<Option<Vec<u32>>>() else {
+                continue;
+            };
+            let name = self.model.workload_full_name(*workload);
+            let total: u32 = nodes.iter().sum();
+            if pods.is_alone && pods.replicas > total {
+                let (replicas, nodes) = (pods.replicas, counted(total as usize, "node"));
+                let text = format!(
+                    "anti-affinity or a host port: the {replicas} pods of {name} need a node each, and can use {nodes}"
+                );
+                return Some(Limit::new("anti-affinity", text));
+            }
+            let fits: Vec<_> = pods.fits.iter().map(|kind| fitting(self.capacity.nodes[*kind].free, pods)).collect();
+            let (most, resource) = fits.iter().copied().max_by_key(|(count, _)| *count)?;
+            if most > LARGE_POD_FITS || !seen.insert((pods.needs, &pods.fits)) {
+                continue;
+            }
+            let is_as_large = |other: &&PodKind| {
+                other.needs.iter().zip(pods.needs).all(|(other, own)| *other >= own)
+                    && is_subset(&other.fits, &pods.fits)
+            };
+            let as_large = demands.iter().map(|(_, other)| other).filter(is_as_large);
+            let needed: i64 = as_large.map(|other| i64::from(other.replicas)).sum();
+            let slots: i64 = fits.iter().zip(&nodes).map(|((count, _), nodes)| count * i64::from(*nodes)).sum();
+            if needed > slots {
+                let each = resource.show(pods.needs[resource as usize]);
+                let text = format!(
+                    "{}: the nodes hold {slots} of the {needed} pods that need {each} or more, such as {name} ({most} on a node)",
+                    resource.name()
+                );
+                return Some(Limit::new(resource.key(), text));
+            }
+        }
+        None
+    }
+
+    /// Names some kinds of nodes, unless they are all that remain.
+    fn place(&self, kinds: &[usize], lost: Option<ZoneId>) -> String {
+        let (nodes, cluster) = (&self.capacity.nodes, &self.model.cluster);
+        let groups: BTreeSet<usize> = kinds.iter().map(|kind| nodes[*kind].group).collect();
+        let zones: BTreeSet<ZoneId> = kinds.iter().map(|kind| nodes[*kind].zone).collect();
+        let remaining = || nodes.iter().filter(|node| Some(node.zone) != lost);
+        let mut place = String::new();
+        if groups.iter().all(|group| cluster.node_groups[*group].pool.is_some()) {
+            place.push_str(" against the limits");
+        }
+        if !place.is_empty() || remaining().any(|node| !groups.contains(&node.group)) {
+            let names: Vec<&str> = groups.iter().map(|group| &*cluster.node_groups[*group].name).collect();
+            place.push_str(&format!(" in {}", listed(&names)));
+        }
+        if remaining().any(|node| groups.contains(&node.group) && !zones.contains(&node.zone)) {
+            let names: Vec<&str> = zones.iter().map(|zone| &*cluster.zones[zone.index()].name).collect();
+            place.push_str(&format!(" in {}", listed(&names)));
+        }
+        place
+    }
+}
+
+/// How many pods of a kind fit into free resources, and the resource that runs out first.
+pub(super) fn fitting(free: [i64; 4], pods: &PodKind) -> (i64, Resource) {
+    let needed = Resource::ALL.into_iter().filter(|resource| pods.needs[*resource as usize] > 0);
+    let counts = needed.map(|resource| (free[resource as usize].max(0) / pods.needs[resource as usize], resource));
+    counts.min_by_key(|(count, _)| *count).unwrap_or((i64::from(u32::MAX), Resource::Pods))
+}
+
+/// A NodePool's limit on a resource, in the scheduler's units.
+pub(super) fn pool_limit(model: &Model, group: usize, resource: Resource) -> Option<i64> {
+    let group = &model.cluster.node_groups[group];
+    let settings = model.objects.node_autoscaling.pools.get(&group.name);
+    let limit = match resource {
+        Resource::Cpu => group.pool.as_ref()?.cpu_limit?.saturating_mul(1000),
+        Resource::Memory => settings?.memory_limit_mib?,
+        Resource::Gpus => settings?.gpu_limit?,
+        Resource::Pods => return None,
+    };
+    i64::try_from(limit).ok()
+}
+
+/// Both lists are in ascending order.
+fn is_subset(some: &[usize], all: &[usize]) -> bool {
+    some.iter().all(|item| all.binary_search(item).is_ok())
+}

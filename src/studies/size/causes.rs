@@ -1,0 +1,203 @@
+//! Reads a trial for the capacity planner: which misses another size could fix, and which resource ran out.
+
+use super::bound::Demand;
+use super::ladder::{loses_a_zone, peak_replicas};
+use super::limit::{Limit, listed};
+use super::search::Choice;
+use crate::trial::Trial;
+use reports::blast_radius::DownService;
+use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
+use reports::{Cell, Column};
+use sim_eks::record::{UnschedulablePods, unit_of};
+use sim_study::{Findings, Judged, Objective, Unit};
+use std::collections::BTreeMap;
+
+/// A cause with a smaller fraction of a loss, or of the runs, does not limit a size.
+const NOTABLE: f64 = 0.1;
+
+/// An objective that a trial misses in one zone.
+#[derive(Clone, Copy)]
+pub(super) struct Miss<'t> {
+    pub objective: &'t Objective,
+    pub findings: &'t Findings,
+    pub diagnosis: Option<&'t Diagnosis>,
+}
+
+/// Whether more, fewer or other nodes can remove a cause.
+fn depends_on_size(cause: Cause) -> bool {
+    matches!(
+        cause,
+        Cause::NoSpareCapacity
+            | Cause::NodeGroupMaximum
+            | Cause::AutoscalerUnavailable
+            | Cause::InstanceCapacity
+            | Cause::AwsQuota
+            | Cause::NodeLaunchTime
+            | Cause::IpAddresses
+            | Cause::NodeCpu
+            | Cause::CpuCredits
+            | Cause::MemoryRequest
+            | Cause::Preemption
+            | Cause::NodeEvictionRate
+    )
+}
+
+fn is_beyond_size(part: &Part) -> bool {
+    part.cause != Cause::Other && !depends_on_size(part.cause)
+}
+
+fn stages(diagnosis: &Diagnosis) -> impl Iterator<Item = &Part> {
+    diagnosis.parts.iter().filter(|part| part.stage != Stage::Precondition)
+}
+
+/// The findings and diagnoses of each zone that was run, the worst first.
+fn zones(trial: &Trial) -> impl Iterator<Item = (&Findings, &[Diagnosis])> {
+    let others = trial.other_zones.iter().map(|zone| (&zone.findings, &zone.diagnoses[..]));
+    std::iter::once((&trial.findings, &trial.diagnoses[..])).chain(others)
+}
+
+/// The objectives that are missed, in any zone.
+pub(super) fn misses(trial: &Trial) -> impl Iterator<Item = Miss<'_>> {
+    zones(trial).flat_map(|(findings, diagnoses)| {
+        let missed = findings.decisions.iter().filter(|decision| decision.outcome == Judged::Missed);
+        missed.map(move |decision| {
+            let objective = &decision.objective;
+            Miss { objective, findings, diagnosis: Diagnosis::find(diagnoses, &objective.measure) }
+        })
+    })
+}
+
+impl Miss<'_> {
+    /// Whether the causes that no size removes are enough to miss the objective.
+    pub fn is_beyond_size(&self) -> bool {
+        let Some((diagnosis, allowed)) = self.diagnosis.and_then(|it| Some((it, it.allowed_loss?))) else {
+            return false;
+        };
+        let total: f64 = stages(diagnosis).map(|part| part.impact).sum();
+        let lasting: f64 = stages(diagnosis).filter(|part| is_beyond_size(part)).map(|part| part.impact).sum();
+        total > 0.0 && diagnosis.loss * lasting / total > allowed
+    }
+
+    /// The main cause that no size removes, as a clause.
+    pub fn cause_beyond_size(&self) -> Option<String> {
+        let causes = self.diagnosis?.causes();
+        causes.iter().find(|cause| is_beyond_size(cause.parts[0])).map(|cause| cause.text().to_owned())
+    }
+
+    /// The metric, its value and its target.
+    pub fn figure(&self) -> String {
+        let Objective { measure, text, .. } = self.objective;
+        let (heading, value) = (Column::of_measure(measure).heading, Cell::measured(self.findings, measure));
+        format!("{heading}: {}, target {text}", value.brief())
+    }
+
+    /// The resource that ran out, or else the cause that the diagnosis names.
+    pub fn limit(&self, choice: &Choice) -> Limit {
+        if self.objective.measure.starts_with("cpu.") {
+            return Limit::new("cpu-use", format!("CPU use ({})", self.figure()));
+        }
+        let causes = self.diagnosis.map(Diagnosis::causes).unwrap_or_default();
+        let Some(cause) = causes.iter().find(|cause| depends_on_size(cause.cause) && cause.share >= NOTABLE) else {
+            let cause = self.diagnosis.and_then(Diagnosis::summary);
+            return Limit::new("other", cause.unwrap_or_else(|| self.figure()));
+        };
+        let value = |metric: &str| Cell::measured(self.findings, metric);
+        match cause.cause {
+            Cause::IpAddresses => {
+                let pods = value("pods.without_address.peak").value.unwrap_or(0.0).ceil();
+                Limit::new("ip-addresses", format!("IP addresses, {pods} short: {}", cause.text()))
+            }
+            Cause::NodeCpu | Cause::CpuCredits => {
+                let busiest = value("cpu.node.peak");
+                Limit::new("cpu-use", format!("CPU use, {} on the busiest node: {}", busiest.brief(), cause.text()))
+            }
+            Cause::MemoryRequest | Cause::NodeEvictionRate => Limit::new("other", cause.text()),
+            _ => with_shortage(choice, cause.text()),
+        }
+    }
+}
+
+/// A cause of waiting for room, after the amount that the candidate's own nodes lack in the scenario.
+fn with_shortage(choice: &Choice, cause: &str) -> Limit {
+    let mut demand = Demand::of(&choice.model);
+    let supply = demand.own_supply(&choice.sized);
+    let after_loss = loses_a_zone(&choice.model).then(|| demand.shortage_after_zone_loss(&supply)).flatten();
+    let shortage = after_loss.or_else(|| {
+        let replicas = peak_replicas(&demand);
+        demand.capacity.pods.iter_mut().zip(replicas).for_each(|(pods, most)| pods.replicas = most);
+        let shortage = demand.shortage(&supply)?;
+        Some(Limit::new(shortage.key, format!("with the most replicas, {}", shortage.text)))
+    });
+    match shortage {
+        Some(shortage) => Limit::new(shortage.key, format!("{} ({cause})", shortage.text)),
+        None => Limit::new("spare-capacity", cause),
+    }
+}
+
+/// The workloads and node groups that wait too long for lack of capacity, each with its cause.
+///
+/// This finds a shortage that a longer wait of another workload hides in the metric. `metrics` are durations.
+pub(super) fn waiting_for_capacity<'t>(trial: &'t Trial, metrics: &[String]) -> BTreeMap<&'t Subject, &'t Part> {
+    let diagnoses = zones(trial).flat_map(|(_, diagnoses)| diagnoses);
+    let mut waiting = BTreeMap::new();
+    for diagnosis in diagnoses.filter(|it| metrics.contains(&it.metric) && unit_of(&it.metric) == Unit::Seconds) {
+        let mut by_subject: BTreeMap<&Subject, Vec<&Part>> = BTreeMap::new();
+        stages(diagnosis).for_each(|part| by_subject.entry(&part.subject).or_default().push(part));
+        // The time in the runs in which the part occurs.
+        let time = |part: &&Part| part.amount * f64::from(diagnosis.runs) / f64::from(part.runs.max(1));
+        let is_usual = |part: &&Part| f64::from(part.runs) > NOTABLE * f64::from(diagnosis.runs);
+        for (subject, mut parts) in by_subject {
+            parts.retain(is_usual);
+            let of_size = || parts.iter().copied().filter(|part| depends_on_size(part.cause));
+            let total: f64 = parts.iter().map(time).sum();
+            let for_capacity: f64 = of_size().map(|part| time(&part)).sum();
+            let unusual: f64 = parts.iter().filter(|part| is_beyond_size(part) && !part.is_ordinary).map(time).sum();
+            if total > diagnosis.allowed_loss.unwrap_or(f64::INFINITY) && for_capacity > unusual.max(NOTABLE * total) {
+                waiting.extend(of_size().max_by(|a, b| a.amount.total_cmp(&b.amount)).map(|part| (subject, part)));
+            }
+        }
+    }
+    waiting
+}
+
+/// Says that a workload or node group waits for capacity.
+pub(super) fn waiting_limit(choice: &Choice, part: &Part) -> Limit {
+    with_shortage(choice, &part.text)
+}
+
+/// The pods that find no node before the first fault, by workload, in a cluster that no autoscaler adds nodes to.
+pub(super) fn pending_before_fault(trial: &Trial) -> BTreeMap<&str, &UnschedulablePods> {
+    let records = trial.records.iter().filter(|_| trial.model.autoscaler.is_none());
+    let baselines = records.filter_map(|record| record.details.baseline.as_ref());
+    baselines.flat_map(|baseline| &baseline.unschedulable).map(|pods| (&*pods.workload, pods)).collect()
+}
+
+/// Says that pods find no node although the totals would do.
+pub(super) fn pending_limit(pods: &UnschedulablePods) -> Limit {
+    let reason = pods.reason.as_ref().map(|reason| format!(": {}", reason.trim_end_matches('.'))).unwrap_or_default();
+    let count = sim_eks::quantity::counted(pods.pods as usize, "pod");
+    Limit::new("scheduling", format!("no node takes {count} of {} even before the fault{reason}", pods.workload))
+}
+
+/// The services that the scenario takes down completely, either those with several replicas or those with one.
+pub(super) fn down(trial: &Trial, replicated: bool) -> Vec<&DownService> {
+    let down = trial.blast_radius.down.iter();
+    down.filter(|service| !service.never_served && (service.replicas > 1) == replicated).collect()
+}
+
+/// How many replicated services go down in a run, on average.
+pub(super) fn replicated_down_per_run(trial: &Trial) -> f64 {
+    let runs: u32 = zones(trial).map(|(findings, _)| findings.replications).sum();
+    down(trial, true).iter().map(|service| f64::from(service.runs_down) / f64::from(runs)).sum()
+}
+
+/// The replicated services that go down, as the end of a sentence.
+pub(super) fn outages(trial: &Trial) -> String {
+    let mut down = down(trial, true);
+    down.sort_by_key(|service| std::cmp::Reverse(service.runs_down));
+    let names: Vec<&str> = down.iter().map(|service| &*service.name).collect();
+    let Some(first) = down.first() else { return String::new() };
+    let which = if down.len() > 1 { "the first " } else { "" };
+    let time = reports::show_value(Unit::Seconds, first.downtime_s);
+    format!("{} down completely ({which}for {time}, in {} of {} runs)", listed(&names), first.runs_down, first.runs)
+}

@@ -1,0 +1,85 @@
+//! What to change to have a size: as values of `--set`, and as lines of the user's files.
+
+use super::groups::{is_autoscaled, types_of};
+use scenarios::Written;
+use sim_eks::Model;
+use sim_eks::plan::NodeGroup;
+
+/// One change in both forms.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Changes {
+    /// The values of `--set`.
+    pub sets: Vec<String>,
+    /// For people: `shop.toml:9: desired 6 → 9`.
+    pub lines: Vec<String>,
+}
+
+/// The new size of a node group.
+pub(super) struct GroupSize<'s> {
+    pub nodes: u32,
+    /// Whether some of the nodes are headroom, which an autoscaler removes unless the minimum keeps it.
+    pub has_headroom: bool,
+    /// The least maximum.
+    pub ceiling: u32,
+    /// Another instance type.
+    pub instance_type: Option<&'s str>,
+}
+
+impl Changes {
+    /// Settings that stand in no file.
+    pub fn of_sets(sets: Vec<String>) -> Changes {
+        let lines = if sets.is_empty() { Vec::new() } else { vec![reports::set_flags(&sets)] };
+        Changes { sets, lines }
+    }
+
+    pub fn extend(&mut self, other: &Changes) {
+        self.sets.extend_from_slice(&other.sets);
+        self.lines.extend_from_slice(&other.lines);
+    }
+
+    /// Gives a group of `model` a new size; its bounds give way. `written` is where the user's files describe the group.
+    pub fn of_group(model: &Model, group: &NodeGroup, size: &GroupSize<'_>, written: &[Written]) -> Changes {
+        let is_autoscaled = is_autoscaled(model, group);
+        let min = if is_autoscaled && size.has_headroom { size.nodes } else { group.min.min(size.nodes) };
+        let max = group.max.max(size.nodes).max(size.ceiling);
+        let counts = [("desired", group.desired, size.nodes), ("min", group.min, min), ("max", group.max, max)];
+        let counts = counts.map(|(key, old, new)| (key, old.to_string(), new.to_string()));
+        let new_type = size.instance_type.map(|new| ("instance_type", types_of(group), new.to_owned()));
+        let keys: Vec<_> = counts.into_iter().chain(new_type).filter(|(_, old, new)| old != new).collect();
+
+        let (mut changes, mut unwritten) = (Changes::default(), Vec::new());
+        for (key, old, new) in &keys {
+            let set = group_set(group, key, new);
+            changes.sets.push(set.clone());
+            // The autoscaler launches the nodes that the pods need by itself.
+            if *key == "desired" && is_autoscaled && size.nodes > group.desired && min <= group.desired {
+                continue;
+            }
+            match written.iter().find(|written| written.is(key)) {
+                Some(Written { file, line, key, value }) => {
+                    changes.lines.push(format!("{}:{line}: {key} {value} → {new}", file.display()));
+                }
+                // Bounds that a file leaves out follow its size.
+                None if ["min", "max"].contains(key) && !is_autoscaled && !changes.lines.is_empty() => {}
+                None => unwritten.push((set, format!("{key} {old} → {new}"))),
+            }
+        }
+        let (sets, words): (Vec<String>, Vec<String>) = unwritten.into_iter().unzip();
+        if model.objects.nodes.is_empty() {
+            changes.lines.extend(Changes::of_sets(sets).lines);
+        } else if !words.is_empty() {
+            changes.lines.push(format!("node group {} of the running cluster: {}", group.name, words.join(", ")));
+        }
+        changes
+    }
+}
+
+/// The value of `--set` for a key of a node group.
+pub(super) fn group_set(group: &NodeGroup, key: &str, value: &str) -> String {
+    format!("cluster.node_groups.{}.{key}={value}", path_segment(&group.name))
+}
+
+/// A name as a part of a path of `--set`.
+pub(super) fn path_segment(name: &str) -> String {
+    if name.contains(['.', '[', '"']) { format!("{name:?}") } else { name.to_owned() }
+}

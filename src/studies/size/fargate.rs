@@ -1,0 +1,100 @@
+//! Whether all workloads could run on Fargate instead of nodes.
+//!
+//! Source: awsdocs/amazon-eks-user-guide, latest/ug/nodes/fargate.adoc, "AWS Fargate considerations".
+
+use super::changes::group_set;
+use super::limit::listed;
+use sim_eks::Model;
+use sim_eks::plan::Deployment;
+use sim_eks::stations::services::fargate_size::fargate_size;
+
+/// Sidecars that redirect a pod's traffic with iptables, for which Fargate grants no capability.
+const MESH_PROXIES: [&str; 2] = ["istio-proxy", "linkerd-proxy"];
+/// The node labels that Fargate's nodes have, of those that pods usually select.
+const LABELS: [(&str, &str); 4] = [
+    ("kubernetes.io/os", "linux"),
+    ("kubernetes.io/arch", "amd64"),
+    ("beta.kubernetes.io/os", "linux"),
+    ("beta.kubernetes.io/arch", "amd64"),
+];
+
+/// Why the workloads cannot run on Fargate, as clauses; none if they can.
+pub(super) fn obstacles(model: &Model) -> Vec<String> {
+    let of_eks = scenarios::catalogue::daemon_sets();
+    let own = model.cluster.daemon_sets.iter().filter(|set| of_eks.iter().all(|known| known.name != set.name));
+    let daemon_sets: Vec<&str> = own.map(|set| &*set.name).collect();
+    let mut obstacles = Vec::new();
+    if !daemon_sets.is_empty() {
+        obstacles.push(format!("DaemonSets ({})", first_of(&daemon_sets)));
+    }
+    let groups = &model.cluster.node_groups;
+    if !groups.is_empty() && groups.iter().all(|group| group.offerings.iter().all(|offering| offering.arm)) {
+        obstacles.push("arm64, which all nodes have".to_owned());
+    }
+    let mut by_obstacle: Vec<(&str, Vec<String>)> = Vec::new();
+    for index in (0..model.deployments.len()).filter(|index| !is_node_autoscaler(model, *index)) {
+        let Some(obstacle) = obstacle_of(model, index) else { continue };
+        match by_obstacle.iter_mut().find(|(known, _)| *known == obstacle) {
+            Some((_, names)) => names.push(model.workload_full_name(index)),
+            None => by_obstacle.push((obstacle, vec![model.workload_full_name(index)])),
+        }
+    }
+    obstacles.extend(by_obstacle.into_iter().map(|(obstacle, names)| format!("{obstacle} ({})", first_of(&names))));
+    obstacles
+}
+
+/// The values of `--set` that move all pods to Fargate.
+pub(super) fn sets(model: &Model) -> Vec<String> {
+    let mut sets = vec![r#"cluster.fargate_profiles=[{ name = "all", selectors = [{ namespace = "*" }] }]"#.to_owned()];
+    for group in model.cluster.node_groups.iter().filter(|group| group.pool.is_none()) {
+        sets.extend(["min", "desired"].map(|key| group_set(group, key, "0")));
+    }
+    if model.autoscaler.is_some() {
+        sets.extend(
+            ["autoscaler", "second_autoscaler", "node_pools", "capacity_buffers"].map(|key| format!("{key}=null")),
+        );
+    }
+    if !model.objects.nodes.is_empty() {
+        sets.push("observed_nodes=null".to_owned());
+    }
+    sets
+}
+
+fn is_node_autoscaler(model: &Model, workload: usize) -> bool {
+    let mut autoscalers = model.autoscaler.iter().chain(&model.objects.node_autoscaling.second);
+    autoscalers.any(|autoscaler| autoscaler.deployment == Some(workload))
+}
+
+fn obstacle_of(model: &Model, index: usize) -> Option<&'static str> {
+    let workload = &model.deployments[index];
+    let template = model.workload(index).map(|workload| &workload.template);
+    let has_proxy = template.is_some_and(|it| it.containers.iter().any(|it| MESH_PROXIES.contains(&&*it.name)));
+    let has_claims = template.is_some_and(|template| !template.volume_claims.is_empty());
+    let obstacles = [
+        ("EBS volumes", has_claims || workload.control.volume_gib.is_some()),
+        ("GPUs", workload.control.placing.gpus > 0),
+        ("pods above 16 vCPUs or 120 GB", fargate_size(workload.requests, &model.parameters.cost).is_none()),
+        ("host ports", template.is_some_and(|template| !template.scheduling.host_ports.is_empty())),
+        ("service mesh sidecars", has_proxy),
+        ("arm64", workload.node_selector.values().any(|value| value == "arm64")),
+        ("node selectors", selects_nodes(workload, model, index)),
+    ];
+    obstacles.into_iter().find(|(_, applies)| *applies).map(|(obstacle, _)| obstacle)
+}
+
+/// Whether a pod requires a node label that Fargate's nodes lack.
+fn selects_nodes(workload: &Deployment, model: &Model, index: usize) -> bool {
+    let label = |key: &str| LABELS.iter().find(|(known, _)| *known == key).map(|(_, value)| *value);
+    let is_met = |term: &Vec<sim_eks::plan::NodeRequirement>| term.iter().all(|it| it.is_met(label(&it.key)));
+    let terms = model.workload(index).map_or(&[][..], |workload| &workload.template.scheduling.node_terms);
+    workload.node_selector.iter().any(|(key, value)| label(key) != Some(value))
+        || !is_met(&workload.control.placing.node_affinity)
+        || !terms.is_empty() && !terms.iter().any(is_met)
+}
+
+fn first_of(names: &[impl AsRef<str>]) -> String {
+    match names {
+        [first, _, _, ..] => format!("{} and {} more", first.as_ref(), names.len() - 1),
+        _ => listed(names),
+    }
+}

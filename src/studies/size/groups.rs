@@ -1,0 +1,76 @@
+//! Which node groups are sized, and which of them together.
+
+use super::SizingError;
+use sim_eks::plan::{AutoscalerKind, NodeGroup};
+use sim_eks::{Capacity, Model};
+use std::collections::BTreeSet;
+
+/// Node groups that get the same number of nodes: a single one, or equal ones in different zones.
+pub(super) type GroupSet = Vec<usize>;
+
+/// Whether a Cluster Autoscaler changes the size of a group.
+pub(super) fn is_autoscaled(model: &Model, group: &NodeGroup) -> bool {
+    let mut autoscalers = model.autoscaler.iter().chain(&model.objects.node_autoscaling.second);
+    group.pool.is_none()
+        && group.max > group.min
+        && autoscalers.any(|autoscaler| matches!(autoscaler.kind, AutoscalerKind::ClusterAutoscaler { .. }))
+}
+
+/// The instance type of a group; of a mixed one, all its types.
+pub(super) fn types_of(group: &NodeGroup) -> String {
+    let mut seen = BTreeSet::new();
+    let types = group.offerings.iter().map(|offering| &*offering.instance_type).filter(|name| seen.insert(*name));
+    types.collect::<Vec<_>>().join("/")
+}
+
+/// The node groups and NodePools that are named, or all of them.
+///
+/// Numbers or types of nodes without a name (`is_narrowed`) are meant for the only group or set without taints, if there is one.
+pub(super) fn select(model: &Model, names: &[String], is_narrowed: bool) -> Result<Vec<usize>, SizingError> {
+    let groups = &model.cluster.node_groups;
+    let is_group = |index: &usize| groups[*index].pool.is_none();
+    if let Some(unknown) = names.iter().find(|name| groups.iter().all(|group| group.name != **name)) {
+        let known: Vec<&str> = groups.iter().map(|group| &*group.name).collect();
+        let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
+        return Err(SizingError::Question(format!(
+            "--group {unknown}: there is no such node group; there are {known}"
+        )));
+    }
+    let chosen: Vec<usize> =
+        (0..groups.len()).filter(|index| names.is_empty() || names.contains(&groups[*index].name)).collect();
+    if is_narrowed && !chosen.iter().any(is_group) {
+        let problem = "--nodes and --types need a node group; the nodes of NodePools and Fargate follow the pods";
+        return Err(SizingError::Question(problem.to_owned()));
+    }
+    if !is_narrowed || !names.is_empty() {
+        return Ok(chosen);
+    }
+    let mut untainted = sets(model, &Capacity::of(model), &chosen);
+    untainted.retain(|set| groups[set[0]].taints.is_empty());
+    Ok(if untainted.len() == 1 { untainted.remove(0) } else { chosen.into_iter().filter(is_group).collect() })
+}
+
+/// The chosen node groups, without NodePools, in sets.
+pub(super) fn sets(model: &Model, capacity: &Capacity, chosen: &[usize]) -> Vec<GroupSet> {
+    let groups = &model.cluster.node_groups;
+    let runs_on = |group: usize| -> Vec<bool> {
+        let fits = capacity.pods.iter().map(|pods| pods.fits.iter().any(|kind| capacity.nodes[*kind].group == group));
+        fits.collect()
+    };
+    // A pod or volume that is pinned to one of the zones makes the groups unequal.
+    let are_twins = |a: usize, b: usize| {
+        let (first, second) = (&groups[a], &groups[b]);
+        (first.zones.len(), second.zones.len()) == (1, 1)
+            && first.zones != second.zones
+            && (&first.offerings, &first.taints) == (&second.offerings, &second.taints)
+            && runs_on(a) == runs_on(b)
+    };
+    let mut sets: Vec<GroupSet> = Vec::new();
+    for &group in chosen.iter().filter(|group| groups[**group].pool.is_none()) {
+        match sets.iter_mut().find(|set| set.iter().all(|other| are_twins(*other, group))) {
+            Some(set) => set.push(group),
+            None => sets.push(vec![group]),
+        }
+    }
+    sets
+}

@@ -1,0 +1,184 @@
+//! The sizes that are tried: one ascending sequence for all node groups together, in the place of every combination.
+//!
+//! It starts where the pods just fit, passes the size at which they also fit without any one zone and the one for the peak
+//! of the scenario, and ends at about twice as many nodes. Each step grows the groups that are furthest from the next of these.
+
+use super::bound::Demand;
+use super::groups::{GroupSet, is_autoscaled};
+use super::packing::{Goal, NODES_MAX, Packer};
+use sim_eks::Model;
+use sim_eks::plan::{Change, ZoneId};
+use std::collections::BTreeSet;
+
+/// The number of nodes in each group, by its index.
+pub(super) type Counts = Vec<u32>;
+
+/// The sizes of some node groups, from the smallest to the largest.
+pub(super) struct Ladder<'l> {
+    demand: &'l Demand<'l>,
+    sets: &'l [GroupSet],
+    /// Just enough for the requests, as an autoscaler would leave it.
+    pub bare: Counts,
+    /// Enough for the peak of the scenario, without any one zone if a zone is lost.
+    pub peak: Counts,
+    /// Empty groups, then the smallest size that is worth a run, and so on to the largest.
+    waypoints: Vec<Counts>,
+    has_floor: bool,
+}
+
+/// What a ladder must respect.
+pub(super) struct Terms {
+    /// The fewest nodes in each group, if it must not shrink.
+    pub floor: Option<Counts>,
+    /// Whether the replicas of a workload must be in two zones at least.
+    pub is_spread: bool,
+    /// The factor by which the workloads have grown.
+    pub growth: f64,
+}
+
+/// Whether the scenario takes all nodes of a zone away.
+pub(super) fn loses_a_zone(model: &Model) -> bool {
+    model.steps.iter().any(|step| match step.change {
+        Change::ZonePowerLoss { .. } | Change::ZoneCut { .. } => true,
+        Change::NodeLoss { share, .. } => share >= 1.0,
+        _ => false,
+    })
+}
+
+/// The most pods that each workload can get in the scenario.
+pub(super) fn peak_replicas(demand: &Demand<'_>) -> Vec<u32> {
+    let model = demand.model;
+    let mut replicas: Vec<u32> = demand.capacity.pods.iter().map(|pods| pods.replicas).collect();
+    for step in &model.steps {
+        if let Change::ScaleDeployment { deployment, replicas: scaled } = step.change {
+            replicas[deployment] = replicas[deployment].max(scaled);
+        }
+    }
+    let follows_load = model.uses_cpu();
+    for (index, (most, workload)) in replicas.iter_mut().zip(&model.deployments).enumerate() {
+        let name = model.workload_full_name(index);
+        let own = model.objects.pod_autoscalers.iter().find(|autoscaler| autoscaler.workload == name);
+        let scaled = workload.control.autoscaler.map(|bounds| bounds.max).max(own.map(|own| own.max_replicas));
+        let of_job = workload.control.job.as_ref().map(|job| job.parallelism.min(job.completions));
+        *most = scaled.filter(|_| follows_load).max(of_job).unwrap_or(0).max(*most);
+    }
+    replicas
+}
+
+impl<'l> Ladder<'l> {
+    pub fn new(demand: &'l Demand<'l>, sets: &'l [GroupSet], terms: &Terms) -> Ladder<'l> {
+        let (model, packer) = (demand.model, Packer::new(demand, sets));
+        let groups = &model.cluster.node_groups;
+        let mut empty: Counts =
+            groups.iter().map(|group| if group.pool.is_some() { 0 } else { group.desired }).collect();
+        sets.iter().flatten().for_each(|group| empty[*group] = 0);
+        let mut floor = empty.clone();
+        for set in sets {
+            let least = terms.floor.iter().flat_map(|floor| set.iter().map(|group| floor[*group])).max();
+            set.iter().for_each(|group| floor[*group] = least.unwrap_or(0));
+        }
+        let replicas: Vec<u32> = demand.capacity.pods.iter().map(|pods| pods.replicas).collect();
+        let goal = Goal { replicas: &replicas, lost: None, is_spread: false };
+        let bare = packer.pack(floor.clone(), goal);
+        let mut smallest = packer.pack(floor, Goal { is_spread: terms.is_spread, ..goal });
+        packer.keep_nodes_for_idle_workloads(&mut smallest);
+
+        let zones: BTreeSet<ZoneId> = demand.capacity.nodes.iter().map(|node| node.zone).collect();
+        let losses = std::iter::once(None).chain(zones.iter().copied().filter(|_| loses_a_zone(model)).map(Some));
+        let through_losses = |counts: &Counts, replicas: &[u32]| {
+            losses.clone().fold(counts.clone(), |counts, lost| packer.pack(counts, Goal { replicas, lost, ..goal }))
+        };
+        let stable = through_losses(&smallest, &replicas);
+        let peak = through_losses(&stable, &peak_replicas(demand));
+
+        let mut largest = peak.clone();
+        let is_unknown = model.pod_trace.is_some() || sets.iter().all(|set| peak[set[0]] == 0);
+        for set in sets.iter().filter(|set| is_unknown || peak[set[0]] > 0) {
+            let least = if sets.len() == 1 { 3_u32.div_ceil(set.len() as u32) } else { 1 };
+            let today = set.iter().map(|group| groups[*group].desired).fold(least, u32::max);
+            let grown = (f64::from(today) * 2.0 * terms.growth) as u32;
+            let most = grown.max(2 * stable[set[0]]).max(peak[set[0]] * 3 / 2).min(NODES_MAX);
+            set.iter().for_each(|group| largest[*group] = most);
+        }
+        let waypoints = vec![empty, smallest, stable, peak.clone(), largest];
+        Ladder { demand, sets, bare, peak, waypoints, has_floor: terms.floor.is_some() }
+    }
+
+    /// The nodes of the groups that are sized.
+    pub fn nodes(&self, counts: &[u32]) -> u32 {
+        self.sets.iter().flatten().map(|group| counts[*group]).sum()
+    }
+
+    /// About `most` sizes, dense where they are small. A single set starts with a size that is too small, to show its limit.
+    pub fn sizes(&self, most: usize) -> Vec<Counts> {
+        let (smallest, largest) = (&self.waypoints[1], &self.waypoints[4]);
+        let mut sizes: Vec<Counts> = self.steps().take_while(|size| self.nodes(size) <= self.nodes(largest)).collect();
+        let Some(mut first) = sizes.iter().position(|size| self.nodes(size) >= self.nodes(smallest)) else {
+            return vec![smallest.clone()];
+        };
+        // Packing is a heuristic, so fewer nodes may do.
+        while self.sets.len() == 1 && !self.has_floor && first > 0 && self.holds_pods(&sizes[first]) {
+            first -= 1;
+        }
+        sizes.drain(..first);
+        let range = f64::from(self.nodes(largest)) / f64::from(self.nodes(&sizes[0]));
+        let mut next = 0.0;
+        // The linear approximation of a root keeps the sizes the same on every platform.
+        let ratio = 1.0 + f64::from((range as u32).max(2).ilog2()) / most as f64;
+        sizes.retain(|size| {
+            let nodes = f64::from(self.nodes(size));
+            let is_kept = nodes >= next || self.waypoints.contains(size);
+            if is_kept {
+                next = nodes * ratio;
+            }
+            is_kept
+        });
+        sizes
+    }
+
+    /// For each number of nodes, the first size that has at least as many.
+    pub fn sizes_of(&self, numbers: &[u32]) -> Vec<Counts> {
+        let with_empty = || std::iter::once(self.waypoints[0].clone()).chain(self.steps());
+        let mut sizes: Vec<Counts> =
+            numbers.iter().filter_map(|nodes| with_empty().find(|size| self.nodes(size) >= *nodes)).collect();
+        sizes.sort_by_key(|size| self.nodes(size));
+        sizes.dedup();
+        sizes
+    }
+
+    /// Whether the model's own size lasts: no autoscaled group lacks nodes, or has spare ones above its minimum.
+    pub fn is_own_size_steady(&self) -> bool {
+        let model = self.demand.model;
+        self.sets.iter().flatten().all(|index| {
+            let group = &model.cluster.node_groups[*index];
+            !is_autoscaled(model, group)
+                || (self.bare[*index]..=group.min.max(self.bare[*index])).contains(&group.desired)
+        })
+    }
+
+    fn holds_pods(&self, size: &Counts) -> bool {
+        let model = self.demand.model;
+        let mut counts = size.clone();
+        for (index, group) in model.cluster.node_groups.iter().enumerate() {
+            if is_autoscaled(model, group) && self.sets.iter().all(|set| !set.contains(&index)) {
+                counts[index] = group.max;
+            }
+        }
+        self.demand.shortage(&self.demand.supply(&counts)).is_none()
+    }
+
+    /// Every size after the empty one. Beyond the last waypoint the groups keep their proportions.
+    fn steps(&self) -> impl Iterator<Item = Counts> {
+        let next = |size: &Counts| {
+            let is_ahead = |waypoint: &&Counts| self.sets.iter().any(|set| size[set[0]] < waypoint[set[0]]);
+            let target = self.waypoints.iter().find(is_ahead).or(self.waypoints.last())?;
+            let progress = |set: &GroupSet| f64::from(size[set[0]]) / f64::from(target[set[0]]);
+            let growing = self.sets.iter().filter(|set| target[set[0]] > 0);
+            let set = growing.min_by(|a, b| progress(a).total_cmp(&progress(b)))?;
+            let mut size = size.clone();
+            set.iter().for_each(|group| size[*group] += 1);
+            Some(size)
+        };
+        std::iter::successors(Some(self.waypoints[0].clone()), next).skip(1)
+    }
+}

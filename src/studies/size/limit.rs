@@ -1,0 +1,76 @@
+//! The resource that limits a size, and its amounts in words.
+
+use sim_eks::quantity::counted;
+
+/// What a node has a limited amount of, in the order of the scheduler's amounts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Resource {
+    Cpu,
+    Memory,
+    Gpus,
+    Pods,
+}
+
+/// Why a size is not enough.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Limit {
+    /// Its name for programs, such as `cpu-requests`.
+    pub key: &'static str,
+    /// A clause that says by how much.
+    pub text: String,
+}
+
+/// Names that a list shows before it counts the others.
+const NAMED: usize = 4;
+
+impl Resource {
+    pub const ALL: [Resource; 4] = [Resource::Cpu, Resource::Memory, Resource::Gpus, Resource::Pods];
+
+    pub fn key(self) -> &'static str {
+        ["cpu-requests", "memory-requests", "gpu-requests", "pods-per-node"][self as usize]
+    }
+
+    pub fn name(self) -> &'static str {
+        ["CPU requests", "memory requests", "GPU requests", "pods per node"][self as usize]
+    }
+
+    /// An amount with its unit: `3.8 CPUs`, `14 GiB`.
+    pub fn show(self, amount: i64) -> String {
+        let count = usize::try_from(amount).unwrap_or(0);
+        match self {
+            Resource::Cpu if amount == 1000 => "1 CPU".to_owned(),
+            Resource::Cpu if amount < 1000 => format!("{amount}m CPU"),
+            Resource::Cpu => format!("{} CPUs", one_decimal(amount as f64 / 1000.0)),
+            Resource::Memory if amount < 1024 => format!("{amount} MiB"),
+            Resource::Memory => format!("{} GiB", one_decimal(amount as f64 / 1024.0)),
+            Resource::Gpus => counted(count, "GPU"),
+            Resource::Pods => counted(count, "pod slot"),
+        }
+    }
+}
+
+impl Limit {
+    pub fn new(key: &'static str, text: impl Into<String>) -> Limit {
+        Limit { key, text: text.into() }
+    }
+}
+
+fn one_decimal(value: f64) -> String {
+    format!("{value:.1}").trim_end_matches(".0").to_owned()
+}
+
+/// A fraction as a whole percentage.
+pub(super) fn percent(fraction: f64) -> String {
+    format!("{:.0} %", fraction * 100.0)
+}
+
+/// `a, b and c`, or `a, b, c, d and 5 more`.
+pub(super) fn listed(names: &[impl AsRef<str>]) -> String {
+    let names: Vec<&str> = names.iter().map(AsRef::as_ref).collect();
+    match &names[..] {
+        [] => String::new(),
+        [name] => (*name).to_owned(),
+        [first @ .., last] if names.len() <= NAMED + 1 => format!("{} and {last}", first.join(", ")),
+        _ => format!("{} and {} more", names[..NAMED].join(", "), names.len() - NAMED),
+    }
+}

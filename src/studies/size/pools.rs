@@ -1,0 +1,107 @@
+//! What can be chosen of NodePools, whose nodes follow the pods: their limits, and a capacity buffer.
+
+use super::bound::{Demand, pool_limit};
+use super::changes::{Changes, path_segment};
+use super::ladder::peak_replicas;
+use super::limit::{Resource, listed};
+use crate::studies::Source;
+use scenarios::{Request, place_of_pool_key};
+
+/// Capacity buffers that are tried, in percent of each workload's pods.
+pub(super) const BUFFERS: [u32; 3] = [25, 50, 100];
+/// A limit is raised to this multiple of the peak requests. Assumed: lost nodes count until they are gone, a buffer may
+/// double the pods, and instances are not filled completely.
+const LIMIT_FACTOR: i64 = 3;
+
+/// The NodePools that are sized.
+pub(super) struct Pools<'p> {
+    demand: &'p Demand<'p>,
+    pools: Vec<usize>,
+}
+
+impl<'p> Pools<'p> {
+    /// The NodePools among the chosen groups, without the static ones.
+    pub fn new(demand: &'p Demand<'p>, chosen: &[usize]) -> Pools<'p> {
+        let model = demand.model;
+        let is_dynamic = |index: &usize| {
+            let group = &model.cluster.node_groups[*index];
+            let settings = model.objects.node_autoscaling.pools.get(&group.name);
+            group.pool.is_some() && settings.is_none_or(|settings| settings.replicas.is_none())
+        };
+        Pools { demand, pools: chosen.iter().copied().filter(is_dynamic).collect() }
+    }
+
+    /// Raises the limits that could keep a pool from growing as the scenario needs.
+    pub fn higher_limits(&self, source: &Source<'_>, scenario: &str) -> Changes {
+        let (model, capacity) = (self.demand.model, &self.demand.capacity);
+        let (replicas, mut changes) = (peak_replicas(self.demand), Changes::default());
+        let request = Request { scenario, cluster: source.cluster, sets: &[], still: false };
+        for &pool in &self.pools {
+            let name = &model.cluster.node_groups[pool].name;
+            let requested = |resource: Resource| {
+                let needs = self.workloads_on(&[pool]).into_iter().map(|workload| {
+                    capacity.pods[workload].needs[resource as usize].saturating_mul(replicas[workload].into())
+                });
+                needs.fold(0, i64::saturating_add)
+            };
+            let mut raise = |key: &str, field: &str, unit: &str, [old, new]: [i64; 2]| {
+                let new = new.min(1_000_000);
+                if old < new {
+                    let place = place_of_pool_key(&request, source.extras, name, key);
+                    let place = place.map(|place| format!("{place}: ")).unwrap_or_default();
+                    changes.sets.push(format!("node_pools.{}.{key}={new}{unit}", path_segment(name)));
+                    changes.lines.push(format!("{place}limits.{field} of NodePool {name} {old}{unit} → {new}{unit}"));
+                }
+            };
+            let limits = [
+                (Resource::Cpu, "cpu_limit", "cpu", "", 1000),
+                (Resource::Memory, "memory_limit", "memory", "Gi", 1024),
+                (Resource::Gpus, "gpu_limit", "nvidia.com/gpu", "", 1),
+            ];
+            for (resource, key, field, unit, scale) in limits {
+                if let Some(limit) = pool_limit(model, pool, resource) {
+                    let whole_units = requested(resource).saturating_add(scale - 1) / scale;
+                    raise(key, field, unit, [limit / scale, whole_units.saturating_mul(LIMIT_FACTOR)]);
+                }
+            }
+            if let Some(limit) = model.objects.node_autoscaling.pools.get(name).and_then(|it| it.node_limit) {
+                let limit = i64::try_from(limit).unwrap_or(i64::MAX);
+                let new = limit.max(1).saturating_mul(LIMIT_FACTOR).min(requested(Resource::Pods) * 2);
+                raise("node_limit", "nodes", "", [limit, new]);
+            }
+        }
+        changes
+    }
+
+    /// A CapacityBuffer for each application that runs on the pools. Only Karpenter has them, and existing ones are kept as they are.
+    pub fn buffer(&self, percent: u32) -> Option<Changes> {
+        let model = self.demand.model;
+        let mut workloads = self.workloads_on(&self.pools);
+        workloads.retain(|index| {
+            let is_autoscaler = model.autoscaler.as_ref().is_some_and(|it| it.deployment == Some(*index));
+            let pods = &self.demand.capacity.pods[*index];
+            scenarios::is_application(&model.deployments[*index])
+                && pods.replicas > 0
+                && !pods.has_volume
+                && !is_autoscaler
+        });
+        if workloads.is_empty() || model.has_auto_mode() || !model.capacity_buffers.is_empty() {
+            return None;
+        }
+        let names: Vec<String> = workloads.into_iter().map(|index| model.workload_full_name(index)).collect();
+        let table =
+            |(number, name)| format!("{{ name = \"spare-{number}\", deployment = {name:?}, percentage = {percent} }}");
+        let tables: Vec<String> = (1_u32..).zip(&names).map(table).collect();
+        let each = if names.len() > 1 { "each of " } else { "" };
+        Some(Changes {
+            sets: vec![format!("capacity_buffers=[{}]", tables.join(", "))],
+            lines: vec![format!("add a CapacityBuffer with percentage: {percent} for {each}{}", listed(&names))],
+        })
+    }
+
+    fn workloads_on(&self, pools: &[usize]) -> Vec<usize> {
+        let capacity = &self.demand.capacity;
+        let runs_there = |kind: &usize| pools.contains(&capacity.nodes[*kind].group);
+        (0..capacity.pods.len()).filter(|workload| capacity.pods[*workload].fits.iter().any(runs_there)).collect()
+    }
+}

@@ -1,0 +1,49 @@
+//! Pods without resource requests, which fit on any number of nodes and so cannot be sized.
+
+use super::limit::{listed, percent};
+use sim_eks::Model;
+
+/// From this fraction of pods without requests on, the requests do not tell what the cluster needs. Assumed.
+const MEANINGLESS: f64 = 0.25;
+
+/// The workloads that lack a CPU or memory request.
+#[derive(Clone, Debug)]
+pub(super) struct MissingRequests {
+    /// Their full names, those with most pods first.
+    pub workloads: Vec<String>,
+    /// Their pods.
+    pub pods: u32,
+    /// The pods of all workloads.
+    pub all_pods: u32,
+}
+
+impl MissingRequests {
+    /// `None` if every pod requests both.
+    pub fn of(model: &Model) -> Option<MissingRequests> {
+        let running = || model.deployments.iter().enumerate().filter(|(_, workload)| workload.replicas > 0);
+        let mut lacking: Vec<_> =
+            running().filter(|(_, it)| it.requests.milli_cpu == 0 || it.requests.memory_mib == 0).collect();
+        lacking.sort_by_key(|(_, it)| (!scenarios::is_application(it), std::cmp::Reverse(it.replicas)));
+        (!lacking.is_empty()).then(|| MissingRequests {
+            workloads: lacking.iter().map(|(index, _)| model.workload_full_name(*index)).collect(),
+            pods: lacking.iter().map(|(_, workload)| workload.replicas).sum(),
+            all_pods: running().map(|(_, workload)| workload.replicas).sum(),
+        })
+    }
+
+    /// Whether so many lack them that a smaller cluster cannot be called safe.
+    pub fn is_decisive(&self) -> bool {
+        self.fraction() >= MEANINGLESS
+    }
+
+    /// Which pods they are, as a clause.
+    pub fn text(&self) -> String {
+        let (share, names) = (percent(self.fraction()), listed(&self.workloads));
+        let verb = if self.pods == 1 { "lacks" } else { "lack" };
+        format!("{} of {} pods ({share}) {verb} a CPU or memory request: {names}", self.pods, self.all_pods)
+    }
+
+    fn fraction(&self) -> f64 {
+        f64::from(self.pods) / f64::from(self.all_pods)
+    }
+}

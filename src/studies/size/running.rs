@@ -1,0 +1,162 @@
+//! The nodes that a size actually runs, before the fault and at the peak, and how full they are.
+
+use super::bound::pool_limit;
+use super::groups::{is_autoscaled, types_of};
+use super::limit::{Resource, listed, percent};
+use crate::trial::Trial;
+use reports::{Cell, Column, Detail, Row};
+use serde_json::{Value, json};
+use sim_eks::Model;
+use sim_eks::plan::NodeGroup;
+use sim_eks::quantity::counted;
+use sim_eks::record::NodeGroupUse;
+use sim_study::Unit;
+use std::collections::BTreeSet;
+
+/// The nodes of one trial.
+pub(super) struct Running<'r> {
+    model: &'r Model,
+    /// By node group, from the run with most nodes before the fault; the peaks are the highest of any kept run.
+    groups: Vec<NodeGroupUse>,
+    /// The most Ready nodes at a time in any run, without Fargate's.
+    pub peak: u32,
+}
+
+impl<'r> Running<'r> {
+    /// `None` if the cluster never runs undisturbed.
+    pub fn of(trial: &'r Trial) -> Option<Running<'r>> {
+        let records = || trial.records.iter().chain(trial.other_zones.iter().flat_map(|zone| &zone.records));
+        let runs = || records().filter_map(|record| Some(&record.details.baseline.as_ref()?.node_groups));
+        let mut groups = runs().max_by_key(|groups| groups.iter().map(NodeGroupUse::nodes).sum::<u32>())?.clone();
+        for (index, group) in groups.iter_mut().enumerate() {
+            group.peak = runs().filter_map(|groups| Some(groups.get(index)?.peak)).fold(0, u32::max);
+        }
+        let findings = std::iter::once(&trial.findings).chain(trial.other_zones.iter().map(|zone| &zone.findings));
+        let peaks = findings.filter_map(|findings| findings.total.iter().find(|it| it.name == "nodes.peak")?.range);
+        let ready = peaks.map(|[_, most]| most as u32).fold(0, u32::max);
+        // Instances that have failed count for their group until they are replaced.
+        groups.iter_mut().for_each(|group| group.peak = group.peak.min(ready).max(group.nodes()));
+        let peak = ready.min(groups.iter().map(|group| group.peak).sum());
+        Some(Running { model: &trial.model, groups, peak })
+    }
+
+    /// The nodes before the fault.
+    pub fn nodes(&self) -> u32 {
+        self.groups.iter().map(NodeGroupUse::nodes).sum()
+    }
+
+    /// The zone of all nodes, if they are in one.
+    pub fn only_zone(&self) -> Option<&str> {
+        let zones: BTreeSet<&str> = self.groups.iter().flat_map(|group| group.zones.keys()).map(|it| &**it).collect();
+        zones.first().copied().filter(|_| zones.len() == 1)
+    }
+
+    /// How many nodes run, and within which bounds.
+    pub fn text(&self) -> String {
+        let scaled = self.each().filter(|(_, group, _)| group.pool.is_some() || is_autoscaled(self.model, group));
+        let bounds: Vec<String> = scaled
+            .filter(|(_, _, used)| used.peak > 0)
+            .map(|(index, group, used)| match group.pool {
+                Some(_) => format!("NodePool {} runs {} ({})", group.name, types(used), self.limits(index)),
+                None => format!("{} scales from a minimum of {} to a maximum of {}", group.name, group.min, group.max),
+            })
+            .collect();
+        let counts = format!("{} before the fault, and up to {} at the peak", self.nodes(), self.peak);
+        match bounds.len() {
+            0 => counts,
+            1 | 2 => format!("{counts}. {}", bounds.join(", and ")),
+            groups => format!("{counts}. The table has the minimum and maximum of the {groups} groups that scale"),
+        }
+    }
+
+    /// The resource that is used most, and in which group if there are several.
+    pub fn fullest(&self) -> Option<(Resource, String)> {
+        let in_use = || self.groups.iter().filter(|group| group.nodes() > 0);
+        let total = |amounts: fn(&NodeGroupUse) -> [i64; 4], resource: Resource| -> i64 {
+            in_use().map(|group| amounts(group)[resource as usize]).sum()
+        };
+        let amounts = Resource::ALL.map(|it| (it, total(|it| it.requested, it), total(|it| it.allocatable, it)));
+        let fraction = |(_, used, all): &(Resource, i64, i64)| *used as f64 / *all as f64;
+        let (resource, used, all) =
+            amounts.into_iter().filter(|(_, _, all)| *all > 0).max_by(|a, b| fraction(a).total_cmp(&fraction(b)))?;
+        let (share, spare) = (percent(used as f64 / all as f64), resource.show(all - used));
+        Some((
+            resource,
+            format!("{} take {share} of {}, which leaves {spare} spare", resource.name(), resource.show(all)),
+        ))
+    }
+
+    /// A row for each group, if there are several.
+    pub fn table(&self) -> Detail {
+        let columns = [
+            ("instance_type", "type"),
+            ("minimum", "minimum"),
+            ("maximum", "maximum"),
+            ("nodes_before", "before the fault"),
+            ("nodes_peak", "peak"),
+            ("cpu_requested", "CPU requested"),
+            ("memory_requested", "memory requested"),
+        ];
+        let count = |nodes: u32| Cell::figure(Unit::Count, nodes.into(), nodes.to_string());
+        let row = |(index, group, used): (usize, &NodeGroup, &NodeGroupUse)| {
+            let requested = |kind: usize| match used.requested[kind] as f64 / used.allocatable[kind] as f64 {
+                fraction if fraction.is_finite() => Cell::figure(Unit::Share, fraction, percent(fraction)),
+                _ => Cell::words(""),
+            };
+            let bounds = match group.pool {
+                Some(_) => [Cell::words(types(used)), Cell::words(""), Cell::words(self.limits(index))],
+                None => [Cell::words(types_of(group)), count(group.min), count(group.max)],
+            };
+            let cells = bounds.into_iter().chain([count(used.nodes()), count(used.peak), requested(0), requested(1)]);
+            Row { name: group.name.clone(), cells: cells.collect(), is_minor: used.peak == 0, ..Row::default() }
+        };
+        Detail {
+            heading: "the nodes of the answer".to_owned(),
+            columns: columns.map(|(name, heading)| Column::new(name, heading)).into(),
+            rows: self.each().filter(|_| self.groups.len() > 1).map(row).collect(),
+        }
+    }
+
+    /// Each group, for programs.
+    pub fn json(&self) -> Value {
+        let group = |(index, group, used): (usize, &NodeGroup, &NodeGroupUse)| {
+            let is_group = group.pool.is_none();
+            json!({
+                "name": group.name,
+                "min": is_group.then_some(group.min),
+                "desired": is_group.then_some(group.desired),
+                "max": is_group.then_some(group.max),
+                "cpu_limit": pool_limit(self.model, index, Resource::Cpu).map(|milli| milli / 1000),
+                "nodes_before": used.nodes(),
+                "nodes_peak": used.peak,
+                "instance_types": used.types,
+            })
+        };
+        self.each().map(group).collect()
+    }
+
+    fn each(&self) -> impl Iterator<Item = (usize, &NodeGroup, &NodeGroupUse)> {
+        let pairs = self.model.cluster.node_groups.iter().zip(&self.groups).enumerate();
+        pairs.map(|(index, (group, used))| (index, group, used))
+    }
+
+    /// The limits of a NodePool.
+    fn limits(&self, pool: usize) -> String {
+        let settings = self.model.objects.node_autoscaling.pools.get(&self.groups[pool].name);
+        if let Some(replicas) = settings.and_then(|settings| settings.replicas) {
+            return format!("static, replicas {replicas}");
+        }
+        let amounts = Resource::ALL.into_iter().filter_map(|it| Some(it.show(pool_limit(self.model, pool, it)?)));
+        let nodes = settings.and_then(|settings| settings.node_limit).map(|nodes| counted(nodes as usize, "node"));
+        match amounts.chain(nodes).collect::<Vec<_>>() {
+            limits if limits.is_empty() => "no limits".to_owned(),
+            limits => format!("limited to {}", listed(&limits)),
+        }
+    }
+}
+
+/// `2 × c6i.large and 1 × m6i.large`.
+fn types(used: &NodeGroupUse) -> String {
+    let types: Vec<String> = used.types.iter().map(|(name, nodes)| format!("{nodes} × {name}")).collect();
+    if types.is_empty() { "no nodes".to_owned() } else { listed(&types) }
+}

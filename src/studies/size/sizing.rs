@@ -1,0 +1,409 @@
+//! Makes the candidates of `ekssim size` from the user's files.
+
+use super::bound::Demand;
+use super::changes::{Changes, GroupSize, group_set};
+use super::fargate;
+use super::groups::{self, GroupSet, is_autoscaled, types_of};
+use super::ladder::{Counts, Ladder, Terms, loses_a_zone};
+use super::limit::listed;
+use super::pools::{BUFFERS, Pools};
+use super::requests::MissingRequests;
+use super::search::{Choice, Fargate, Found, Search};
+use crate::studies::{Answer, AssumptionCheck, Baseline, Depth, Growth, GrowthError, Inquiry, Source};
+use crate::{Study, Work};
+use scenarios::{InputErrors, Written};
+use sim_eks::Model;
+use sim_eks::quantity::counted;
+use sim_study::{Bound, Objective, StudyError};
+use std::sync::Arc;
+
+/// Sizes that are tried of one instance type without `--nodes`, about.
+const SIZES: usize = 60;
+/// Candidates of all types and settings together without `--nodes`, about.
+const CANDIDATES: usize = 600;
+
+/// What may be chosen. The default sizes all node groups and NodePools, with the instance types that they have.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct SizingOptions {
+    /// The node groups and NodePools to size, by name.
+    pub groups: Vec<String>,
+    /// The numbers of nodes to choose from, of all those groups together.
+    pub nodes: Vec<u32>,
+    /// The instance types to choose from.
+    pub types: Vec<String>,
+    /// Further alternatives, each a list of paths of `--set` with their values. All have the same paths.
+    pub alternatives: Vec<Vec<(String, String)>>,
+    /// By how much the workloads grow.
+    pub growth: Growth,
+    /// Whether a size may take replicated services down, or have all its nodes in one zone.
+    pub allows_downtime: bool,
+}
+
+/// Why a cluster cannot be sized.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum SizingError {
+    /// The files or settings are wrong.
+    #[error(transparent)]
+    Input(#[from] InputErrors),
+    /// The workloads cannot grow so.
+    #[error(transparent)]
+    Growth(#[from] GrowthError),
+    /// The scenario or the options do not suit the cluster.
+    #[error("{0}")]
+    Question(String),
+}
+
+/// Finds the cheapest size of a cluster's node groups and NodePools that meets the objectives of a scenario.
+pub struct Sizing<'a> {
+    source: Source<'a>,
+    scenario: &'a str,
+    /// Growth is no setting, so the reruns that test assumptions could not repeat it.
+    has_growth: bool,
+    search: Search,
+}
+
+/// What all candidates are made of.
+struct Maker<'m> {
+    source: Source<'m>,
+    scenario: &'m str,
+    options: &'m SizingOptions,
+    base: &'m Model,
+    /// The node groups and NodePools that are sized.
+    chosen: Vec<usize>,
+    /// Where the user's files describe each node group.
+    written: Vec<Vec<Written>>,
+    /// What each candidate must meet in addition to the scenario's objectives.
+    cpu_objective: Option<Objective>,
+    keeps_services_up: bool,
+    may_shrink: bool,
+}
+
+/// The candidates that differ in their size alone.
+struct Family<'f> {
+    number: usize,
+    instance_type: Option<&'f str>,
+    settings: &'f [(String, String)],
+}
+
+/// What a candidate has beyond the number of its nodes.
+#[derive(Clone, Default)]
+struct Reserve {
+    name: Option<String>,
+    has_higher_maximum: bool,
+    of_pools: Changes,
+}
+
+impl<'a> Sizing<'a> {
+    /// Loads the scenario once for each candidate.
+    ///
+    /// # Errors
+    /// [`SizingError`].
+    pub fn new(source: Source<'a>, scenario: &'a str, options: &SizingOptions) -> Result<Self, SizingError> {
+        let base = source.model(scenario, &[])?.without_variants();
+        check_question(&base, scenario)?;
+        let is_narrowed = !options.nodes.is_empty() || !options.types.is_empty();
+        let missing_requests = MissingRequests::of(&base);
+        let lacks_requests = missing_requests.as_ref().is_some_and(MissingRequests::is_decisive);
+        let bounds_downtime = |objective: &Objective| {
+            ["workload.downtime", "workload.replicated_downtime"].contains(&&*objective.measure)
+        };
+        let maker = Maker {
+            source,
+            scenario,
+            options,
+            base: &base,
+            chosen: groups::select(&base, &options.groups, is_narrowed)?,
+            written: base.cluster.node_groups.iter().map(|group| source.size_of_group(scenario, &group.name)).collect(),
+            cpu_objective: cpu_objective(&base),
+            keeps_services_up: !options.allows_downtime && !base.objectives.iter().any(bounds_downtime),
+            may_shrink: !lacks_requests || !options.nodes.is_empty(),
+        };
+        let notes = maker.notes()?;
+        let is_whole_cluster = !is_narrowed && options.groups.is_empty() && !maker.chosen.is_empty();
+        let search = Search {
+            title: base.title.clone(),
+            choices: maker.choices()?,
+            notes,
+            keeps_services_up: maker.keeps_services_up,
+            fargate: is_whole_cluster.then(|| maker.fargate(lacks_requests)),
+            missing_requests,
+            may_shrink: maker.may_shrink,
+            is_range_given: !options.nodes.is_empty(),
+            today: Some(Arc::new(base)),
+        };
+        Ok(Sizing { source, scenario, has_growth: options.growth != Growth::default(), search })
+    }
+}
+
+impl Inquiry for Sizing<'_> {
+    fn work(&self, study: &Study<'_>) -> Work {
+        self.search.work(study)
+    }
+
+    fn answer(&self, study: &Study<'_>) -> Result<Answer, StudyError> {
+        let Found { mut answer, choice, met } = self.search.run(study)?;
+        if let Some((choice, trial)) = choice.zip(met).filter(|_| !self.has_growth) {
+            let baseline = Baseline::new(&trial.model, &trial.findings, &trial.diagnoses, &trial.records);
+            let check = AssumptionCheck::new(self.source, self.scenario, &choice.changes.sets);
+            if let Some(sensitivity) = check.run(&baseline, Depth::Short, study)? {
+                answer = answer.with_sensitivity(&sensitivity);
+            }
+        }
+        Ok(answer.with_warnings(&choice.iter().map(|choice| &choice.model.plan).collect::<Vec<_>>()))
+    }
+}
+
+fn check_question(model: &Model, scenario: &str) -> Result<(), SizingError> {
+    let problem = if model.objectives.is_empty() {
+        "has no objective that a size could meet; add one: --objective 'workload.recovery<=10m'"
+    } else if model.creation.is_some() {
+        "creates its cluster, which has no monthly price before that; size it under another scenario"
+    } else {
+        return Ok(());
+    };
+    Err(SizingError::Question(format!("{scenario}: {problem}")))
+}
+
+/// That the CPU suffices, if the scenario states what its pods use and has no objective on it. Other objectives miss an
+/// overload: `load` fails no request, and a slight excess of requests only fills queues until the run ends.
+fn cpu_objective(model: &Model) -> Option<Objective> {
+    let is_stated = model.traffic.servers.iter().any(|server| server.cpu_per_request.is_some())
+        || model.deployments.iter().any(|workload| workload.control.load_milli_cpu.is_some())
+        || model.objects.cpu.workloads.values().any(|uses| uses.main_milli > 0);
+    if !is_stated || !model.uses_cpu() || model.objectives.iter().any(|of| of.measure.starts_with("cpu.")) {
+        return None;
+    }
+    // Requests come in bursts, so some wait for a core on any busy node.
+    let (measure, percent) = if model.has_traffic() { ("cpu.node.mean", 95.0) } else { ("cpu.starved", 5.0) };
+    Some(Objective {
+        measure: measure.to_owned(),
+        bound: Bound::AtMost,
+        threshold: percent / 100.0,
+        text: format!("<= {percent}%"),
+        share_of_runs: None,
+        variant: None,
+    })
+}
+
+impl Family<'_> {
+    fn sets(&self) -> Vec<String> {
+        self.settings.iter().map(|(path, value)| format!("{path}={value}")).collect()
+    }
+}
+
+impl Maker<'_> {
+    fn choices(&self) -> Result<Vec<Choice>, SizingError> {
+        let SizingOptions { types, alternatives, .. } = self.options;
+        let types: Vec<Option<&str>> =
+            if types.is_empty() { vec![None] } else { types.iter().map(|it| Some(&**it)).collect() };
+        let alternatives = if alternatives.is_empty() { &[Vec::new()][..] } else { alternatives };
+        let sizes = (CANDIDATES / (types.len() * alternatives.len())).clamp(2, SIZES);
+        let pairs = types.iter().flat_map(|instance_type| alternatives.iter().map(move |it| (*instance_type, it)));
+        let mut choices = Vec::new();
+        for (number, (instance_type, settings)) in pairs.enumerate() {
+            choices.extend(self.choices_of(&Family { number, instance_type, settings }, sizes)?);
+        }
+        let metrics = |choice: &Choice| choice.model.objectives.iter().map(|it| it.measure.clone()).collect::<Vec<_>>();
+        match choices.iter().find(|other| metrics(other) != metrics(&choices[0])) {
+            Some(other) => Err(SizingError::Question(format!(
+                "{}: has objectives on other measures than {}",
+                other.name, choices[0].name
+            ))),
+            None => Ok(choices),
+        }
+    }
+
+    fn choices_of(&self, family: &Family<'_>, most: usize) -> Result<Vec<Choice>, SizingError> {
+        let groups = &self.base.cluster.node_groups;
+        let sized = self.chosen.iter().map(|index| &groups[*index]).filter(|group| group.pool.is_none());
+        let retyped = sized.filter_map(|group| {
+            let new = family.instance_type.filter(|new| *new != types_of(group))?;
+            Some(group_set(group, "instance_type", new))
+        });
+        let retyped: Vec<String> = retyped.collect();
+        let model = self.load(&[retyped.clone(), family.sets()].concat())?;
+        if model.cluster.node_groups.iter().map(|group| &group.name).ne(groups.iter().map(|group| &group.name)) {
+            return Err(SizingError::Question(format!(
+                "{}: changes which node groups there are",
+                family.sets().join(", ")
+            )));
+        }
+        let demand = Demand::of(&model);
+        let sets = groups::sets(&model, &demand.capacity, &self.chosen);
+        let ladder = Ladder::new(&demand, &sets, &self.terms(&model));
+        let reserves = self.reserves(&Pools::new(&demand, &self.chosen));
+        let mut sizes: Vec<Option<Counts>> = match &self.options.nodes[..] {
+            _ if sets.is_empty() => Vec::new(),
+            [] => ladder.sizes((most / reserves.len()).max(2)).into_iter().map(Some).collect(),
+            numbers => ladder.sizes_of(numbers).into_iter().map(Some).collect(),
+        };
+        if self.options.nodes.is_empty() && retyped.is_empty() && ladder.is_own_size_steady() {
+            sizes.insert(0, None);
+        }
+        let mut choices: Vec<Choice> = Vec::new();
+        for size in &sizes {
+            for reserve in &reserves {
+                let mut changes = size
+                    .as_ref()
+                    .map_or_else(Changes::default, |size| self.resized(family, &sets, &ladder, size, reserve));
+                changes.extend(&reserve.of_pools);
+                changes.extend(&Changes::of_sets(family.sets()));
+                if choices.iter().all(|choice| choice.changes.sets != changes.sets) {
+                    choices.push(self.choice(family, &sets, reserve, changes)?);
+                }
+            }
+        }
+        Ok(choices)
+    }
+
+    fn terms(&self, model: &Model) -> Terms {
+        let growth = &self.options.growth;
+        let growth = growth.single.iter().map(|(_, factor)| *factor).chain(growth.all).fold(1.0, f64::max);
+        // As much CPU and memory as today, whatever the instance type.
+        let floor = self.base.cluster.node_groups.iter().zip(&model.cluster.node_groups).map(|(today, new)| {
+            let [old, new] = [today, new].map(|group| group.preferred().allocatable);
+            let nodes = |old: u64, new: u64| (u64::from(today.desired) * old).div_ceil(new.max(1)) as u32;
+            nodes(old.milli_cpu, new.milli_cpu).max(nodes(old.memory_mib, new.memory_mib))
+        });
+        let floor = (!self.may_shrink).then(|| floor.collect());
+        Terms { floor, is_spread: self.keeps_services_up && loses_a_zone(model), growth }
+    }
+
+    /// No reserve, then higher maximums and limits, which cost nothing, then capacity buffers too.
+    fn reserves(&self, pools: &Pools<'_>) -> Vec<Reserve> {
+        let limits = pools.higher_limits(&self.source, self.scenario);
+        let name = if limits.sets.is_empty() { "a higher maximum" } else { "higher limits" };
+        let raised = Reserve { name: Some(name.to_owned()), has_higher_maximum: true, of_pools: limits };
+        let mut reserves = vec![Reserve::default(), raised.clone()];
+        for (percent, buffer) in BUFFERS.into_iter().filter_map(|percent| Some((percent, pools.buffer(percent)?))) {
+            let mut reserve = Reserve { name: Some(format!("a capacity buffer of {percent} %")), ..raised.clone() };
+            reserve.of_pools.extend(&buffer);
+            reserves.push(reserve);
+        }
+        reserves
+    }
+
+    fn resized(
+        &self,
+        family: &Family<'_>,
+        sets: &[GroupSet],
+        ladder: &Ladder<'_>,
+        size: &Counts,
+        reserve: &Reserve,
+    ) -> Changes {
+        let mut changes = Changes::default();
+        for &index in sets.iter().flatten() {
+            let group = &self.base.cluster.node_groups[index];
+            let is_raised = reserve.has_higher_maximum && is_autoscaled(self.base, group);
+            let size = GroupSize {
+                nodes: size[index],
+                has_headroom: size[index] > ladder.bare[index],
+                ceiling: if is_raised { ladder.peak[index] } else { 0 },
+                instance_type: family.instance_type,
+            };
+            changes.extend(&Changes::of_group(self.base, group, &size, &self.written[index]));
+        }
+        changes
+    }
+
+    fn choice(
+        &self,
+        family: &Family<'_>,
+        sets: &[GroupSet],
+        reserve: &Reserve,
+        changes: Changes,
+    ) -> Result<Choice, SizingError> {
+        let model = self.load(&changes.sets)?;
+        let sized: Vec<usize> = sets.iter().flatten().copied().collect();
+        let groups = || sized.iter().map(|index| &model.cluster.node_groups[*index]);
+        let nodes: u32 = groups().map(|group| group.desired).sum();
+        let mut types: Vec<String> = groups().filter(|group| group.desired > 0 || nodes == 0).map(types_of).collect();
+        types.sort();
+        types.dedup();
+        let instance_type = types.join("/");
+        let used = groups().filter(|group| group.desired > 0).count();
+        let mut name = match sets {
+            [] if model.cluster.node_groups.is_empty() => "Fargate".to_owned(),
+            [] => "today's NodePools".to_owned(),
+            [set] if set.len() > 1 && groups().all(|group| group.desired * set.len() as u32 == nodes) => {
+                format!("{nodes} × {instance_type} ({} per zone)", nodes / set.len() as u32)
+            }
+            _ if types.len() == 1 && used <= 1 => format!("{nodes} × {instance_type}"),
+            _ if types.len() == 1 => format!("{nodes} × {instance_type} in {used} node groups"),
+            _ => format!("{} in {used} node groups", counted(nodes as usize, "node")),
+        };
+        name.extend(reserve.name.iter().map(|reserve| format!(" with {reserve}")));
+        name.extend(family.sets().iter().map(|set| format!(", {set}")));
+        let own = [("nodes".to_owned(), nodes.to_string()), ("instance_type".to_owned(), instance_type.clone())];
+        Ok(Choice {
+            name,
+            settings: own.into_iter().chain(family.settings.iter().cloned()).collect(),
+            nodes,
+            instance_type,
+            changes,
+            model: Arc::new(model),
+            family: family.number,
+            sized,
+        })
+    }
+
+    fn fargate(&self, lacks_requests: bool) -> Fargate {
+        let obstacles = fargate::obstacles(self.base);
+        if !obstacles.is_empty() {
+            return Fargate::Impossible(format!("it does not support {}", listed(&obstacles)));
+        }
+        if lacks_requests {
+            return Fargate::Impossible("it gives a pod without requests only 0.25 vCPU and 0.5 GB".to_owned());
+        }
+        let sets = fargate::sets(self.base);
+        let Ok(model) = self.load(&sets) else {
+            let reason = "the cluster or the scenario does not allow a profile for all pods; it needs private subnets";
+            return Fargate::Impossible(reason.to_owned());
+        };
+        let lines = vec!["add a Fargate profile for all namespaces, and remove the nodes".to_owned()];
+        let mut settings =
+            vec![("nodes".to_owned(), "0".to_owned()), ("instance_type".to_owned(), "Fargate".to_owned())];
+        let paths = self.options.alternatives.iter().take(1).flatten();
+        settings.extend(paths.map(|(path, _)| (path.clone(), String::new())));
+        Fargate::Candidate(Box::new(Choice {
+            name: "Fargate".to_owned(),
+            settings,
+            nodes: 0,
+            instance_type: "Fargate".to_owned(),
+            changes: Changes { sets, lines },
+            model: Arc::new(model),
+            family: 0,
+            sized: Vec::new(),
+        }))
+    }
+
+    fn load(&self, sets: &[String]) -> Result<Model, SizingError> {
+        let mut model = self.source.model_variation(self.scenario, sets)?;
+        self.options.growth.apply(&mut model)?;
+        model.plan.objectives.extend(self.cpu_objective.clone());
+        Ok(model)
+    }
+
+    fn notes(&self) -> Result<Vec<String>, SizingError> {
+        let mut grown = self.base.plan.clone();
+        let held_back = self.options.growth.apply(&mut grown)?.join(", ");
+        let [today, then] =
+            [&self.base.plan, &grown].map(|plan| plan.deployments.iter().map(|of| u64::from(of.replicas)).sum::<u64>());
+        let groups = &self.base.cluster.node_groups;
+        let names: Vec<&str> = self.chosen.iter().map(|index| &*groups[*index].name).collect();
+        let verb = if names.len() == 1 { "is" } else { "are" };
+        let notes = [
+            (today != then).then(|| format!("The workloads grow from {today} to {then} pods.")),
+            (!held_back.is_empty())
+                .then(|| format!("Held back by the maximum of their HorizontalPodAutoscaler: {held_back}.")),
+            (names.len() < groups.len())
+                .then(|| format!("Only {} {verb} sized; prices are of the whole cluster.", listed(&names))),
+            self.cpu_objective.as_ref().map(|added| {
+                format!("A size must also keep {} {}; an objective on cpu.* replaces that.", added.measure, added.text)
+            }),
+        ];
+        Ok(notes.into_iter().flatten().collect())
+    }
+}

@@ -1,0 +1,214 @@
+//! `ekssim size` on clusters as people have them. Each size can be worked out by hand.
+
+use crate::studies::json;
+use crate::support::Place;
+use serde_json::Value;
+
+/// A short zone outage. An m5.large has 1,780m for pods, and an m5.xlarge 3,770m.
+const OUTAGE: &str = "
+duration = '20m'
+warm_up = '1m'
+clients = []
+faults = [{ kind = 'zone.power_loss', zone = 'every', at = '2m' }]
+objectives = { 'workload.recovery' = '<= 10m' }
+cluster = { region = 'eu-west-1', node_groups = [{ name = 'example', desired = 3 }] }
+";
+const NO_CAPACITY: &str = "--fault capacity.shortage,at=2m";
+const AUTOSCALER: &str = "autoscaler = { kind = 'cluster-autoscaler', replicas = 2, cpu = '100m', memory = '100Mi' }";
+
+/// An eksctl file whose first group is on line 10.
+fn eksctl(groups: &[&str]) -> String {
+    let head = "apiVersion: eksctl.io/v1alpha5
+kind: ClusterConfig
+metadata: {name: shop, region: eu-west-1, version: '1.35'}
+availabilityZones: [eu-west-1a, eu-west-1b, eu-west-1c]
+vpc:
+  nat: {gateway: HighlyAvailable}
+  clusterEndpoints: {privateAccess: true, publicAccess: true}
+
+managedNodeGroups:
+";
+    groups.iter().fold(head.to_owned(), |file, group| format!("{file}- {{{group}}}\n"))
+}
+
+fn web(replicas: u32, cpu: &str, more: &str) -> String {
+    format!("{{ name = 'web', replicas = {replicas}, cpu = '{cpu}', memory = '256Mi'{more} }}")
+}
+
+struct Sized {
+    code: i32,
+    answer: Value,
+}
+
+fn size(groups: &[&str], workloads: &str, options: &str) -> Sized {
+    let place = Place::new();
+    place.write("outage.toml", OUTAGE);
+    place.write("cluster.yaml", &eksctl(groups));
+    place.write("apps.toml", workloads);
+    let line = format!("size outage.toml -f cluster.yaml -f apps.toml --replications 2 --format json {options}");
+    let (code, out, errors) = place.run(&line);
+    assert!(!out.is_empty(), "{errors}");
+    Sized { code, answer: json(&out) }
+}
+
+impl Sized {
+    #[track_caller]
+    fn says(&self, text: &str) -> &Sized {
+        let sentences = &self.answer["answer"];
+        assert!(sentences.to_string().contains(text), "{text}: {sentences:#}");
+        self
+    }
+
+    #[track_caller]
+    fn has(&self, pointer: &str, value: impl Into<Value>) -> &Sized {
+        assert_eq!(self.answer.pointer(pointer), Some(&value.into()), "{pointer}: {:#}", self.answer["answer"]);
+        self
+    }
+}
+
+const THREE_LARGE: &str = "name: general, instanceType: m5.large, minSize: 3, desiredCapacity: 3, maxSize: 3";
+
+#[test]
+fn groups_per_zone_are_sized_together() {
+    let group = |zone| {
+        format!("name: {zone}, instanceType: m5.xlarge, desiredCapacity: 3, availabilityZones: [eu-west-1{zone}]")
+    };
+    let groups = ["a", "b", "c"].map(group);
+    let groups = groups.each_ref().map(String::as_str);
+    let workloads = format!("deployments = [{}]", web(9, "1", ""));
+    // Three pods fit on a node, and the groups of the other zones do not grow.
+    for options in ["", "--group a --group b --group c --nodes 3..9"] {
+        size(&groups, &workloads, options)
+            .has("/best/nodes", 6)
+            .has("/best/changes/2", "cluster.yaml:12: desiredCapacity 3 → 2")
+            .says("6 × m5.xlarge (2 per zone)")
+            .says("without eu-west-1a, CPU requests: 9 CPUs needed, 7.5 CPUs available, 1.5 CPUs short");
+    }
+}
+
+#[test]
+fn each_group_is_sized_for_its_own_pods() {
+    let groups = [
+        "name: general, instanceType: m5.large, desiredCapacity: 6",
+        "name: batch, instanceType: r5.large, desiredCapacity: 2, labels: {role: batch}, taints: [{key: batch, effect: NoSchedule}]",
+        "name: unused, instanceType: c5.large, desiredCapacity: 2, taints: [{key: other, effect: NoSchedule}]",
+    ];
+    let batch = "{ name = 'batch', replicas = 4, cpu = '100m', memory = '10Gi', node_selector = { role = 'batch' }, tolerations = ['batch'] }";
+    size(&groups, &format!("deployments = [{}, {batch}]", web(3, "1", "")), "")
+        .has("/best/groups/0/nodes_before", 3)
+        .has("/best/groups/1/nodes_before", 4)
+        .has("/best/groups/2/nodes_before", 0)
+        .says("Fargate: not a candidate, because it does not support node selectors (default/batch)");
+}
+
+#[test]
+fn autoscaled_group_gets_the_nodes_that_its_load_needs() {
+    let group = "name: general, instanceType: m5.xlarge, minSize: 9, desiredCapacity: 9, maxSize: 20";
+    let sized = size(&[group], &format!("{AUTOSCALER}\ndeployments = [{}]", web(12, "1", "")), "--nodes 2..5");
+    sized.has("/best/nodes", 4).has("/best/nodes_before", 4).has("/best/fullest", "cpu-requests");
+    sized.says("from a minimum of 4 to a maximum of 20").says("cluster.yaml:10: minSize 9 → 4");
+    sized.says("3 × m5.xlarge misses: CPU requests: 12.2 CPUs needed, 11.3 CPUs available, 890m CPU short");
+}
+
+#[test]
+fn node_pool_gets_a_limit_that_holds_its_pods() {
+    let group = "name: system, instanceType: m5.large, desiredCapacity: 3, taints: [{key: CriticalAddonsOnly, effect: NoSchedule}]";
+    let pool = "autoscaler = { kind = 'karpenter' }
+        node_pools = [{ name = 'apps', cpu_limit = 4, requirements = ['node.kubernetes.io/instance-type in m5.large'] }]";
+    size(&[group], &format!("{pool}\ndeployments = [{}]", web(6, "1", "")), "--group apps")
+        .has("/best/groups/1/nodes_before", 6)
+        .has("/best/changes/0", "apps.toml:2: limits.cpu of NodePool apps 4 → 18")
+        .says("9 nodes from today's NodePools with higher limits")
+        .says("CPU requests against the limits in apps: 6 CPUs needed, 4 CPUs available");
+}
+
+#[test]
+fn node_pool_gets_a_buffer_if_nothing_can_be_launched() {
+    let group = "name: system, instanceType: m5.large, desiredCapacity: 3, taints: [{key: CriticalAddonsOnly, effect: NoSchedule}]";
+    let pool = "autoscaler = { kind = 'karpenter' }
+        node_pools = [{ name = 'apps', requirements = ['node.kubernetes.io/instance-type in m5.large'] }]";
+    size(&[group], &format!("{pool}\ndeployments = [{}]", web(6, "1", "")), &format!("--group apps {NO_CAPACITY}"))
+        .has("/best/groups/1/nodes_before", 9)
+        .says("add a CapacityBuffer with percentage: 50 for default/web");
+}
+
+#[test]
+fn one_node_is_no_answer_to_a_zone_outage_unless_downtime_is_allowed() {
+    let workloads = format!(
+        "deployments = [{}, {{ name = 'cache', replicas = 1, cpu = '100m', memory = '64Mi' }}]",
+        web(3, "250m", "")
+    );
+    let sized = size(&[THREE_LARGE], &workloads, "");
+    sized.has("/best/nodes", 2).says("all its nodes are in one zone");
+    sized.says("default/cache has one replica and goes down at any size");
+    let rows = sized.answer["rows"].as_array().expect("rows");
+    assert!(rows.iter().any(|row| row["name"] == "Fargate" && row["verdict"] == "met"), "{rows:?}");
+    size(&[THREE_LARGE], &workloads, "--nodes 1..2 --allow-downtime")
+        .has("/best/nodes", 1)
+        .has("/best/replicated_down/0", "default/web");
+}
+
+#[test]
+fn outage_at_every_size_buys_no_nodes() {
+    let together = ", labels = { app = 'web' }, pod_affinity_terms = [{ topology_key = 'kubernetes.io/hostname', selector = { app = 'web' } }]";
+    size(&[THREE_LARGE], &format!("deployments = [{}]", web(2, "250m", together)), "--nodes 2..5")
+        .has("/best/nodes", 2)
+        .says("the fault takes default/web down completely")
+        .says("No size prevents this: 5 × m5.large has such outages too. `ekssim advise`");
+}
+
+#[test]
+fn ebs_volume_is_named_with_the_size_that_capacity_needs() {
+    let db = "{ name = 'db', kind = 'StatefulSet', replicas = 1, cpu = '100m', memory = '64Mi', volume = '1Gi' }";
+    let workloads = format!("deployments = [{}, {db}]", web(8, "800m", ""));
+    // Two pods fit on a node. The wait for the volume must not hide that four nodes have to remain.
+    for (options, nodes) in [("", 4), (NO_CAPACITY, 6)] {
+        let sized = size(&[THREE_LARGE], &workloads, options);
+        sized.has("/best", Value::Null).has("/capacity/nodes", nodes).says("More nodes do not help").says("EBS volume");
+        assert_eq!(sized.code, 99);
+    }
+}
+
+#[test]
+fn rejected_sizes_name_their_limit() {
+    let alone = ", labels = { app = 'web' }, pod_affinity_terms = [{ anti = true, topology_key = 'kubernetes.io/hostname', selector = { app = 'web' } }]";
+    for (workload, limit) in [
+        (web(60, "10m", "").replace("256Mi", "16Mi"), "pods per node: 60 pod slots needed, 54 pod slots available"),
+        (web(4, "10m", "").replace("256Mi", "4Gi"), "memory requests: 16 GiB needed"),
+        (web(3, "1", ""), "the nodes hold 2 of the 3 pods that need 1 CPU or more"),
+        (web(3, "10m", alone), "the 3 pods of default/web need a node each, and can use 2 nodes"),
+    ] {
+        let sized = size(&[THREE_LARGE], &format!("deployments = [{workload}]"), "--nodes 1..2");
+        assert_eq!(sized.says(limit).code, 99);
+    }
+}
+
+#[test]
+fn missing_requests_prevent_a_shrink() {
+    let workloads =
+        format!("deployments = [{}, {{ name = 'db', replicas = 2, cpu = '0', memory = '0' }}]", web(2, "100m", ""));
+    let sized = size(&[THREE_LARGE], &workloads, "");
+    sized.has("/best/nodes", 3).says("too many requests are missing");
+    let second = sized.answer["answer"][1]["text"].as_str().unwrap_or_default();
+    assert!(second.starts_with("check: 2 of 4 pods (50 %) lack a CPU or memory request: default/db"), "{second}");
+    size(&[THREE_LARGE], &workloads, "--nodes 2").says("is not shown to be safe");
+}
+
+#[test]
+fn groups_of_a_dump_are_resized_by_name() {
+    let node = |(number, zone)| {
+        let labels = serde_json::json!({"eks.amazonaws.com/nodegroup": "general", "node.kubernetes.io/instance-type": "m5.large",
+            "topology.kubernetes.io/region": "eu-west-1", "topology.kubernetes.io/zone": format!("eu-west-1{zone}")});
+        serde_json::json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": format!("node-{number}"), "labels": labels}})
+    };
+    let nodes: Vec<Value> = (1..).zip("abcabc".chars()).map(node).collect();
+    let place = Place::new();
+    place.write("outage.toml", OUTAGE);
+    place.write("nodes.json", &serde_json::json!({"apiVersion": "v1", "kind": "List", "items": nodes}).to_string());
+    place.write("apps.toml", &format!("deployments = [{}]", web(3, "1", "")));
+    let (code, out, _) =
+        place.run("size outage.toml -f nodes.json -f apps.toml --group general --replications 2 --format json");
+    Sized { code, answer: json(&out) }
+        .has("/best/nodes", 3)
+        .says("node group general of the running cluster: desired 6 → 3");
+}
