@@ -11,7 +11,7 @@ pub(crate) use sentence::LABEL;
 pub(crate) use table::TextTable;
 
 use crate::diagnosis::{Diagnosis, outage_cause};
-use impacts::Sums;
+use impacts::{Affected, Severity, Sums};
 use serde::{Deserialize, Serialize};
 use sim_eks::Model;
 use sim_eks::objects::MonitoredService;
@@ -24,8 +24,10 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct BlastRadius {
     /// The number of services in the cluster.
     pub services: u32,
-    /// The most services that went down in one run, without those that never served.
+    /// The most services that went down in one run, without brief outages and those that never served.
     pub most_down: u32,
+    /// The number of zones that were judged.
+    pub zones: u32,
     /// The services that went down completely in any run: the longest outage first, those that never served last.
     pub down: Vec<DownService>,
     /// The services that lost replicas and never went down, the longest first.
@@ -47,7 +49,7 @@ pub struct DownService {
     pub replicas: u32,
     /// The zones whose failure takes it down, or else degrades it. Empty if the faults strike no single zone.
     pub zones: Vec<String>,
-    /// The runs in which it went down.
+    /// The runs in which it went down. Brief outages count here, and in the times, only if it had no others.
     pub runs_down: u32,
     /// All runs in those zones.
     pub runs: u32,
@@ -82,7 +84,18 @@ impl<'a> ZoneRuns<'a> {
     }
 }
 
+impl DownService {
+    /// Whether it went down, but never for [`BlastRadius::BRIEF_S`] in one run.
+    pub fn is_brief(&self) -> bool {
+        self.runs_down > 0 && self.downtime_s < BlastRadius::BRIEF_S && !self.is_unfinished
+    }
+}
+
 impl BlastRadius {
+    /// Outages below so many seconds are brief. Assumed: it covers the restart of a pod, and a living node that is
+    /// NotReady until its kubelet has reconnected.
+    pub const BRIEF_S: f64 = 30.0;
+
     /// Sums up the runs of a model in all zones.
     pub fn of(model: &Model, zones: &[ZoneRuns<'_>]) -> BlastRadius {
         let services: Vec<MonitoredService> =
@@ -107,7 +120,14 @@ impl BlastRadius {
             });
         }
         let most_down = zones.iter().map(|zone| zone.impacts.most_down).max().unwrap_or(0);
-        BlastRadius { services: services.len() as u32, most_down, down, degraded, dependencies }
+        BlastRadius {
+            services: services.len() as u32,
+            most_down,
+            zones: zones.len() as u32,
+            down,
+            degraded,
+            dependencies,
+        }
     }
 
     /// Whether nothing was affected, or nothing is known, as in records of earlier versions.
@@ -122,28 +142,27 @@ fn affected<'z, 'a>(
     zones: &'z [ZoneRuns<'a>],
     table: impl Fn(&Impacts) -> &BTreeMap<String, Sums>,
 ) -> Option<(DownService, &'z ZoneRuns<'a>)> {
-    let mut found: Vec<(&ZoneRuns<'_>, &Sums)> =
-        zones.iter().filter_map(|zone| Some((zone, table(zone.impacts).get(name)?))).collect();
-    if found.iter().any(|(_, sums)| sums.down.runs > 0) {
-        found.retain(|(_, sums)| sums.down.runs > 0);
-    }
-    let severity = |sums: &Sums| if sums.down.runs > 0 { sums.down.mean_s() } else { sums.degraded.mean_s() };
-    let (worst, sums) = *found.iter().rev().max_by(|a, b| severity(a.1).total_cmp(&severity(b.1)))?;
-    let runs_down = found.iter().map(|(_, sums)| sums.down.runs).sum();
-    let degraded = if runs_down > 0 { &sums.degraded_when_down } else { &sums.degraded };
+    let in_zones = |severity| -> Vec<(&ZoneRuns<'_>, &Affected)> {
+        zones.iter().filter_map(|zone| Some((zone, table(zone.impacts).get(name)?.with(severity)?))).collect()
+    };
+    let severity = Severity::ALL.into_iter().find(|severity| !in_zones(*severity).is_empty())?;
+    let found = in_zones(severity);
+    let length = |runs: &Affected| runs.means_s()[usize::from(severity == Severity::Degraded)];
+    let (worst, in_worst) = *found.iter().rev().max_by(|a, b| length(a.1).total_cmp(&length(b.1)))?;
+    let [downtime_s, degraded_s] = in_worst.means_s();
     let mut zones: Vec<String> = found.iter().filter_map(|(zone, _)| zone.zone.map(str::to_owned)).collect();
     zones.sort();
     let row = DownService {
         name: name.to_owned(),
-        replicas: sums.replicas,
+        replicas: table(worst.impacts)[name].replicas,
         zones,
-        runs_down,
+        runs_down: if severity == Severity::Degraded { 0 } else { found.iter().map(|(_, runs)| runs.runs).sum() },
         runs: found.iter().map(|(zone, _)| zone.impacts.runs).sum(),
-        downtime_s: sums.down.mean_s(),
-        degraded_s: degraded.mean_s(),
-        is_unfinished: found.iter().any(|(_, sums)| sums.down.is_unfinished),
-        is_degraded_at_end: degraded.is_unfinished,
-        never_served: runs_down > 0 && found.iter().all(|(_, sums)| sums.never_served == sums.down.runs),
+        downtime_s,
+        degraded_s,
+        is_unfinished: found.iter().any(|(_, runs)| runs.down.is_unfinished),
+        is_degraded_at_end: found.iter().any(|(_, runs)| runs.degraded.is_unfinished),
+        never_served: found.iter().all(|(_, runs)| runs.never_served == runs.runs),
         ..DownService::default()
     };
     Some((row, worst))

@@ -63,9 +63,8 @@ impl Report {
         let (in_other_zones, alike): (Vec<_>, Vec<_>) =
             zones::sentences(self, &verdict).into_iter().partition(|sentence| sentence.outcome.is_some());
         worse.extend(in_other_zones);
-        let reasons = reasons(self, &deciding);
+        let reasons = [reasons(self, &deciding), self.down_sentences()].concat();
         sentences.extend(if verdict.missed { [reasons, warnings, worse] } else { [worse, reasons, warnings] }.concat());
-        sentences.extend(self.down_sentences());
         sentences.extend(outages);
         sentences.extend(fix::sentence(self));
         sentences.extend(self.sensitivity.iter().flat_map(|sensitivity| sensitivity.sentences()));

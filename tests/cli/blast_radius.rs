@@ -1,6 +1,9 @@
 //! Which services go down, for how long, and in which zone's failure.
 
 use crate::support::Place;
+use ekssim::{Report, Simulation};
+use reports::blast_radius::DownService;
+use reports::{Judged, verdict};
 use serde_json::{Value, json};
 
 /// One node in each zone, and nothing else. Zone faults begin at 2m and last to the end.
@@ -18,6 +21,8 @@ instance_type = "m5.large"
 min = 3
 desired = 3
 max = 3
+[network]
+nat = "HighlyAvailable"
 "#;
 const EVERY_ZONE: &str = "[[faults]]\nkind = \"zone.power_loss\"\nzone = \"every\"\nat = \"2m\"\n";
 
@@ -45,84 +50,108 @@ fn place_with(steps: &str, objects: &[Value]) -> Place {
     place
 }
 
-/// The exit code, the words of the summary, and `result.json`.
-fn run(place: &Place, flags: &str) -> (i32, String, Value) {
-    let (code, out, err) = place.run(&format!("run s.toml -f app.json --threads 1 --out o {flags}"));
-    assert!(code == 0 || code == 99, "{err}");
-    let result = serde_json::from_str(&place.read("o/result.json")).expect("JSON");
-    (code, out.split_whitespace().collect::<Vec<_>>().join(" "), result)
+fn simulation(place: &Place) -> Simulation {
+    Simulation::new(place.path().join("s.toml").to_string_lossy()).file(place.path().join("app.json")).threads(1)
 }
 
-fn metric(place: &Place, name: &str) -> Value {
-    let record: Value = serde_json::from_str(&place.read("o/record.json")).expect("JSON");
-    let mut all = record["findings"]["total"].as_array().expect("metrics").iter();
-    all.find(|estimate| estimate["name"] == name).unwrap_or_else(|| panic!("no {name}")).clone()
+fn run_once(steps: &str, objects: &[Value]) -> Report {
+    simulation(&place_with(steps, objects)).replications(1).run().expect("a report")
 }
 
-/// The rows of the user's services that go down.
-fn down(result: &Value) -> Vec<&Value> {
-    let all = result["blast_radius"]["down"].as_array().into_iter().flatten();
-    all.filter(|row| row["name"].as_str().is_some_and(|name| name.starts_with("default/"))).collect()
+fn mean(report: &Report, metric: &str) -> f64 {
+    report.findings.total.iter().find(|estimate| estimate.name == metric).and_then(|it| it.mean).expect(metric)
+}
+
+/// The user's services that go down for more than a moment.
+fn down(report: &Report) -> Vec<&DownService> {
+    report.blast_radius.down.iter().filter(|it| it.name.starts_with("default/") && !it.is_brief()).collect()
+}
+
+fn headline(report: &Report) -> String {
+    report.headline().iter().map(|sentence| sentence.told()).collect::<Vec<_>>().join("\n")
 }
 
 #[test]
 fn worst_zone_decides_and_a_named_zone_is_judged_alone() {
     let steps = format!("{EVERY_ZONE}[objectives]\n\"workload.cart.downtime\" = \"<= 1m\"\n");
     let place = place_with(&steps, &[deployment("cart", "cart", 2, "c")]);
-    let (code, text, result) = run(&place, "--replications 2");
-    assert_eq!((code, &result["zone"]), (99, &json!("eu-west-1c")), "{text}");
-    assert!(text.contains("if eu-west-1c fails"), "{text}");
-    let downtime = metric(&place, "workload.replicated_downtime");
-    assert_eq!((&downtime["mean"], &downtime["unfinished"]), (&json!(600.0), &json!(2)), "from the fault to the end");
-    assert_eq!(down(&result)[0]["zones"], json!(["eu-west-1c"]));
+    let report = simulation(&place).run().expect("a report");
+    assert!(verdict(&report).missed && headline(&report).contains("if eu-west-1c fails"), "{}", headline(&report));
+    assert_eq!(mean(&report, "workload.replicated_downtime"), 600.0, "from the fault to the end");
+    let [cart] = down(&report)[..] else { panic!("{}", headline(&report)) };
+    assert_eq!((&cart.zones[..], cart.is_unfinished), (&["eu-west-1c".to_owned()][..], true));
+    let runs: Vec<u32> = report.follow_up.other_zones.iter().map(|zone| zone.runs).collect();
+    assert_eq!((report.findings.replications, runs), (18, vec![18, 6]), "after the miss a preview ranks zone b");
     for zone in ["first", "b"] {
-        let (code, text, result) = run(&place, &format!("--replications 1 --set faults.0.zone={zone}"));
-        assert_eq!((code, down(&result).len()), (0, 0), "{text}");
+        let named = simulation(&place).set(format!("faults.0.zone={zone}")).replications(1).run().expect("a report");
+        assert!(!verdict(&named).missed && named.worst_zone().is_none(), "{}", headline(&named));
     }
+}
+
+#[test]
+fn zones_that_do_not_differ_get_the_first_look_only() {
+    let steps = format!("{EVERY_ZONE}[objectives]\n\"nodes.drained\" = \"<= 0\"\n");
+    let place = place_with(&steps, &[deployment("cart", "cart", 1, "")]);
+    let report = simulation(&place).set("duration=3m").run().expect("a report");
+    let runs: Vec<u32> = report.follow_up.other_zones.iter().map(|zone| zone.runs).collect();
+    assert_eq!((report.findings.replications, runs), (72, vec![18, 18]));
+    assert_eq!((verdict(&report).outcome(), report.worst_zone()), (Some(Judged::Met), Some("eu-west-1a")));
+    let cart = down(&report)[0];
+    assert_eq!((cart.runs, cart.downtime_s), (108, 60.0), "runs that spare it do not shorten its outage");
+    assert!(headline(&report).contains(&format!("in {} of 108 runs", cart.runs_down)), "{}", headline(&report));
 }
 
 #[test]
 fn objectives_that_miss_in_different_zones_are_both_missed() {
     let objectives = "[objectives]\n\"workload.cart.downtime\" = \"<= 1m\"\n\"workload.search.downtime\" = \"<= 1m\"\n";
     let workloads = [deployment("cart", "cart", 1, "b"), deployment("search", "search", 1, "c")];
-    let place = place_with(&format!("{EVERY_ZONE}{objectives}"), &workloads);
-    let (_, text, result) = run(&place, "--replications 1");
-    assert!(result["rows"].as_array().expect("rows").iter().all(|row| row["verdict"] == "missed"), "{text}");
-    assert!(text.contains("workload.search.downtime is missed if eu-west-1c fails"), "{text}");
+    let report = run_once(&format!("{EVERY_ZONE}{objectives}"), &workloads);
+    assert_eq!(verdict(&report).count(Judged::Missed), 2);
+    assert!(headline(&report).contains("search.downtime is missed if eu-west-1c fails"), "{}", headline(&report));
+}
+
+#[test]
+fn variant_is_judged_in_its_own_worst_zone() {
+    let rest = r#"
+[[deployments]]
+name = "cart"
+replicas = 1
+node_selector = { "topology.kubernetes.io/zone" = "eu-west-1b" }
+[objectives]
+"workload.cart.downtime" = "<= 1m"
+[[variants]]
+name = "moved"
+deployments = [{ name = "cart", node_selector = { "topology.kubernetes.io/zone" = "eu-west-1c" } }]
+"#;
+    let place = place_with(&format!("{EVERY_ZONE}{rest}"), &[]);
+    let simulation = Simulation::new(place.path().join("s.toml").to_string_lossy());
+    let report = simulation.replications(1).run().expect("a report");
+    assert_eq!(report.variants[0].findings.decisions[0].outcome, Judged::Missed);
+    assert_eq!(report.variant_blast_radii[0].down[0].zones, ["eu-west-1c"]);
 }
 
 #[test]
 fn service_over_several_deployments_is_down_only_without_any_pod() {
     let mut objects = ["a", "b", "c"].map(|zone| deployment(&format!("reviews-{zone}"), "reviews", 1, zone)).to_vec();
     objects.extend([service("reviews", json!({"app": "reviews"})), deployment("idle", "idle", 0, "")]);
-    let place = place_with(EVERY_ZONE, &objects);
-    let (_, text, result) = run(&place, "--replications 1 --set faults.0.zone=a");
-    assert!(down(&result).is_empty(), "{text}");
-    assert_eq!(metric(&place, "workload.reviews.downtime")["mean"], 0.0);
-    assert_eq!(metric(&place, "workload.reviews.degraded")["mean"], 600.0);
-    assert_eq!(metric(&place, "workload.reviews-a.downtime")["mean"], 600.0);
-    assert_eq!(metric(&place, "workload.idle.downtime")["mean"], 0.0);
+    let report = run_once(&EVERY_ZONE.replace("every", "a"), &objects);
+    assert!(down(&report).is_empty(), "{}", headline(&report));
+    assert_eq!(mean(&report, "workload.reviews.degraded"), 600.0);
+    assert_eq!(mean(&report, "workload.reviews-a.downtime"), 600.0);
+    assert_eq!(mean(&report, "workload.idle.downtime"), 0.0);
 
     objects.push(service("reviews-b", json!({"name": "reviews-b"})));
-    let (_, text, result) = run(&place_with(EVERY_ZONE, &objects), "--replications 1");
-    let names: Vec<&Value> = down(&result).iter().map(|row| &row["name"]).collect();
-    assert_eq!(names, ["default/reviews-b"], "a Service of its own counts: {text}");
+    let report = run_once(EVERY_ZONE, &objects);
+    let names: Vec<&str> = down(&report).iter().map(|service| service.name.as_str()).collect();
+    assert_eq!(names, ["default/reviews-b"], "a Service of its own counts");
 }
 
 #[test]
-fn met_verdict_names_the_services_that_go_down_in_every_format() {
-    let steps = format!("{EVERY_ZONE}[objectives]\n\"nodes.end\" = \">= 1\"\n");
-    let place = place_with(&steps, &[deployment("cart", "cart", 1, ""), deployment("lost", "lost", 1, "f")]);
-    let (code, text, result) = run(&place, "--replications 2");
-    let [cart, lost] = down(&result)[..] else { panic!("{text}") };
-    assert_eq!((code, &cart["runs_down"], &lost["never_served"]), (0, &json!(2), &json!(true)), "{text}");
-    assert!((300.0..480.0).contains(&cart["downtime_s"].as_f64().expect("seconds")), "detection and toleration");
-    assert!(text.contains("default/lost is not running in the first place"), "{text}");
-    assert!(place.read("o/report.html").contains("<th class=\"n\">down for</th>"));
-    for format in ["text", "markdown", "csv", "junit"] {
-        let (_, out, err) = place.run(&format!("report o --format {format}"));
-        assert!(out.replace("&#x2f;", "/").contains("default/cart"), "{format}: {out}{err}");
-    }
+fn pods_in_a_zone_that_is_cut_off_stop_serving_at_once() {
+    let cut = "[[faults]]\nkind = \"zone.cut_off\"\nzone = \"b\"\nat = \"2m\"\nlasts = \"10s\"\n";
+    let report = run_once(cut, &[deployment("cart", "cart", 1, "b")]);
+    assert_eq!(mean(&report, "workload.cart.downtime"), 10.0);
+    assert!(headline(&report).contains("is down only briefly"), "{}", headline(&report));
 }
 
 #[test]
@@ -133,38 +162,52 @@ fn rolling_update_is_no_outage_and_recreate_is_one() {
     {
         let mut web = deployment("web", "web", replicas, "");
         web["spec"]["strategy"] = json!({"type": strategy});
-        let place = place_with(update, &[web]);
-        run(&place, "--replications 1");
-        for name in ["workload.downtime", "workload.degraded"] {
-            assert_eq!(metric(&place, name)["mean"] != 0.0, is_down, "{name}, {replicas} replicas, {strategy}");
+        let report = run_once(update, &[web]);
+        for metric in ["workload.downtime", "workload.degraded"] {
+            assert_eq!(mean(&report, metric) > 0.0, is_down, "{metric}, {replicas} replicas, {strategy}");
         }
     }
 }
 
 #[test]
-fn gateway_that_is_down_names_the_services_behind_it() {
-    let routes = "[[proxies]]\nname = \"edge\"\n[[routes]]\nname = \"cart\"\n[[routes]]\nname = \"search\"\n";
-    let workloads = [
-        deployment("edge", "edge", 1, "a"),
-        deployment("cart", "cart", 1, "b"),
-        deployment("search", "search", 1, "b"),
-    ];
-    let place = place_with(&format!("{EVERY_ZONE}{routes}"), &workloads);
-    let (_, text, result) = run(&place, "--replications 1 --set faults.0.zone=a");
-    assert_eq!(down(&result)[0]["dependents"], json!(["default/cart", "default/search"]), "{text}");
+fn gateways_and_dependencies_that_are_down_are_named() {
+    let more = "[[proxies]]\nname = \"edge\"\n[[routes]]\nname = \"cart\"\n[[routes]]\nname = \"search\"\n\
+        [[dependencies]]\nname = \"orders\"\ntype = \"rds-single-az\"\nzone = \"c\"\n";
+    let workloads = [("edge", "a"), ("cart", "b"), ("search", "b")].map(|(name, zone)| deployment(name, name, 1, zone));
+    let report = run_once(&format!("{EVERY_ZONE}{more}"), &workloads);
+    let edge = down(&report).into_iter().find(|service| service.name == "default/edge").expect("it is down");
+    assert_eq!(edge.dependents, ["default/cart", "default/search"]);
+    assert_eq!(report.blast_radius.dependencies[0].zones, ["eu-west-1c"]);
+}
+
+#[test]
+fn met_verdict_names_the_services_that_go_down_in_every_format() {
+    let steps = format!("{EVERY_ZONE}[objectives]\n\"nodes.end\" = \">= 1\"\n");
+    let report = run_once(&steps, &[deployment("cart", "cart", 1, ""), deployment("lost", "lost", 1, "f")]);
+    let [cart, lost] = down(&report)[..] else { panic!("{}", headline(&report)) };
+    assert!(!verdict(&report).missed && !cart.never_served && lost.never_served);
+    assert!(headline(&report).contains("default/lost is not running in the first place"), "{}", headline(&report));
+    let stored = Report::from_json(&report.to_json()).expect("a record");
+    let (answer, style) = (stored.answer(), reports::Style { colour: false, width: 100 });
+    assert_eq!(answer.named["blast_radius"]["down"][0]["name"], "default/cart");
+    assert!(answer.to_junit().contains("cart (") && answer.to_csv().contains("service,default/cart,downtime"));
+    for text in [stored.to_text(style), answer.to_markdown(), stored.to_html()] {
+        assert!(text.contains("down for"), "{text}");
+    }
 }
 
 #[test]
 fn shards_hold_the_runs_of_every_zone() {
     let place = place_with(EVERY_ZONE, &[deployment("cart", "cart", 1, "b")]);
-    run(&place, "--replications 1");
-    for shard in 1..=2 {
-        let (code, _, err) = place.run(&format!("run s.toml -f app.json --replications 1 --shard {shard}/2 --out s"));
-        assert_eq!(code, 0, "{err}");
-    }
-    let (code, _, err) = place.run("merge s --out m");
-    assert_eq!(code, 0, "{err}");
-    assert_eq!(place.read("m/record.json"), place.read("o/record.json"));
+    let model = std::sync::Arc::new(simulation(&place).load().expect("a model"));
+    let store = ekssim::Store::default();
+    let study = ekssim::Study { runs: ekssim::Runs::Exactly(1), threads: Some(1), ..Default::default() };
+    let work = ekssim::Work::of_models(&[model.clone()], &study);
+    (1..=2).for_each(|number| work.run(ekssim::Shard { number, of: 2 }, &store, &study).expect("runs"));
+    let merged = ekssim::study_model((*model).clone(), &ekssim::Study { finished: Some(&store), ..study });
+    assert_eq!(store.len(), 3, "the shards left nothing to run");
+    let alone = simulation(&place).replications(1).run().expect("a report");
+    assert_eq!(merged.expect("a report").to_json(), alone.to_json());
 }
 
 #[test]

@@ -21,6 +21,7 @@ impl BlastRadius {
     /// Says which services go down completely, for the answer of a run or a study; `None` if none does.
     pub fn sentence(&self) -> Option<Sentence> {
         let (never, down): (Vec<&DownService>, Vec<_>) = self.down.iter().partition(|service| service.never_served);
+        let (brief, down): (Vec<&DownService>, Vec<_>) = down.into_iter().partition(|service| service.is_brief());
         let mut clauses = Vec::new();
         if !down.is_empty() {
             let verb = if down.len() == 1 { "goes" } else { "go" };
@@ -31,24 +32,31 @@ impl BlastRadius {
             let (all, names) = (counted(self.services.into(), "service"), list(&down, NAMED, with_downtime));
             clauses.push(format!("{} of {all} {verb} down completely{at_once}: {names}", down.len()));
         }
+        if !brief.is_empty() {
+            let verb = if brief.len() == 1 { "is" } else { "are" };
+            clauses.push(format!("{} {verb} down only briefly", list(&brief, 1, with_downtime)));
+        }
         if !never.is_empty() {
             let verb = if never.len() == 1 { "is" } else { "are" };
             let names = list(&never, NAMED, |service| service.name.clone());
             clauses.push(format!("{names} {verb} not running in the first place"));
         }
-        (!clauses.is_empty()).then(|| labelled(clauses.join(". ")))
+        (!clauses.is_empty()).then(|| labelled(clauses.join("; ")))
     }
 }
 
 impl Report {
     /// The services that go down in the plan, and in the variants where those are others.
     pub(crate) fn down_sentences(&self) -> Vec<Sentence> {
-        let names = |radius: &BlastRadius| radius.down.iter().map(|it| it.name.clone()).collect::<BTreeSet<String>>();
+        let names = |radius: &BlastRadius| -> BTreeSet<String> {
+            radius.down.iter().filter(|service| !service.is_brief()).map(|service| service.name.clone()).collect()
+        };
         let variants = self.variants.iter().zip(&self.variant_blast_radii);
         let others = variants.filter(|(_, radius)| names(radius) != names(&self.blast_radius));
         let mut clauses: Vec<String> = others
-            .map(|(variant, radius)| match radius.down.is_empty() {
-                true => format!("with {}: no service", variant.name),
+            .map(|(variant, radius)| match names(radius).is_empty() {
+                true if radius.down.is_empty() => format!("with {}: none", variant.name),
+                true => format!("with {}: none for more than seconds", variant.name),
                 false => format!("with {}: {}", variant.name, radius.names(1)),
             })
             .collect();

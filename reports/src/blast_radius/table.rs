@@ -15,7 +15,7 @@ const COLUMNS: [(&str, &str); 6] = [
     ("replicas", "replicas"),
     ("downtime", "down for"),
     ("runs_down", "in runs"),
-    ("degraded", "degraded for"),
+    ("degraded", "degraded"),
     ("zones", "zone"),
     ("cause", "cause"),
 ];
@@ -35,7 +35,7 @@ impl BlastRadius {
             return None;
         }
         let (shown, hidden) = self.first_screen();
-        let mut rows: Vec<Row> = shown.iter().map(|service| service.row()).collect();
+        let mut rows: Vec<Row> = shown.iter().map(|service| service.row(self.zones)).collect();
         if !shown.is_empty() {
             rows.extend(summary_row(&format!("{} more", hidden.len()), &hidden));
             let spared = (self.services as usize).saturating_sub(self.down.len());
@@ -43,7 +43,7 @@ impl BlastRadius {
             rows.extend(others);
         }
         let minor = hidden.into_iter().chain(&self.degraded);
-        rows.extend(minor.map(|service| Row { is_minor: true, ..service.row() }));
+        rows.extend(minor.map(|service| Row { is_minor: true, ..service.row(self.zones) }));
         let columns = COLUMNS.map(|(name, heading)| Column::new(name, heading)).into();
         Some(Detail { heading: "service".to_owned(), columns, rows })
     }
@@ -91,7 +91,7 @@ impl DownService {
         self.workloads.is_empty()
     }
 
-    fn row(&self) -> Row {
+    fn row(&self, zones_judged: u32) -> Row {
         let replicas = match self.is_dependency() {
             true => Cell::words(NONE),
             false => Cell::figure(Unit::Count, self.replicas.into(), self.replicas.to_string()),
@@ -104,12 +104,14 @@ impl DownService {
             }
         };
         let letters: Vec<&str> = self.zones.iter().map(|zone| letter(zone)).collect();
+        let is_any = zones_judged > 1 && letters.len() == zones_judged as usize;
+        let zones = if is_any { "any".to_owned() } else { letters.join(", ") };
         let cells = vec![
             replicas,
             time_cell(self.downtime_s, self.is_unfinished),
             runs,
             time_cell(self.degraded_s, self.is_degraded_at_end),
-            Cell::words(if self.never_served { String::new() } else { letters.join(", ") }),
+            Cell::words(if self.never_served { String::new() } else { zones }),
             Cell::words(self.cause_text()),
         ];
         let name = if self.is_dependency() { format!("dependency {}", self.name) } else { self.name.clone() };

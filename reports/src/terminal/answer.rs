@@ -47,7 +47,8 @@ impl Screen {
             headings.iter().map(|(_, words)| if *words { Side::Left } else { Side::Right }).collect();
         let mut table = Table::new(&sides);
         table.wrap(sides.len() - 1);
-        table.head(headings.into_iter().map(|(heading, _)| heading).collect());
+        // An ordinary row, because the first column of a table with headings wraps, and names must stay whole.
+        table.row(headings.into_iter().map(|(heading, _)| (Tone::Strong, heading)).collect());
         for row in rows {
             table.row(row.into_iter().map(|text| (Tone::Plain, text)).collect());
         }
