@@ -172,7 +172,7 @@ fn rolling_update_is_no_outage_and_recreate_is_one() {
 #[test]
 fn gateways_and_dependencies_that_are_down_are_named() {
     let more = "[[proxies]]\nname = \"edge\"\n[[routes]]\nname = \"cart\"\n[[routes]]\nname = \"search\"\n\
-        [[dependencies]]\nname = \"orders\"\ntype = \"rds-single-az\"\nzone = \"c\"\n";
+        [[dependencies]]\nname = \"orders\"\ntype = \"rds\"\nzone = \"c\"\n";
     let workloads = [("edge", "a"), ("cart", "b"), ("search", "b")].map(|(name, zone)| deployment(name, name, 1, zone));
     let report = run_once(&format!("{EVERY_ZONE}{more}"), &workloads);
     let edge = down(&report).into_iter().find(|service| service.name == "default/edge").expect("it is down");
