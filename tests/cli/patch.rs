@@ -1,7 +1,11 @@
 //! `ekssim advise --patch`: what it writes and prints, and what it never touches.
 
 use crate::support::{Place, told};
+use ekssim::studies::{Source, remedies_for};
+use scenarios::patch::Patches;
+use scenarios::{Extras, Filenames, Request, import_with_manifests};
 use std::fs;
+use std::path::PathBuf;
 
 const CLUSTER: &str = "apiVersion: eksctl.io/v1alpha5\r\nkind: ClusterConfig\r\nmetadata: {name: shop, region: eu-west-1}\r\n\
     managedNodeGroups:\r\n- {name: general, desiredCapacity: 3}\r\n";
@@ -58,4 +62,37 @@ fn patch_refuses_a_directory_with_inputs_results_or_other_files() {
         assert!(code == 2 && err.contains(problem), "{options}: {err}");
     }
     assert_eq!((place.read("in/web.yaml").as_str(), place.entries().len()), (MANIFESTS, 3));
+}
+
+#[test]
+fn every_setting_of_every_remedy_is_patched_or_explained() {
+    let paths = ["manifests", "cluster"].map(|name| PathBuf::from(format!("scenarios/tests/patch/{name}.yaml")));
+    let (imported, manifests) =
+        import_with_manifests(&Filenames { paths: &paths, ..Filenames::default() }).expect("valid");
+    let extras = Extras { imported: Some(&imported), ..Extras::default() };
+    let traffic = ["traffic.web.rate=10/s", "traffic.api.rate=10/s"].map(str::to_owned);
+    let source = Source { extras, sets: &traffic, ..Source::default() };
+    let (mut seen, mut unexplained) = (Vec::new(), Vec::new());
+    for built_in in scenarios::library() {
+        let Ok(model) = source.model(built_in.name, &[]) else { continue };
+        let request = Request { scenario: built_in.name, cluster: None, sets: &[], still: false };
+        for remedy in remedies_for(&model) {
+            if seen.contains(&remedy.sets) {
+                continue;
+            }
+            let patches = Patches::new(&request, extras, &manifests, &[(&remedy.name, &remedy.sets)], &model);
+            let manual: usize = patches.manual_steps.iter().map(|step| step.sets.len()).sum();
+            let is_patched = !patches.objects.is_empty() || patches.eksctl_file.is_some();
+            assert!(is_patched || manual == remedy.sets.len(), "{remedy:?} changes nothing");
+            // The wordings for a key that is unknown, and for a manifest that was not understood.
+            unexplained.extend(patches.manual_steps.into_iter().filter(|step| {
+                let is_generic =
+                    ["Set ", "Remove "].iter().any(|verb| step.text.starts_with(verb)) && step.command.is_empty();
+                is_generic && !step.text.contains("inputs") || step.text.contains("safely")
+            }));
+            seen.push(remedy.sets);
+        }
+    }
+    assert_eq!(unexplained, []);
+    assert!(seen.len() > 40, "{} remedies", seen.len());
 }

@@ -27,7 +27,19 @@ pub(super) struct ClusterFile {
 
 /// Whether a setting is about something that an eksctl file describes.
 pub(super) fn is_about_cluster(setting: &Setting<'_>) -> bool {
-    matches!(setting.path()[..], ["cluster" | "network", ..] | ["control_plane", "tier"])
+    matches!(setting.path()[..], ["cluster" | "network", ..] | ["control_plane", "tier"] | ["node_group", "rebalance"])
+}
+
+/// The key of a node group as a scenario calls it. `--set` also takes the fields of an eksctl file.
+pub(super) fn group_key<'k>(path: &[&'k str]) -> Option<&'k str> {
+    match *path {
+        ["nodeRepairConfig", "enabled"] => Some("auto_repair"),
+        ["updateConfig", "maxUnavailable"] => Some("max_unavailable"),
+        ["cpuCredits"] => Some("cpu_credits"),
+        ["volumeSize"] => Some("volume_gib"),
+        [key] => Some(key),
+        _ => None,
+    }
 }
 
 impl ClusterFile {
@@ -50,7 +62,16 @@ impl ClusterFile {
     pub fn edit(&mut self, setting: &Setting<'_>, model: &Model) -> Option<()> {
         let mut config = text::config(&self.edited)?;
         match setting.path()[..] {
-            ["cluster", "node_groups", name, key] => edit_group(self.group(&mut config, name)?, key, setting, model)?,
+            ["cluster", "node_groups", name, ref key @ ..] => {
+                edit_group(self.group(&mut config, name)?, group_key(key)?, setting, model)?;
+            }
+            ["node_group", "rebalance"] => {
+                for group in
+                    model.cluster.node_groups.iter().filter(|group| group.pool.is_none() && group.zones.len() > 1)
+                {
+                    edit_group(self.group(&mut config, &group.name)?, "rebalance", setting, model)?;
+                }
+            }
             [section, key] => edit_cluster(&mut config, [section, key], setting, model)?,
             _ => return None,
         }
@@ -156,6 +177,8 @@ fn edit_group((group, is_managed): (&mut Value, bool), key: &str, setting: &Sett
                 group.list(&["asgSuspendProcesses"]).push("AZRebalance".into());
             }
         }
+        ("auto_repair", flag) if is_managed => group.set(&["nodeRepairConfig", "enabled"], flag == "true"),
+        ("volume_gib", _) if !group.get("launchTemplate").exists() => group.set(&["volumeSize"], setting.count().ok()?),
         ("cpu_credits", mode) if !is_managed => group.set(&["cpuCredits"], mode),
         ("max_unavailable", _) if is_managed => {
             group.set(&["updateConfig", "maxUnavailable"], setting.count().ok()?);

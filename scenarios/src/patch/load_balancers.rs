@@ -18,6 +18,9 @@ impl Editor<'_> {
         if target.key == ["readiness_gate"] && target.setting.value == "true" {
             return self.enable_readiness_gates(target.namespace());
         }
+        if target.key == ["capacity"] {
+            return Err(Unpatched::NoField);
+        }
         let kind = target.before.text("type").unwrap_or("alb");
         let object_kind = if kind == "alb" { "Ingress" } else { "Service" };
         let is_meant = |it: &Value| {
@@ -135,6 +138,18 @@ fn of_service(service: &Value, kind: &str, key: &str, setting: &Setting<'_>) -> 
         }
         ("cross_zone", _) => (LEGACY_CROSS_ZONE, None, value),
         ("idle_timeout", "classic" | "classic-http") => ("connection-idle-timeout", None, seconds()?),
+        ("deregistration_delay", "nlb") => {
+            let cuts = Some("deregistration_delay.connection_termination.enabled");
+            let attributes = [(cuts, "true".to_owned()), (Some("deregistration_delay.timeout_seconds"), seconds()?)];
+            return Ok(attributes
+                .map(|(attribute, value)| ("target-group-attributes".to_owned(), attribute, value))
+                .into());
+        }
+        ("deregistration_delay", "classic" | "classic-http") => {
+            let draining =
+                [("connection-draining-enabled", "true".to_owned()), ("connection-draining-timeout", seconds()?)];
+            return Ok(draining.map(|(name, value)| (name.to_owned(), None, value)).into());
+        }
         ("idle_timeout", "nlb") => {
             let ports =
                 service.at(&["spec", "ports"]).items().iter().filter(|port| port.get("protocol").text() != "UDP");

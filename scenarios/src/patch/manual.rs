@@ -1,10 +1,10 @@
 //! What to do by hand for a setting, and the command that does it.
 //!
-//! Sources of the commands: the AWS CLI's reference for `eks`, `ecr`, `rds` and `autoscaling`, and the EKS user guide on the VPC CNI.
+//! Words in capitals in a command are placeholders for identifiers that the model does not have.
 
 use super::ManualStep;
 use super::editor::Setting;
-use super::eksctl::tier;
+use super::eksctl::{group_key, tier};
 use sim_eks::Model;
 
 /// What to do, and the words of a command for it.
@@ -14,7 +14,12 @@ type Step = (String, Vec<String>);
 pub(super) fn step(change: &str, setting: &Setting<'_>, model: &Model) -> ManualStep {
     let (path, value) = (setting.path(), setting.value);
     let known = match path[..] {
-        ["cluster", "node_groups", group, key] => node_group(group, key, setting, model),
+        ["cluster", "node_groups", group, ref key @ ..] => {
+            group_key(key).and_then(|key| node_group(group, key, setting, model))
+        }
+        ["node_group", "rebalance"] => Some(rebalancing("each node group", value, model)),
+        ["changes", _, key @ ("access" | "public_access_cidrs")] => cluster(key, setting, model),
+        ["load_balancers", name, key] => load_balancer(name, key, setting, model),
         ["cluster" | "network" | "control_plane" | "vpc_cni", key, ..] => cluster(key, setting, model),
         ["deployments", "kube-system/coredns", key, ..] => coredns(key, value, model),
         ["deployments", workload, key] => application(workload, key, value).map(without_command),
@@ -25,7 +30,7 @@ pub(super) fn step(change: &str, setting: &Setting<'_>, model: &Model) -> Manual
         ["routes", name, key] => {
             client(key, value).map(|what| without_command(format!("In the proxy's route {name}, {what}.")))
         }
-        ["dependencies", name, key] => dependency(name, key, value).map(without_command),
+        ["dependencies", name, key] => dependency(name, key, value, model),
         ["clients", name, key] => {
             api_client(key, value).map(|what| without_command(format!("Make the API client {name} {what}.")))
         }
@@ -101,21 +106,25 @@ fn node_group(name: &str, key: &str, setting: &Setting<'_>, model: &Model) -> Op
         "zones" if setting.is_null() => replace("subnets in all zones"),
         "zones" => replace(&format!("subnets in the zones {}", setting.list().join(", "))),
         "spot" => replace(if setting.value == "true" { "Spot instances" } else { "On-Demand instances" }),
-        "rebalance" => {
-            let verb = if setting.value == "false" { "suspend" } else { "resume" };
-            let command = ["aws", "autoscaling", &format!("{verb}-processes"), "--region", &model.cluster.region];
-            let rest = ["--scaling-processes", "AZRebalance", "--auto-scaling-group-name", "GROUP"];
-            (
-                format!("In the Auto Scaling GROUP of the node group {name}, {verb} AZRebalance."),
-                words(&[&command[..], &rest].concat()),
-            )
-        }
+        "rebalance" => rebalancing(&format!("the node group {name}"), setting.value, model),
+        "auto_repair" => (
+            format!("Enable node auto repair for the node group {name}."),
+            update("--node-repair-config", &format!("enabled={}", setting.value)),
+        ),
+        "volume_gib" => replace(&format!("volumes of {} GiB", setting.value)),
         "cpu_credits" => without_command(format!(
             "Set the CPU credits to {} in the launch template of the node group {name}.",
             setting.value
         )),
         _ => return None,
     })
+}
+
+fn rebalancing(groups: &str, value: &str, model: &Model) -> Step {
+    let verb = if value == "false" { "suspend" } else { "resume" };
+    let command = ["aws", "autoscaling", &format!("{verb}-processes"), "--region", &model.cluster.region];
+    let rest = ["--scaling-processes", "AZRebalance", "--auto-scaling-group-name", "GROUP"];
+    (format!("In the Auto Scaling GROUP of {groups}, {verb} AZRebalance."), words(&[&command[..], &rest].concat()))
 }
 
 fn cluster(key: &str, setting: &Setting<'_>, model: &Model) -> Option<Step> {
@@ -203,6 +212,7 @@ fn application(workload: &str, key: &str, value: &str) -> Option<String> {
         "workers" => format!("Let the server in {workload} handle {value} requests at once in each pod."),
         "max_connection_age" => format!("Make the server in {workload} close connections after {value}."),
         "drops_abandoned" => format!("Make the server in {workload} drop requests whose clients have timed out."),
+        "image_size" => format!("Shrink the image of {workload} to {value}."),
         "registry" => {
             format!("Copy the images of {workload} to ECR, or use its pull-through cache, and change the image names.")
         }
@@ -220,16 +230,50 @@ fn client(key: &str, value: &str) -> Option<String> {
     })
 }
 
-fn dependency(name: &str, key: &str, value: &str) -> Option<String> {
-    Some(match key {
-        "type" => format!("Run {name} as {value}."),
-        "standbys" => format!("Give {name} a standby in another zone (Multi-AZ)."),
-        "client_dead_after" => format!(
+fn dependency(name: &str, key: &str, value: &str, model: &Model) -> Option<Step> {
+    Some(without_command(match (key, value) {
+        ("type", "rds-multi-az") => {
+            let command = ["aws", "rds", "modify-db-instance", "--region", &model.cluster.region, "--multi-az"];
+            let command = words(&[&command[..], &["--db-instance-identifier", name]].concat());
+            return Some((format!("Make the database {name} Multi-AZ."), command));
+        }
+        ("type", "rds-multi-az-cluster") => format!("Migrate the database {name} to a Multi-AZ DB cluster."),
+        ("standbys" | "standby_zones" | "zones", _) => format!("Give {name} a standby in another zone (Multi-AZ)."),
+        ("client_dead_after", _) => format!(
             "Make the clients of {name} close a silent connection after {value}, with a socket timeout or TCP keep-alive."
         ),
-        "client_dns_cache" => format!("Make the clients of {name} cache its address for at most {value}."),
+        ("client_dns_cache", _) => format!("Make the clients of {name} cache its address for at most {value}."),
         _ => return None,
-    })
+    }))
+}
+
+/// A load balancer that is managed outside the cluster, or a setting that has no annotation.
+fn load_balancer(name: &str, key: &str, setting: &Setting<'_>, model: &Model) -> Option<Step> {
+    let (flag, what, value) = match key {
+        "check_interval" => ("--health-check-interval-seconds", "health check interval", setting.seconds()),
+        "check_timeout" => ("--health-check-timeout-seconds", "health check timeout", setting.seconds()),
+        "unhealthy_threshold" => ("--unhealthy-threshold-count", "unhealthy threshold", setting.count()),
+        "capacity" => {
+            return Some(without_command(format!(
+                "Reserve capacity units of the load balancer {name} for {}.",
+                setting.value
+            )));
+        }
+        _ => return None,
+    };
+    let value = value.ok()?.to_string();
+    let command = [
+        "aws",
+        "elbv2",
+        "modify-target-group",
+        "--region",
+        &model.cluster.region,
+        "--target-group-arn",
+        "ARN",
+        flag,
+        &value,
+    ];
+    Some((format!("In the target group of {name}, set the {what} to {}.", setting.value), words(&command)))
 }
 
 fn api_client(key: &str, value: &str) -> Option<String> {
@@ -255,6 +299,11 @@ fn add_on(path: &[&str], value: &str) -> Option<String> {
         ["autoscaler", "interruption_queue"] => {
             "Give Karpenter an SQS queue for interruption notices (settings.interruptionQueue).".to_owned()
         }
+        ["changes", _, "max_unavailable"] => format!("Let the planned update replace {value} nodes at a time."),
+        ["coredns", "memory_limit_mib"] => {
+            format!("Raise the memory limit of CoreDNS to {value}Mi, in the add-on's configuration values.")
+        }
+        ["coredns", "node_cache_hits"] => "Install NodeLocal DNSCache.".to_owned(),
         ["karpenter", "node_repair"] => "Enable Karpenter's feature gate NodeRepair.".to_owned(),
         ["capacity_buffers"] => format!("Create these CapacityBuffers for Karpenter: {value}."),
         ["app_client", "dead_after"] => {

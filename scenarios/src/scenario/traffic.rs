@@ -31,6 +31,8 @@ const SOURCES_MAX: usize = 100;
 const REQUESTS_MAX: f64 = 5e10;
 /// The most requests that may wait for their timeouts at once. Each takes about 200 bytes, and a lost zone holds a third of them.
 const WAITING_MAX: f64 = 3e7;
+/// The most requests a second of all sources in a run with a fault. Above it even timeouts of a second or two take gigabytes.
+const RATE_WITH_FAULT_MAX: f64 = 2e6;
 /// The objective of traffic that has none.
 const USUAL_OBJECTIVE: (&str, &str) = ("traffic.availability", ">= 99.9%");
 
@@ -139,7 +141,6 @@ fn check_limits(file: &Fields, plan: &Model, errors: &mut Errors) {
     let per_second: f64 =
         peaks.filter(|(server, _)| !plan.traffic.is_shared_service(*server)).map(|(_, rate)| rate).sum();
     let requests = per_second * plan.duration.as_secs_f64();
-    let waiting = most_waiting(plan);
     if let Err(error) = plan.check_traffic() {
         errors.add(file.line_of("traffic"), "traffic", error.to_string());
     } else if requests > REQUESTS_MAX {
@@ -147,25 +148,34 @@ fn check_limits(file: &Fields, plan: &Model, errors: &mut Errors) {
             "makes up to {requests:.1e} requests and calls in a run; at most {REQUESTS_MAX:e} are allowed: lower the rate or the duration"
         );
         errors.add(file.line_of("traffic"), "traffic", problem);
-    } else if waiting > WAITING_MAX {
-        let problem = format!(
-            "{waiting:.1e} requests could wait at once during a fault, and at most {WAITING_MAX:e} fit into memory. Lower the rate or the timeout"
-        );
+    } else if let Some(problem) = memory_problem(plan) {
         errors.add(file.line_of("traffic"), "traffic", problem);
     }
 }
 
-/// The requests in flight if a fault leaves all of them unanswered: each source's peak rate times its timeouts.
-fn most_waiting(plan: &Model) -> f64 {
+/// Why the requests in flight would not fit into memory if a fault left all of them unanswered.
+fn memory_problem(plan: &Model) -> Option<String> {
+    plan.objects.schedule(plan).iter().find(|step| step.is_fault)?;
     let usual = &plan.parameters.app_client;
-    let waiting = |source: &Source| {
+    let (mut rate, mut waiting) = (0.0, 0.0);
+    for source in &plan.traffic.sources {
         let timeout_s = source.client.timeout.unwrap_or(usual.timeout).as_secs_f64();
         let attempts = 1.0 + source.client.retries.map_or(usual.retries as f64, f64::from);
-        let wait_s = (timeout_s * attempts).min(plan.duration.as_secs_f64().max(timeout_s));
-        source.demand.rates(wait_s)[1] * wait_s
-    };
-    let has_fault = plan.objects.schedule(plan).iter().any(|step| step.is_fault);
-    if has_fault { plan.traffic.sources.iter().map(waiting).sum() } else { 0.0 }
+        let wait_s = (timeout_s * attempts).min(plan.duration.as_secs_f64());
+        let [_, peak] = source.demand.rates(wait_s);
+        rate += peak;
+        waiting += peak * wait_s;
+    }
+    let verdict = "would not fit into memory. With a fault, at most";
+    match () {
+        () if rate > RATE_WITH_FAULT_MAX => Some(format!(
+            "the waiting requests of {rate:.0}/s {verdict} {RATE_WITH_FAULT_MAX}/s are allowed. Lower the rate"
+        )),
+        () if waiting > WAITING_MAX => Some(format!(
+            "{waiting:.0} waiting requests {verdict} {WAITING_MAX} are allowed. Lower the rate or the timeout"
+        )),
+        () => None,
+    }
 }
 
 fn check_objectives(file: &Fields, plan: &Model, errors: &mut Errors) {
