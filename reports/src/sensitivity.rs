@@ -92,9 +92,9 @@ pub struct TestedEnd {
 pub enum Conclusion {
     /// The verdict is another one at an end of its range.
     Decides,
-    /// The estimate at an end gives another verdict, but the reruns do not settle it.
+    /// An end moves a figure across its threshold or close to it, but the reruns do not settle the verdict there.
     MayDecide,
-    /// The estimates keep the verdict, but their intervals do not.
+    /// The reruns show no clear change, but vary too much to confirm the verdict.
     Inconclusive,
     /// The verdict is the same at every end that could change it.
     Holds,
@@ -139,6 +139,7 @@ impl Sensitivity {
             Some(verdict) if verdict == self.verdict => Conclusion::Holds,
             Some(Judged::Met | Judged::Missed) => Conclusion::Decides,
             Some(_) if self.estimates_meet(end) != (self.verdict == Judged::Met) => Conclusion::MayDecide,
+            Some(_) if self.has_clear_close_call(end) => Conclusion::MayDecide,
             Some(_) => Conclusion::Inconclusive,
         }
     }
@@ -146,6 +147,12 @@ impl Sensitivity {
     /// Whether the point estimates at an end keep all objectives.
     fn estimates_meet(&self, end: &TestedEnd) -> bool {
         self.objectives.iter().zip(&end.effects).all(|(reference, effect)| reference.is_kept_by(effect))
+    }
+
+    /// Whether an end has left an objective open by clearly moving its figure.
+    fn has_clear_close_call(&self, end: &TestedEnd) -> bool {
+        let mut open = self.objectives.iter().zip(&end.effects).filter(|(_, effect)| effect.outcome == Judged::Open);
+        open.any(|(reference, effect)| effect.interval.is_some() && !reference.may_equal(effect))
     }
 
     /// The assumptions with a conclusion, in their order.
@@ -181,6 +188,11 @@ impl Reference {
 
     fn is_kept_by(&self, effect: &Effect) -> bool {
         effect.value.is_some_and(|value| self.keeps(value)) && !(effect.is_unfinished && self.objective.is_upper())
+    }
+
+    /// Whether the interval of a figure includes the original one.
+    fn may_equal(&self, effect: &Effect) -> bool {
+        effect.interval.zip(self.result.value).is_some_and(|([low, high], original)| (low..=high).contains(&original))
     }
 
     /// What its figures are called: `failed requests`.

@@ -17,8 +17,8 @@ use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
 use sim_study::{Findings, StudyError};
 
-/// The most assumptions that the short check tests.
-const FEW: usize = 8;
+/// The most assumptions that the short check tests at both ends.
+const FEW: usize = 6;
 /// A user who asks for fewer replications wants a quick look, and gets no short check.
 const QUICK_LOOK: u32 = 6;
 /// The part of the original work that the short check may plan to spend. It leaves a margin below one half, since the
@@ -206,16 +206,18 @@ fn untested(assumed: &Assumed, is_relevant: bool, verdict: Judged) -> TestedAssu
 
 /// The ends to run, in the order in which they get the budget.
 ///
-/// A false MET is the worst answer, so every end that could turn it comes before any other. After another verdict the
-/// figure matters too, and the second end of an assumption only waits for the first ends of the next few.
+/// A false MET is the worst answer, so every relevant end that could turn it is run, before any other. After another
+/// verdict the figure matters too, and the second end of an assumption only waits for the first ends of the next few.
 fn candidates(sensitivity: &Sensitivity) -> Vec<Candidate> {
-    let delay = if sensitivity.verdict == Judged::Met { FEW } else { 3 };
-    let assumptions = sensitivity.assumptions.iter().enumerate();
-    let chosen = assumptions.filter(|(rank, assumption)| sensitivity.is_full || assumption.is_relevant && *rank < FEW);
+    let is_met = sensitivity.verdict == Judged::Met;
+    let delay = if is_met { sensitivity.assumptions.len() } else { 3 };
     let mut ends: Vec<(usize, usize, usize)> = Vec::new();
-    for (rank, assumption) in chosen {
-        let turn = |end: &TestedEnd| if end.could_flip { rank } else { rank + delay };
-        ends.extend(assumption.ends.iter().enumerate().map(|(index, end)| (turn(end), rank, index)));
+    for (rank, assumption) in sensitivity.assumptions.iter().enumerate() {
+        for (index, end) in assumption.ends.iter().enumerate() {
+            if sensitivity.is_full || assumption.is_relevant && (rank < FEW || is_met && end.could_flip) {
+                ends.push((if end.could_flip { rank } else { rank + delay }, rank, index));
+            }
+        }
     }
     ends.sort_unstable();
     ends.into_iter().map(|(_, assumption, end)| Candidate::new(assumption, end)).collect()

@@ -84,7 +84,12 @@ impl Tornado {
             let (label, x) = (font::cut(&harmless(label), TEXT, false, 700.0), position(scale, *value));
             let half = font::width(&label, TEXT, false) as i32 / 2;
             let style = paint.text(TEXT, false, HPos::Center, VPos::Center);
-            area.draw_text(&label, &style, (x.min(WIDTH - MARGIN - half), top - 16))?;
+            let center = x.min(WIDTH - MARGIN - half);
+            area.draw(&Rectangle::new(
+                [(center - half, top - 30), (center + half, top - 2)],
+                Paint::Paper.colour().filled(),
+            ))?;
+            area.draw_text(&label, &style, (center, top - 16))?;
         }
         Ok(())
     }

@@ -115,6 +115,14 @@ impl Reference {
 
     /// The better of the two estimates, with its interval.
     fn estimate(&self, pairs: &[Pair]) -> Option<(f64, Option<[f64; 2]>)> {
+        // A single rerun is of the worst replication, so it only tells by which factor the figure changes.
+        if let ([[Some(original), Some(rerun)]], Some(mean)) = (pairs, self.result.value)
+            && original.value > 0.0
+            && self.objective.share_of_runs.is_none()
+            && self.objective.is_upper()
+        {
+            return Some((mean * rerun.value / original.value, None));
+        }
         let plain = mean(pairs.iter().filter_map(|[_, rerun]| Some((*rerun)?.value)))?;
         let plain = (plain.value, plain.half_width(ERROR).map(|half| [plain.value - half, plain.value + half]));
         let width = |interval: Option<[f64; 2]>| interval.map_or(f64::INFINITY, |[low, high]| high - low);

@@ -31,7 +31,9 @@ impl Sensitivity {
     fn deciding_figure<'a>(&'a self, end: &'a TestedEnd) -> Option<(&'a Reference, &'a Effect)> {
         let figures = || self.objectives.iter().zip(&end.effects);
         let missed = figures().find(|(_, effect)| effect.outcome == Judged::Missed);
-        missed.or_else(|| figures().find(|(reference, effect)| !reference.is_kept_by(effect))).or(figures().next())
+        let broken = || figures().find(|(reference, effect)| !reference.is_kept_by(effect));
+        let open = || figures().find(|(_, effect)| effect.outcome == Judged::Open);
+        missed.or_else(broken).or_else(open).or(figures().next())
     }
 
     fn deciding(&self, assumption: &TestedAssumption) -> Option<String> {
@@ -74,7 +76,8 @@ impl Sensitivity {
         let reference = self.objectives.first()?;
         let change = |assumption: &TestedAssumption| {
             let effects = assumption.ends.iter().filter_map(|end| end.effects.first());
-            effects.map(|effect| reference.relative_change(effect)).fold(0.0, f64::max)
+            let clear = effects.filter(|effect| !reference.may_equal(effect));
+            clear.map(|effect| reference.relative_change(effect)).fold(0.0, f64::max)
         };
         let largest = assumptions.iter().rev().max_by(|one, other| change(one).total_cmp(&change(other)))?;
         let at_end = |end: &TestedEnd| Some(format!("{} with {}", reference.show(end.effects.first()?), end.value));

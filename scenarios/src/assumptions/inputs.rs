@@ -73,7 +73,7 @@ pub(super) static INPUTS: &[Assumption] = &[
     },
     Assumption {
         key: "deployments.NAME.answers_after",
-        title: "the start-up time of containers",
+        title: "the container start-up time",
         mechanism: Mechanism::PodStart,
         ends: &[better("1s"), worse("60s")],
         source: "assumed: from a static binary to a large JVM service, and never more than its startup or liveness \
@@ -83,7 +83,7 @@ pub(super) static INPUTS: &[Assumption] = &[
     },
     Assumption {
         key: "deployments.NAME.ends_after",
-        title: "the time from SIGTERM to a container's exit",
+        title: "the container shutdown time",
         mechanism: Mechanism::PodExit,
         ends: &[either("1s")],
         source: "assumed: most programs exit as soon as they are idle",
@@ -189,12 +189,14 @@ struct Listed<'a> {
     index: usize,
     planned: &'a Deployment,
     table: &'a Item,
+    has_namesake: bool,
 }
 
 impl<'a> Listed<'a> {
     fn at(index: usize, model: &'a Model, specified: &'a Specified) -> Option<Listed<'a>> {
         let planned = model.deployments.get(index)?;
-        Some(Listed { index, planned, table: specified.workload(&planned.namespace, &planned.name)? })
+        let table = specified.workload(&planned.namespace, &planned.name)?;
+        Some(Listed { index, planned, table, has_namesake: specified.has_namesakes(&planned.name) })
     }
 
     fn lacks(&self, key: &str) -> bool {
@@ -202,7 +204,9 @@ impl<'a> Listed<'a> {
     }
 
     fn set(&self, key: &str, value: &str) -> String {
-        set("deployments", &format!("{}/{}", self.planned.namespace, self.planned.name), key, value)
+        let Deployment { namespace, name, .. } = self.planned;
+        let name = if self.has_namesake { format!("{namespace}/{name}") } else { name.clone() };
+        set("deployments", &name, key, value)
     }
 }
 

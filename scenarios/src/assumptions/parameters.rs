@@ -93,7 +93,7 @@ pub(super) static PARAMETERS: &[Assumption] = &[
     },
     Assumption {
         key: "elb.zone_detection",
-        title: "the time until a failed zone leaves the load balancer's DNS",
+        title: "the load balancer's zone detection time",
         mechanism: Mechanism::ZoneInDns,
         ends: &[better("60s"), worse("3m")],
         source: UNPUBLISHED,
@@ -120,7 +120,7 @@ pub(super) static PARAMETERS: &[Assumption] = &[
     },
     Assumption {
         key: "server.cpu_per_request",
-        title: "the CPU time of a request",
+        title: "the CPU time per request",
         mechanism: Mechanism::RequestCost,
         ends: &[better("50us"), worse("5ms")],
         source: "assumed: from a static file to a page that an interpreted language renders",
@@ -129,7 +129,7 @@ pub(super) static PARAMETERS: &[Assumption] = &[
     },
     Assumption {
         key: "server.service_time",
-        title: "the service time of a request",
+        title: "the service time",
         mechanism: Mechanism::RequestCost,
         ends: &[better("lognormal(median 2ms, p95 8ms)"), worse("lognormal(median 100ms, p95 400ms)")],
         source: "assumed: from a cache hit to a handler with several queries",
@@ -138,7 +138,7 @@ pub(super) static PARAMETERS: &[Assumption] = &[
     },
     Assumption {
         key: "server.workers",
-        title: "the number of workers in a pod",
+        title: "the workers per pod",
         mechanism: Mechanism::RequestCost,
         ends: &[worse("4"), better("200")],
         source: "assumed: from a few worker processes to a large thread pool",
@@ -156,7 +156,7 @@ pub(super) static PARAMETERS: &[Assumption] = &[
     },
     Assumption {
         key: "image.size_mib",
-        title: "the image size in MiB",
+        title: "the image size (MiB)",
         mechanism: Mechanism::ImagePull,
         ends: &[better("20"), worse("1000")],
         source: "assumed: from a static binary to a full language runtime with its libraries",
@@ -185,7 +185,7 @@ pub(super) static PARAMETERS: &[Assumption] = &[
     },
     Assumption {
         key: "node_group.impaired_detection",
-        title: "the time until a dead instance is replaced",
+        title: "the time to replace a dead instance",
         mechanism: Mechanism::NodeReplacement,
         ends: &[better("2m"), worse("20m")],
         source: "https://docs.aws.amazon.com/autoscaling/ec2/userguide/ec2-auto-scaling-health-checks.html: status checks run every minute, and how many must fail is not published; the ends are assumed",
@@ -203,7 +203,7 @@ pub(super) static PARAMETERS: &[Assumption] = &[
     },
     Assumption {
         key: "node_group.boot_time",
-        title: "the boot time of a node",
+        title: "the node boot time",
         mechanism: Mechanism::NodeLaunch,
         ends: &[better("20s"), worse("3m")],
         source: "awslabs/node-latency-for-k8s README.md: about 20 s with a tuned image; the upper end, for long user data, is assumed",
@@ -221,7 +221,7 @@ pub(super) static PARAMETERS: &[Assumption] = &[
     },
     Assumption {
         key: "nat.reroute_time",
-        title: "the time until a regional NAT gateway reroutes",
+        title: "the NAT gateway's failover time",
         mechanism: Mechanism::Egress,
         ends: &[better("60s"), worse("10m")],
         source: UNPUBLISHED,
@@ -239,7 +239,7 @@ pub(super) static PARAMETERS: &[Assumption] = &[
     },
     Assumption {
         key: "nlb.address_check",
-        title: "the time until a failed zone leaves the API endpoint's DNS",
+        title: "the API endpoint's zone detection time",
         mechanism: Mechanism::ApiFailover,
         ends: &[better("10s"), worse("2m")],
         source: UNPUBLISHED,
@@ -248,7 +248,7 @@ pub(super) static PARAMETERS: &[Assumption] = &[
     },
     Assumption {
         key: "nlb.routing_lag",
-        title: "the time until the API endpoint stops using a failed server",
+        title: "the API endpoint's routing delay",
         mechanism: Mechanism::ApiFailover,
         ends: &[better("0s"), worse("60s")],
         source: "aws/containers-roadmap issue 470: 30 to 40 s, where the documentation names no delay; the upper end is assumed",
@@ -257,7 +257,7 @@ pub(super) static PARAMETERS: &[Assumption] = &[
     },
     Assumption {
         key: "dns.stuck_share",
-        title: "the share of API clients that never resolve the endpoint again",
+        title: "the share of API clients with stale DNS",
         mechanism: Mechanism::ApiFailover,
         ends: &[better("0"), worse("0.2")],
         source: "https://docs.aws.amazon.com/sdk-for-java/latest/developer-guide/jvm-ttl-dns.html: some JVMs keep an address until they restart; the shares are assumed",
@@ -266,7 +266,7 @@ pub(super) static PARAMETERS: &[Assumption] = &[
     },
     Assumption {
         key: "endpoint.interface_reaction",
-        title: "the time until the private API endpoint drops a dead address",
+        title: "the private endpoint's failover time",
         mechanism: Mechanism::ApiFailover,
         ends: &[better("30s"), worse("10m")],
         source: UNPUBLISHED,

@@ -12,8 +12,8 @@ pub(crate) struct Specified {
     tree: Item,
     /// The arguments of `--set` that are parameters.
     parameters: Vec<String>,
-    /// The position of each listed Deployment, by namespace and name.
-    workloads: BTreeMap<(String, String), usize>,
+    /// The position of each listed Deployment, by name and namespace.
+    workloads: BTreeMap<String, BTreeMap<String, usize>>,
     has_known_node_groups: bool,
 }
 
@@ -29,11 +29,12 @@ impl Specified {
         asked.sort_keys(&tree);
         sets::apply(&mut tree, &asked.keys, Line::default());
 
-        let name_of = |table: &Item| {
-            Some((table.text("namespace").unwrap_or("default").to_owned(), table.text("name")?.to_owned()))
-        };
-        let listed = tree.list("deployments").unwrap_or_default().iter().enumerate();
-        let workloads = listed.filter_map(|(index, table)| Some((name_of(table)?, index))).collect();
+        let mut workloads: BTreeMap<String, BTreeMap<String, usize>> = BTreeMap::new();
+        for (index, table) in tree.list("deployments").unwrap_or_default().iter().enumerate() {
+            let (name, namespace) =
+                (table.text("name").unwrap_or_default(), table.text("namespace").unwrap_or("default"));
+            workloads.entry(name.to_owned()).or_default().insert(namespace.to_owned(), index);
+        }
         let has_known_node_groups = asked.cluster.is_some() || source.is_built_in() && !asked.brings_cluster;
         Ok(Specified { tree, parameters: asked.parameters, workloads, has_known_node_groups })
     }
@@ -57,7 +58,12 @@ impl Specified {
 
     /// The table of a Deployment or StatefulSet.
     pub fn workload(&self, namespace: &str, name: &str) -> Option<&Item> {
-        self.tree.list("deployments")?.get(*self.workloads.get(&(namespace.to_owned(), name.to_owned()))?)
+        self.tree.list("deployments")?.get(*self.workloads.get(name)?.get(namespace)?)
+    }
+
+    /// Whether several namespaces have a Deployment or StatefulSet of this name.
+    pub fn has_namesakes(&self, name: &str) -> bool {
+        self.workloads.get(name).is_some_and(|namespaces| namespaces.len() > 1)
     }
 
     /// The node groups, unless they are those of a built-in example or of an eksctl file, whose defaults are known.

@@ -4,14 +4,16 @@
 //! mechanisms that the runs exercised count too.
 
 use super::Baseline;
-use reports::Judgement;
 use reports::diagnosis::{Cause, Diagnosis, Stage};
+use reports::{Judged, Judgement};
 use scenarios::assumptions::{Assumed, Mechanism};
 use sim_eks::record::EventKind::{self, *};
 use sim_eks::record::{is_about_dependencies, is_about_requests};
 
-/// The weight of a mechanism that causes the whole loss, next to the weights of [`Path`].
+/// The weight of a mechanism that causes the whole loss of a missed objective, next to the weights of [`Path`].
 const DIAGNOSED: f64 = 2.0;
+/// The same of an objective that is met with nothing to spare. A loss that is well within its bound counts for less.
+const DIAGNOSED_IF_MET: f64 = 1.0;
 /// What each further assumption of one mechanism keeps of the score, so that a few tests cover several mechanisms.
 const FURTHER: f64 = 0.8;
 /// The beginnings of the metrics about the Kubernetes API.
@@ -82,7 +84,7 @@ fn path(mechanism: Mechanism) -> Path {
             &[C::ControlPlaneFailover],
             &[],
             &[ServerLost, ServerCrash, ServerStopping, ServerOutOfMemory, ZoneDark, ZoneCutOff],
-            [0.0, 0.0, 0.6],
+            [0.0, 0.0, 0.3],
         ),
         Mechanism::ApiCapacity => {
             (&[C::ApiClientLoad], &[], &[WorkloadStart, WorkloadRestart, LimitReached], [0.0, 0.1, 0.8])
@@ -113,8 +115,15 @@ fn score(path: &Path, deciding: &[&Judgement], baseline: &Baseline<'_>) -> f64 {
     let is_exercised = path.events.is_empty() || events.any(|event| event.is_any(path.events));
     let for_objective = |judgement: &&Judgement| {
         let metric = judgement.objective.measure.as_str();
-        let diagnosed = Diagnosis::find(baseline.diagnoses, metric).map_or(0.0, |diagnosis| share(path, diagnosis));
-        DIAGNOSED * diagnosed + if is_exercised { weight(path, metric) } else { 0.0 }
+        let diagnosed = Diagnosis::find(baseline.diagnoses, metric).map_or(0.0, |diagnosis| {
+            let used = diagnosis.allowed_loss.filter(|allowed| *allowed > 0.0).map(|allowed| diagnosis.loss / allowed);
+            let weight = match judgement.outcome {
+                Judged::Met => DIAGNOSED_IF_MET * used.unwrap_or(1.0).min(1.0),
+                _ => DIAGNOSED,
+            };
+            weight * share(path, diagnosis)
+        });
+        diagnosed + if is_exercised { weight(path, metric) } else { 0.0 }
     };
     deciding.iter().map(for_objective).fold(0.0, f64::max)
 }

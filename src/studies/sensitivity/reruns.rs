@@ -17,6 +17,8 @@ const RESERVED: usize = 3;
 /// The most reruns of an end that stays inconclusive, and of one whose estimate gives another verdict.
 const INCONCLUSIVE: usize = 6;
 const CLOSE_CALL: usize = 18;
+/// The most ends that a round of the short check works on, so that a close call gets the budget before less relevant ends.
+const ENDS_PER_ROUND: usize = 4;
 /// The reruns of an end in the full analysis: one round of all control plane placements.
 const FULL: usize = 18;
 /// The work of resolving a model, in events: a fixed part, and a part for each workload and node. Measured on the
@@ -118,6 +120,9 @@ impl<'a> Reruns<'a> {
             let reserved = (runs.max(RESERVED) - done) as u64;
             left = left.saturating_sub(to_resolve + reserved * per_run);
             round.push((index, runs));
+            if round.len() == ENDS_PER_ROUND && !self.sensitivity.is_full {
+                break;
+            }
         }
         round
     }
