@@ -104,7 +104,14 @@ fn needs_own_pattern(name: &str) -> bool {
 fn objectives(prefix: &str) -> Value {
     let further =
         || FARGATE_MEASURES.iter().chain(&AUTO_MODE_MEASURES).chain(&MEMORY_MEASURES).chain(&BALANCED_MEASURES);
-    let rests = || MEASURES.iter().chain(further()).filter_map(|name| name.strip_prefix(prefix));
+    let rests = || {
+        MEASURES
+            .iter()
+            .chain(further())
+            .copied()
+            .chain(sim_eks::record::cpu_measures())
+            .filter_map(|name| name.strip_prefix(prefix))
+    };
     let mut properties = Map::new();
     for rest in rests() {
         properties.insert(rest.to_owned(), json!({ "type": "string", "pattern": THRESHOLD }));

@@ -21,7 +21,7 @@ const OF_A_CELL: [&str; 13] = [
 ];
 
 /// The labels of the sentences, other than warnings, that qualify a verdict.
-const QUALIFYING: [&str; 3] = ["but", "unhealthy", "check"];
+const QUALIFYING: [&str; 5] = ["but", "unhealthy", "check", "down", "remains"];
 
 impl Answer {
     /// The answer as CSV with a header.

@@ -27,7 +27,7 @@ fn every_study_warns_in_every_format() {
     let place = Place::new();
     place.write("mine.toml", CLUSTER);
     let short = "steady-state -f mine.toml --set duration=2m --replications 1";
-    let no_incidents = ["zone-lost", "zone-lost-no-capacity", "two-zones-lost", "zone-cut-off", "no-new-nodes"];
+    let no_incidents = ["zone-lost", "two-zones-lost", "zone-cut-off", "no-new-nodes"];
     let no_incidents = no_incidents.map(|name| format!("--rate {name}=0")).join(" ");
     place.run(&format!("sweep {short} nodes=3,4 --shard 1/1 --out shards"));
     for (out, command) in [
