@@ -39,7 +39,7 @@ pub struct Advice {
     pub usd_a_month: f64,
     /// The services, as `namespace/name`, that go down without the changes and stay up with them.
     pub kept_up: Vec<String>,
-    /// The names of the changes that were tried and did not help.
+    /// The names of the changes that were tried and not taken.
     pub rejected: Vec<String>,
     answer: Answer,
 }
@@ -63,7 +63,7 @@ pub struct Assessment {
     /// One record for each case.
     pub records: Vec<DetailedRecord>,
     /// The diagnoses of the other zones.
-    elsewhere: Vec<Diagnosis>,
+    pub(super) elsewhere: Vec<Diagnosis>,
     /// The indices of the objectives whose verdict is that of the cluster as it is, since no change can affect them.
     pub(super) carried_over: Vec<usize>,
 }
@@ -80,6 +80,8 @@ pub struct Recommendation {
     pub cause: Cause,
     /// What it adds to the monthly bill, in US dollars.
     pub usd_a_month: f64,
+    /// Whether it also costs something that is not simulated, as a database's standby does.
+    pub has_other_costs: bool,
     /// Its drawback, as a sentence without a final period.
     pub drawback: String,
     /// Whether an objective needs it. If not, it keeps services from going down.
@@ -109,6 +111,14 @@ impl<'a> Advisor<'a> {
             }
             after = Some(confirm(&search, &before, unseen_seed(study.seed, attempt), &runner)?);
         }
+        if let Some(confirmed) = &after
+            && search.drop_unconfirmed(&before.findings, &confirmed.findings)?
+        {
+            let seed = unseen_seed(study.seed, ATTEMPTS + 1);
+            after =
+                (!search.current.changes.is_empty()).then(|| confirm(&search, &before, seed, &runner)).transpose()?;
+        }
+        let is_made = |title: &str| search.current.changes.iter().any(|change| change.kind.title == title);
         let down_before: BTreeSet<String> =
             services_down(&before.blast_radius).chain(search.down_before.clone()).collect();
         let stays_up = |name: &String| {
@@ -120,7 +130,7 @@ impl<'a> Advisor<'a> {
             changes: recommendations(&search),
             usd_a_month: search.usd_a_month,
             kept_up: down_before.into_iter().filter(stays_up).collect(),
-            rejected: search.tried.iter().filter(|(_, is_applied)| !is_applied).map(|(name, _)| name.clone()).collect(),
+            rejected: search.tried.iter().filter(|(title, _)| !is_made(title)).map(|(_, name)| name.clone()).collect(),
             answer: Answer::default(),
             before,
             after,
@@ -169,6 +179,7 @@ pub(super) fn recommendations(search: &Search<'_>) -> Vec<Recommendation> {
             sets: change.sets(),
             cause: change.cause,
             usd_a_month: effect.map_or(0.0, |effect| effect.usd_a_month),
+            has_other_costs: change.kind.has_other_costs(),
             drawback: change.kind.drawback.to_owned(),
             serves_objectives: effect.is_none_or(|effect| effect.serves_objectives),
         }
@@ -229,7 +240,7 @@ impl Assessment {
         Evidence {
             findings: &self.findings,
             diagnoses: self.diagnoses.iter().chain(&self.elsewhere).collect(),
-            has_outages: services_down(&self.blast_radius).next().is_some(),
+            down: services_down(&self.blast_radius).collect(),
         }
     }
 }

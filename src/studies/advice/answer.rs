@@ -1,10 +1,11 @@
 //! The advice in words: what the changes achieve, each change with its price and drawback, and what remains.
 
-use super::remedies::list;
+use super::goals::Goal;
+use super::remedies::{keeps_data, list};
 use super::sample::outages;
 use super::{Advice, Assessment, Recommendation};
 use crate::{PROGRAM, Report};
-use reports::diagnosis::{Cause, Diagnosis};
+use reports::diagnosis::{Cause, Diagnosis, Subject};
 use reports::{
     Answer, Cell, Column, Difference, Fix, Judged, Judgement, Row, RunWarning, Sentence, judge_all, set_flags,
 };
@@ -19,7 +20,8 @@ const SETS: usize = 12;
 pub(super) fn answer(advice: &Advice) -> Answer {
     let before = report(&advice.before);
     let mut answer = Answer { study: "advise".to_owned(), pictures: Vec::new(), ..before.choices(&[]) };
-    answer.rows[0].name = "as it is".to_owned();
+    // The sentences give the reasons.
+    (answer.rows[0].name, answer.rows[0].why) = ("as it is".to_owned(), None);
     answer.rows.extend(advice.after.as_ref().map(|after| row_after(advice, after, &answer.rows[0])));
     answer.sentences = vec![Sentence::answer(advice.verdict(), first_sentence(advice))];
     answer.sentences.extend(advice.changes.iter().map(change));
@@ -55,24 +57,40 @@ fn heading(judgement: &Judgement) -> String {
 
 fn first_sentence(advice: &Advice) -> String {
     let Some(after) = &advice.after else { return without_changes(advice) };
-    let changes = format!("{}, {}", counted(advice.changes.len(), "change"), Fix::price(advice.usd_a_month));
-    let verdict = match after.verdict {
-        Some(Judged::Met) if advice.before.verdict == Some(Judged::Met) => {
-            format!("Every objective is met, but services go down. With {changes}")
+    let has_other_costs = advice.changes.iter().any(|change| change.has_other_costs);
+    let changes =
+        format!("{}, {}", counted(advice.changes.len(), "change"), price(advice.usd_a_month, has_other_costs));
+    let serves_objectives = advice.changes.iter().any(|change| change.serves_objectives);
+    let verdict = match (after.verdict, serves_objectives) {
+        (Some(Judged::Met), false) => format!("The objectives are met, but services go down. With {changes}"),
+        (Some(Judged::Met), true) => format!("MET with {changes}"),
+        (Some(Judged::Missed), false) => {
+            format!("No change meets the objectives, but fewer services go down with {changes}")
         }
-        Some(Judged::Met) => format!("MET with {changes}"),
-        Some(Judged::Missed) => format!("Still MISSED, but better with {changes}"),
-        _ => format!("Better with {changes}, though the runs do not decide every objective"),
+        (Some(Judged::Missed), true) => format!("Still MISSED, but better with {changes}"),
+        (_, false) => format!("No objective is missed, but services go down. With {changes}"),
+        (_, true) => format!("OPEN (too close to call), but better with {changes}"),
     };
-    let pairs = judgements(&advice.before).into_iter().zip(judgements(after)).enumerate();
-    let moved = pairs.filter(|(index, (was, _))| was.outcome != Judged::Met && !after.carried_over.contains(index));
-    let moved = moved.map(|(_, (was, is))| (heading(&is), brief(&is), brief(&was))).filter(|(_, is, was)| is != was);
+    let sets = advice.sets();
+    let goals = Goal::all(&after.model).into_iter().map(|goal| serves_objectives && goal.depends_on(&sets));
+    let pairs = judgements(&advice.before).into_iter().zip(judgements(after)).zip(goals);
+    let decided = advice.before.verdict;
+    let moved = pairs.filter(|((was, _), is_affected)| *is_affected && Some(was.outcome) == decided);
+    let moved = moved.map(|((was, is), _)| (heading(&is), brief(&is), brief(&was))).filter(|(_, is, was)| is != was);
     let mut results: Vec<String> = moved.map(|(metric, is, was)| format!("{metric} {is} instead of {was}")).collect();
     if !advice.kept_up.is_empty() {
         let verb = if advice.kept_up.len() == 1 { "stays" } else { "stay" };
         results.push(format!("{} {verb} up", list(&advice.kept_up)));
     }
     if results.is_empty() { verdict } else { format!("{verdict}: {}", results.join("; ")) }
+}
+
+fn price(usd_a_month: f64, has_other_costs: bool) -> String {
+    match has_other_costs {
+        true if usd_a_month.abs() < 0.5 => "at a cost that is not simulated".to_owned(),
+        true => format!("{}, plus a cost that is not simulated", Fix::price(usd_a_month)),
+        false => Fix::price(usd_a_month),
+    }
 }
 
 /// A figure without its interval.
@@ -84,14 +102,14 @@ fn brief(judgement: &Judgement) -> String {
 fn without_changes(advice: &Advice) -> String {
     let tried = match advice.rejected.len() {
         0 => "no setting addresses the cause".to_owned(),
-        1 => "the one change that addresses the cause made no difference".to_owned(),
-        count => format!("none of the {count} changes that were tried made a difference"),
+        1 => "the one change that was tried did not help".to_owned(),
+        count => format!("none of the {count} changes that were tried helped"),
     };
     let goes_down = outages(&advice.before.blast_radius).next().is_some();
     match advice.before.verdict {
         Some(Judged::Met) if goes_down => format!("Every objective is met, but services go down, and {tried}"),
         Some(Judged::Met) => "Every objective is met already, and no change is needed".to_owned(),
-        Some(Judged::Missed) => format!("Nothing here helps: {tried}"),
+        Some(Judged::Missed) => format!("Nothing here helps, and the verdict stays MISSED: {tried}"),
         _ => "No objective is missed, but the runs do not decide all of them, and no change was found that would"
             .to_owned(),
     }
@@ -99,7 +117,12 @@ fn without_changes(advice: &Advice) -> String {
 
 fn change(change: &Recommendation) -> Sentence {
     let purpose = if change.serves_objectives { "" } else { " (to keep services up; no objective needs it)" };
-    Sentence::fix(format!("{}, {}{purpose}. {}", change.name, Fix::price(change.usd_a_month), change.drawback))
+    Sentence::fix(format!(
+        "{}, {}{purpose}. {}",
+        change.name,
+        price(change.usd_a_month, change.has_other_costs),
+        change.drawback
+    ))
 }
 
 fn settings(advice: &Advice) -> Option<Sentence> {
@@ -117,10 +140,10 @@ fn settings(advice: &Advice) -> Option<Sentence> {
 fn remaining_misses(result: &Assessment) -> Vec<Sentence> {
     let missed = judgements(result).into_iter().filter(|judgement| judgement.outcome == Judged::Missed);
     let sentence = |judgement: Judgement| {
-        let mut text = format!("{} is {}, target {}", heading(&judgement), brief(&judgement), judgement.objective.text);
+        let mut text = format!("{}: {}, target {}", heading(&judgement), brief(&judgement), judgement.objective.text);
         let diagnosis = Diagnosis::find(&result.diagnoses, &judgement.objective.measure);
         if let Some(main) = diagnosis.and_then(Diagnosis::main_cause) {
-            text += &format!(": {}", main.text());
+            text += &format!(", because {}", main.text());
             text.extend(obstacle(main.cause).map(|obstacle| format!(". {obstacle}")));
         }
         labelled("remains", text)
@@ -130,18 +153,27 @@ fn remaining_misses(result: &Assessment) -> Vec<Sentence> {
 
 /// The services that still go down, grouped by their cause.
 fn remaining_outages(result: &Assessment) -> Vec<Sentence> {
-    let mut by_cause: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    let mut groups: BTreeMap<(&str, Option<Cause>), Vec<String>> = BTreeMap::new();
     for service in outages(&result.blast_radius) {
-        by_cause.entry(service.cause.as_deref().unwrap_or("cause unknown")).or_default().push(service.name.clone());
+        let has = |cause: &Cause| {
+            let mut parts = result.diagnoses.iter().chain(&result.elsewhere).flat_map(|diagnosis| &diagnosis.parts);
+            parts.any(|it| {
+                it.cause == *cause && matches!(&it.subject, Subject::Workload(name) if service.workloads.contains(name))
+            })
+        };
+        let keeps_data = service.workloads.iter().any(|name| keeps_data(&result.model, name));
+        let lasting = [Cause::ZonalVolume, Cause::SingleReplica].into_iter().find(has).filter(|_| keeps_data);
+        groups
+            .entry((service.cause.as_deref().unwrap_or("cause unknown"), lasting))
+            .or_default()
+            .push(service.name.clone());
     }
-    let sentence = |(cause, names): (&str, Vec<String>)| {
+    let sentence = |((cause, lasting), names): ((&str, Option<Cause>), Vec<String>)| {
         let verb = if names.len() == 1 { "goes" } else { "go" };
-        let known = [Cause::SingleReplica, Cause::ZonalVolume, Cause::StatefulSetPodNotDeleted];
-        let obstacle = known.into_iter().find(|known| known.label() == cause).and_then(obstacle);
-        let obstacle = obstacle.map_or_else(String::new, |obstacle| format!(". {obstacle}"));
+        let obstacle = lasting.and_then(obstacle).map_or_else(String::new, |obstacle| format!(". {obstacle}"));
         labelled("remains", format!("{} still {verb} down ({cause}){obstacle}", list(&names)))
     };
-    by_cause.into_iter().map(sentence).collect()
+    groups.into_iter().map(sentence).collect()
 }
 
 /// Why no setting removes a cause, and what else its owner can do.
@@ -151,7 +183,7 @@ fn obstacle(cause: Cause) -> Option<&'static str> {
             "An EBS volume cannot leave its zone: replicate the data in the application, or move it to EFS or a Multi-AZ database"
         }
         Cause::SingleReplica => {
-            "A second replica of a StatefulSet or of a pod with a volume needs replication of its data"
+            "A StatefulSet, a database or a pod with a volume needs replication of its data before it can have a second replica"
         }
         Cause::StatefulSetPodNotDeleted => {
             "Kubernetes replaces such a pod only once its node is deleted or tainted node.kubernetes.io/out-of-service"
@@ -189,7 +221,7 @@ fn row_after(advice: &Advice, after: &Assessment, before: &Row) -> Row {
         [only] => only.name.clone(),
         changes => format!("with the {} changes", changes.len()),
     };
-    Row { name, is_chosen: true, why: row.why.filter(|_| after.verdict != Some(Judged::Met)), ..row }
+    Row { name, is_chosen: true, why: None, ..row }
 }
 
 fn notes(advice: &Advice) -> Vec<String> {
@@ -215,6 +247,7 @@ fn change_as_json(change: &Recommendation) -> Value {
         "set": change.sets,
         "cause": change.cause.name(),
         "usd_a_month": change.usd_a_month,
+        "has_other_costs": change.has_other_costs,
         "drawback": change.drawback,
         "serves_objectives": change.serves_objectives,
     })

@@ -2,12 +2,12 @@
 //!
 //! Their budget is counted in events, never on a clock, so that the record stays the same on every machine.
 
-use super::Remedy;
 use super::advisor::{recommendations, unseen_seed};
 use super::goals::{Goal, NOTICEABLE};
 use super::remedies::list;
 use super::sample::services_down;
 use super::search::{Evidence, Search};
+use super::{Recommendation, Remedy};
 use crate::studies::Runner;
 use crate::trial::{Among, Task, Trial, ask};
 use crate::{Document, Report, Runs, Study};
@@ -62,7 +62,7 @@ pub fn follow_up_report(
     }
     if needs_fix && affordable > 2 * RUNS {
         let resolve = |sets: &[String]| resolve(&Remedy { name: sets.join(" "), sets: sets.to_vec() });
-        report.document.follow_up.fix = fix(report, &plan, &resolve, affordable - RUNS, &study)?;
+        report.document.follow_up.fix = fix(report, &plan, &resolve, affordable / 2, &study)?;
     }
     Ok(())
 }
@@ -123,8 +123,8 @@ fn fix(
 ) -> Result<Option<Fix>, StudyError> {
     let runner = Runner::new(study)?;
     let mut search = Search::new(plan, resolve, &runner, affordable);
-    let has_outages = services_down(&report.blast_radius).next().is_some();
-    let evidence = Evidence { findings: &report.findings, diagnoses: report.diagnoses.iter().collect(), has_outages };
+    let down = services_down(&report.blast_radius).collect();
+    let evidence = Evidence { findings: &report.findings, diagnoses: report.diagnoses.iter().collect(), down };
     let is_missed = reports::verdict(report).missed;
     let is_found = search.improve(&evidence, study.seed)?;
     let not_found = (is_missed && !search.tried.is_empty()).then_some(Fix::NotFound { tried: search.tried.len() });
@@ -135,7 +135,10 @@ fn fix(
     let task = Task { seed: unseen_seed(study.seed, 1), ..Task::new(&search.current.model, study) };
     let with = runner.one(&task.exactly(runs))?;
     let changes = recommendations(&search);
-    let names: Vec<String> = changes.iter().map(|change| change.name.clone()).collect();
+    let name = |it: &Recommendation| {
+        format!("{}{}", it.name, if it.has_other_costs { " (its own bill not included)" } else { "" })
+    };
+    let names: Vec<String> = changes.iter().map(name).collect();
     let mut change = Tried::of(&list(&names), plan, &with.findings, &[]);
     change.runs = runs * plan.zones_judged() as u32;
     let sets = search.current.sets();

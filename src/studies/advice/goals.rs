@@ -17,6 +17,10 @@ pub(super) struct Goal {
     pub objective: Objective,
     /// Whether the search has to improve it. The others must only not get worse.
     pub is_failing: bool,
+    /// Whether a search has tried all that it had and left it missed.
+    pub is_out_of_reach: bool,
+    /// Whether the changes made no difference to it on runs that the search had not seen.
+    pub is_unmoved: bool,
     /// The part of the allowed loss that it aims for.
     margin: f64,
 }
@@ -31,7 +35,13 @@ enum Reach {
 
 impl Goal {
     pub fn all(plan: &Plan) -> Vec<Goal> {
-        let goal = |objective: &Objective| Goal { objective: objective.clone(), is_failing: false, margin: 1.0 };
+        let goal = |objective: &Objective| Goal {
+            objective: objective.clone(),
+            is_failing: false,
+            is_out_of_reach: false,
+            is_unmoved: false,
+            margin: 1.0,
+        };
         plan.objectives.iter().map(goal).collect()
     }
 
@@ -45,7 +55,7 @@ impl Goal {
                 goal.margin *= CLOSE_CALL_MARGIN;
             }
             let is_behind = is_open && goal.gap(plan, findings, 1.0) > 0.0;
-            goal.is_failing = judgement.outcome == Judged::Missed || is_behind;
+            goal.is_failing = (judgement.outcome == Judged::Missed || is_behind) && !goal.is_out_of_reach;
         }
     }
 
@@ -152,7 +162,7 @@ mod tests {
             share_of_runs: None,
             variant: None,
         };
-        Goal { objective, is_failing: true, margin: 1.0 }
+        Goal { objective, is_failing: true, is_out_of_reach: false, is_unmoved: false, margin: 1.0 }
     }
 
     #[test]

@@ -6,9 +6,11 @@ use sim_eks::Model;
 use sim_eks::record::DOWNTIME;
 use std::collections::BTreeMap;
 
-/// A cause with a smaller share of the loss is left alone, unless it holds some workload beyond the objective.
+/// A cause with a smaller share of the loss is left alone until the larger ones are gone.
 const LEAST_SHARE: f64 = 0.02;
-/// If more of a loss than this is unexplained, the causes that the scenario can show are tried too.
+/// The same for a cause that healthy clusters have too, unless it is enough to meet the objective.
+const LEAST_ORDINARY_SHARE: f64 = 0.1;
+/// If more of a loss than this is unexplained or put down to the fault, the causes that the scenario can show are tried too.
 const UNEXPLAINED_SHARE: f64 = 0.3;
 
 /// Why a cause is followed, the most urgent first.
@@ -87,18 +89,19 @@ impl Leads {
     /// Returns whether the diagnosis explains most of the loss.
     fn add_miss(&mut self, diagnosis: &Diagnosis) -> bool {
         let beyond = workloads_beyond_objective(diagnosis);
+        let excess =
+            diagnosis.allowed_loss.map_or(1.0, |allowed| 1.0 - allowed / diagnosis.loss.max(f64::MIN_POSITIVE));
         let (causes, mut unexplained) = (diagnosis.causes(), 0.0);
         for ranked in &causes {
-            if ranked.cause == Cause::Other {
+            if matches!(ranked.cause, Cause::Other | Cause::Fault) {
                 unexplained += ranked.share;
-                continue;
             }
+            let least = if ranked.is_ordinary { excess.clamp(LEAST_SHARE, LEAST_ORDINARY_SHARE) } else { LEAST_SHARE };
             let counts = |part: &&&Part| {
-                (ranked.share >= LEAST_SHARE && part.impact > 0.0)
-                    || beyond.get(&part.subject).is_some_and(|loss| part.amount >= LEAST_SHARE * loss)
+                part.impact > 0.0 || beyond.get(&part.subject).is_some_and(|loss| part.amount >= LEAST_SHARE * loss)
             };
             let subjects: Vec<&Subject> = ranked.parts.iter().filter(counts).map(|part| &part.subject).collect();
-            if !subjects.is_empty() {
+            if ranked.share >= least && !subjects.is_empty() {
                 let urgency = if ranked.is_ordinary { Urgency::Ordinary } else { Urgency::Defect };
                 self.add(urgency, ranked.cause, &diagnosis.metric, &subjects, ranked.share);
             }

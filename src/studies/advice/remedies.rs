@@ -18,6 +18,7 @@ mod traffic;
 
 pub(super) use demand::Demand;
 pub(super) use proposal::{Effort, Proposal, list};
+pub(super) use replicas::keeps_data;
 pub(super) use scenario::possible_causes;
 pub(super) use target::Target;
 
@@ -143,6 +144,21 @@ const KINDS: &[&Kind] = &[
     &control_plane::WEBHOOK_EXEMPTS_ITSELF,
     &control_plane::WEBHOOK_FAILS_OPEN,
 ];
+
+/// The remedies with a cost of their own that the simulated bill does not have.
+const PARTLY_PRICED: [&Kind; 5] = [
+    &network::STANDBY_DATABASE,
+    &network::MULTI_AZ_CLUSTER,
+    &traffic::RESERVED_CAPACITY,
+    &capacity::CLUSTER_AUTOSCALER,
+    &nodes::UNLIMITED_CREDITS,
+];
+
+impl Kind {
+    pub fn has_other_costs(&self) -> bool {
+        PARTLY_PRICED.iter().any(|kind| kind.title == self.title)
+    }
+}
 
 /// The changes that address the target's cause.
 pub(super) fn proposals(target: &Target<'_>) -> Vec<Proposal> {

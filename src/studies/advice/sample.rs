@@ -46,7 +46,7 @@ pub(super) fn sets_of(changes: &[Proposal]) -> Vec<String> {
 
 /// The services that were running and went down. Outages of a few seconds come and go by chance, and are left out.
 pub(super) fn outages(blast_radius: &BlastRadius) -> impl Iterator<Item = &DownService> {
-    blast_radius.down.iter().filter(|service| !service.never_served && service.downtime_s >= 30.0)
+    blast_radius.down.iter().filter(|service| !service.never_served && !service.is_brief())
 }
 
 /// The names of those services.

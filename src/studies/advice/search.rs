@@ -7,11 +7,11 @@ mod pruning;
 
 use super::goals::Goal;
 use super::leads::{Batch, Lead, Leads, Urgency};
-use super::remedies::{Effort, Proposal};
+use super::remedies::{Demand, Effort, Proposal};
 use super::sample::{Sample, Version, sets_of};
 use crate::studies::Runner;
 use progress::Progress;
-use reports::diagnosis::Diagnosis;
+use reports::diagnosis::{Cause, Diagnosis};
 use sim_eks::Model;
 use sim_study::{Findings, StudyError};
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,6 +27,10 @@ const TRIALS_MAX: usize = 60;
 /// The causes that a change uncovers, and whose remedies are tried together with it.
 const FOLLOW_UPS: usize = 2;
 
+/// The causes that expose a service by its own settings, whether or not a particular run hits it.
+const EXPOSURES: [Cause; 4] =
+    [Cause::SingleReplica, Cause::ReplicasInOneZone, Cause::ReplicasOnOneNode, Cause::NoDisruptionBudget];
+
 /// Gives the model with further `--set` arguments, or `None` if they are refused.
 pub(super) type Resolver<'a> = &'a dyn Fn(&[String]) -> Option<Model>;
 
@@ -34,7 +38,8 @@ pub(super) type Resolver<'a> = &'a dyn Fn(&[String]) -> Option<Model>;
 pub(super) struct Evidence<'e> {
     pub findings: &'e Findings,
     pub diagnoses: Vec<&'e Diagnosis>,
-    pub has_outages: bool,
+    /// The services that went down.
+    pub down: Vec<String>,
 }
 
 pub(super) struct Search<'a> {
@@ -47,13 +52,14 @@ pub(super) struct Search<'a> {
     seed: u64,
     /// The runs of each sample, in each zone.
     runs: u32,
-    /// The runs that may still be made.
+    /// The runs that trials may still take. Pruning takes a few more.
     budget: u32,
     samples: BTreeMap<(Vec<String>, u32), Rc<Sample>>,
     /// The settings of the changes that did not help.
     rejected: BTreeSet<Vec<String>>,
-    /// The names of all changes that were tried, and whether each was applied.
-    pub tried: Vec<(String, bool)>,
+    /// The name of the last change of each kind that was tried, by its title.
+    pub tried: BTreeMap<&'static str, String>,
+    trials: usize,
     /// What is known of each change that survived pruning, by its title.
     pub effects: BTreeMap<&'static str, pruning::Effect>,
     /// The services that went down without any change, and those that did with the current ones.
@@ -84,7 +90,8 @@ impl<'a> Search<'a> {
             budget,
             samples: BTreeMap::new(),
             rejected: BTreeSet::new(),
-            tried: Vec::new(),
+            tried: BTreeMap::new(),
+            trials: 0,
             effects: BTreeMap::new(),
             down_before: BTreeSet::new(),
             down_after: BTreeSet::new(),
@@ -96,14 +103,14 @@ impl<'a> Search<'a> {
     /// whether the changes are others than before.
     pub fn improve(&mut self, evidence: &Evidence<'_>, seed: u64) -> Result<bool, StudyError> {
         Goal::update(&mut self.goals, &self.current.model, evidence.findings);
-        (self.seed, self.samples) = (seed, BTreeMap::new());
         let (start, model) = (self.current.clone(), Arc::clone(&self.current.model));
+        let has_new_outages = evidence.down.iter().any(|service| !self.down_after.contains(service));
         let failing: Vec<&Goal> = self.goals.iter().filter(|goal| goal.is_failing).collect();
         let leads_of = |goals: &[&Goal], outages| {
             let metrics: Vec<&str> = goals.iter().map(|goal| goal.objective.measure.as_str()).collect();
             Leads::new(&model, evidence.diagnoses.iter().copied(), &metrics, outages)
         };
-        let (mut known, demand) = (leads_of(&failing, evidence.has_outages), super::remedies::Demand::of(&model));
+        let (mut known, demand) = (leads_of(&failing, has_new_outages), Demand::of(&model));
         let is_promising = |leads: &Leads| leads.batches(&model, &demand).iter().any(|it| !self.untried(it).is_empty());
         if !is_promising(&known) {
             return Ok(false);
@@ -112,6 +119,7 @@ impl<'a> Search<'a> {
         let mut unseen: Vec<Goal> =
             failing.iter().filter(|it| is_promising(&leads_of(&[it], false))).copied().cloned().collect();
         let (zones, most) = (model.zones_judged() as u32, evidence.findings.replications.max(1));
+        (self.seed, self.samples) = (seed, BTreeMap::new());
         let checking = CHECKING_RUNS.div_ceil(zones).min(most);
         self.runs = SCREENING_RUNS.div_ceil(zones).min(most);
         while let Some(sample) = self.sample(&self.current.clone())? {
@@ -126,8 +134,31 @@ impl<'a> Search<'a> {
             }
             self.runs = (3 * self.runs).min(if self.runs < checking { checking } else { most });
         }
-        self.prune(&start)?;
+        self.budget = u32::MAX;
+        self.prune(&start.changes)?;
+        self.remove_rare_exposures(known)?;
+        self.conclude()?;
         Ok(self.current.sets() != start.sets())
+    }
+
+    /// A service that went down in a few runs of the verdict may do so in none of a sample. The setting that removes its
+    /// exposure is then taken if it does no harm.
+    fn remove_rare_exposures(&mut self, mut known: Leads) -> Result<(), StudyError> {
+        let Some(mut sample) = self.sample(&self.current.clone())? else { return Ok(()) };
+        known.retain(|lead| EXPOSURES.contains(&lead.cause) && lead.amount_in(&sample.diagnoses) == 0.0);
+        for batch in known.batches(&sample.model, sample.demand()) {
+            let is_new = |it: &Proposal| self.current.changes.iter().all(|made| made.kind.title != it.kind.title);
+            let first = self.untried(&batch).into_iter().find(|it| it.kind.effort == Effort::Setting && is_new(it));
+            let Some(proposal) = first.filter(|_| batch.lead.urgency == Urgency::Outage) else { continue };
+            let title = proposal.kind.title;
+            let steps = self.try_each(&self.current.clone(), &[proposal], &batch.lead, &sample)?;
+            if let Some(step) = steps.into_iter().find(|step| !step.progress.is_harmful()) {
+                let usd_a_month = step.sample.usd_a_month() - sample.usd_a_month();
+                self.effects.insert(title, pruning::Effect { usd_a_month, serves_objectives: false });
+                (self.current, sample) = (step.version, step.sample);
+            }
+        }
+        Ok(())
     }
 
     /// Applies changes until the sample shows nothing more to do, or none helps.
@@ -139,8 +170,6 @@ impl<'a> Search<'a> {
             let Some(step) = self.next_step(&batches, &sample)? else { break };
             // The subjects that the verdict named for these causes have been dealt with.
             known.retain(|lead| step.version.changes.iter().all(|change| change.cause != lead.cause));
-            let names: Vec<String> = step.version.changes.iter().map(Proposal::name).collect();
-            self.tried.iter_mut().for_each(|(name, is_applied)| *is_applied |= names.contains(name));
             (self.current, sample) = (step.version, step.sample);
         }
         Ok(())
@@ -219,7 +248,7 @@ impl<'a> Search<'a> {
         before: &Sample,
     ) -> Result<Vec<Step>, StudyError> {
         let mut versions: Vec<Version> = Vec::new();
-        for proposal in proposals.iter().take(TRIALS_MAX.saturating_sub(self.tried.len())) {
+        for proposal in proposals.iter().take(TRIALS_MAX.saturating_sub(self.trials)) {
             let Some(version) = self.changed(from, proposal) else { continue };
             if versions.iter().all(|other| other.sets() != version.sets()) {
                 versions.push(version);
@@ -228,10 +257,8 @@ impl<'a> Search<'a> {
         let (samples, earlier) = (self.samples(&versions)?, self.current.sets());
         let mut steps = Vec::new();
         for (version, sample) in versions.into_iter().zip(samples) {
-            let name = version.changes.last().map(Proposal::name).unwrap_or_default();
-            if self.tried.iter().all(|(known, _)| *known != name) {
-                self.tried.push((name, false));
-            }
+            self.tried.extend(version.changes.last().map(|change| (change.kind.title, change.name())));
+            self.trials += 1;
             let new: Vec<String> = version.sets().into_iter().filter(|set| !earlier.contains(set)).collect();
             let progress = self.progress(before, &sample, &new, Some(lead));
             steps.push(Step { version, sample, progress });

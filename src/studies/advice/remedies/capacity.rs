@@ -97,7 +97,8 @@ fn needed_growth(target: &Target<'_>, groups: &[&NodeGroup]) -> f64 {
     let is_confined = |workload: &Workload<'_>| {
         let fitting = target.demand.fitting_groups[workload.index].iter().map(|at| &model.cluster.node_groups[*at]);
         let (inside, outside): (Vec<&NodeGroup>, Vec<&NodeGroup>) = fitting.partition(|group| groups.contains(group));
-        !inside.is_empty() && outside.iter().all(|group| group.desired == 0 && group.pool.is_none())
+        !inside.is_empty()
+            && !outside.iter().any(|group| group.desired > 0 || (model.autoscaler.is_some() && group.max > 0))
     };
     let (mut needed, mut largest_share) = ([0.0; 3], 0.0_f64);
     let nodes = |group: &NodeGroup| f64::from(group.desired.max(1));

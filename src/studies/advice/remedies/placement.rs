@@ -3,12 +3,13 @@
 use super::scenario::{affects_a_zone, drains, loses_nodes, zone_count};
 use super::target::Workload;
 use super::{Cause, Edit, Effort, Kind, Target, texts};
+use sim_eks::Model;
 use sim_eks::objects::{HOSTNAME_LABEL, TopologySpread, ZONE_LABEL, canonical_label};
 use sim_eks::plan::{NodeRequirement, PodTerm, Topology};
 
 pub(super) const ZONE_SPREAD: Kind = Kind {
     title: "a spread over zones for",
-    causes: &[Cause::ReplicasInOneZone],
+    causes: &[Cause::ReplicasInOneZone, Cause::ReplicasOnOneNode],
     effort: Effort::Setting,
     drawback: "A pod stays Pending if the zone that it must go to has no room",
     edits: |target| spread(target, ZONE_LABEL),
@@ -72,6 +73,9 @@ pub(super) const ANY_NODE: Kind = Kind {
 
 /// Whose replicas happen to be together differs from run to run, so this covers all that have as few as the diagnosed ones.
 fn spread(target: &Target<'_>, key: &str) -> Vec<Edit> {
+    if key != failure_domain(target.model) {
+        return Vec::new();
+    }
     let most = target.workloads().iter().map(|workload| workload.replicas).max().unwrap_or(0);
     let diagnosed: Vec<usize> = target.workloads().iter().map(|workload| workload.index).collect();
     let is_exposed = |workload: &Workload<'_>| {
@@ -84,22 +88,31 @@ fn spread(target: &Target<'_>, key: &str) -> Vec<Edit> {
 
 /// The keys that keep two replicas apart in whatever the scenario takes away.
 pub(super) fn keys_to_keep_apart(workload: Workload<'_>) -> Vec<String> {
-    let over_zones = affects_a_zone(workload.model) && zone_count(workload.model) > 1;
-    spread_keys(workload, if over_zones { ZONE_LABEL } else { HOSTNAME_LABEL })
+    spread_keys(workload, failure_domain(workload.model))
+}
+
+/// The node label of what the scenario takes away at once: a zone or a node.
+fn failure_domain(model: &Model) -> &'static str {
+    if affects_a_zone(model) && zone_count(model) > 1 { ZONE_LABEL } else { HOSTNAME_LABEL }
 }
 
 /// The keys of a required spread. It honours taints, because a failed zone would otherwise count as the emptiest one and
 /// keep replacements Pending.
 fn spread_keys(workload: Workload<'_>, key: &str) -> Vec<String> {
+    const REQUIRED: [&str; 3] = ["max_skew=1", "when_unsatisfiable=DoNotSchedule", "node_taints_policy=Honor"];
     let (shorthand, skew) = shorthand_spread(workload, key);
     let listed = spreads(workload).iter().enumerate().find(|(_, spread)| spread.topology_key == key);
     match (skew, listed) {
         (Some(1), _) => Vec::new(),
         (Some(_), _) => vec![format!("{shorthand}=1")],
-        (None, Some((_, spread))) if !spread.schedule_anyway && spread.max_skew == 1 => Vec::new(),
-        (None, Some((index, _))) => {
-            constraint(index, &["max_skew=1", "when_unsatisfiable=DoNotSchedule", "node_taints_policy=Honor"])
+        (None, Some((index, spread)))
+            if !workload.model.label_index().select(&spread.selector).contains(&workload.index) =>
+        {
+            let own_pods = ["selector=null", "selector_expressions=null", "selects_nothing=null"];
+            [constraint(index, &own_pods), constraint(index, &REQUIRED)].concat()
         }
+        (None, Some((_, spread))) if !spread.schedule_anyway && spread.max_skew == 1 => Vec::new(),
+        (None, Some((index, _))) => constraint(index, &REQUIRED),
         (None, None) => {
             constraint(spreads(workload).len(), &[&format!("topology_key={key}"), "node_taints_policy=Honor"])
         }

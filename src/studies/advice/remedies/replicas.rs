@@ -1,10 +1,12 @@
 //! Remedies for the number of pods: replicas, HorizontalPodAutoscalers and quotas.
 
 use super::placement::{has_volume, keys_to_keep_apart};
+use super::scenario::happens;
 use super::target::Workload;
 use super::{Cause, Edit, Effort, Kind, Target};
-use sim_eks::objects::{QuotaResource, ResourceQuota, ScalingRules, SelectPolicy};
-use sim_eks::plan::WorkloadKind;
+use sim_eks::Model;
+use sim_eks::objects::{QuotaResource, ResourceQuota, ScalingRules, SelectPolicy, UpdateStrategy};
+use sim_eks::plan::{Change, WorkloadKind};
 use sim_eks::quantity::counted;
 
 /// The longer scale-down stabilization window, and the longest that Kubernetes allows, in minutes.
@@ -14,20 +16,38 @@ const LOW_TARGET: f64 = 0.5;
 /// A quota leaves this factor above the peak, for the surge of a rollout and for pods that wait on a lost node.
 const QUOTA_HEADROOM: f64 = 1.5;
 
+/// Images of programs that keep data. Two replicas of one are two different databases.
+const DATA_STORES: [&str; 12] = [
+    "dynamodb-local",
+    "elasticsearch",
+    "etcd",
+    "mariadb",
+    "minio",
+    "mongo",
+    "mongodb",
+    "mysql",
+    "postgres",
+    "rabbitmq",
+    "redis",
+    "valkey",
+];
+
 pub(super) const SECOND_REPLICA: Kind = Kind {
     title: "a second replica, kept apart from the first, for",
     causes: &[Cause::SingleReplica, Cause::AdmissionWebhook],
     effort: Effort::Setting,
-    drawback: "The program must be able to run twice, which one that keeps its data in the pod cannot",
+    drawback: "The program must be able to run twice, so check schedulers and anything that keeps state in its pod",
     edits: |target| target.exposed_workloads().into_iter().filter_map(second_replica).collect(),
 };
 
 pub(super) const MORE_REPLICAS: Kind = Kind {
     title: "more replicas of",
-    causes: &[Cause::TooFewReplicas, Cause::HpaDelay],
+    causes: &[Cause::TooFewReplicas, Cause::HpaDelay, Cause::HpaMaximum],
     effort: Effort::Capacity,
     drawback: "The extra pods take room on the nodes even when the load is low",
-    edits: |target| target.each_workload(|workload| more_replicas(workload).filter(|_| can_use_more(target, workload))),
+    edits: |target| {
+        target.each_workload(|workload| more_replicas(target, workload).filter(|_| can_use_more(target, workload)))
+    },
 };
 
 pub(super) const HPA_MAXIMUM: Kind = Kind {
@@ -78,16 +98,35 @@ pub(super) const QUOTA: Kind = Kind {
     edits: |target| target.model.objects.resource_quotas.iter().filter_map(|it| higher_quota(target, it)).collect(),
 };
 
-/// Not for a StatefulSet or a pod with a volume: a second copy of a database needs replication, not a setting.
+/// Whether a workload (`namespace/name`) is a StatefulSet, has a volume or runs a known data store.
+pub(in crate::studies::advice) fn keeps_data(model: &Model, name: &str) -> bool {
+    let Some(index) = (0..model.deployments.len()).find(|index| model.workload_full_name(*index) == name) else {
+        return false;
+    };
+    let control = &model.deployments[index].control;
+    let image =
+        control.start.image.name.as_deref().and_then(|image| image.rsplit('/').next()?.split([':', '@']).next());
+    control.kind == WorkloadKind::StatefulSet
+        || model.workload(index).is_some_and(|own| !own.template.volume_claims.is_empty())
+        || image.is_some_and(|image| DATA_STORES.contains(&image))
+}
+
+/// Not for what keeps data, which needs replication. `Recreate` says that two must never run, unless the scenario is about
+/// that very rollout.
 fn second_replica(workload: Workload<'_>) -> Option<Edit> {
-    let is_stateless = workload.control.kind == WorkloadKind::Deployment && !has_volume(workload);
+    let model = workload.model;
+    let updates = |it: &Change| matches!(it, Change::UpdateDeployment { deployment } if *deployment == workload.index);
+    let recreates = model.workload(workload.index).is_some_and(|own| own.rollout.strategy == UpdateStrategy::Recreate);
+    let is_stateless = !keeps_data(model, &workload.full_name()) && (!recreates || happens(model, updates));
     let least = workload.autoscaler().map_or(workload.replicas, |hpa| hpa.min_replicas.min(workload.replicas));
     (is_stateless && least == 1)
         .then(|| workload.edit([replica_keys(workload, 2), keys_to_keep_apart(workload)].concat()))
 }
 
-fn more_replicas(workload: Workload<'_>) -> Option<Edit> {
-    let replicas = workload.needed_replicas().max(workload.replicas + workload.replicas.div_ceil(2));
+/// Where the maximum held an autoscaler back, as many as it would ask for, so that it need not catch up.
+fn more_replicas(target: &Target<'_>, workload: Workload<'_>) -> Option<Edit> {
+    let autoscaled = if target.cause == Cause::HpaMaximum { workload.autoscaled_replicas() } else { 0 };
+    let replicas = workload.needed_replicas().max(autoscaled).max(workload.replicas + workload.replicas.div_ceil(2));
     let shares_volume = workload.control.kind == WorkloadKind::Deployment && has_volume(workload);
     (workload.replicas > 0 && !shares_volume).then(|| workload.edit(replica_keys(workload, replicas)).showing(replicas))
 }

@@ -8,6 +8,8 @@ use crate::studies::advice::sample::Sample;
 
 /// The rise in a gap that counts as harm and not as the noise of a few runs.
 const HARM: f64 = 0.15;
+/// Harm to an objective that is missed anyway counts this much, since a few runs of it scatter widely.
+const MISSED_WEIGHT: f64 = 0.4;
 /// A change that leaves less than this of what its cause had cost has removed the cause.
 const REMOVED: f64 = 0.5;
 /// Changes that achieve this much of the best one's gain are as good, and the cheapest of them is taken.
@@ -76,10 +78,10 @@ impl Search<'_> {
                 progress.closes_one |= is == 0.0;
                 progress.closes_all &= is == 0.0;
             } else {
-                progress.harm = progress.harm.max(is - was);
+                progress.harm = progress.harm.max((is - was) * if was > HARM { MISSED_WEIGHT } else { 1.0 });
             }
         }
-        progress.harm = progress.harm.max(-progress.gain);
+        progress.harm = progress.harm.max(-progress.gain * MISSED_WEIGHT);
         progress
     }
 }

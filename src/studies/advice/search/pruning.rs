@@ -4,7 +4,7 @@ use super::Search;
 use crate::studies::advice::goals::NOTICEABLE;
 use crate::studies::advice::remedies::Proposal;
 use crate::studies::advice::sample::{Sample, Version};
-use sim_study::StudyError;
+use sim_study::{Findings, StudyError};
 
 /// A change stays if the cluster would use more than this of an allowed loss without it: a close call is no advice.
 const MARGIN: f64 = 0.9;
@@ -20,10 +20,10 @@ pub(in crate::studies::advice) struct Effect {
 }
 
 impl Search<'_> {
-    /// Runs the cluster without each change that is new since `start`, the most demanding first, and drops it if nothing is
-    /// lost. The earlier ones were needed on other runs.
-    pub(super) fn prune(&mut self, start: &Version) -> Result<(), StudyError> {
-        let is_new = |change: &&Proposal| start.changes.iter().all(|old| old.kind.title != change.kind.title);
+    /// Runs the cluster without each change, the most demanding first, and drops it if nothing is lost. Those of the kinds in
+    /// `settled` were needed on other runs.
+    pub(super) fn prune(&mut self, settled: &[Proposal]) -> Result<(), StudyError> {
+        let is_new = |change: &&Proposal| settled.iter().all(|old| old.kind.title != change.kind.title);
         let mut new: Vec<Proposal> = self.current.changes.iter().filter(is_new).cloned().collect();
         new.sort_by_key(|change| std::cmp::Reverse(change.kind.effort));
         for change in new {
@@ -32,39 +32,68 @@ impl Search<'_> {
             let Some(without) = self.version(others.cloned().collect()) else { continue };
             let samples = self.samples(&[self.current.clone(), without.clone()])?;
             let [with_it, without_it] = &samples[..] else { continue };
-            let serves_objectives = self.needs(&change, with_it, without_it);
-            if serves_objectives || without_it.outages > with_it.outages && without_it.down != with_it.down {
-                let usd_a_month = with_it.usd_a_month() - without_it.usd_a_month();
+            let usd_a_month = with_it.usd_a_month() - without_it.usd_a_month();
+            // Short of meeting an objective, a change must save a larger part of the loss than it adds to the bill.
+            let price = (usd_a_month / without_it.usd_a_month().max(1.0)).max(0.0);
+            let serves_objectives = self.is_needed(&change, with_it, without_it, price);
+            let keeps_up = !without_it.down.is_subset(&with_it.down)
+                && without_it.outages - with_it.outages > price * without_it.outages;
+            if serves_objectives || keeps_up {
                 self.effects.insert(change.kind.title, Effect { usd_a_month, serves_objectives });
             } else {
                 self.current = without;
             }
         }
-        self.compare_with_original()
+        Ok(())
     }
 
-    fn needs(&self, change: &Proposal, with_it: &Sample, without_it: &Sample) -> bool {
+    fn is_needed(&self, change: &Proposal, with_it: &Sample, without_it: &Sample, price: f64) -> bool {
         let sets = change.sets();
-        self.goals.iter().filter(|goal| goal.depends_on(&sets)).any(|goal| {
+        self.goals.iter().filter(|goal| goal.depends_on(&sets) && !goal.is_unmoved).any(|goal| {
             let rise = without_it.gap(goal, MARGIN) - with_it.gap(goal, MARGIN);
             match with_it.gap(goal, 1.0) == 0.0 {
                 true => rise >= NOTICEABLE || (goal.is_failing && without_it.gap(goal, 1.0) > 0.0),
-                false => rise >= WORTHWHILE,
+                false => rise >= WORTHWHILE + price,
             }
         })
     }
 
-    /// Finds the price of all changes and the services that they keep up, on the same runs.
-    fn compare_with_original(&mut self) -> Result<(), StudyError> {
-        if self.current.changes.is_empty() {
-            return Ok(());
+    /// Compares the verdicts before and after. Where an objective is missed by as much as before, the samples were lucky,
+    /// and the changes that were kept for it alone are dropped. Returns whether there were any.
+    pub(in crate::studies::advice) fn drop_unconfirmed(
+        &mut self,
+        before: &Findings,
+        after: &Findings,
+    ) -> Result<bool, StudyError> {
+        let (model, sets) = (&self.original, self.current.sets());
+        let mut is_any_unmoved = false;
+        for goal in self.goals.iter_mut().filter(|goal| goal.depends_on(&sets)) {
+            let (was, is) = (goal.gap(model, before, 1.0), goal.gap(model, after, 1.0));
+            goal.is_unmoved = was > WORTHWHILE && was - is < WORTHWHILE;
+            is_any_unmoved |= goal.is_unmoved;
         }
+        if is_any_unmoved {
+            let serves_objectives =
+                |it: &Proposal| self.effects.get(it.kind.title).is_none_or(|it| it.serves_objectives);
+            let others: Vec<Proposal> =
+                self.current.changes.iter().filter(|it| !serves_objectives(it)).cloned().collect();
+            self.prune(&others)?;
+            self.conclude()?;
+        }
+        Ok(self.current.sets() != sets)
+    }
+
+    /// Finds the price of all changes and the services that they keep up, on the same runs. An objective that is still
+    /// missed is out of reach, and is not pursued again.
+    pub(super) fn conclude(&mut self) -> Result<(), StudyError> {
         let original = Version { changes: Vec::new(), model: self.original.clone() };
-        let samples = self.samples(&[self.current.clone(), original])?;
-        if let [after, before] = &samples[..] {
-            self.usd_a_month = after.usd_a_month() - before.usd_a_month();
-            self.down_before.extend(before.down.iter().cloned());
-            self.down_after.clone_from(&after.down);
+        let Some(after) = self.sample(&self.current.clone())? else { return Ok(()) };
+        let Some(before) = self.sample(&original)? else { return Ok(()) };
+        self.usd_a_month = after.usd_a_month() - before.usd_a_month();
+        self.down_before.extend(before.down.iter().cloned());
+        self.down_after.clone_from(&after.down);
+        for goal in self.goals.iter_mut().filter(|goal| goal.is_failing) {
+            goal.is_out_of_reach = after.gap(goal, 1.0) > WORTHWHILE;
         }
         Ok(())
     }
