@@ -117,11 +117,11 @@ fn report_of(mut model: Model, mut trials: Vec<Trial>, seed: u64) -> Report {
     }
     let mut report = Report::new(PROGRAM, seed, model, base.findings, base.records);
     (report.diagnoses, report.blast_radius) = (base.diagnoses, base.blast_radius);
-    let tried = |other: &ZoneTrial| Tried::of(&other.zone, &other.model, &other.findings, &other.records);
+    let tried = |other: &ZoneTrial| Tried::diagnosed(&other.zone, &other.model, &other.findings, &other.diagnoses);
     report.document.follow_up.other_zones = base.other_zones.iter().map(tried).collect();
     for (at, other) in trials.into_iter().enumerate() {
         let name = report.plan.variants[at].name.clone();
-        report.add_variant(&name, other.findings, other.records);
+        report.add_variant(&name, other.findings, other.records, &other.diagnoses);
         report.variant_blast_radii.push(other.blast_radius);
     }
     report

@@ -84,7 +84,7 @@ impl Trial {
     /// The row of its plan in a study, with further measures.
     pub fn row(&self, plan: &Plan, measures: &[String]) -> reports::Row {
         let plan = if self.other_zones.is_empty() { plan } else { &self.model.plan };
-        reports::detailed_row(plan, &self.findings, &self.records, measures)
+        reports::diagnosed_row(plan, &self.findings, &self.diagnoses, measures)
     }
 }
 

@@ -7,8 +7,8 @@ pub use comparison::pairs;
 pub use frontier::{by_interest, frontiers};
 
 use crate::answer::{Answer, Cell, Column, Difference, Row};
+use crate::diagnosis::Diagnosis;
 use crate::numbers::NONE;
-use crate::reason::cause_of_verdict;
 use crate::variants::survivors;
 use crate::{Document, Report, VariantFindings, Verdict, story};
 use sim_eks::Plan;
@@ -21,7 +21,8 @@ impl Report {
     /// A plan in the first row, then the variants of its document that `order` names.
     pub fn choices(&self, order: &[usize]) -> Answer {
         let Document { plan, findings, .. } = &self.document;
-        let first = Row { name: plan.base.clone(), ..detailed_row(plan, findings, &self.detailed_records(), &[]) };
+        let why = self.diagnosis_of_verdict().and_then(|diagnosis| diagnosis.summary());
+        let first = Row { name: plan.base.clone(), why, ..judged(&plan.objectives, findings) };
         let others = order.iter().filter_map(|at| self.variants.get(*at)).map(|variant| Row {
             name: variant.name.clone(),
             why: variant.why.clone(),
@@ -48,11 +49,16 @@ impl Report {
     }
 }
 
-/// A plan as a row without a name: its objectives, the price of a month, further measures, and the reason.
+/// [`diagnosed_row`] for a plan of whose runs only some records are left.
 pub fn detailed_row(plan: &Plan, findings: &Findings, records: &[DetailedRecord], measures: &[String]) -> Row {
+    diagnosed_row(plan, findings, &Diagnosis::of_objectives(&plan.clone().into(), records), measures)
+}
+
+/// A plan as a row without a name: its objectives, the price of a month, further measures, and the reason.
+pub fn diagnosed_row(plan: &Plan, findings: &Findings, diagnoses: &[Diagnosis], measures: &[String]) -> Row {
     let mut row = judged(&plan.objectives, findings);
     row.cells.extend(measures.iter().map(|measure| Cell::measured(findings, measure)));
-    Row { why: cause_of_verdict(plan, findings, records), ..row }
+    Row { why: Diagnosis::of_verdict(diagnoses, plan, findings).and_then(Diagnosis::summary), ..row }
 }
 
 /// The measures that the summary of a plan has a line for.

@@ -1,6 +1,7 @@
 //! The functions of release 0.1.0 that take a [`Document`] or plain records. Each calls its counterpart on [`Report`],
 //! which also knows the Kubernetes objects and the objects of timeline events.
 
+use crate::diagnosis::Diagnosis;
 use crate::{Answer, Document, Report, Row, Sentence, Style, Tried, WriteError, Writing, detailed_row};
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Plan, Record};
@@ -13,6 +14,10 @@ fn report(document: &Document) -> Report {
 
 fn without_details(records: &[Record]) -> Vec<DetailedRecord> {
     records.iter().cloned().map(DetailedRecord::from).collect()
+}
+
+fn diagnoses(plan: &Plan, records: &[Record]) -> Vec<Diagnosis> {
+    Diagnosis::of_objectives(&plan.clone().into(), &without_details(records))
 }
 
 /// [`Report::headline`] for a document.
@@ -75,6 +80,8 @@ impl Tried {
 impl Document {
     /// [`Report::add_variant`] for records without details.
     pub fn add_variant(&mut self, name: &str, findings: Findings, records: Vec<Record>) {
-        self.add_detailed_variant(name, findings, records.into_iter().map(DetailedRecord::from).collect());
+        let planned = self.plan.variants.iter().find(|variant| variant.name == name);
+        let diagnoses = diagnoses(planned.map_or(&self.plan, |variant| &variant.plan), &records);
+        self.add_detailed_variant(name, findings, records.into_iter().map(DetailedRecord::from).collect(), &diagnoses);
     }
 }

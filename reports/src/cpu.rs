@@ -2,15 +2,11 @@
 
 use crate::Report;
 use crate::numbers::{NONE, show, significant};
-use crate::reason::Reason;
 use crate::story::counted;
 use crate::text::harmless;
 use sim_eks::Plan;
-use sim_eks::record::{
-    CpuRecord, DetailedRecord, EventKind, FailedRequests, FailureCause, NodeLoad, WorkloadLoad, is_about_requests,
-};
+use sim_eks::record::{CpuRecord, NodeLoad, WorkloadLoad};
 use sim_study::Unit;
-use std::collections::BTreeMap;
 
 /// The headings and rows of a table.
 pub(crate) type Rows = (Vec<String>, Vec<Vec<String>>);
@@ -20,8 +16,6 @@ type Finding<'f> = &'f dyn Fn(&CpuRecord) -> Option<String>;
 
 /// The share of a workload's time from which being held back explains something.
 const TELLING: f64 = 0.01;
-/// A pod with so many times the mean rate of requests shows that they are not balanced.
-const UNBALANCED: f64 = 1.4;
 /// The mean share of a node or a limit from which no CPU is left to work off a backlog.
 const EXHAUSTED: f64 = 0.95;
 /// The users of a node that a sentence names.
@@ -112,29 +106,6 @@ pub(crate) fn closest_to_limit(report: &Report) -> Option<String> {
     Some(format!("Closest to its limit: the CPU of {what}. "))
 }
 
-/// What kept the pods of a workload from the CPU, and whether a few of them took its requests; `None` if neither.
-fn bottleneck(cpu: &CpuRecord, workload: &WorkloadLoad) -> Option<String> {
-    let clauses: Vec<String> = imbalance(workload).into_iter().chain(shortage(cpu, workload)).collect();
-    (!clauses.is_empty()).then(|| clauses.join(", and "))
-}
-
-fn bottleneck_of_server(plan: &Plan, cpu: &CpuRecord, server: usize) -> Option<String> {
-    let index = Some(plan.traffic.servers.get(server)?.deployment).filter(|index| *index < plan.deployments.len())?;
-    let name = plan.workload_full_name(index);
-    bottleneck(cpu, cpu.workloads.iter().find(|workload| workload.workload == name)?)
-}
-
-fn busiest_pod(workload: &WorkloadLoad) -> Option<String> {
-    let (name, pods, share) = (short_name(workload), workload.pod_count, percent(workload.busiest_pod_share?));
-    Some(format!("one of the {pods} pods of {name} gets {share} of its requests"))
-}
-
-fn imbalance(workload: &WorkloadLoad) -> Option<String> {
-    // A pod that had all the requests before an autoscaler added others has a high rate too, but leaves none idle.
-    let is_uneven = workload.pods.first()?.requests_per_s >= UNBALANCED * workload.requests_per_s;
-    busiest_pod(workload).filter(|_| is_uneven && workload.idle_pods > 0)
-}
-
 /// What kept the pods of a workload from the CPU.
 #[derive(Clone, Copy)]
 pub(crate) enum Shortage<'r> {
@@ -181,90 +152,6 @@ impl<'r> Shortage<'r> {
 
 fn shortage(cpu: &CpuRecord, workload: &WorkloadLoad) -> Option<String> {
     Some(Shortage::of(cpu, workload)?.describe(short_name(workload), workload.request_milli))
-}
-
-/// The reason for a metric of the CPU; for another metric, its `own` reason with the lack of CPU behind it, if there is one.
-pub(crate) fn explain(plan: &Plan, record: &DetailedRecord, measure: &str, own: Option<Reason>) -> Option<Reason> {
-    let Some(cpu) = &record.details.cpu else { return own };
-    if let Some(server) = plan.traffic.servers.iter().find(|of| measure == format!("service.{}.busiest_pod", of.name)) {
-        let name = plan.workload_full_name(server.deployment);
-        return busiest_pod(cpu.workloads.iter().find(|workload| workload.workload == name)?).map(Reason::plain);
-    }
-    if let Some(of_cpu) = reason(cpu, measure) {
-        return Some(Reason::plain(of_cpu));
-    }
-    let own = own?;
-    let probes =
-        [EventKind::CpuUnready, EventKind::CpuRestarted, EventKind::TrafficUnready, EventKind::TrafficRestarted];
-    let behind = if is_about_requests(measure) {
-        overloaded_server(plan, record, measure).and_then(|server| bottleneck_of_server(plan, cpu, server))
-    } else if crate::reason::is_of_pods(measure) {
-        let was_slowed = cpu.workloads.iter().any(|workload| workload.start_delay_s >= 1.0);
-        worst_shortage(cpu).filter(|_| was_slowed || record.timeline.iter().any(|fact| fact.is_any(&probes)))
-    } else {
-        None
-    };
-    Some(match behind {
-        Some(behind) => Reason { sentence: format!("{behind}; {}", own.sentence), cause: behind, ..own },
-        None => own,
-    })
-}
-
-/// The server at which most of a metric's requests failed for overload, or for a latency the one at which most waited.
-fn overloaded_server(plan: &Plan, record: &DetailedRecord, measure: &str) -> Option<usize> {
-    if [".latency.", ".queued", ".throttled"].iter().any(|part| measure.contains(part)) {
-        let value = |name: String| record.measures.iter().find(|found| found.name == name)?.value;
-        let waited = |name: &str| {
-            ["queued", "throttled"]
-                .into_iter()
-                .filter_map(|what| value(format!("service.{name}.{what}")))
-                .fold(0.0, f64::max)
-        };
-        let waits = plan.traffic.servers.iter().enumerate().map(|(index, server)| (waited(&server.name), index));
-        return waits
-            .filter(|(share, _)| *share >= TELLING)
-            .max_by(|one, other| one.0.total_cmp(&other.0))
-            .map(|most| most.1);
-    }
-    let is_meant = |failed: &&FailedRequests| {
-        let to = plan.traffic.servers.get(failed.to).map_or("", |server| &server.name);
-        let is_of_source =
-            plan.traffic.sources.iter().any(|source| measure.starts_with(&format!("traffic.{}.", source.name)));
-        measure.starts_with(&format!("{}.", failed.sender))
-            || measure.starts_with(&format!("service.{to}."))
-            || !is_of_source && measure.starts_with("traffic.") && failed.sender.starts_with("traffic.")
-    };
-    let (mut all, mut overloads) = (0, BTreeMap::new());
-    for failed in record.failed_requests.iter().filter(is_meant) {
-        all += failed.count;
-        if matches!(failed.cause, FailureCause::QueueFull | FailureCause::Queueing | FailureCause::Throttled) {
-            *overloads.entry(failed.at).or_insert(0) += failed.count;
-        }
-    }
-    let is_main_cause = overloads.values().sum::<u64>() * 4 >= all;
-    overloads.into_iter().max_by_key(|(_, count)| *count).filter(|_| is_main_cause).map(|(server, _)| server)
-}
-
-fn reason(cpu: &CpuRecord, measure: &str) -> Option<String> {
-    let node_by =
-        |value: fn(&NodeLoad) -> f64| cpu.nodes.iter().max_by(|one, other| value(one).total_cmp(&value(other)));
-    let workload_by =
-        |value: fn(&WorkloadLoad) -> f64| cpu.workloads.iter().max_by(|one, other| value(one).total_cmp(&value(other)));
-    match measure {
-        "cpu.node.mean" => node_by(|node| node.utilization).map(state_of),
-        "cpu.node.peak" | "cpu.saturated" => cpu.nodes.first().map(state_of),
-        "cpu.throttled" => bottleneck(cpu, workload_by(|workload| workload.throttled)?),
-        "cpu.starved" => bottleneck(cpu, workload_by(|workload| workload.starved)?),
-        "cpu.surplus_cost" => surplus(cpu),
-        "network.node.peak" => node_by(NodeLoad::network_utilization).map(bandwidth),
-        _ => None,
-    }
-}
-
-/// What held back the workload that was short of CPU for the largest share of its time.
-fn worst_shortage(cpu: &CpuRecord) -> Option<String> {
-    let short = |workload: &&WorkloadLoad| workload.throttled.max(workload.starved);
-    shortage(cpu, cpu.workloads.iter().max_by(|one, other| short(one).total_cmp(&short(other)))?)
 }
 
 pub(crate) fn surplus(cpu: &CpuRecord) -> Option<String> {

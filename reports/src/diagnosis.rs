@@ -10,6 +10,7 @@ mod cause;
 mod counted;
 mod cpu;
 pub(crate) mod dependencies;
+pub(crate) mod events;
 mod faults;
 mod mean;
 mod metrics;
@@ -32,8 +33,10 @@ use serde::{Deserialize, Serialize};
 use sim_eks::record::{DOWNTIME, DetailedRecord};
 use sim_eks::{Model, Plan};
 use sim_study::Findings;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+/// The metrics that are diagnosed in a run without objectives.
+const EFFECTS: usize = 4;
 /// A cause of an outage is named beside its precondition from this fraction of the outage on.
 const PROLONGS: f64 = 0.3;
 
@@ -61,10 +64,13 @@ pub struct Diagnosis {
 }
 
 impl Diagnosis {
-    /// Diagnoses one run: the metric of each of the model's objectives, and the outages of its services.
+    /// Diagnoses one run: the metric of each of the model's objectives, or else those that show the effects of its faults
+    /// and changes, and the outages of its services.
     pub fn of_run(model: &Model, record: &DetailedRecord) -> Vec<Diagnosis> {
         let of_objectives = model.objectives.iter().map(|objective| objective.measure.as_str());
-        let mut metrics: Vec<&str> = of_objectives.chain([DOWNTIME]).collect();
+        let effects = if model.objectives.is_empty() { crate::headline::effect_metrics(model) } else { Vec::new() };
+        let of_effects = effects.iter().take(EFFECTS).map(String::as_str);
+        let mut metrics: Vec<&str> = of_objectives.chain(of_effects).chain([DOWNTIME]).collect();
         metrics.sort_unstable();
         metrics.dedup();
         metrics.into_iter().filter_map(|metric| Diagnosis::of_metric(model, record, metric)).collect()
@@ -93,6 +99,12 @@ impl Diagnosis {
             all.add(index, Vec::from_iter(Diagnosis::of_metric(model, record, metric)));
         }
         all.mean().pop()
+    }
+
+    /// The same for the metric of each of the model's objectives.
+    pub fn of_objectives(model: &Model, records: &[DetailedRecord]) -> Vec<Diagnosis> {
+        let metrics: BTreeSet<&str> = model.objectives.iter().map(|objective| objective.measure.as_str()).collect();
+        metrics.into_iter().filter_map(|metric| Diagnosis::of_records(model, records, metric)).collect()
     }
 
     /// The diagnosis of a metric among those of a run or study.

@@ -5,7 +5,7 @@ mod written_plan;
 
 pub use follow_up::{Figure, Fix, FollowUp, Tried};
 
-use crate::reason::{cause_of_verdict, why_in};
+use crate::diagnosis::Diagnosis;
 use crate::story;
 use crate::text::json_problem;
 use serde::{Deserialize, Serialize};
@@ -124,13 +124,19 @@ impl Document {
     }
 
     /// Adds the results of the next variant. `records` holds one record for each case of its findings.
-    pub(crate) fn add_detailed_variant(&mut self, name: &str, findings: Findings, records: Vec<DetailedRecord>) {
+    pub(crate) fn add_detailed_variant(
+        &mut self,
+        name: &str,
+        findings: Findings,
+        records: Vec<DetailedRecord>,
+        diagnoses: &[Diagnosis],
+    ) {
         let of_variant = self.plan.variants.iter().find(|variant| variant.name == name);
         let plan = of_variant.map_or(&self.plan, |variant| &variant.plan);
-        let why = cause_of_verdict(plan, &findings, &records);
+        let why = Diagnosis::of_verdict(diagnoses, plan, &findings).and_then(Diagnosis::summary);
         let own = plan.objectives.iter().filter(|objective| objective.variant.is_some());
-        let reasons =
-            own.filter_map(|own| Some((own.measure.clone(), why_in(plan, &records, own)?.sentence))).collect();
+        let explain = |metric| Diagnosis::find(diagnoses, metric)?.sentence(story::measure(&findings.total, metric));
+        let reasons = own.filter_map(|own| Some((own.measure.clone(), explain(&own.measure)?))).collect();
         let told = records.into_iter().nth(story::telling_case(&findings));
         let mut timeline = told.map(|told| told.record.timeline).unwrap_or_default();
         timeline.retain(|fact| fact.weight >= Weight::Turn);

@@ -21,7 +21,6 @@ mod html;
 mod numbers;
 mod paths;
 mod places;
-mod reason;
 mod report;
 pub mod sensitivity;
 mod story;
@@ -35,7 +34,7 @@ mod warnings;
 mod write;
 
 pub use answer::{Answer, Cell, Column, Detail, Difference, NotComparable, RESULT_SCHEMA, ResultError, Row, Sentence};
-pub use choices::{by_interest, columns, detailed_row, frontiers, month, pairs, price, summary_cells};
+pub use choices::{by_interest, columns, detailed_row, diagnosed_row, frontiers, month, pairs, price, summary_cells};
 pub use compat::{choices, compared, headline, html, row, terminal, why, write_all};
 pub use creation::{Created, creation_json, creation_text};
 pub use document::{Document, Figure, Fix, FollowUp, ReadError, Tried, VariantFindings};

@@ -1,7 +1,7 @@
 //! Clients by place: what each kind of client of the plan saw, and by which way it reached the API, or why not.
 
+use crate::diagnosis::events::lost_zones;
 use crate::numbers::{NONE, show};
-use crate::reason::lost_zones;
 use crate::story::{clock, counted};
 use crate::text::harmless;
 use sim_eks::plan::{ClientPlace, Plan};

@@ -4,14 +4,13 @@ mod patch;
 
 use crate::blast_radius::BlastRadius;
 use crate::diagnosis::Diagnosis;
-use crate::reason::{Topic, reason_for_verdict};
 use crate::sensitivity::Sensitivity;
-use crate::{Document, ReadError, VariantFindings, story};
+use crate::{Document, ReadError, story};
 use serde::Deserialize;
 use serde_json::Value;
 use sim_eks::objects::{Objects, ScheduledStep};
 use sim_eks::plan::Zone;
-use sim_eks::record::{DetailedRecord, Details};
+use sim_eks::record::{DetailedRecord, Details, WORKLOADS_TOLD, WorkloadWaits};
 use sim_eks::{Model, Plan, Record};
 use sim_study::Findings;
 use std::borrow::Cow;
@@ -37,8 +36,6 @@ pub struct Report {
     pub variant_blast_radii: Vec<BlastRadius>,
     /// The warnings from the runs of the variants, whose records are not kept.
     pub(crate) variant_warnings: Vec<crate::RunWarning>,
-    /// The kind of reason for the verdict on each variant that was added, by name. It is not stored.
-    variant_topics: BTreeMap<String, Topic>,
 }
 
 /// The keys of `record.json` that a [`Document`] ignores. Records of earlier versions have none of them.
@@ -85,22 +82,17 @@ impl Report {
     }
 
     /// Adds the results of the next variant. `records` holds one record for each case of its findings.
-    pub fn add_variant(&mut self, name: &str, findings: Findings, records: Vec<DetailedRecord>) {
+    pub fn add_variant(
+        &mut self,
+        name: &str,
+        findings: Findings,
+        records: Vec<DetailedRecord>,
+        diagnoses: &[Diagnosis],
+    ) {
         let planned = self.plan.variants.iter().find(|variant| variant.name == name);
-        let reason = reason_for_verdict(planned.map_or(&self.plan, |variant| &variant.plan), &findings, &records);
         let warnings = crate::RunWarning::of(planned.map_or(&self.plan, |variant| &variant.plan), &findings, &records);
         self.variant_warnings.extend(warnings.into_iter().map(|warning| warning.in_configuration(name)));
-        self.variant_topics.extend(reason.map(|reason| (name.to_owned(), reason.topic)));
-        self.document.add_detailed_variant(name, findings, records);
-    }
-
-    /// The first variant whose verdict has a different kind of reason than that on the plan itself.
-    pub fn variant_with_another_reason(&self) -> Option<&VariantFindings> {
-        let own = reason_for_verdict(&self.plan, &self.findings, &self.detailed_records())?;
-        self.variants.iter().find(|variant| match self.variant_topics.get(&variant.name) {
-            Some(topic) => *topic != own.topic,
-            None => variant.why.as_ref().is_some_and(|why| *why != own.cause),
-        })
+        self.document.add_detailed_variant(name, findings, records, diagnoses);
     }
 
     /// The objects of the plan itself.
@@ -147,7 +139,15 @@ impl Report {
         self.details.get(&record.replication)
     }
 
-    fn keep_details(&mut self, detailed: DetailedRecord) -> Record {
+    fn keep_details(&mut self, mut detailed: DetailedRecord) -> Record {
+        // The diagnoses have all workloads. A stored run needs only those that its timeline may have to explain.
+        if let Some(waits) = detailed.details.pod_waits.as_mut().filter(|waits| waits.len() > WORKLOADS_TOLD) {
+            let longest =
+                |own: &WorkloadWaits| own.waits.iter().map(|wait| wait.until.saturating_since(wait.from())).max();
+            waits.sort_by_key(|own| std::cmp::Reverse(longest(own)));
+            waits.truncate(WORKLOADS_TOLD);
+            waits.sort_by_key(|own| own.workload);
+        }
         if !detailed.details.is_empty() {
             self.details.insert(detailed.record.replication, detailed.details);
         }
@@ -250,7 +250,6 @@ impl From<Document> for Report {
             blast_radius: BlastRadius::default(),
             variant_blast_radii: Vec::new(),
             variant_warnings: Vec::new(),
-            variant_topics: BTreeMap::new(),
         }
     }
 }

@@ -43,7 +43,7 @@ pub fn compare(arguments: &Compare) -> Result<Ended, Failure> {
         differences.push(around(&base, &report).chain(model.differences(&report.model())).collect());
         let plan = Plan { variants: Vec::new(), ..report.plan.clone() };
         base.document.plan.variants.push(Variant { name: name.clone(), plan });
-        base.add_variant(name, report.findings.clone(), report.detailed_records());
+        base.add_variant(name, report.findings.clone(), report.detailed_records(), &report.diagnoses_of_objectives());
     }
     if !is_judged_alike {
         base.document.plan.objectives.clear(); // a result is not judged by the objectives of another

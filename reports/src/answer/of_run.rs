@@ -16,6 +16,7 @@ impl Report {
             ("plan_hash", json!(document.plan_hash)),
             ("replications", json!(findings.replications)),
             ("usd_a_month", json!(month(findings))),
+            ("diagnosis", self.diagnoses_for_programs()),
         ];
         let runs = story::counted(u64::from(findings.replications), "replication");
         let mut answer = Answer {

@@ -9,7 +9,7 @@ pub(super) use network::closed_way;
 
 use super::metrics::{scaled_to, value};
 use super::{Cause, Part, Stage, Subject, faults};
-use crate::reason::chain::{self, by_id, causes, told};
+use crate::diagnosis::events::{self, by_id, causes, clause};
 use sim_eks::Model;
 use sim_eks::aim::{ClientClass, Outcome};
 use sim_eks::plan::{Change, Disturbance};
@@ -138,7 +138,7 @@ fn of_failures(model: &Model, record: &DetailedRecord, failures: &ApiFailures) -
     let who = failures.client.as_deref().unwrap_or(failures.class.name());
     let detail =
         part.detail.clone().unwrap_or_else(|| format!("requests of {who} end in \"{}\"", failures.outcome.name()));
-    part.with_detail(detail).resting_on(event.into_iter().flat_map(|event| chain::ids(record, event)))
+    part.with_detail(detail).resting_on(event.into_iter().flat_map(|event| events::ids(record, event)))
 }
 
 /// Requests that name no event may have met an API server that was starting or stopping.
@@ -158,11 +158,11 @@ pub(super) fn of_event(model: &Model, record: &DetailedRecord, event: &Fact) -> 
     } else if find(&[EventKind::ServerOutOfMemory]).is_some() {
         load::overload(model, record, None)
     } else if let Some(lost) = find(&[EventKind::EtcdNoQuorum]) {
-        Part::new(Stage::Serving, Cause::Fault, Subject::Cluster, 1.0, told(model, record, lost).cause)
+        Part::new(Stage::Serving, Cause::Fault, Subject::Cluster, 1.0, clause(model, record, lost))
     } else {
         failover(find(&FAILOVERS)?)
     };
-    Some(part.resting_on(chain::ids(record, event)))
+    Some(part.resting_on(events::ids(record, event)))
 }
 
 fn failover(event: &Fact) -> Part {
@@ -176,7 +176,7 @@ fn of_root(model: &Model, record: &DetailedRecord, event: &Fact) -> Part {
         event.is_any(&[EventKind::EndpointClosed, EventKind::EndpointClosedOld, EventKind::EndpointUpdated])
     });
     let cause = if is_of_endpoint { Cause::EndpointAccess } else { Cause::Fault };
-    Part::new(Stage::Connection, cause, Subject::Cluster, 1.0, told(model, record, event).cause)
+    Part::new(Stage::Connection, cause, Subject::Cluster, 1.0, clause(model, record, event))
 }
 
 fn webhook(model: &Model, record: &DetailedRecord, event: &Fact) -> Part {

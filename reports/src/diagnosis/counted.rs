@@ -2,7 +2,7 @@
 
 use super::metrics::value;
 use super::{Cause, Part, Stage, Subject, api, cpu};
-use crate::reason::chain::{self, brief, causes, of_the_run, told, when};
+use crate::diagnosis::events::{self, brief, causes, clause, of_the_run, when};
 use crate::story::counted;
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, EventKind, Fact, Weight};
@@ -180,13 +180,13 @@ pub(super) fn of_event(model: &Model, record: &DetailedRecord, event: &Fact) -> 
     let is_named = |index: &usize| is_starved && workload == Some(model.workload_full_name(*index));
     if let Some(part) = (0..model.workload_count()).find(is_named).and_then(|index| cpu::shortage(model, record, index))
     {
-        return part.resting_on(chain::ids(record, event));
+        return part.resting_on(events::ids(record, event));
     }
     let source = workload.as_ref().and_then(|name| model.objects.workloads.get(name)).map_or("", |of| &of.source);
     let group = || details.and_then(|of| of.node_group.clone()).map(Subject::NodeGroup);
     let subject = workload.map(Subject::Workload).or_else(group).unwrap_or(Subject::Cluster);
-    let part = Part::new(Stage::Other, cause, subject, 1.0, told(model, record, event).cause);
-    part.defined_at(source).resting_on(chain::ids(record, event))
+    let part = Part::new(Stage::Other, cause, subject, 1.0, clause(model, record, event));
+    part.defined_at(source).resting_on(events::ids(record, event))
 }
 
 /// The setting or limit that an event shows.

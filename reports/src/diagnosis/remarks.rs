@@ -1,7 +1,7 @@
 //! What kept a metric at its best.
 
 use super::metrics::{is_at_its_best, value};
-use crate::reason::chain::{brief, percent, told};
+use crate::diagnosis::events::{brief, clause, percent};
 use crate::story;
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, EventKind, is_about_dependencies, is_about_requests};
@@ -16,7 +16,7 @@ pub(super) fn spared(model: &Model, record: &DetailedRecord, metric: &str) -> Op
     let stop = record.timeline.iter().find(|event| event.is(EventKind::EvictionsStop));
     Some(match (metric, stop, api_clients(metric)) {
         (_, _, Some(clients)) => no_api_failure(record, clients),
-        ("pods.evicted", Some(stop), _) => told(model, record, stop).cause,
+        ("pods.evicted", Some(stop), _) => clause(model, record, stop),
         ("pods.pending.end", ..) => {
             creation(record).unwrap_or_else(|| "every pod has found a node and started by the end".to_owned())
         }

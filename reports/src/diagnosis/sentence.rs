@@ -1,5 +1,6 @@
 //! A diagnosis in words: the `why` sentence, the line of stages, and the JSON for programs.
 
+use super::events::percent;
 use super::{Diagnosis, RankedCause, Stage, Subject};
 use crate::numbers::show;
 use crate::story::counted;
@@ -56,7 +57,7 @@ impl Diagnosis {
         let shown: Vec<(Stage, f64)> = stages.filter(|(_, share)| *share >= NEGLIGIBLE).collect();
         let figure = |share: f64| match duration(estimate) {
             Some(seconds) => rounded(share * seconds),
-            None => percent(share),
+            None => percent(share, 1.0),
         };
         let each: Vec<String> =
             shown.iter().map(|(stage, share)| format!("{} {}", stage.label(), figure(*share))).collect();
@@ -111,8 +112,8 @@ impl Diagnosis {
                 let until = if estimate.unfinished >= estimate.n { " until the run ends" } else { "" };
                 format!("{} of the {}{until}", rounded(share * seconds), show(Unit::Seconds, seconds))
             }
-            (_, Some(estimate)) if estimate.unit == Unit::Share => format!("{} of the loss", percent(share)),
-            _ => format!("{} of the total", percent(share)),
+            (_, Some(estimate)) if estimate.unit == Unit::Share => format!("{} of the loss", percent(share, 1.0)),
+            _ => format!("{} of the total", percent(share, 1.0)),
         })
     }
 }
@@ -133,8 +134,4 @@ fn duration(estimate: Option<&Estimate>) -> Option<f64> {
 
 fn rounded(seconds: f64) -> String {
     show(Unit::Seconds, if seconds >= 10.0 { seconds.round() } else { seconds })
-}
-
-fn percent(share: f64) -> String {
-    if share < 0.01 { "under 1 %".to_owned() } else { format!("{:.0} %", 100.0 * share) }
 }

@@ -1,7 +1,7 @@
 //! What a few more runs found once the verdict stood. It is stored, so that a report says it again without a run.
 
+use crate::diagnosis::Diagnosis;
 use crate::judge_all;
-use crate::reason::cause_of_verdict;
 use serde::{Deserialize, Serialize};
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Plan, Record};
@@ -69,11 +69,16 @@ impl FollowUp {
 }
 
 impl Tried {
-    /// Sums up the runs of a plan. Without `records` it has no reason.
+    /// Sums up the runs of a plan, of which only `records` are left. Without any it has no reason.
     pub fn of(name: &str, plan: &Plan, findings: &Findings, records: &[DetailedRecord]) -> Tried {
+        Tried::diagnosed(name, plan, findings, &Diagnosis::of_objectives(&plan.clone().into(), records))
+    }
+
+    /// Sums up the runs of a plan, with the main cause of its verdict.
+    pub fn diagnosed(name: &str, plan: &Plan, findings: &Findings, diagnoses: &[Diagnosis]) -> Tried {
         let judged = judge_all(&plan.objectives, findings).into_iter();
         let figures = judged.filter_map(|of| Some(Figure { outcome: of.outcome, estimate: of.estimate? })).collect();
-        let why = cause_of_verdict(plan, findings, records);
+        let why = Diagnosis::of_verdict(diagnoses, plan, findings).and_then(Diagnosis::summary);
         Tried { name: name.to_owned(), runs: findings.replications, figures, why }
     }
 

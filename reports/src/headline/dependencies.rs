@@ -1,8 +1,9 @@
 //! What became of the dependencies outside the cluster. A verdict that no objective ties to them must not hide their outages.
 
 use super::{figure, labelled};
+use crate::diagnosis::Subject;
+use crate::diagnosis::dependencies::of_outage;
 use crate::numbers::show;
-use crate::reason::dependencies::of_outage;
 use crate::{Judged, Report, Sentence, story};
 use sim_eks::objects::Dependency;
 use sim_eks::plan::ZoneId;
@@ -13,13 +14,13 @@ use sim_study::{Estimate, Unit};
 const NAMED: usize = 3;
 
 /// A sentence on those that went down, and one on those that the loss of another zone would stop. A sentence has an outcome
-/// if no objective covers its dependencies. `why` is the reason for the verdict, which is not repeated.
-pub(super) fn sentences(report: &Report, why: Option<&str>) -> Vec<Sentence> {
+/// if no objective covers its dependencies. The one that is `blamed` for the verdict is not named again.
+pub(super) fn sentences(report: &Report, blamed: Option<&Subject>) -> Vec<Sentence> {
     let (mut down, mut spared): (Vec<_>, Vec<_>) = (report.objects().dependencies.iter().enumerate())
         .filter_map(|(index, of)| Some((is_covered(report, index, of), of, downtime(report, of)?)))
         .partition(|(_, _, downtime)| longest(downtime) > 0.0);
     down.sort_by(|one, other| one.0.cmp(&other.0).then(longest(other.2).total_cmp(&longest(one.2))));
-    let is_told = |of: &Dependency| cause(report, of).is_some_and(|cause| Some(cause.as_str()) == why);
+    let is_told = |of: &Dependency| matches!(blamed, Some(Subject::Dependency(name)) if *name == of.name);
     down.retain(|(is_covered, of, _)| !(*is_covered && is_told(of)));
     let mut sentences = Vec::new();
     if let Some((is_covered, first, _)) = down.first() {
@@ -72,7 +73,8 @@ fn cause(report: &Report, of: &Dependency) -> Option<String> {
     let details = report.records.iter().filter_map(|record| report.details_of(record));
     let own = details.flat_map(|details| &details.dependencies).filter(|own| own.name == of.name);
     let outage = own.flat_map(|own| &own.outages).max_by_key(|outage| outage.length(report.plan.end()))?;
-    Some(of_outage(&report.plan, &of.name, outage).cause)
+    let parts = of_outage(of, outage, (outage.from, report.plan.end()));
+    parts.into_iter().max_by(|a, b| a.amount.total_cmp(&b.amount)).map(|part| part.text)
 }
 
 /// `orders (RDS Multi-AZ) is down for 1m35s ±8s: orders fails over`.

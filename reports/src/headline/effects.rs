@@ -1,8 +1,7 @@
 //! What the faults and changes of a run did, whether an objective asks or not, and what each variant makes of it.
 
-use super::{deciding_run, figure, heading, labelled, named, price};
+use super::{deciding_run, figure, heading, labelled, named, price, why};
 use crate::numbers::amount;
-use crate::reason::reason;
 use crate::variants::survivors;
 use crate::{Judged, Report, Sentence, VariantFindings, Verdict, story};
 use sim_eks::Plan;
@@ -59,18 +58,9 @@ pub(super) fn sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
 /// The answer of a run that has no objectives: its effects, the reason for the first, and the variants.
 pub(super) fn without_objectives(report: &Report) -> Vec<Sentence> {
     let answer = effects(report, &[]).map(|text| Sentence::answer(None, text));
-    let record = report.records.get(story::telling_case(&report.findings));
-    let why = touched(report)
-        .first()
-        .zip(record)
-        .and_then(|(of, record)| reason(&report.plan, &report.detailed(record), &of.name));
+    let reasons = touched(report).first().map(|first| why::of_metric(report, &first.name)).unwrap_or_default();
     let variants = report.variants.iter().map(|found| variant(report, found, &[]));
-    answer
-        .into_iter()
-        .chain(why.map(|why| Sentence::why(why.sentence)))
-        .chain(outcome(report))
-        .chain(variants)
-        .collect()
+    answer.into_iter().chain(reasons).chain(outcome(report)).chain(variants).collect()
 }
 
 /// The figures of the plan itself; those that differ only in whose they are share a heading.
@@ -119,7 +109,7 @@ fn touched(report: &Report) -> Vec<&Estimate> {
 }
 
 /// The names of those measures: the first of each step, then the second of each, and so on.
-fn measures(plan: &Plan) -> Vec<String> {
+pub(crate) fn measures(plan: &Plan) -> Vec<String> {
     let mut lists: Vec<&[&str]> = plan.steps.iter().map(|step| shown_by(&step.change)).collect();
     lists.dedup();
     if plan.has_traffic() {

@@ -1,8 +1,8 @@
 //! Why etcd was without a leader.
 
+use crate::diagnosis::events::{causes, ids};
 use crate::diagnosis::metrics::value;
 use crate::diagnosis::{Cause, Part, Stage, Subject};
-use crate::reason::chain::{causes, ids};
 use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, EventKind, Fact};
 use sim_kernel::{SimDuration, SimTime};

@@ -2,8 +2,7 @@
 
 use super::phases::of_cluster;
 use super::run::{Run, Window, overlap, recurs_for, seconds};
-use crate::diagnosis::{Cause, Part, Stage, Subject, api, baseline};
-use crate::warnings;
+use crate::diagnosis::{Cause, Part, Stage, Subject, api, baseline, events};
 use sim_eks::plan::{AwsService, Disturbance};
 use sim_eks::record::{ClosedWay, EventKind, Fact};
 use sim_kernel::SimDuration;
@@ -51,10 +50,7 @@ fn failed_nat_gateway(run: &Run<'_>, zone: &str) -> Part {
     let is_in_failed_zone = run.failed_zones(run.measured()).any(|failed| run.zone_name(failed) == zone);
     let failure =
         if is_in_failed_zone { format!("is in the failed zone {zone}") } else { format!("in {zone} has failed") };
-    let assumed = match warnings::is_nat_assumed(run.model) {
-        true => "if the NAT gateways are as assumed (no file describes them), ",
-        false => "",
-    };
+    let assumed = events::if_nat_is_assumed(run.model);
     of_cluster(
         Cause::SingleNatGateway,
         format!("{assumed}nodes cannot reach AWS services: their NAT gateway {failure}"),

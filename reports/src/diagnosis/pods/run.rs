@@ -1,7 +1,7 @@
 //! One run, indexed for the questions that a diagnosis of its pods asks.
 
 use super::earlier;
-use crate::diagnosis::{Cause, Part, Stage, Subject};
+use crate::diagnosis::{Cause, Part, Stage, Subject, events};
 use sim_eks::Model;
 use sim_eks::plan::{Change, Disturbance, ZoneId};
 use sim_eks::record::{DetailedRecord, EventDetails, EventKind, Fact, ServiceImpact, WorkloadWaits};
@@ -118,20 +118,17 @@ impl<'r> Run<'r> {
     }
 
     pub fn event(&self, id: Option<u32>) -> Option<&'r Fact> {
-        let timeline = &self.record.timeline;
-        timeline.binary_search_by_key(&id?, |event| event.id).ok().map(|index| &timeline[index])
+        events::by_id(self.record, id)
     }
 
     /// An event, then its cause, and so on.
     pub fn chain(&self, id: Option<u32>) -> impl Iterator<Item = &'r Fact> {
-        std::iter::successors(self.event(id), |event| self.event(event.cause.filter(|cause| *cause < event.id)))
+        self.event(id).into_iter().flat_map(|event| events::causes(self.record, event))
     }
 
     /// The ids of that chain, beginning with its root.
     pub fn chain_ids(&self, id: Option<u32>) -> Vec<u32> {
-        let mut ids: Vec<u32> = self.chain(id).map(|event| event.id).collect();
-        ids.rotate_right(usize::from(id.is_some() && self.event(id).is_some()));
-        ids
+        self.event(id).map(|event| events::ids(self.record, event)).unwrap_or_default()
     }
 
     pub fn details(&self, event: &Fact) -> Option<&'r EventDetails> {

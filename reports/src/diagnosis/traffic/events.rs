@@ -1,7 +1,7 @@
 //! The timeline events that show how an episode of failures began and ended.
 
 use super::context::{Context, Episode};
-use crate::reason::chain::{by_id, causes};
+use crate::diagnosis::events::{by_id, causes};
 use sim_eks::record::{EventKind, Fact, FailureCause};
 
 /// The fault or change that the failures go back to, the event that reports them, and their turning points.

@@ -245,7 +245,7 @@ fn missing_pods(context: &Context<'_>, pressure: &Pressure, autoscaler: Option<&
 /// Probes wait in the same queue as requests. If they took pods away, the cause is the overload, or else the probe.
 pub(super) fn failed_probes(context: &Context<'_>, pressure: &Pressure) -> Option<Vec<Part>> {
     let Pressure { server, span, mut state, load, .. } = *pressure;
-    let event = crate::reason::chain::by_id(context.record, state.exit_event);
+    let event = crate::diagnosis::events::by_id(context.record, state.exit_event);
     let event = (event.filter(|event| event.is(EventKind::TrafficRestarted)))
         .or_else(|| context.event(server, span, &[EventKind::TrafficUnready]))?;
     let (planned, name) = (context.server(server), context.name(server));

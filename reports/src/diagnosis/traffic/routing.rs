@@ -2,8 +2,8 @@
 
 use super::context::{Balancer, Context, Episode, Span};
 use super::overload;
+use crate::diagnosis::events::by_id;
 use crate::diagnosis::{Cause, Part, Stage, counted, faults, pods};
-use crate::reason::chain::by_id;
 use sim_eks::plan::traffic::{Reuse, TargetType};
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{EventKind, FailureCause, PodExit, ServerState, failure_in_words};

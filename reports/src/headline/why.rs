@@ -1,0 +1,170 @@
+//! The reasons in a run's answer: `why`, `stages`, `also missed` and `unhealthy`. All of them come from the diagnoses.
+
+use super::{against_threshold, labelled};
+use crate::diagnosis::{Diagnosis, Subject, baseline};
+use crate::numbers::show;
+use crate::{Judged, Judgement, Report, Sentence, Verdict, story};
+use serde_json::Value;
+use sim_eks::Record;
+use sim_study::{Objective, Unit};
+use std::borrow::Cow;
+
+/// The causes whose events the timeline shows, and the events of each.
+const SHOWN_CAUSES: usize = 2;
+const SHOWN_EVENTS: usize = 6;
+
+impl Report {
+    /// Why an objective came out as it did, without a final period; `None` if no run gave its metric a value.
+    pub fn why(&self, objective: &Objective) -> Option<String> {
+        match &objective.variant {
+            None => {
+                self.diagnosis(&objective.measure)?.sentence(story::measure(&self.findings.total, &objective.measure))
+            }
+            Some(name) => {
+                self.variants.iter().find(|variant| variant.name == *name)?.reasons.get(&objective.measure).cloned()
+            }
+        }
+    }
+
+    /// The diagnosis of a metric over all replications. Where that was not stored, as in the records of earlier versions,
+    /// it is that of the runs that the record keeps.
+    pub fn diagnosis(&self, metric: &str) -> Option<Cow<'_, Diagnosis>> {
+        if let Some(stored) = Diagnosis::find(&self.diagnoses, metric) {
+            return Some(Cow::Borrowed(stored));
+        }
+        let records: Vec<_> = self.stored_runs().map(|record| self.detailed(record)).collect();
+        Diagnosis::of_records(&self.model(), &records, metric).map(Cow::Owned)
+    }
+
+    /// The diagnosis of the first objective that decides the verdict.
+    pub(crate) fn diagnosis_of_verdict(&self) -> Option<Cow<'_, Diagnosis>> {
+        let verdict = Verdict::of(&self.plan.objectives, &self.findings);
+        verdict.deciding().iter().find_map(|judgement| self.diagnosis(&judgement.objective.measure))
+    }
+
+    /// [`Report::diagnosis`] for the metric of each objective, in their order.
+    pub fn diagnoses_of_objectives(&self) -> Vec<Diagnosis> {
+        let mut all: Vec<Diagnosis> = Vec::new();
+        for objective in &self.plan.objectives {
+            if Diagnosis::find(&all, &objective.measure).is_none() {
+                all.extend(self.diagnosis(&objective.measure).map(Cow::into_owned));
+            }
+        }
+        all
+    }
+
+    /// The same as `result.json` has it.
+    pub(crate) fn diagnoses_for_programs(&self) -> Value {
+        let entry =
+            |diagnosis: &Diagnosis| diagnosis.to_result(story::measure(&self.findings.total, &diagnosis.metric));
+        self.diagnoses_of_objectives().iter().map(entry).collect()
+    }
+
+    fn stored_runs(&self) -> impl Iterator<Item = &Record> {
+        self.records.iter().chain(&self.follow_up.missed_runs)
+    }
+
+    fn diagnosis_of(&self, objective: &Objective) -> Option<Cow<'_, Diagnosis>> {
+        objective.variant.is_none().then(|| self.diagnosis(&objective.measure)).flatten()
+    }
+}
+
+/// `why` and `stages` for a metric that has no objective.
+pub(super) fn of_metric(report: &Report, metric: &str) -> Vec<Sentence> {
+    let (Some(diagnosis), estimate) = (report.diagnosis(metric), story::measure(&report.findings.total, metric)) else {
+        return Vec::new();
+    };
+    let stages = diagnosis.stages_in_words(estimate).map(|text| labelled("stages", text));
+    diagnosis.sentence(estimate).map(Sentence::why).into_iter().chain(stages).collect()
+}
+
+/// `why` and `stages` for the first of the deciding objectives, and `also missed` for each other one that is missed.
+pub(super) fn of_objectives(report: &Report, deciding: &[&Judgement]) -> Vec<Sentence> {
+    let Some((first, others)) = deciding.split_first() else { return Vec::new() };
+    let why = match (report.why(&first.objective), margin(first)) {
+        (Some(why), Some(margin)) => Some(format!("{why}. {margin}")),
+        (why, margin) => why.or(margin),
+    };
+    let estimate = story::measure(&report.findings.total, &first.objective.measure);
+    let stages = report.diagnosis_of(&first.objective).and_then(|diagnosis| diagnosis.stages_in_words(estimate));
+    let mut sentences: Vec<Sentence> =
+        why.map(Sentence::why).into_iter().chain(stages.map(|it| labelled("stages", it))).collect();
+    let main_of =
+        |objective| report.diagnosis_of(objective)?.main_cause().map(|it| (it.cause, it.parts[0].subject.clone()));
+    let main = main_of(&first.objective);
+    let is_new =
+        |(at, other): &(usize, &&Judgement)| deciding[..=*at].iter().all(|told| told.objective != other.objective);
+    let missed = others
+        .iter()
+        .enumerate()
+        .filter(is_new)
+        .map(|(_, other)| *other)
+        .filter(|other| other.outcome == Judged::Missed);
+    let mut missed: Vec<_> = missed.map(|other| (other, main.is_some() && main_of(&other.objective) == main)).collect();
+    missed.sort_by_key(|(_, is_same)| !is_same);
+    for (other, is_same) in missed {
+        let because = match is_same {
+            true => ", for the same reason".to_owned(),
+            false => report.why(&other.objective).map_or_else(String::new, |why| format!(": {why}")),
+        };
+        sentences.push(labelled("also missed", against_threshold(other) + &because));
+    }
+    sentences
+}
+
+/// The object behind the main cause of an objective's value.
+pub(super) fn main_subject(report: &Report, objective: &Objective) -> Option<Subject> {
+    Some(report.diagnosis_of(objective)?.main_cause()?.parts[0].subject.clone())
+}
+
+/// Says so if pods could not run even before the first fault, unless that is the reason for the objective `explained`.
+pub(super) fn unhealthy_baseline(report: &Report, explained: Option<&Objective>) -> Option<Sentence> {
+    let diagnosis = explained.and_then(|objective| report.diagnosis_of(objective));
+    if diagnosis.is_some_and(|diagnosis| diagnosis.main_cause().is_some_and(|main| main.parts[0].predates_fault)) {
+        return None;
+    }
+    let unhealthy = |record: &Record| baseline::unhealthy(&report.plan, record, report.details_of(record)?);
+    report.records.iter().find_map(unhealthy).map(|text| labelled("unhealthy", text))
+}
+
+/// The run that the summary shows, and the ids of its events that decide the verdict.
+pub(crate) fn deciding_run(report: &Report) -> Option<(&Record, Vec<u32>)> {
+    let verdict = Verdict::of(&report.plan.objectives, &report.findings);
+    let decided = verdict.deciding().first().and_then(|first| {
+        let record = worst_run(report, &first.objective)?;
+        let diagnosis = Diagnosis::of_metric(&report.model(), &report.detailed(record), &first.objective.measure)?;
+        let mut events: Vec<u32> = Vec::new();
+        for cause in diagnosis.causes().iter().take(SHOWN_CAUSES) {
+            let further = cause.parts[0].events.iter().filter(|event| !events.contains(event)).take(SHOWN_EVENTS);
+            events.extend(further.collect::<Vec<_>>());
+        }
+        Some((record, events))
+    });
+    let telling = || Some((report.records.get(story::telling_case(&report.findings))?, Vec::new()));
+    decided.filter(|(_, events)| !events.is_empty()).or_else(telling)
+}
+
+/// The stored run that is worst for an objective; of equal ones the first.
+fn worst_run<'r>(report: &'r Report, objective: &Objective) -> Option<&'r Record> {
+    let sign = if objective.is_upper() { -1.0 } else { 1.0 };
+    let value = |record: &Record| record.measures.iter().find(|found| found.name == objective.measure)?.value;
+    let valued = report.stored_runs().filter_map(|record| Some((record, sign * value(record)?)));
+    valued.min_by(|(_, a), (_, b)| a.total_cmp(b)).map(|(record, _)| record)
+}
+
+/// How much is left of an objective that is met; `None` where the threshold leaves no room.
+fn margin(judgement: &Judgement) -> Option<String> {
+    let Judgement { objective, estimate: Some(estimate), outcome: Judged::Met, .. } = judgement else { return None };
+    let [low, high] = estimate.range?;
+    let (value, whose) = match objective.share_of_runs {
+        None => (estimate.mean?, ""),
+        Some(_) => (if objective.is_upper() { high } else { low }, " in the worst run"),
+    };
+    let left = Some((objective.threshold - value).abs()).filter(|left| *left > 0.0 && objective.keeps(value))?;
+    Some(match estimate.unit {
+        Unit::Share if !objective.is_upper() => {
+            format!("{:.0} % of the error budget is left{whose}", (100.0 * left / (1.0 - objective.threshold)).floor())
+        }
+        unit => format!("There is {} to spare{whose}", show(unit, left)),
+    })
+}
