@@ -280,16 +280,23 @@ impl World {
         }
         let trace = self.vpc.trace(site, Target::Service(service));
         let nat = trace.nat.filter(|_| trace.closed.is_none())? as u8;
-        (!self.nat_lives(nat)).then(|| self.vpc.zone_of_nat(nat))
+        self.nat_fails(site, nat).then(|| self.vpc.zone_of_nat(nat))
     }
 
     /// The zone of the failed NAT gateway that keeps a client from an address of the API, if one does.
     pub(crate) fn failed_nat_to(&self, origin: Origin, address: Address) -> Option<ZoneId> {
-        let breach = self.targets_of(address).into_iter().find_map(|server| self.breach(origin, address, server));
-        match breach {
-            Some(Breach::Nat(nat)) if self.admits(origin.site, address) => Some(self.vpc.zone_of_nat(nat)),
-            _ => None,
-        }
+        let is_public = matches!(address.of(), Addressed::Balancer(_)) && !origin.is_isolated;
+        let nat = self.vpc.ways(origin.site).public_nat.filter(|_| is_public && self.admits(origin.site, address))?;
+        self.nat_fails(origin.site, nat).then(|| self.vpc.zone_of_nat(nat))
+    }
+
+    /// Whether a NAT gateway is down, or lies in another zone than a site and that zone is cut off.
+    fn nat_fails(&self, site: SiteId, nat: u8) -> bool {
+        let zone = self.vpc.zone_of_nat(nat);
+        // Of two zones that are cut apart both are isolated, and only the fault tells which has failed.
+        let is_struck = |own: ZoneId| !self.zones.is_isolated(own) || self.faults.stories[zone.index()].is_some();
+        let is_cut_off = |own: ZoneId| own != zone && self.zones.is_isolated(zone) && is_struck(own);
+        !self.nat_lives(nat) || self.vpc.zone_of(site).is_some_and(is_cut_off)
     }
 
     /// Whether the first of a site's [`World::paths_of_hosts`] leads to the private endpoint.
