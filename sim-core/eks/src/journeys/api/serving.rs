@@ -185,8 +185,10 @@ impl World {
         }
         self.takes_memory(now, slot, future);
         let Request { caller, aim, server, .. } = *self.requests.at(slot);
-        let (cpu, client) = (self.cpu_time(slot), self.kind_of(caller));
-        self.probes.api_causes.add_cpu(now, client, aim.class(), cpu);
+        let cpu = self.cpu_time(slot);
+        if !self.runs_away(caller) {
+            self.probes.api_causes.add_cpu(now, self.kind_of(caller), aim.class(), cpu);
+        }
         let job = Job::Request(self.requests.life(slot));
         self.api.servers[server.index()].cores.wakes(self.plan.parameters.api_server.wake_up_cpu);
         self.run_job(now, server, job, cpu, future);
