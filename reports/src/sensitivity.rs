@@ -42,6 +42,9 @@ pub struct Reference {
     pub unit: Unit,
     /// The result of the original run.
     pub result: Effect,
+    /// The replications of the original run that broke the bound, and all that had a value.
+    #[serde(default)]
+    pub missed_runs: (u32, u32),
 }
 
 /// One assumption, and what its ends do.
@@ -173,7 +176,8 @@ impl Reference {
     fn of(judgement: &Judgement) -> Reference {
         let own_unit = judgement.estimate.as_ref().map_or(Unit::Count, |estimate| estimate.unit);
         let unit = if judgement.objective.share_of_runs.is_some() { Unit::Share } else { own_unit };
-        Reference { objective: judgement.objective.clone(), unit, result: Effect::of_judgement(judgement) }
+        let (objective, missed_runs) = (judgement.objective.clone(), judgement.missed_runs);
+        Reference { objective, unit, result: Effect::of_judgement(judgement), missed_runs }
     }
 
     /// The threshold on the scale of its figures.

@@ -151,6 +151,11 @@ impl Assumption {
         }
     }
 
+    /// A value with its unit, where the parameter has that in its name: `60 MiB`.
+    pub fn with_unit(&self, value: &str) -> String {
+        if self.key.ends_with("_mib") { format!("{value} MiB") } else { value.to_owned() }
+    }
+
     /// What a run assumes of an input; `None` for a parameter, which has its default.
     pub fn assumed_input(&self) -> Option<&'static str> {
         match self.kind {

@@ -190,13 +190,13 @@ fn untested(assumed: &Assumed, is_relevant: bool, verdict: Judged) -> TestedAssu
     let mut tested = TestedAssumption::default();
     tested.key = assumption.key.to_owned();
     tested.title = assumption.title.to_owned();
-    tested.assumed.clone_from(value);
+    tested.assumed = assumption.with_unit(value);
     tested.source = assumption.source.to_owned();
     tested.look_up = assumption.look_up.to_owned();
     tested.is_relevant = is_relevant;
     for (end, _) in ends {
         let mut tested_end = TestedEnd::default();
-        tested_end.value = end.value.to_owned();
+        tested_end.value = assumption.with_unit(end.value);
         tested_end.could_flip =
             !matches!((verdict, end.direction), (Judged::Met, Direction::Better) | (Judged::Missed, Direction::Worse));
         tested.ends.push(tested_end);

@@ -95,13 +95,25 @@ impl Reference {
             Some([false, false]) => Judged::Missed,
             _ => Judged::Open,
         };
-        let needed = if by_interval == self.result.outcome { RUNS_TO_CONFIRM } else { RUNS_TO_OVERTURN };
+        let needed = if by_interval == self.result.outcome { RUNS_TO_CONFIRM } else { self.runs_to_overturn() };
         let outcome = match by_interval {
             _ if is_proven_miss => Judged::Missed,
             outcome if reruns.len() >= needed => outcome,
             _ => Judged::Open,
         };
         Effect { value: Some(value), interval, is_unfinished: unfinished > 0, outcome }
+    }
+
+    /// A miss that few replications show may be absent from a few reruns by chance. It takes so many reruns that one of
+    /// them would most likely show it, or all replications.
+    fn runs_to_overturn(&self) -> usize {
+        let (missed, all) = self.missed_runs;
+        if self.result.outcome != Judged::Missed || missed == 0 {
+            return RUNS_TO_OVERTURN;
+        }
+        let clean = 1.0 - f64::from(missed) / f64::from(all);
+        let enough = (1..all).find(|runs| libm::pow(clean, f64::from(*runs)) <= ERROR).unwrap_or(all);
+        RUNS_TO_OVERTURN.max(enough as usize)
     }
 
     /// A reading on the scale of the figures: 1 or 0 for an objective on a share of the runs.
@@ -184,6 +196,7 @@ mod tests {
             objective,
             unit: Unit::Seconds,
             result: Effect { value: Some(mean), interval, is_unfinished: false, outcome },
+            missed_runs: (if outcome == Judged::Missed { 18 } else { 0 }, 18),
         }
     }
 
@@ -217,6 +230,13 @@ mod tests {
         assert_eq!(effect(&reference(0.0, 0.0), &[[0.0, 3.0]]).outcome, Judged::Missed);
         let removed = effect(&reference(0.0, 350.0), &[[420.0, 0.0], [280.0, 0.0], [340.0, 0.0]]);
         assert_eq!((removed.value, removed.outcome), (Some(0.0), Judged::Met));
+    }
+
+    #[test]
+    fn rare_miss_is_only_overturned_by_many_clean_reruns() {
+        let rare = Reference { missed_runs: (2, 18), ..reference(0.0, 0.3) };
+        let clean = |runs: usize| effect(&rare, &[vec![[3.0, 0.0]], vec![[0.0, 0.0]; runs - 1]].concat()).outcome;
+        assert_eq!([clean(3), clean(17), clean(18)], [Judged::Open, Judged::Open, Judged::Met]);
     }
 
     #[test]

@@ -156,7 +156,7 @@ pub(super) static PARAMETERS: &[Assumption] = &[
     },
     Assumption {
         key: "image.size_mib",
-        title: "the image size (MiB)",
+        title: "the image size",
         mechanism: Mechanism::ImagePull,
         ends: &[better("20"), worse("1000")],
         source: "assumed: from a static binary to a full language runtime with its libraries",

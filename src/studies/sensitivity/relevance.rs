@@ -52,7 +52,7 @@ fn path(mechanism: Mechanism) -> Path {
         Mechanism::Deregistration => (&[C::PreStop], &[], PODS_LEAVE, [0.9, 0.0, 0.0]),
         Mechanism::Registration => (&[C::ReadinessGate], &[], &[TrafficRegistered], [0.6, 0.2, 0.0]),
         Mechanism::Ejection => (&[C::HealthCheck], &[], &[TrafficUnhealthy], [0.6, 0.0, 0.0]),
-        Mechanism::ZoneInDns => (&[C::ZoneInDns], &[], ZONE_FAILS, [0.8, 0.0, 0.0]),
+        Mechanism::ZoneInDns => (&[C::ZoneInDns, C::ClientDnsCache], &[], ZONE_FAILS, [0.8, 0.0, 0.0]),
         Mechanism::RequestCost => (
             &[C::ServiceTime, C::TooFewReplicas, C::CpuLimit, C::NodeCpu, C::RetryStorm, C::HpaMaximum, C::HpaDelay],
             &[Stage::Queueing],
@@ -61,7 +61,7 @@ fn path(mechanism: Mechanism) -> Path {
         ),
         Mechanism::CallGraph => (&[C::DependencyOutage, C::SingleReplica], &[], &[], [0.7, 0.0, 0.0]),
         Mechanism::DependencyFailover => {
-            (&[C::DependencyFailover], &[], &[DependencyDown, DependencyFailover], [1.0, 0.0, 0.0])
+            (&[C::DependencyFailover, C::DeadConnections], &[], &[DependencyDown, DependencyFailover], [1.0, 0.0, 0.0])
         }
         Mechanism::PodExit => (&[C::TerminationGracePeriod], &[], PODS_LEAVE, [0.2, 0.4, 0.0]),
         Mechanism::PodStart => (&[C::StartupTime, C::ReadinessProbe], &[Stage::Readiness], PODS_START, [0.3, 0.7, 0.0]),
@@ -81,14 +81,26 @@ fn path(mechanism: Mechanism) -> Path {
         Mechanism::NodeCapacity => (&[C::NoSpareCapacity, C::NodeCpu, C::NodeGroupMaximum], &[], &[], [0.6, 0.9, 0.0]),
         Mechanism::ZonalShift => (&[], &[], &[GroupShift, NlbShifted], [0.9, 0.9, 0.5]),
         Mechanism::ApiFailover => (
-            &[C::ControlPlaneFailover],
+            &[C::ControlPlaneFailover, C::ClientDnsCache],
             &[],
-            &[ServerLost, ServerCrash, ServerStopping, ServerOutOfMemory, ZoneDark, ZoneCutOff],
+            &[
+                ServerLost,
+                ServerCrash,
+                ServerStopping,
+                ServerOutOfMemory,
+                ZoneDark,
+                ZoneCutOff,
+                NlbUnhealthy,
+                DnsPrivateWithdrawn,
+            ],
             [0.0, 0.0, 0.3],
         ),
-        Mechanism::ApiCapacity => {
-            (&[C::ApiClientLoad], &[], &[WorkloadStart, WorkloadRestart, LimitReached], [0.0, 0.1, 0.8])
-        }
+        Mechanism::ApiCapacity => (
+            &[C::ApiClientLoad, C::ControlPlaneCapacity],
+            &[],
+            &[WorkloadStart, WorkloadRestart, LimitReached],
+            [0.0, 0.1, 0.8],
+        ),
         Mechanism::ControlPlaneMaintenance => (&[C::EtcdQuota], &[], &[ControlPlaneUpdate, EtcdAlarm], [0.0, 0.1, 0.7]),
         _ => (&[], &[], &[], [0.1; 3]),
     };

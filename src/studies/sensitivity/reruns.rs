@@ -1,7 +1,7 @@
 //! Spends a budget of work on reruns, in rounds. Each round is planned from the results so far and runs in parallel, so
 //! the result does not depend on the threads.
 
-use super::Baseline;
+use super::{Baseline, FEW};
 use crate::Study;
 use crate::studies::Runner;
 use reports::Judged;
@@ -67,7 +67,10 @@ impl<'a> Reruns<'a> {
     ) -> Result<(), StudyError> {
         let (runner, done) = (Runner::new(study)?, AtomicU32::new(0));
         loop {
-            let round = self.plan_round(&candidates);
+            let mut round = self.plan_round(&candidates, Self::runs_wanted);
+            if round.is_empty() {
+                round = self.plan_round(&candidates, Self::runs_wanted_of_spare_budget);
+            }
             if round.is_empty() {
                 return Ok(());
             }
@@ -103,10 +106,10 @@ impl<'a> Reruns<'a> {
     }
 
     /// The candidates of the next round, each with the number of reruns that it has afterwards.
-    fn plan_round(&self, candidates: &[Candidate]) -> Vec<(usize, usize)> {
+    fn plan_round(&self, candidates: &[Candidate], wanted: fn(&Self, &Candidate) -> usize) -> Vec<(usize, usize)> {
         let (mut left, mut round) = (self.budget, Vec::new());
         for (index, candidate) in candidates.iter().enumerate().filter(|(_, candidate)| !candidate.is_refused) {
-            let (done, wanted) = (candidate.pairs.len(), self.runs_wanted(candidate).min(self.order.len()));
+            let (done, wanted) = (candidate.pairs.len(), wanted(self, candidate).min(self.order.len()));
             let (to_resolve, per_run) = match done {
                 0 => (self.work_to_resolve(), self.baseline.work_per_run()),
                 _ => (0, candidate.work.max(1)),
@@ -146,6 +149,17 @@ impl<'a> Reruns<'a> {
             _ if end.could_flip => INCONCLUSIVE,
             _ => done,
         }
+    }
+
+    /// Runs without a failure do not show how close they came to one. So if a MET rests on having none, the ends that could
+    /// turn it get what is left of the budget.
+    fn runs_wanted_of_spare_budget(&self, candidate: &Candidate) -> usize {
+        let sensitivity = &self.sensitivity;
+        let end = &sensitivity.assumptions[candidate.assumption].ends[candidate.end];
+        let has_no_margin =
+            sensitivity.verdict == Judged::Met && sensitivity.objectives.iter().any(Reference::allows_no_exception);
+        let is_doubtful = has_no_margin && end.could_flip && sensitivity.conclusion_at(end) == Conclusion::Holds;
+        if is_doubtful && candidate.assumption < FEW { INCONCLUSIVE } else { 0 }
     }
 
     fn work_to_resolve(&self) -> u64 {
