@@ -8,14 +8,17 @@ mod table;
 
 pub use impacts::Impacts;
 pub(crate) use sentence::LABEL;
-pub(crate) use table::TextTable;
+pub(crate) use table::{CAUSE, TextTable};
 
 use crate::diagnosis::{Diagnosis, outage_cause};
-use impacts::{Affected, Severity, Sums};
+use impacts::{Affected, Total};
 use serde::{Deserialize, Serialize};
 use sim_eks::Model;
 use sim_eks::objects::MonitoredService;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// An outage that is so many times shorter than a service's longest has another cause, and is not averaged with it.
+const MUCH_SHORTER: f64 = 4.0;
 
 /// The services and dependencies that the faults and changes of a model affect.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -49,10 +52,13 @@ pub struct DownService {
     pub replicas: u32,
     /// The zones whose failure takes it down, or else degrades it. Empty if the faults strike no single zone.
     pub zones: Vec<String>,
-    /// The runs in which it went down. Brief outages count here, and in the times, only if it had no others.
+    /// The runs in which it went down. Those with less than a quarter of its longest downtime count
+    /// neither here nor in its zones and times.
     pub runs_down: u32,
     /// All runs in those zones.
     pub runs: u32,
+    /// The runs, in any zone, with such a shorter outage that was not brief.
+    pub runs_shorter: u32,
     /// How long it was completely down, in seconds: the mean over the runs in which it was.
     pub downtime_s: f64,
     /// How long it lacked a replica in those runs, in seconds, including the downtime.
@@ -85,7 +91,7 @@ impl<'a> ZoneRuns<'a> {
 }
 
 impl DownService {
-    /// Whether it went down, but never for [`BlastRadius::BRIEF_S`] in one run.
+    /// Whether it went down, but for less than [`BlastRadius::BRIEF_S`].
     pub fn is_brief(&self) -> bool {
         self.runs_down > 0 && self.downtime_s < BlastRadius::BRIEF_S && !self.is_unfinished
     }
@@ -140,29 +146,39 @@ impl BlastRadius {
 fn affected<'z, 'a>(
     name: &str,
     zones: &'z [ZoneRuns<'a>],
-    table: impl Fn(&Impacts) -> &BTreeMap<String, Sums>,
+    table: impl Fn(&Impacts) -> &BTreeMap<String, Affected>,
 ) -> Option<(DownService, &'z ZoneRuns<'a>)> {
-    let in_zones = |severity| -> Vec<(&ZoneRuns<'_>, &Affected)> {
-        zones.iter().filter_map(|zone| Some((zone, table(zone.impacts).get(name)?.with(severity)?))).collect()
+    let found: Vec<(&ZoneRuns<'_>, &Affected)> =
+        zones.iter().filter_map(|zone| Some((zone, table(zone.impacts).get(name)?))).collect();
+    let outages = || found.iter().flat_map(|(_, affected)| &affected.down);
+    let longest = outages().map(Total::down_s).reduce(f64::max);
+    let counted = |affected: &Affected| match longest {
+        None => affected.degraded,
+        Some(longest) => {
+            let comparable = affected.down.iter().filter(|run| run.down_s() * MUCH_SHORTER >= longest);
+            comparable.copied().fold(Total::default(), Total::plus)
+        }
     };
-    let severity = Severity::ALL.into_iter().find(|severity| !in_zones(*severity).is_empty())?;
-    let found = in_zones(severity);
-    let length = |runs: &Affected| runs.means_s()[usize::from(severity == Severity::Degraded)];
-    let (worst, in_worst) = *found.iter().rev().max_by(|a, b| length(a.1).total_cmp(&length(b.1)))?;
-    let [downtime_s, degraded_s] = in_worst.means_s();
-    let mut zones: Vec<String> = found.iter().filter_map(|(zone, _)| zone.zone.map(str::to_owned)).collect();
+    let mut totals: Vec<(&ZoneRuns<'_>, Total)> = found.iter().map(|(zone, each)| (*zone, counted(each))).collect();
+    totals.retain(|(_, total)| total.runs > 0);
+    let length = |total: &Total| if longest.is_some() { total.down_s() } else { total.degraded_s() };
+    let (worst, in_worst) = *totals.iter().rev().max_by(|a, b| length(&a.1).total_cmp(&length(&b.1)))?;
+    let all = totals.iter().map(|(_, total)| *total).fold(Total::default(), Total::plus);
+    let is_shorter = |run: &&Total| longest.is_some_and(|longest| run.down_s() * MUCH_SHORTER < longest);
+    let mut zones: Vec<String> = totals.iter().filter_map(|(zone, _)| zone.zone.map(str::to_owned)).collect();
     zones.sort();
     let row = DownService {
         name: name.to_owned(),
         replicas: table(worst.impacts)[name].replicas,
         zones,
-        runs_down: if severity == Severity::Degraded { 0 } else { found.iter().map(|(_, runs)| runs.runs).sum() },
-        runs: found.iter().map(|(zone, _)| zone.impacts.runs).sum(),
-        downtime_s,
-        degraded_s,
-        is_unfinished: found.iter().any(|(_, runs)| runs.down.is_unfinished),
-        is_degraded_at_end: found.iter().any(|(_, runs)| runs.degraded.is_unfinished),
-        never_served: found.iter().all(|(_, runs)| runs.never_served == runs.runs),
+        runs_down: if longest.is_some() { all.runs } else { 0 },
+        runs: totals.iter().map(|(zone, _)| zone.impacts.runs).sum(),
+        runs_shorter: outages().filter(is_shorter).filter(|run| run.down_s() >= BlastRadius::BRIEF_S).count() as u32,
+        downtime_s: in_worst.down_s(),
+        degraded_s: in_worst.degraded_s(),
+        is_unfinished: all.is_down_at_end,
+        is_degraded_at_end: all.is_degraded_at_end,
+        never_served: all.never_served == all.runs,
         ..DownService::default()
     };
     Some((row, worst))

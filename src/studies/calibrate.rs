@@ -228,9 +228,14 @@ fn is_uncertain(parameter: &Declaration) -> bool {
 }
 
 fn in_full(plan: &Arc<Model>, study: &Study<'_>) -> Task {
-    Task::new(plan, study).exactly(if let Runs::Exactly(runs) = study.runs { runs } else { Runs::FIRST })
+    task(plan, study).exactly(if let Runs::Exactly(runs) = study.runs { runs } else { Runs::FIRST })
 }
 
 fn screening(plan: &Arc<Model>, study: &Study<'_>) -> Task {
-    Task::new(plan, study).exactly(SCREENING.min(in_full(plan, study).first_look()))
+    task(plan, study).exactly(SCREENING.min(in_full(plan, study).first_look()))
+}
+
+/// A measured incident struck one zone, so it is not compared with the worst of all.
+fn task(plan: &Arc<Model>, study: &Study<'_>) -> Task {
+    Task::new(&Arc::new(Model::clone(plan).in_this_zone()), study)
 }

@@ -70,7 +70,7 @@ impl OfPlans for Sweep {
             point.warnings.iter().map(|warning| warning.clone().in_configuration(&point.row.name)).collect()
         };
         let warnings: Vec<RunWarning> = points.iter().flat_map(by_row).collect();
-        let answer = Answer {
+        let mut answer = Answer {
             title: self.title.clone(),
             heading: self.title.clone(),
             sentences: cliffs::sentences(&lines, &columns),
@@ -84,6 +84,9 @@ impl OfPlans for Sweep {
             ],
             ..study.answer("sweep")
         };
+        if models.iter().any(|model| model.judges_every_zone()) {
+            answer.notes.push("Each row has the figures of its worst zone.".to_owned());
+        }
         Ok(answer.with_run_warnings(&warnings))
     }
 }

@@ -4,6 +4,8 @@ use sim_study::{Estimate, Findings, Objective, Unit};
 
 /// Differences below this fraction of the larger loss, or of what the objective allows, do not count.
 const NEGLIGIBLE: f64 = 0.01;
+/// The same after a single run, whose noise is unknown.
+const NEGLIGIBLE_IN_ONE_RUN: f64 = 0.25;
 /// An objective is about a rare event if at most one run in so many breaks its bound.
 const RARE: usize = 4;
 /// What ranks the zones of a model without objectives.
@@ -60,7 +62,7 @@ fn excess(metric: &str, is_less_better: bool, threshold: f64, zone: &Findings, o
     let best = if !is_less_better && here.unit == Unit::Share { 1.0 } else { 0.0 };
     let scale = [own, others, threshold].map(|value| (value - best).abs()).into_iter().fold(0.0, f64::max);
     let difference = if is_less_better { own - others } else { others - own };
-    let [first, second] = [here, there].map(|estimate| estimate.half_width.unwrap_or(0.0));
+    let [first, second] = [here, there].map(|estimate| estimate.half_width.unwrap_or(NEGLIGIBLE_IN_ONE_RUN * scale));
     let noise = (first * first + second * second).sqrt().max(NEGLIGIBLE * scale);
     if difference.abs() > noise { difference / scale } else { 0.0 }
 }

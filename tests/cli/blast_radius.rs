@@ -111,6 +111,15 @@ fn objectives_that_miss_in_different_zones_are_both_missed() {
 }
 
 #[test]
+fn much_shorter_outages_in_other_zones_do_not_dilute_the_longest() {
+    let cut = "[[faults]]\nkind = \"zone.cut_off\"\nzone = \"c\"\nat = \"1m\"\nlasts = \"31s\"\n";
+    let report = run_once(&format!("{EVERY_ZONE}{cut}"), &[deployment("cart", "cart", 1, "c")]);
+    let cart = down(&report)[0];
+    assert_eq!((&cart.zones[..], cart.runs_down, cart.runs_shorter), (&["eu-west-1c".to_owned()][..], 1, 2));
+    assert!(cart.downtime_s > 600.0, "{cart:?}");
+}
+
+#[test]
 fn variant_is_judged_in_its_own_worst_zone() {
     let rest = r#"
 [[deployments]]

@@ -117,7 +117,12 @@ fn az_failure_names_a_dependency_that_no_objective_covers() {
     assert!(struck.contains("but: ledger (RDS in a single zone) is down for"), "{struck}");
     assert!(struck.contains("ledger has no standby outside the failed zone eu-west-1a"), "{struck}");
     let spared = summary("b");
-    assert!(spared.contains("was spared, and has no standby outside eu-west-1b"), "{spared}");
+    let named = words(&place.run(&format!("run az-failure -f db.toml --set faults.0.zone=a {ONE_RUN}")).1);
+    assert!(named.contains("was spared, and has no standby outside eu-west-1b"), "{named}");
+    assert!(
+        spared.contains("but: ledger (RDS in a single zone) is down for") && spared.contains("if eu-west-1b fails"),
+        "{spared}"
+    );
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Adds up the outages of runs. The sums are integers, so the order of the runs does not matter.
+//! Collects the outages of runs. Nothing that is read from it depends on the order of the runs.
 
 use super::BlastRadius;
 use sim_eks::record::{DependencyOutage, DependencyRecord, DetailedRecord, OutageCause, ServiceImpact};
@@ -10,41 +10,31 @@ use std::collections::BTreeMap;
 pub struct Impacts {
     pub(super) runs: u32,
     pub(super) most_down: u32,
-    pub(super) services: BTreeMap<String, Sums>,
-    pub(super) dependencies: BTreeMap<String, Sums>,
+    pub(super) services: BTreeMap<String, Affected>,
+    pub(super) dependencies: BTreeMap<String, Affected>,
 }
 
-/// The runs in which a service or dependency was affected, by how badly.
+/// The runs in which a service or dependency was affected.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Sums {
+pub(super) struct Affected {
     pub replicas: u32,
-    /// By [`Severity`].
-    by_severity: [Affected; 3],
+    /// Each run in which it went down.
+    pub down: Vec<Total>,
+    /// The runs in which it was only degraded.
+    pub degraded: Total,
     pub dependency_cause: Option<&'static str>,
 }
 
-/// Runs are averaged only with their like: outages of seconds would otherwise shorten those of minutes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Severity {
-    Down,
-    BrieflyDown,
-    Degraded,
-}
-
-#[derive(Clone, Debug, Default)]
-pub(super) struct Affected {
+/// The sum over one or more runs.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Total {
     pub runs: u32,
     /// The runs in which it was not running in the first place.
     pub never_served: u32,
-    pub down: Time,
-    pub degraded: Time,
-}
-
-/// A sum of times.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Time {
-    nanos: u128,
-    pub is_unfinished: bool,
+    down_nanos: u128,
+    degraded_nanos: u128,
+    pub is_down_at_end: bool,
+    pub is_degraded_at_end: bool,
 }
 
 impl Impacts {
@@ -52,9 +42,9 @@ impl Impacts {
     pub fn add(&mut self, record: &DetailedRecord, end: SimTime) {
         let mut went_down = 0;
         for impact in record.details.services.iter().filter(|impact| impact.is_service) {
-            let severity = Severity::of(impact.down, impact.is_down_at_end);
-            went_down += u32::from(severity == Severity::Down && !impact.never_served());
-            self.services.entry(impact.service.clone()).or_default().add_service(impact, severity);
+            let is_long = impact.down.as_secs_f64() >= BlastRadius::BRIEF_S || impact.is_down_at_end;
+            went_down += u32::from(is_long && !impact.never_served());
+            self.services.entry(impact.service.clone()).or_default().add_service(impact);
         }
         for dependency in record.details.dependencies.iter().filter(|each| !each.outages.is_empty()) {
             self.dependencies.entry(dependency.name.clone()).or_default().add_dependency(dependency, end);
@@ -64,41 +54,35 @@ impl Impacts {
     }
 }
 
-impl Severity {
-    /// The worst first.
-    pub const ALL: [Severity; 3] = [Severity::Down, Severity::BrieflyDown, Severity::Degraded];
-
-    fn of(down: SimDuration, is_unfinished: bool) -> Severity {
-        match down.as_secs_f64() {
-            0.0 => Severity::Degraded,
-            seconds if seconds < BlastRadius::BRIEF_S && !is_unfinished => Severity::BrieflyDown,
-            _ => Severity::Down,
-        }
-    }
-}
-
-impl Sums {
-    /// The runs of one severity, if there are any.
-    pub fn with(&self, severity: Severity) -> Option<&Affected> {
-        Some(&self.by_severity[severity as usize]).filter(|affected| affected.runs > 0)
-    }
-
-    fn add_service(&mut self, impact: &ServiceImpact, severity: Severity) {
+impl Affected {
+    fn add_service(&mut self, impact: &ServiceImpact) {
+        let run = Total {
+            runs: 1,
+            never_served: impact.never_served().into(),
+            down_nanos: impact.down.as_nanos().into(),
+            degraded_nanos: impact.degraded.as_nanos().into(),
+            is_down_at_end: impact.is_down_at_end,
+            is_degraded_at_end: impact.is_degraded_at_end,
+        };
         self.replicas = self.replicas.max(impact.replicas);
-        let affected = &mut self.by_severity[severity as usize];
-        affected.runs += 1;
-        affected.never_served += u32::from(impact.never_served());
-        affected.down.add(impact.down, impact.is_down_at_end);
-        affected.degraded.add(impact.degraded, impact.is_degraded_at_end);
+        if impact.down > SimDuration::ZERO {
+            self.down.push(run);
+        } else {
+            self.degraded = self.degraded.plus(run);
+        }
     }
 
     fn add_dependency(&mut self, dependency: &DependencyRecord, end: SimTime) {
-        let down = dependency.outages.iter().map(|outage| outage.length(end)).sum();
+        let nanos = dependency.outages.iter().map(|outage| u128::from(outage.length(end).as_nanos())).sum();
         let is_unfinished = dependency.outages.iter().any(|outage| outage.until.is_none());
-        let affected = &mut self.by_severity[Severity::of(down, is_unfinished) as usize];
-        affected.runs += 1;
-        affected.down.add(down, is_unfinished);
-        affected.degraded.add(down, is_unfinished);
+        self.down.push(Total {
+            runs: 1,
+            never_served: 0,
+            down_nanos: nanos,
+            degraded_nanos: nanos,
+            is_down_at_end: is_unfinished,
+            is_degraded_at_end: is_unfinished,
+        });
         self.dependency_cause = self.dependency_cause.max(dependency.outages.iter().map(cause_of).max());
     }
 }
@@ -111,17 +95,29 @@ fn cause_of(outage: &DependencyOutage) -> &'static str {
     }
 }
 
-impl Affected {
-    /// The mean downtime and the mean degraded time, in seconds.
-    pub fn means_s(&self) -> [f64; 2] {
-        let mean = |time: &Time| SimDuration::from_nanos((time.nanos / u128::from(self.runs.max(1))) as u64);
-        [&self.down, &self.degraded].map(|time| mean(time).as_secs_f64())
+impl Total {
+    pub fn plus(self, other: Total) -> Total {
+        Total {
+            runs: self.runs + other.runs,
+            never_served: self.never_served + other.never_served,
+            down_nanos: self.down_nanos + other.down_nanos,
+            degraded_nanos: self.degraded_nanos + other.degraded_nanos,
+            is_down_at_end: self.is_down_at_end || other.is_down_at_end,
+            is_degraded_at_end: self.is_degraded_at_end || other.is_degraded_at_end,
+        }
     }
-}
 
-impl Time {
-    fn add(&mut self, time: SimDuration, is_unfinished: bool) {
-        self.nanos += u128::from(time.as_nanos());
-        self.is_unfinished |= is_unfinished;
+    /// The mean downtime, in seconds.
+    pub fn down_s(&self) -> f64 {
+        self.mean_s(self.down_nanos)
+    }
+
+    /// The mean degraded time, in seconds.
+    pub fn degraded_s(&self) -> f64 {
+        self.mean_s(self.degraded_nanos)
+    }
+
+    fn mean_s(&self, nanos: u128) -> f64 {
+        SimDuration::from_nanos((nanos / u128::from(self.runs.max(1))) as u64).as_secs_f64()
     }
 }

@@ -10,6 +10,8 @@ use sim_study::Unit;
 
 /// Services and dependencies that the first screen lists.
 const SHOWN: usize = 6;
+/// The heading of the last column.
+pub(crate) const CAUSE: &str = "cause";
 /// The name and the heading of each column after the service's.
 const COLUMNS: [(&str, &str); 6] = [
     ("replicas", "replicas"),
@@ -17,7 +19,7 @@ const COLUMNS: [(&str, &str); 6] = [
     ("runs_down", "in runs"),
     ("degraded", "degraded"),
     ("zones", "zone"),
-    ("cause", "cause"),
+    ("cause", CAUSE),
 ];
 
 /// A table of texts that are safe to print.
@@ -127,7 +129,9 @@ impl DownService {
             [only] => Some(format!("{only} is behind it")),
             all => Some(format!("{} services are behind it", all.len())),
         };
-        not_running.into_iter().chain(self.cause.clone()).chain(behind).collect::<Vec<_>>().join("; ")
+        let shorter = (self.runs_shorter > 0)
+            .then(|| format!("shorter outages in {}", counted(self.runs_shorter.into(), "more run")));
+        not_running.into_iter().chain(self.cause.clone()).chain(behind).chain(shorter).collect::<Vec<_>>().join("; ")
     }
 }
 

@@ -1,9 +1,9 @@
 //! The first lines of the summary: the answer, and the reason for it.
 
-use super::{Screen, first_lines, tone_of};
+use super::{Screen, Style, first_lines, tone_of};
 use crate::numbers::show_estimate;
 use crate::table::{Side, Table, Tone};
-use crate::text::{harmless, wrap};
+use crate::text::{harmless, width, wrap};
 use crate::{Document, Report, blast_radius, warnings};
 use sim_study::Estimate;
 
@@ -39,20 +39,27 @@ impl Screen {
 
     /// The services and dependencies that go down.
     pub(super) fn blast_radius(&mut self, report: &Report) {
-        let blast_radius::TextTable { headings, rows } = report.blast_radius.text_table(true);
+        let blast_radius::TextTable { mut headings, mut rows } = report.blast_radius.text_table(true);
         if rows.is_empty() {
             return;
         }
-        let sides: Vec<Side> =
-            headings.iter().map(|(_, words)| if *words { Side::Left } else { Side::Right }).collect();
-        let mut table = Table::new(&sides);
-        table.wrap(sides.len() - 1);
-        // An ordinary row, because the first column of a table with headings wraps, and names must stay whole.
-        table.row(headings.into_iter().map(|(heading, _)| (Tone::Strong, heading)).collect());
-        for row in rows {
-            table.row(row.into_iter().map(|text| (Tone::Plain, text)).collect());
+        let unlimited = Style { colour: false, width: usize::MAX };
+        let is_too_wide = text_table(&headings, &rows).lines(unlimited).iter().any(|it| width(it) > self.style.width);
+        // Names must stay whole, so causes that do not fit go below their rows.
+        let mut causes = vec![String::new()];
+        if is_too_wide && headings.pop_if(|(heading, _)| heading == blast_radius::CAUSE).is_some() {
+            causes.extend(rows.iter_mut().filter_map(Vec::pop));
         }
-        table.lines(self.style).iter().for_each(|line| self.text.push_str(&format!("{line}\n")));
+        for (index, lines) in text_table(&headings, &rows).rows(self.style).iter().enumerate() {
+            lines.iter().for_each(|line| self.text.push_str(&format!("{line}\n")));
+            let Some(cause) = causes.get(index).filter(|cause| !cause.is_empty()) else { continue };
+            if causes.get(index + 1) != Some(cause) {
+                let sharing = causes[..=index].iter().rev().take_while(|other| *other == cause).count();
+                let whose = if sharing > 1 { format!("cause of these {sharing}") } else { "cause".to_owned() };
+                let lines = wrap(&format!("{whose}: {cause}"), self.style.width - 4);
+                lines.iter().for_each(|line| self.line(Tone::Plain, &format!("    {line}")));
+            }
+        }
         self.blank();
     }
 
@@ -76,4 +83,16 @@ impl Screen {
         }
         self.blank();
     }
+}
+
+/// The headings are an ordinary row, since the first column of a table with headings would wrap.
+fn text_table(headings: &[(String, bool)], rows: &[Vec<String>]) -> Table {
+    let sides: Vec<Side> =
+        headings.iter().map(|(_, has_words)| if *has_words { Side::Left } else { Side::Right }).collect();
+    let mut table = Table::new(&sides);
+    table.row(headings.iter().map(|(heading, _)| (Tone::Strong, heading.clone())).collect());
+    for row in rows {
+        table.row(row.iter().map(|text| (Tone::Plain, text.clone())).collect());
+    }
+    table
 }
