@@ -1,6 +1,5 @@
 //! One plan of a study that varies something.
 
-use crate::trial::Trial;
 use reports::Row;
 use sim_eks::Plan;
 use std::sync::Arc;
@@ -17,11 +16,6 @@ pub struct Combination {
 }
 
 impl Combination {
-    /// Its row in the answer.
-    pub(super) fn row(&self, trial: &Trial) -> Row {
-        self.named(trial.row(&self.plan, &[]))
-    }
-
     /// A row with its name and settings.
     pub(super) fn named(&self, row: Row) -> Row {
         Row { name: self.name.clone(), settings: self.settings.clone(), ..row }

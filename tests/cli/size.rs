@@ -4,7 +4,7 @@ use crate::studies::json;
 use crate::support::Place;
 use serde_json::Value;
 
-/// A short zone outage. An m5.large has 1,780m for pods, and an m5.xlarge 3,770m.
+/// A short zone outage. An m5.large has 1,780m for pods, and an m5.xlarge 3,770m. CoreDNS adds two pods of 100m.
 const OUTAGE: &str = "
 duration = '20m'
 warm_up = '1m'
@@ -45,7 +45,8 @@ fn size(groups: &[&str], workloads: &str, options: &str) -> Sized {
     place.write("outage.toml", OUTAGE);
     place.write("cluster.yaml", &eksctl(groups));
     place.write("apps.toml", workloads);
-    let line = format!("size outage.toml -f cluster.yaml -f apps.toml --replications 2 --format json {options}");
+    let line =
+        format!("size outage.toml -f cluster.yaml -f apps.toml --still --replications 2 --format json {options}");
     let (code, out, errors) = place.run(&line);
     assert!(!out.is_empty(), "{errors}");
     Sized { code, answer: json(&out) }
@@ -80,9 +81,9 @@ fn groups_per_zone_are_sized_together() {
     for options in ["", "--group a --group b --group c --nodes 3..9"] {
         size(&groups, &workloads, options)
             .has("/best/nodes", 6)
-            .has("/best/changes/2", "cluster.yaml:12: desiredCapacity 3 → 2")
+            .has("/best/changes/2", "cluster.yaml:12: desiredCapacity 3 → 2 (c)")
             .says("6 × m5.xlarge (2 per zone)")
-            .says("without eu-west-1a, CPU requests: 9 CPUs needed, 7.5 CPUs available, 1.5 CPUs short");
+            .says("without eu-west-1a, CPU requests: 9.2 CPUs needed, 7.5 CPUs available, 1.7 CPUs short");
     }
 }
 
@@ -107,17 +108,17 @@ fn autoscaled_group_gets_the_nodes_that_its_load_needs() {
     let sized = size(&[group], &format!("{AUTOSCALER}\ndeployments = [{}]", web(12, "1", "")), "--nodes 2..5");
     sized.has("/best/nodes", 4).has("/best/nodes_before", 4).has("/best/fullest", "cpu-requests");
     sized.says("from a minimum of 4 to a maximum of 20").says("cluster.yaml:10: minSize 9 → 4");
-    sized.says("3 × m5.xlarge misses: CPU requests: 12.2 CPUs needed, 11.3 CPUs available, 890m CPU short");
+    sized.says("3 × m5.xlarge misses: CPU requests: 12.4 CPUs needed, 11.3 CPUs available, 1.1 CPUs short");
 }
 
 #[test]
 fn node_pool_gets_a_limit_that_holds_its_pods() {
     let group = "name: system, instanceType: m5.large, desiredCapacity: 3, taints: [{key: CriticalAddonsOnly, effect: NoSchedule}]";
-    let pool = "autoscaler = { kind = 'karpenter' }
+    let pool = "autoscaler = { kind = 'karpenter', cpu = '100m' }
         node_pools = [{ name = 'apps', cpu_limit = 4, requirements = ['node.kubernetes.io/instance-type in m5.large'] }]";
     size(&[group], &format!("{pool}\ndeployments = [{}]", web(6, "1", "")), "--group apps")
         .has("/best/groups/1/nodes_before", 6)
-        .has("/best/changes/0", "apps.toml:2: limits.cpu of NodePool apps 4 → 18")
+        .has("/best/changes/0", "apps.toml:2: limits.cpu of NodePool apps 4 → 21")
         .says("9 nodes from today's NodePools with higher limits")
         .says("CPU requests against the limits in apps: 6 CPUs needed, 4 CPUs available");
 }
@@ -125,7 +126,7 @@ fn node_pool_gets_a_limit_that_holds_its_pods() {
 #[test]
 fn node_pool_gets_a_buffer_if_nothing_can_be_launched() {
     let group = "name: system, instanceType: m5.large, desiredCapacity: 3, taints: [{key: CriticalAddonsOnly, effect: NoSchedule}]";
-    let pool = "autoscaler = { kind = 'karpenter' }
+    let pool = "autoscaler = { kind = 'karpenter', cpu = '100m' }
         node_pools = [{ name = 'apps', requirements = ['node.kubernetes.io/instance-type in m5.large'] }]";
     size(&[group], &format!("{pool}\ndeployments = [{}]", web(6, "1", "")), &format!("--group apps {NO_CAPACITY}"))
         .has("/best/groups/1/nodes_before", 9)
@@ -145,7 +146,7 @@ fn one_node_is_no_answer_to_a_zone_outage_unless_downtime_is_allowed() {
     assert!(rows.iter().any(|row| row["name"] == "Fargate" && row["verdict"] == "met"), "{rows:?}");
     size(&[THREE_LARGE], &workloads, "--nodes 1..2 --allow-downtime")
         .has("/best/nodes", 1)
-        .has("/best/replicated_down/0", "default/web");
+        .says("default/web down completely");
 }
 
 #[test]
@@ -154,7 +155,7 @@ fn outage_at_every_size_buys_no_nodes() {
     size(&[THREE_LARGE], &format!("deployments = [{}]", web(2, "250m", together)), "--nodes 2..5")
         .has("/best/nodes", 2)
         .says("the fault takes default/web down completely")
-        .says("No size prevents this: 5 × m5.large has such outages too. `ekssim advise`");
+        .says("The largest size has such outages too, so `ekssim advise`");
 }
 
 #[test]
@@ -173,7 +174,7 @@ fn ebs_volume_is_named_with_the_size_that_capacity_needs() {
 fn rejected_sizes_name_their_limit() {
     let alone = ", labels = { app = 'web' }, pod_affinity_terms = [{ anti = true, topology_key = 'kubernetes.io/hostname', selector = { app = 'web' } }]";
     for (workload, limit) in [
-        (web(60, "10m", "").replace("256Mi", "16Mi"), "pods per node: 60 pod slots needed, 54 pod slots available"),
+        (web(60, "10m", "").replace("256Mi", "16Mi"), "pods per node: 62 pod slots needed, 54 pod slots available"),
         (web(4, "10m", "").replace("256Mi", "4Gi"), "memory requests: 16 GiB needed"),
         (web(3, "1", ""), "the nodes hold 2 of the 3 pods that need 1 CPU or more"),
         (web(3, "10m", alone), "the 3 pods of default/web need a node each, and can use 2 nodes"),
@@ -190,7 +191,7 @@ fn missing_requests_prevent_a_shrink() {
     let sized = size(&[THREE_LARGE], &workloads, "");
     sized.has("/best/nodes", 3).says("too many requests are missing");
     let second = sized.answer["answer"][1]["text"].as_str().unwrap_or_default();
-    assert!(second.starts_with("check: 2 of 4 pods (50 %) lack a CPU or memory request: default/db"), "{second}");
+    assert!(second.starts_with("check: 2 of 6 pods (33 %) lack a CPU or memory request: default/db"), "{second}");
     size(&[THREE_LARGE], &workloads, "--nodes 2").says("is not shown to be safe");
 }
 
@@ -207,7 +208,7 @@ fn groups_of_a_dump_are_resized_by_name() {
     place.write("nodes.json", &serde_json::json!({"apiVersion": "v1", "kind": "List", "items": nodes}).to_string());
     place.write("apps.toml", &format!("deployments = [{}]", web(3, "1", "")));
     let (code, out, _) =
-        place.run("size outage.toml -f nodes.json -f apps.toml --group general --replications 2 --format json");
+        place.run("size outage.toml -f nodes.json -f apps.toml --group general --still --replications 2 --format json");
     Sized { code, answer: json(&out) }
         .has("/best/nodes", 3)
         .says("node group general of the running cluster: desired 6 → 3");

@@ -4,6 +4,7 @@ use super::bound::Demand;
 use super::causes::{self, Miss};
 use super::ladder::loses_a_zone;
 use super::limit::{Limit, listed};
+use super::requests::MissingRequests;
 use super::running::Running;
 use super::search::{Choice, Comparisons, Entry, Fargate, Search, Searcher, price, surplus_credits};
 use crate::trial::Trial;
@@ -11,6 +12,7 @@ use reports::{Answer, Cell, Column, Detail, Row, Sentence};
 use serde_json::{Value, json};
 use sim_eks::quantity::counted;
 use sim_study::{Judged, Unit};
+use std::collections::BTreeMap;
 
 /// Open candidates that are named.
 const NAMED: usize = 5;
@@ -40,12 +42,13 @@ pub(super) fn answer(searcher: &Searcher<'_>, comparisons: &Comparisons, empty: 
 
     let objectives = entries.first().map_or(&[][..], |entry| &entry.choice.model.objectives);
     let mut columns = reports::columns(objectives, &[]);
-    let zones = comparisons.zones.iter().map(|zone| Row { why: None, ..zone.clone() }).collect();
+    let is_minor = comparisons.zones.iter().all(|zone| zone.outcome == sentences[0].outcome);
+    let zones = comparisons.zones.iter().map(|zone| Row { why: None, is_minor, ..zone.clone() }).collect();
     let zones = Detail { heading: "the answer, with the fault in".to_owned(), columns: columns.clone(), rows: zones };
     let nodes = chosen.as_ref().and_then(|chosen| chosen.running.as_ref()).map(Running::table);
     columns.extend(search.keeps_services_up.then(|| Column::new("replicated_down", "replicated services down")));
     let rows = rows(searcher, comparisons);
-    let mut named = [("best".to_owned(), Value::Null)].into_iter().collect::<std::collections::BTreeMap<_, _>>();
+    let mut named = BTreeMap::from([("best".to_owned(), Value::Null)]);
     named.extend(chosen.map(|chosen| (if is_met { "best" } else { "capacity" }.to_owned(), chosen.json())));
     named.extend(search.missing_requests.iter().map(|missing| {
         let fields = json!({ "pods": missing.pods, "of": missing.all_pods, "workloads": missing.workloads });
@@ -72,7 +75,7 @@ pub(super) fn row(search: &Search, choice: &Choice, trial: &Trial, limit: Option
     row.cells.extend(search.keeps_services_up.then(|| Cell::figure(Unit::Count, down as f64, down.to_string())));
     match limit {
         Some(limit) => Row { outcome: Some(Judged::Missed), why: Some(limit.text.clone()), ..row },
-        None if row.outcome == Some(Judged::Missed) => row,
+        None if causes::misses(trial).next().is_some() => Row { outcome: Some(Judged::Missed), ..row },
         None => Row { why: None, ..row },
     }
 }
@@ -106,11 +109,16 @@ fn rows(searcher: &Searcher<'_>, comparisons: &Comparisons) -> Vec<Row> {
     rows
 }
 
-/// Whether the next size of the same family has another verdict or another limit, or was not run.
+/// Whether the next size of the same family has another verdict or another limit, or was not run. Candidates that lack
+/// exactly the same count as one.
 fn is_at_an_edge(entries: &[Entry<'_>], at: usize) -> bool {
+    let own = &entries[at];
+    let is_relative = |other: &&Entry<'_>| other.choice.family == own.choice.family;
+    let is_twin =
+        |other: &Entry<'_>| own.limit.is_some() && other.limit == own.limit && other.choice.nodes == own.choice.nodes;
     let result = |entry: &Entry<'_>| (entry.outcome(), entry.limit.as_ref().map(|limit| limit.key));
-    let next = entries[at + 1..].iter().find(|other| other.choice.family == entries[at].choice.family);
-    next.is_none_or(|next| result(next) != result(&entries[at]))
+    let next = entries[at + 1..].iter().filter(is_relative).find(|other| !is_twin(other));
+    !entries[..at].iter().filter(is_relative).any(is_twin) && next.is_none_or(|next| result(next) != result(own))
 }
 
 fn effort(entries: &[Entry<'_>]) -> String {
@@ -134,7 +142,9 @@ fn usd(amount: Option<f64>) -> String {
 impl Chosen<'_> {
     fn sentences(&self, comparisons: &Comparisons) -> Vec<Sentence> {
         let mut sentences = vec![self.headline()];
-        sentences.extend(missing_requests(self.searcher.search));
+        let search = self.searcher.search;
+        let is_decisive = search.missing_requests.as_ref().is_some_and(MissingRequests::is_decisive);
+        sentences.extend(missing_requests(search).filter(|_| is_decisive));
         sentences.extend(self.beyond_size());
         sentences.extend(self.smaller());
         sentences.extend(
@@ -144,6 +154,7 @@ impl Chosen<'_> {
                 .flatten(),
         );
         sentences.extend(self.outages());
+        sentences.extend(missing_requests(search).filter(|_| !is_decisive));
         match &self.entry.choice.changes.lines[..] {
             [] => sentences.push(Sentence::change("none; the cluster has this size")),
             lines => sentences.extend(lines.iter().map(Sentence::change)),
@@ -164,10 +175,10 @@ impl Chosen<'_> {
         let (search, choice) = (self.searcher.search, self.entry.choice);
         let name = match self.running.as_ref().map(Running::nodes).filter(|nodes| *nodes != choice.nodes) {
             Some(nodes) if choice.nodes == 0 => format!("{} from {}", counted(nodes as usize, "node"), choice.name),
-            Some(nodes) => format!("{} in all, starting from {}", counted(nodes as usize, "node"), choice.name),
+            Some(nodes) => format!("{} in all, with {}", counted(nodes as usize, "node"), choice.name),
             None => choice.name.clone(),
         };
-        let is_unsure = search.missing_requests.as_ref().is_some_and(|missing| missing.is_decisive());
+        let is_unsure = search.missing_requests.as_ref().is_some_and(MissingRequests::is_decisive);
         let claim = match (self.searcher.is_met(), is_unsure) {
             (true, false) => format!("the cheapest of {} that meets every objective", self.searcher.entries.len()),
             (true, true) => {
@@ -213,8 +224,11 @@ impl Chosen<'_> {
         let own = self.entry.choice;
         let before = self.searcher.entries[..self.at].iter();
         let smaller = before.filter(|entry| entry.choice.family == own.family && entry.choice.nodes <= own.nodes);
-        match smaller.max_by_key(|entry| entry.choice.nodes) {
-            Some(entry) => misses(entry),
+        // Of the candidates with fewer nodes, the one without reserves comes first.
+        let nearest = smaller.min_by_key(|entry| own.nodes - entry.choice.nodes);
+        let label = if self.searcher.is_met() { "why" } else { "limit" };
+        match nearest {
+            Some(entry) => misses(entry).map(|why| labelled(label, why.text)),
             None if own.nodes > 1 && self.searcher.search.is_range_given => {
                 Some(Sentence::answer(None, "but: no smaller size was tried, and one may do: widen --nodes"))
             }
@@ -268,15 +282,13 @@ impl Chosen<'_> {
         {
             texts.push(format!("all nodes run in {zone}, whose loss takes every service down"));
         }
-        if !causes::down(self.trial, true).is_empty() {
-            let advice = match self.largest().filter(|_| self.searcher.search.keeps_services_up) {
-                Some((largest, _)) => format!(
-                    "No size prevents this: {} has such outages too. `ekssim advise` finds what does, such as a spread constraint",
-                    largest.name
-                ),
-                None => "This size was not required to keep replicated services up".to_owned(),
+        let replicated = causes::down(self.trial, true);
+        if !replicated.is_empty() {
+            let advice = match self.searcher.search.keeps_services_up {
+                true => "The largest size has such outages too, so `ekssim advise` will help more than nodes",
+                false => "This size was not required to keep replicated services up",
             };
-            texts.push(format!("the fault takes {}. {advice}", causes::outages(self.trial)));
+            texts.push(format!("the fault takes {}. {advice}", causes::outages(&replicated)));
         }
         let single: Vec<&str> = causes::down(self.trial, false).iter().map(|service| &*service.name).collect();
         if !single.is_empty() {
@@ -357,7 +369,7 @@ fn fargate(search: &Search, comparisons: &Comparisons, usd_of_nodes: Option<f64>
     let text = match causes::misses(trial).next() {
         Some(miss) => format!("{} a month, but it misses: {}", usd(cost), miss.limit(choice).text),
         None if !causes::down(trial, true).is_empty() => {
-            format!("{} a month, but the fault takes {}", usd(cost), causes::outages(trial))
+            format!("{} a month, but the fault takes {}", usd(cost), causes::outages(&causes::down(trial, true)))
         }
         None => {
             let runs = counted(trial.findings.replications as usize, "run");

@@ -3,6 +3,7 @@
 use super::bound::Demand;
 use super::ladder::{loses_a_zone, peak_replicas};
 use super::limit::{Limit, listed};
+use super::running::Running;
 use super::search::Choice;
 use crate::trial::Trial;
 use reports::blast_radius::DownService;
@@ -14,6 +15,9 @@ use std::collections::BTreeMap;
 
 /// A cause with a smaller fraction of a loss, or of the runs, does not limit a size.
 const NOTABLE: f64 = 0.1;
+/// Where the largest size has outages too, placement is a matter of chance. A smaller one may then have this multiple of
+/// its outages per run, and this many more. Assumed.
+const OUTAGES_ALLOWED: [f64; 2] = [1.25, 0.1];
 
 /// An objective that a trial misses in one zone.
 #[derive(Clone, Copy)]
@@ -56,15 +60,30 @@ fn zones(trial: &Trial) -> impl Iterator<Item = (&Findings, &[Diagnosis])> {
     std::iter::once((&trial.findings, &trial.diagnoses[..])).chain(others)
 }
 
-/// The objectives that are missed, in any zone.
+/// The runs in which the wait that an objective bounds was not over at the end.
+fn unfinished_runs(objective: &Objective, findings: &Findings) -> u32 {
+    let estimate = findings.total.iter().find(|estimate| estimate.name == objective.measure);
+    estimate.filter(|_| objective.is_upper() && objective.share_of_runs.is_none()).map_or(0, |it| it.unfinished)
+}
+
+/// The objectives that are missed in any zone. One with a wait that never ended counts too: no further run can meet it.
 pub(super) fn misses(trial: &Trial) -> impl Iterator<Item = Miss<'_>> {
     zones(trial).flat_map(|(findings, diagnoses)| {
-        let missed = findings.decisions.iter().filter(|decision| decision.outcome == Judged::Missed);
+        let missed = findings.decisions.iter().filter(|decision| match decision.outcome {
+            Judged::Open => unfinished_runs(&decision.objective, findings) > 0,
+            outcome => outcome == Judged::Missed,
+        });
         missed.map(move |decision| {
             let objective = &decision.objective;
             Miss { objective, findings, diagnosis: Diagnosis::find(diagnoses, &objective.measure) }
         })
     })
+}
+
+/// Whether more runs would be wasted on a first look of so many: it was rejected before its end, or has a wait that never ended.
+pub(super) fn is_lost(trial: &Trial, first_look: u32) -> bool {
+    misses(trial)
+        .any(|miss| miss.findings.replications < first_look || unfinished_runs(miss.objective, miss.findings) > 0)
 }
 
 impl Miss<'_> {
@@ -80,8 +99,9 @@ impl Miss<'_> {
 
     /// The main cause that no size removes, as a clause.
     pub fn cause_beyond_size(&self) -> Option<String> {
-        let causes = self.diagnosis?.causes();
-        causes.iter().find(|cause| is_beyond_size(cause.parts[0])).map(|cause| cause.text().to_owned())
+        let mut lasting = self.diagnosis?.clone();
+        lasting.parts.retain(is_beyond_size);
+        lasting.summary()
     }
 
     /// The metric, its value and its target.
@@ -93,6 +113,16 @@ impl Miss<'_> {
 
     /// The resource that ran out, or else the cause that the diagnosis names.
     pub fn limit(&self, choice: &Choice) -> Limit {
+        let limit = self.resource(choice);
+        match (unfinished_runs(self.objective, self.findings), self.findings.replications) {
+            (unfinished, runs) if (1..runs).contains(&unfinished) => {
+                Limit::new(limit.key, format!("{}; {unfinished} of {runs} runs end before the wait does", limit.text))
+            }
+            _ => limit,
+        }
+    }
+
+    fn resource(&self, choice: &Choice) -> Limit {
         if self.objective.measure.starts_with("cpu.") {
             return Limit::new("cpu-use", format!("CPU use ({})", self.figure()));
         }
@@ -138,7 +168,7 @@ fn with_shortage(choice: &Choice, cause: &str) -> Limit {
 ///
 /// This finds a shortage that a longer wait of another workload hides in the metric. `metrics` are durations.
 pub(super) fn waiting_for_capacity<'t>(trial: &'t Trial, metrics: &[String]) -> BTreeMap<&'t Subject, &'t Part> {
-    let diagnoses = zones(trial).flat_map(|(_, diagnoses)| diagnoses);
+    let diagnoses = trial.all_diagnoses();
     let mut waiting = BTreeMap::new();
     for diagnosis in diagnoses.filter(|it| metrics.contains(&it.metric) && unit_of(&it.metric) == Unit::Seconds) {
         let mut by_subject: BTreeMap<&Subject, Vec<&Part>> = BTreeMap::new();
@@ -179,21 +209,52 @@ pub(super) fn pending_limit(pods: &UnschedulablePods) -> Limit {
     Limit::new("scheduling", format!("no node takes {count} of {} even before the fault{reason}", pods.workload))
 }
 
-/// The services that the scenario takes down completely, either those with several replicas or those with one.
+/// Says that an autoscaler has to add nodes before the fault, so that the size is not the one that runs.
+///
+/// Groups of several types are left alone: the autoscaler may merely choose other ones than the packing did.
+pub(super) fn outgrown_limit(choice: &Choice, trial: &Trial) -> Option<Limit> {
+    let groups = &choice.model.cluster.node_groups;
+    let is_uniform = choice.sized.windows(2).all(|pair| groups[pair[0]].offerings == groups[pair[1]].offerings);
+    let nodes = Running::of(trial).filter(|_| is_uniform)?.nodes_of(&choice.sized);
+    (!choice.sized.is_empty() && nodes > choice.nodes).then(|| {
+        let text = format!("the pods do not all fit, so the autoscaler runs up to {nodes} nodes even before the fault");
+        Limit::new("scheduling", text)
+    })
+}
+
+/// The services that the scenario takes down completely and not just briefly: those with several replicas, or with one.
 pub(super) fn down(trial: &Trial, replicated: bool) -> Vec<&DownService> {
-    let down = trial.blast_radius.down.iter();
-    down.filter(|service| !service.never_served && (service.replicas > 1) == replicated).collect()
+    let lasting = trial.blast_radius.down.iter().filter(|service| !service.never_served && !service.is_brief());
+    lasting.filter(|service| (service.replicas > 1) == replicated).collect()
 }
 
-/// How many replicated services go down in a run, on average.
-pub(super) fn replicated_down_per_run(trial: &Trial) -> f64 {
+/// How many of some services go down in a run of a trial, on average.
+fn per_run(trial: &Trial, services: &[&DownService]) -> f64 {
     let runs: u32 = zones(trial).map(|(findings, _)| findings.replications).sum();
-    down(trial, true).iter().map(|service| f64::from(service.runs_down) / f64::from(runs)).sum()
+    services.iter().map(|service| f64::from(service.runs_down)).sum::<f64>() / f64::from(runs)
 }
 
-/// The replicated services that go down, as the end of a sentence.
-pub(super) fn outages(trial: &Trial) -> String {
-    let mut down = down(trial, true);
+/// Whether replicated services go down so seldom that a first look at another size may miss the same risk.
+pub(super) fn are_outages_rare(trial: &Trial) -> bool {
+    per_run(trial, &down(trial, true)) <= OUTAGES_ALLOWED[1]
+}
+
+/// Says which replicated services go down for lack of nodes, given what happens with the largest size.
+pub(super) fn outage_limit(trial: &Trial, largest: &Trial) -> Option<Limit> {
+    let (own, unavoidable) = (down(trial, true), down(largest, true));
+    let [factor, margin] = OUTAGES_ALLOWED;
+    let allowed = if unavoidable.is_empty() { 0.0 } else { per_run(largest, &unavoidable) * factor + margin };
+    let mut new = own.clone();
+    new.retain(|service| unavoidable.iter().all(|other| other.name != service.name));
+    let has_new_victim = new.iter().any(|service| per_run(trial, &[service]) > margin);
+    let blamed = if new.is_empty() { &own } else { &new };
+    (has_new_victim || per_run(trial, &own) > allowed)
+        .then(|| Limit::new("downtime", format!("the fault takes {}", outages(blamed))))
+}
+
+/// Services that go down, as the end of a sentence.
+pub(super) fn outages(services: &[&DownService]) -> String {
+    let mut down = services.to_vec();
     down.sort_by_key(|service| std::cmp::Reverse(service.runs_down));
     let names: Vec<&str> = down.iter().map(|service| &*service.name).collect();
     let Some(first) = down.first() else { return String::new() };

@@ -47,6 +47,11 @@ impl Changes {
         let new_type = size.instance_type.map(|new| ("instance_type", types_of(group), new.to_owned()));
         let keys: Vec<_> = counts.into_iter().chain(new_type).filter(|(_, old, new)| old != new).collect();
 
+        let which = match (model.cluster.node_groups.len(), size.nodes) {
+            (1, _) => String::new(),
+            (_, 0) => format!(" ({}, which no pod in your files needs)", group.name),
+            _ => format!(" ({})", group.name),
+        };
         let (mut changes, mut unwritten) = (Changes::default(), Vec::new());
         for (key, old, new) in &keys {
             let set = group_set(group, key, new);
@@ -57,7 +62,7 @@ impl Changes {
             }
             match written.iter().find(|written| written.is(key)) {
                 Some(Written { file, line, key, value }) => {
-                    changes.lines.push(format!("{}:{line}: {key} {value} → {new}", file.display()));
+                    changes.lines.push(format!("{}:{line}: {key} {value} → {new}{which}", file.display()));
                 }
                 // Bounds that a file leaves out follow its size.
                 None if ["min", "max"].contains(key) && !is_autoscaled && !changes.lines.is_empty() => {}
@@ -68,7 +73,8 @@ impl Changes {
         if model.objects.nodes.is_empty() {
             changes.lines.extend(Changes::of_sets(sets).lines);
         } else if !words.is_empty() {
-            changes.lines.push(format!("node group {} of the running cluster: {}", group.name, words.join(", ")));
+            let why = if size.nodes == 0 { " (no pod in your files needs it)" } else { "" };
+            changes.lines.push(format!("node group {} of the running cluster: {}{why}", group.name, words.join(", ")));
         }
         changes
     }

@@ -8,6 +8,7 @@ use sim_eks::Model;
 use sim_eks::plan::Deployment;
 use sim_eks::stations::services::fargate_size::fargate_size;
 
+const ARM: &str = "arm64";
 /// Sidecars that redirect a pod's traffic with iptables, for which Fargate grants no capability.
 const MESH_PROXIES: [&str; 2] = ["istio-proxy", "linkerd-proxy"];
 /// The node labels that Fargate's nodes have, of those that pods usually select.
@@ -28,12 +29,11 @@ pub(super) fn obstacles(model: &Model) -> Vec<String> {
         obstacles.push(format!("DaemonSets ({})", first_of(&daemon_sets)));
     }
     let groups = &model.cluster.node_groups;
-    if !groups.is_empty() && groups.iter().all(|group| group.offerings.iter().all(|offering| offering.arm)) {
-        obstacles.push("arm64, which all nodes have".to_owned());
-    }
+    let is_all_arm = !groups.is_empty() && groups.iter().all(|group| group.offerings.iter().all(|it| it.arm));
+    obstacles.extend(is_all_arm.then(|| format!("{ARM} (all nodes)")));
     let mut by_obstacle: Vec<(&str, Vec<String>)> = Vec::new();
     for index in (0..model.deployments.len()).filter(|index| !is_node_autoscaler(model, *index)) {
-        let Some(obstacle) = obstacle_of(model, index) else { continue };
+        let Some(obstacle) = obstacle_of(model, index).filter(|it| !is_all_arm || *it != ARM) else { continue };
         match by_obstacle.iter_mut().find(|(known, _)| *known == obstacle) {
             Some((_, names)) => names.push(model.workload_full_name(index)),
             None => by_obstacle.push((obstacle, vec![model.workload_full_name(index)])),
@@ -76,7 +76,7 @@ fn obstacle_of(model: &Model, index: usize) -> Option<&'static str> {
         ("pods above 16 vCPUs or 120 GB", fargate_size(workload.requests, &model.parameters.cost).is_none()),
         ("host ports", template.is_some_and(|template| !template.scheduling.host_ports.is_empty())),
         ("service mesh sidecars", has_proxy),
-        ("arm64", workload.node_selector.values().any(|value| value == "arm64")),
+        (ARM, workload.node_selector.values().any(|value| value == ARM)),
         ("node selectors", selects_nodes(workload, model, index)),
     ];
     obstacles.into_iter().find(|(_, applies)| *applies).map(|(obstacle, _)| obstacle)

@@ -21,7 +21,7 @@ pub(super) struct Limit {
 }
 
 /// Names that a list shows before it counts the others.
-const NAMED: usize = 4;
+const NAMED: usize = 3;
 
 impl Resource {
     pub const ALL: [Resource; 4] = [Resource::Cpu, Resource::Memory, Resource::Gpus, Resource::Pods];
@@ -64,7 +64,7 @@ pub(super) fn percent(fraction: f64) -> String {
     format!("{:.0} %", fraction * 100.0)
 }
 
-/// `a, b and c`, or `a, b, c, d and 5 more`.
+/// `a, b and c`, or `a, b, c and 5 more`.
 pub(super) fn listed(names: &[impl AsRef<str>]) -> String {
     let names: Vec<&str> = names.iter().map(AsRef::as_ref).collect();
     match &names[..] {

@@ -22,6 +22,30 @@ pub(super) struct Running<'r> {
     pub peak: u32,
 }
 
+/// How much of one resource is requested.
+struct Usage {
+    resource: Resource,
+    requested: i64,
+    allocatable: i64,
+}
+
+impl Usage {
+    /// The resource of which some groups together have the smallest fraction left.
+    fn highest(groups: &[&NodeGroupUse]) -> Option<Usage> {
+        let of = |resource: Resource| Usage {
+            resource,
+            requested: groups.iter().map(|group| group.requested[resource as usize]).sum(),
+            allocatable: groups.iter().map(|group| group.allocatable[resource as usize]).sum(),
+        };
+        let present = Resource::ALL.into_iter().map(of).filter(|usage| usage.allocatable > 0);
+        present.max_by(|a, b| a.fraction().total_cmp(&b.fraction()))
+    }
+
+    fn fraction(&self) -> f64 {
+        self.requested as f64 / self.allocatable as f64
+    }
+}
+
 impl<'r> Running<'r> {
     /// `None` if the cluster never runs undisturbed.
     pub fn of(trial: &'r Trial) -> Option<Running<'r>> {
@@ -45,6 +69,11 @@ impl<'r> Running<'r> {
         self.groups.iter().map(NodeGroupUse::nodes).sum()
     }
 
+    /// The nodes of some groups before the fault.
+    pub fn nodes_of(&self, groups: &[usize]) -> u32 {
+        groups.iter().filter_map(|index| self.groups.get(*index)).map(NodeGroupUse::nodes).sum()
+    }
+
     /// The zone of all nodes, if they are in one.
     pub fn only_zone(&self) -> Option<&str> {
         let zones: BTreeSet<&str> = self.groups.iter().flat_map(|group| group.zones.keys()).map(|it| &**it).collect();
@@ -58,32 +87,34 @@ impl<'r> Running<'r> {
             .filter(|(_, _, used)| used.peak > 0)
             .map(|(index, group, used)| match group.pool {
                 Some(_) => format!("NodePool {} runs {} ({})", group.name, types(used), self.limits(index)),
-                None => format!("{} scales from a minimum of {} to a maximum of {}", group.name, group.min, group.max),
+                None => format!(
+                    "Node group {} scales from a minimum of {} to a maximum of {}",
+                    group.name, group.min, group.max
+                ),
             })
             .collect();
         let counts = format!("{} before the fault, and up to {} at the peak", self.nodes(), self.peak);
         match bounds.len() {
             0 => counts,
-            1 | 2 => format!("{counts}. {}", bounds.join(", and ")),
+            1 | 2 => format!("{counts}. {}", bounds.join(". ")),
             groups => format!("{counts}. The table has the minimum and maximum of the {groups} groups that scale"),
         }
     }
 
-    /// The resource that is used most, and in which group if there are several.
+    /// The resource that is used most. Of groups of several types, the text also names the fullest.
     pub fn fullest(&self) -> Option<(Resource, String)> {
-        let in_use = || self.groups.iter().filter(|group| group.nodes() > 0);
-        let total = |amounts: fn(&NodeGroupUse) -> [i64; 4], resource: Resource| -> i64 {
-            in_use().map(|group| amounts(group)[resource as usize]).sum()
-        };
-        let amounts = Resource::ALL.map(|it| (it, total(|it| it.requested, it), total(|it| it.allocatable, it)));
-        let fraction = |(_, used, all): &(Resource, i64, i64)| *used as f64 / *all as f64;
-        let (resource, used, all) =
-            amounts.into_iter().filter(|(_, _, all)| *all > 0).max_by(|a, b| fraction(a).total_cmp(&fraction(b)))?;
-        let (share, spare) = (percent(used as f64 / all as f64), resource.show(all - used));
-        Some((
-            resource,
-            format!("{} take {share} of {}, which leaves {spare} spare", resource.name(), resource.show(all)),
-        ))
+        let in_use: Vec<&NodeGroupUse> = self.groups.iter().filter(|group| group.nodes() > 0).collect();
+        let all = Usage::highest(&in_use)?;
+        let (resource, share) = (all.resource, percent(all.fraction()));
+        let [allocatable, spare] = [all.allocatable, all.allocatable - all.requested].map(|it| resource.show(it));
+        let mut text = format!("{} take {share} of {allocatable}, which leaves {spare} spare", resource.name());
+        let each = in_use.iter().filter_map(|group| Some((&group.name, Usage::highest(&[group])?)));
+        let (name, most) = each.max_by(|(_, a), (_, b)| a.fraction().total_cmp(&b.fraction()))?;
+        if in_use.windows(2).any(|pair| pair[0].types.keys().ne(pair[1].types.keys())) {
+            let (resource, share) = (most.resource.name(), percent(most.fraction()));
+            text.push_str(&format!(". The fullest group is {name}, with {resource} at {share}"));
+        }
+        Some((resource, text))
     }
 
     /// A row for each group, if there are several.
@@ -92,7 +123,7 @@ impl<'r> Running<'r> {
             ("instance_type", "type"),
             ("minimum", "minimum"),
             ("maximum", "maximum"),
-            ("nodes_before", "before the fault"),
+            ("nodes_before", "before"),
             ("nodes_peak", "peak"),
             ("cpu_requested", "CPU requested"),
             ("memory_requested", "memory requested"),
@@ -111,7 +142,7 @@ impl<'r> Running<'r> {
             Row { name: group.name.clone(), cells: cells.collect(), is_minor: used.peak == 0, ..Row::default() }
         };
         Detail {
-            heading: "the nodes of the answer".to_owned(),
+            heading: "node group".to_owned(),
             columns: columns.map(|(name, heading)| Column::new(name, heading)).into(),
             rows: self.each().filter(|_| self.groups.len() > 1).map(row).collect(),
         }

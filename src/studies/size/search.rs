@@ -30,9 +30,8 @@ const RUNS_MAX: u32 = 16 * Runs::FIRST;
 const CLOSE_CALLS: usize = 4;
 /// Other instance types and settings whose cheapest candidate is shown beside the answer.
 const RIVALS: usize = 6;
-/// Where the largest size has outages too, placement is a matter of chance. A smaller one may then have this multiple of
-/// its outages per run, and this many more.
-const OUTAGES_ALLOWED: [f64; 2] = [1.25, 0.1];
+/// The multiple of a first look in which the largest size must not have a rare outage for it to count against a smaller one.
+const RARE_OUTAGE_LOOKS: u32 = 4;
 
 /// A candidate.
 pub(super) struct Choice {
@@ -252,18 +251,15 @@ impl Searcher<'_> {
         let was_excused = has_excuses(self);
         let mut trial = self.runner.one(&if was_excused { unscreened.clone() } else { task.clone().briefly() })?;
         self.compare_with_largest(at, &trial)?;
-        let is_cut_short = trial.findings.replications < task.first_look();
-        if has_excuses(self) {
-            if !was_excused && task.is_screened {
-                trial = self.runner.one(&unscreened)?;
-                self.compare_with_largest(at, &trial)?;
-            }
-        } else if !is_hurried
-            && !is_cut_short
-            && task.last_look() > task.first_look()
-            && self.fault_of_size(at, &trial).is_none()
-        {
-            trial = self.runner.one(&task)?;
+        let may_go_on =
+            !is_hurried && task.last_look() > task.first_look() && !causes::is_lost(&trial, task.first_look());
+        let next = if has_excuses(self) {
+            (!was_excused && task.is_screened).then_some(unscreened)
+        } else {
+            (may_go_on && self.fault_of_size(at, &trial).is_none()).then_some(task)
+        };
+        if let Some(next) = next {
+            trial = self.runner.one(&next)?;
             self.compare_with_largest(at, &trial)?;
         }
         let limit = self.missed_limit(at, &trial).or_else(|| self.fault_of_size(at, &trial));
@@ -293,10 +289,11 @@ impl Searcher<'_> {
         }
         let is_possible = |entry: &Entry<'_>| entry.choice.family == number && entry.usd_a_month.is_some();
         let largest = self.entries.iter().rposition(is_possible).unwrap_or(at);
-        let first_look = self.search.task(self.entries[largest].choice, self.runner.study).first_look();
+        let task = self.search.task(self.entries[largest].choice, self.runner.study);
         let family = self.families.entry(number).or_default();
-        // A rare outage is compared over as many runs, unless the largest size has shown one already.
-        let runs = if has_outages { first_look.max(trial.findings.replications) } else { first_look };
+        // A rare outage is looked for in more runs, unless the largest size has shown one already.
+        let is_rare = has_outages && causes::are_outages_rare(trial);
+        let runs = task.first_look().saturating_mul(if is_rare { RARE_OUTAGE_LOOKS } else { 1 }).min(task.last_look());
         let is_known =
             |(_, known): &(usize, Trial)| known.findings.replications >= runs || !causes::down(known, true).is_empty();
         if !family.largest.as_ref().is_some_and(is_known) {
@@ -322,6 +319,9 @@ impl Searcher<'_> {
     /// What the objectives do not show: pods without a node, long waits and outages that the largest size does not have.
     fn fault_of_size(&self, at: usize, trial: &Trial) -> Option<Limit> {
         let choice = self.entries[at].choice;
+        if let Some(limit) = causes::outgrown_limit(choice, trial) {
+            return Some(limit);
+        }
         let family = self.families.get(&choice.family)?;
         let (_, largest) = family.largest.as_ref()?;
         let always_pending = causes::pending_before_fault(largest);
@@ -334,11 +334,7 @@ impl Searcher<'_> {
         if let Some((_, part)) = waiting.find(|(subject, _)| !always_waiting.contains_key(subject)) {
             return Some(causes::waiting_limit(choice, part));
         }
-        let [factor, margin] = OUTAGES_ALLOWED;
-        let unavoidable = causes::replicated_down_per_run(largest);
-        let allowed = if unavoidable > 0.0 { unavoidable * factor + margin } else { 0.0 };
-        (self.search.keeps_services_up && causes::replicated_down_per_run(trial) > allowed)
-            .then(|| Limit::new("downtime", format!("the fault takes {}", causes::outages(trial))))
+        causes::outage_limit(trial, largest).filter(|_| self.search.keeps_services_up)
     }
 
     /// Takes a first look at dearer candidates: the next size up, and the smallest size of each rival that does not miss.

@@ -187,6 +187,23 @@ fn cpu_objective(model: &Model) -> Option<Objective> {
     })
 }
 
+/// `6 × m5.large`, or `13 nodes in 5 node groups`. `types` are those of the sized groups that have nodes.
+fn name_of(model: &Model, sets: &[GroupSet], types: &[String]) -> String {
+    let all = &model.cluster.node_groups;
+    let used: Vec<_> = sets.iter().flatten().map(|index| &all[*index]).filter(|group| group.desired > 0).collect();
+    let nodes: u32 = used.iter().map(|group| group.desired).sum();
+    let is_even = |set: &GroupSet| set.iter().all(|index| all[*index].desired == all[set[0]].desired);
+    match (sets, types, &used[..]) {
+        ([], ..) if all.is_empty() => "Fargate".to_owned(),
+        ([], ..) => "today's NodePools".to_owned(),
+        ([set], [name], [first, _, ..]) if is_even(set) => format!("{nodes} × {name} ({} per zone)", first.desired),
+        (_, [name], [group]) if all.len() > 1 => format!("{nodes} × {name} in {}", group.name),
+        (_, [name], [] | [_]) => format!("{nodes} × {name}"),
+        (_, [name], _) => format!("{nodes} × {name} in {} node groups", used.len()),
+        _ => format!("{} in {} node groups", counted(nodes as usize, "node"), used.len()),
+    }
+}
+
 impl Family<'_> {
     fn sets(&self) -> Vec<String> {
         self.settings.iter().map(|(path, value)| format!("{path}={value}")).collect()
@@ -323,17 +340,7 @@ impl Maker<'_> {
         types.sort();
         types.dedup();
         let instance_type = types.join("/");
-        let used = groups().filter(|group| group.desired > 0).count();
-        let mut name = match sets {
-            [] if model.cluster.node_groups.is_empty() => "Fargate".to_owned(),
-            [] => "today's NodePools".to_owned(),
-            [set] if set.len() > 1 && groups().all(|group| group.desired * set.len() as u32 == nodes) => {
-                format!("{nodes} × {instance_type} ({} per zone)", nodes / set.len() as u32)
-            }
-            _ if types.len() == 1 && used <= 1 => format!("{nodes} × {instance_type}"),
-            _ if types.len() == 1 => format!("{nodes} × {instance_type} in {used} node groups"),
-            _ => format!("{} in {used} node groups", counted(nodes as usize, "node")),
-        };
+        let mut name = name_of(&model, sets, &types);
         name.extend(reserve.name.iter().map(|reserve| format!(" with {reserve}")));
         name.extend(family.sets().iter().map(|set| format!(", {set}")));
         let own = [("nodes".to_owned(), nodes.to_string()), ("instance_type".to_owned(), instance_type.clone())];
