@@ -34,7 +34,7 @@ pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str, value:
     let is_meant = |episode: &Episode<'_>| {
         flows.contains(&episode.flow) && (phase.is_none() || episode.phase.is_none_or(|own| Some(own) == phase))
     };
-    let mut episodes: Vec<Episode<'_>> = context.episodes().filter(is_meant).collect();
+    let mut episodes: Vec<Episode<'_>> = context.episodes.iter().copied().filter(is_meant).collect();
     match what.split('.').collect::<Vec<_>>()[..] {
         ["latency", quantile, ..] => {
             let quantile = quantile.trim_start_matches('p').parse::<f64>().unwrap_or(99.0) / 100.0;
@@ -82,7 +82,7 @@ fn explain(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
         PortClosed | PodGone | PodKilled => termination::explain(context, episode),
         NodeUnreachable | ZoneDark | Network => routing::unreachable(context, episode),
         NoTarget | NoEndpoint => routing::without_pods(context, episode),
-        QueueFull | Queueing | Throttled => overload::explain(context, &episode.pressure()),
+        QueueFull | Queueing | Throttled => overload::of_episode(context, episode),
         PodFrozen => vec![routing::hung_pods(context, episode)],
         BalancerUnreachable => vec![routing::zone_in_dns(context, episode)],
         BalancerOverloaded => vec![routing::small_balancer(context, episode)],

@@ -4,6 +4,7 @@ mod charts;
 mod common;
 mod files;
 mod page;
+mod request_causes;
 mod stored_records;
 mod summary;
 mod timelines;

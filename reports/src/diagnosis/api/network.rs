@@ -5,6 +5,7 @@ use crate::warnings::is_nat_assumed;
 use sim_eks::Model;
 use sim_eks::aim::ClientClass;
 use sim_eks::plan::Change;
+use sim_eks::quantity::show_duration;
 use sim_eks::record::{ApiFailures, Blockage, DetailedRecord};
 use sim_eks::stations::network::Closure;
 use sim_kernel::SimTime;
@@ -30,10 +31,11 @@ pub(super) fn blocked(model: &Model, failures: &ApiFailures, blockage: &Blockage
             let (cause, text) = behind_nat_gateway(model, who, zone);
             part(cause, text)
         }
-        _ => part(
-            Cause::ClientDnsCache,
-            format!("{who} cannot reach the API at a cached address that the endpoint no longer has"),
-        ),
+        _ => {
+            let ttl = show_duration(model.parameters.dns.ttl);
+            let text = format!("{who} cannot reach the API at its old address, cached for the TTL of {ttl} or longer");
+            part(Cause::ClientDnsCache, text)
+        }
     }
 }
 
@@ -43,11 +45,13 @@ fn behind_nat_gateway(model: &Model, who: &str, zone: &str) -> (Cause, String) {
     match model.cluster.network.nat_gateways.len() {
         1 => (
             Cause::SingleNatGateway,
-            format!("{assumed}{who} cannot reach the API, since the only NAT gateway, in {zone}, is down"),
+            format!("{assumed}{who} cannot reach the API, since the only NAT gateway, in {zone}, is unreachable"),
         ),
         _ => (
             Cause::EndpointAccess,
-            format!("{assumed}{who} cannot reach the public API endpoint, since the NAT gateway in {zone} is down"),
+            format!(
+                "{assumed}{who} cannot reach the public API endpoint, since the NAT gateway in {zone} is unreachable"
+            ),
         ),
     }
 }

@@ -25,6 +25,8 @@ pub(super) struct Context<'r> {
     pub flows: Vec<Flow>,
     /// The plan's load balancers, with the defaults filled in.
     pub balancers: Vec<Balancer<'r>>,
+    /// The failures of all flows.
+    pub episodes: Vec<Episode<'r>>,
     /// By server: the servers behind it, if it is a shared Service.
     members: Vec<Vec<usize>>,
 }
@@ -75,37 +77,37 @@ impl<'r> Context<'r> {
         });
         let ends = of_sources.chain(of_calls);
         let flows = senders(&traffic).zip(ends).map(|(sender, (to, caller))| Flow { sender, to, caller }).collect();
-        Context { model, record, flows, balancers: balancers(model), members: model.service_members(), traffic }
+        let (balancers, members) = (balancers(model), model.service_members());
+        let context = Context { model, record, traffic, flows, balancers, episodes: Vec::new(), members };
+        Context { episodes: context.read_episodes(), ..context }
     }
 
-    /// The episodes of all flows. A record of an earlier version has one for each kind of failure.
-    pub fn episodes(&self) -> impl Iterator<Item = Episode<'r>> {
-        let (failures, recorded) = (&self.record.record.failed_requests, &self.record.details.requests.episodes);
-        let whole = move |failed: &'r FailedRequests| {
-            let flow = self.flows.iter().position(|flow| flow.sender == failed.sender)?;
-            let (count, first, last) = (failed.count, failed.first, failed.last);
-            let (mut state, load) = (self.planned_state(failed.at), ServerLoad::default());
-            if matches!(failed.cause, FailureCause::NoTarget | FailureCause::NoEndpoint) {
-                (state.ready, state.answering) = (0, 0);
-            }
-            (failed.at < self.traffic.servers.len()).then_some(Episode {
-                failed,
-                flow,
-                count,
-                first,
-                last,
-                phase: None,
-                state,
-                load,
-            })
-        };
-        let split = recorded.iter().filter_map(move |episode| {
-            let whole = whole(failures.get(episode.failure)?)?;
+    /// A record of an earlier version has one episode for each kind of failure.
+    fn read_episodes(&self) -> Vec<Episode<'r>> {
+        let wholes: Vec<_> = self.record.record.failed_requests.iter().map(|failed| self.whole(failed)).collect();
+        let recorded = &self.record.details.requests.episodes;
+        if recorded.is_empty() {
+            return wholes.into_iter().flatten().collect();
+        }
+        let split = recorded.iter().filter_map(|episode| {
+            let whole = (*wholes.get(episode.failure)?)?;
             let (count, first, last, phase) = (episode.count, episode.first, episode.last, episode.phase);
             let (state, load) = (episode.server.unwrap_or(whole.state), episode.load);
             Some(Episode { count, first, last, phase, state, load, ..whole })
         });
-        split.chain(failures.iter().filter(move |_| recorded.is_empty()).filter_map(whole))
+        split.collect()
+    }
+
+    /// All failures of one kind as an episode.
+    fn whole(&self, failed: &'r FailedRequests) -> Option<Episode<'r>> {
+        self.traffic.servers.get(failed.at)?;
+        let flow = self.flows.iter().position(|flow| flow.sender == failed.sender)?;
+        let (count, first, last) = (failed.count, failed.first, failed.last);
+        let mut state = self.planned_state(failed.at);
+        if matches!(failed.cause, FailureCause::NoTarget | FailureCause::NoEndpoint) {
+            (state.ready, state.answering) = (0, 0);
+        }
+        Some(Episode { failed, flow, count, first, last, phase: None, state, load: ServerLoad::default() })
     }
 
     /// The state of a server whose planned replicas all serve.

@@ -3,7 +3,7 @@
 //! The load is compared with what the pods can serve: with all of them, without retries, and if it were spread evenly.
 //! The first of these that would have been enough names the cause.
 
-use super::context::{Context, Span};
+use super::context::{Context, Episode, Span};
 use super::{latency, routing};
 use crate::cpu::Shortage;
 use crate::diagnosis::metrics::scaled_to;
@@ -12,10 +12,12 @@ use crate::story::counted;
 use sim_eks::objects::{HorizontalPodAutoscaler, Metric, MetricResource, MetricTarget};
 use sim_eks::plan::traffic::{Distribution, Reuse};
 use sim_eks::quantity::show_duration;
-use sim_eks::record::{EventKind, ServerLoad, ServerState, WorkloadLoad};
+use sim_eks::record::{EventKind, FailureCause, ServerLoad, ServerState, WorkloadLoad};
 
 /// The utilization from which queues grow quickly.
 const BUSY: f64 = 0.7;
+/// The utilization of the busiest pod from which an uneven spread explains its queue.
+const HOT: f64 = 0.5;
 /// The utilization up to which pods keep up.
 const FULL: f64 = 0.95;
 /// The factor by which retries must raise the load to be its cause.
@@ -47,6 +49,32 @@ struct Capacity {
     cpu_s: f64,
 }
 
+/// The causes of requests that failed in a queue, in any scale. A backlog has those of the overload that left it.
+pub(super) fn of_episode(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
+    let capacity = Capacity::of(context, episode.failed.at);
+    let is_overloaded = |of: &Episode<'_>| capacity.utilization(of.load.attempts_per_s, usable_pods(of.state)) >= FULL;
+    let is_earlier = |other: &&Episode<'_>| {
+        let is_in_queue =
+            matches!(other.failed.cause, FailureCause::QueueFull | FailureCause::Queueing | FailureCause::Throttled);
+        is_in_queue && (other.flow, other.failed.at) == (episode.flow, episode.failed.at) && other.first < episode.first
+    };
+    let mut earlier: Vec<&Episode<'_>> = context.episodes.iter().filter(is_earlier).collect();
+    earlier.sort_by_key(|other| std::cmp::Reverse(other.last));
+    let mut since = episode.first;
+    let unbroken = earlier.into_iter().take_while(|other| {
+        let continues = other.last + context.model.parameters.app_client.quiet_time >= since;
+        since = since.min(other.first);
+        continues
+    });
+    let origin = std::iter::once(episode).chain(unbroken).find(|of| is_overloaded(of));
+    explain(context, &origin.unwrap_or(episode).pressure())
+}
+
+/// The pods that get requests and can answer them. A load balancer without healthy targets uses all.
+fn usable_pods(state: ServerState) -> u32 {
+    state.targets.filter(|targets| *targets > 0).map_or(state.answering, |targets| targets.min(state.answering))
+}
+
 /// The causes of a queue, in any scale.
 pub(super) fn explain(context: &Context<'_>, pressure: &Pressure) -> Vec<Part> {
     let Pressure { server, span, state, load, .. } = *pressure;
@@ -54,16 +82,12 @@ pub(super) fn explain(context: &Context<'_>, pressure: &Pressure) -> Vec<Part> {
         return vec![fault];
     }
     let (capacity, shortage) = (Capacity::of(context, server), cpu_shortage(context, pressure));
-    let usable = state.targets.filter(|targets| *targets > 0).map_or(state.answering, |of| of.min(state.answering));
+    let usable = usable_pods(state);
     let busy = capacity.utilization(load.attempts_per_s, usable);
-    if busy < FULL {
-        let elsewhere = (pinned_connections(context, server).map(|part| vec![part]))
-            .or_else(|| shortage.filter(|of| matches!(of, Shortage::Node(_))).map(|of| of_cpu(context, server, of)))
-            .or_else(|| blocked_workers(context, pressure))
-            .or_else(|| zonal_routing(context, server).map(|part| vec![part]));
-        if let Some(parts) = elsewhere {
-            return parts;
-        }
+    if busy < FULL
+        && let Some(parts) = despite_capacity(context, pressure, &capacity, shortage)
+    {
+        return parts;
     }
     let original = capacity.utilization(load.without_retries_per_s, usable);
     if load.attempts_per_s >= STORM * load.without_retries_per_s && original < FULL && busy >= BUSY {
@@ -84,6 +108,28 @@ pub(super) fn explain(context: &Context<'_>, pressure: &Pressure) -> Vec<Part> {
         (None, Some(shortage @ (Shortage::Limit(_) | Shortage::Fargate(_)))) => of_cpu(context, server, shortage),
         (None, Some(shortage)) if busy < BUSY => of_cpu(context, server, shortage),
         (None, _) => vec![too_few_replicas(context, pressure, &capacity, "")],
+    }
+}
+
+/// Why requests queue although the pods together could serve them.
+fn despite_capacity(
+    context: &Context<'_>,
+    pressure: &Pressure,
+    capacity: &Capacity,
+    shortage: Option<Shortage<'_>>,
+) -> Option<Vec<Part>> {
+    let (server, rate) = (pressure.server, pressure.load.attempts_per_s);
+    // Pods that came or went during the run lower the busiest pod's share, so it is taken from the rates.
+    let skew = usage(context, server).and_then(|of| Some(of.pods.first()?.requests_per_s / of.requests_per_s));
+    let busiest = skew.unwrap_or(1.0) * capacity.utilization(rate, usable_pods(pressure.state));
+    // The load is unknown in records of earlier versions, and behind a shared Service.
+    let has_hot_pod = busiest >= HOT || rate == 0.0;
+    let uneven = || pinned_connections(context, server).or_else(|| zonal_routing(context, server));
+    match (has_hot_pod.then(uneven).flatten(), shortage) {
+        (Some(part), _) => Some(vec![part]),
+        (None, Some(shortage @ Shortage::Node(_))) => Some(of_cpu(context, server, shortage)),
+        (None, Some(_)) => None,
+        (None, None) => blocked_workers(context, pressure).or_else(|| Some(vec![uneven()?])),
     }
 }
 
@@ -192,10 +238,10 @@ fn blocked_workers(context: &Context<'_>, pressure: &Pressure) -> Option<Vec<Par
         return None;
     }
     // Callers come before what they call, so this recursion ends.
-    let failures = context.episodes().filter(|of| calls.contains(&of.flow) && of.failed.at > server);
+    let failures = context.episodes.iter().filter(|of| calls.contains(&of.flow) && of.failed.at > server);
     let meanwhile = failures.filter(|of| of.first <= until && of.last >= from).max_by_key(|of| of.count);
     let mut parts = match meanwhile {
-        Some(episode) => super::explain(context, &episode),
+        Some(episode) => super::explain(context, episode),
         None => latency::of_slow_calls(context, pressure, &calls)?,
     };
     let name = context.name(server);
@@ -302,7 +348,7 @@ fn reacts(context: &Context<'_>, server: usize, capacity: &Capacity, metric: &Me
 
 fn late_autoscaler(context: &Context<'_>, server: usize, autoscaler: &HorizontalPodAutoscaler) -> Part {
     let (name, min) = (context.name(server), autoscaler.min_replicas);
-    let text = format!("the load on {name} grows faster than its HPA adds pods to minReplicas {min}");
+    let text = format!("the HPA of {name}, with minReplicas {min}, adds pods only after the load has risen");
     at_autoscaler(context.of_server(server, Stage::Queueing, Cause::HpaDelay, text), autoscaler)
 }
 

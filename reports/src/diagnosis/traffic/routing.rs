@@ -3,7 +3,9 @@
 use super::context::{Balancer, Context, Episode, Span};
 use super::overload;
 use crate::diagnosis::events::by_id;
-use crate::diagnosis::{Cause, Part, Stage, counted, faults, pods};
+use crate::diagnosis::metrics::value;
+use crate::diagnosis::{Cause, Part, Stage, api, counted, faults, pods};
+use sim_eks::aim::ClientClass;
 use sim_eks::plan::traffic::{Reuse, TargetType};
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{EventKind, FailureCause, PodExit, ServerState, failure_in_words};
@@ -140,19 +142,24 @@ pub(super) fn missing_pods(context: &Context<'_>, server: usize, (from, until): 
         return parts;
     }
     let lost = by_id(record, state.exit_event).map(|event| counted::of_event(model, record, event));
-    let fault = lost.or_else(|| context.fault_at(server, (from, until), Stage::Routing, |_| true));
+    let fault =
+        cut_off_nodes(context).or(lost).or_else(|| context.fault_at(server, (from, until), Stage::Routing, |_| true));
     let unknown = || context.of_server(server, Stage::Routing, Cause::Other, format!("{name} lacks ready pods"));
     vec![fault.unwrap_or_else(unknown)]
 }
 
+/// Why running nodes turned NotReady, if any did. Their pods leave the endpoints, and controllers on them cannot act.
+fn cut_off_nodes(context: &Context<'_>) -> Option<Part> {
+    let (model, record) = (context.model, context.record);
+    let has_any = value(record, "nodes.not_ready_falsely") > Some(0.0);
+    has_any.then(|| api::main_cause(model, record, ClientClass::Kubelet)).flatten()
+}
+
 /// Containers were killed while they had requests.
 pub(super) fn killed_pods(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
-    let (model, record) = (context.model, context.record);
-    let event = by_id(record, episode.state.exit_event);
-    let by_probe = event.filter(|event| event.is(EventKind::TrafficRestarted));
-    let of_event = || event.map(|event| vec![counted::of_event(model, record, event)]);
+    let by_probe =
+        by_id(context.record, episode.state.exit_event).filter(|event| event.is(EventKind::TrafficRestarted));
     (by_probe.and_then(|_| overload::failed_probes(context, &episode.pressure())))
-        .or_else(of_event)
         .unwrap_or_else(|| missing_pods(context, episode.failed.at, episode.span(), episode.state))
 }
 
@@ -166,7 +173,9 @@ pub(super) fn frozen_targets(context: &Context<'_>, episode: &Episode<'_>) -> Op
             let text = format!("{name} has no readiness gate, so its pods are replaced while {frozen}");
             Some(balancer.part(Stage::Routing, Cause::ReadinessGate, text))
         }
-        TargetType::Ip => Some(balancer.part(Stage::Routing, Cause::StaleEndpoints, frozen)),
+        TargetType::Ip => {
+            cut_off_nodes(context).or_else(|| Some(balancer.part(Stage::Routing, Cause::StaleEndpoints, frozen)))
+        }
         _ => None,
     }
 }

@@ -1,0 +1,280 @@
+//! The diagnosis of requests names the setting behind each defect, and correcting that setting removes most of the loss.
+
+use reports::diagnosis::{Cause, Diagnosis, Stage, Subject};
+use scenarios::{Extras, Request};
+use sim_eks::record::DetailedRecord;
+use sim_eks::{Model, Run};
+use std::sync::Arc;
+
+/// A healthy cluster in which web calls cart.
+const SHOP: &str = r#"
+duration = "4m"
+warm_up = "30s"
+network = { nat = "HighlyAvailable" }
+deployments = [
+  { name = "web", replicas = 3, cpu = "200m", spread_zones = true, pre_stop = "20s", ends_after = "1s" },
+  { name = "cart", replicas = 3, cpu = "200m", spread_zones = true, pre_stop = "20s", ends_after = "1s" },
+]
+load_balancers = [{ name = "web", readiness_gate = true }]
+calls = [{ from = "web", to = "cart", timeout = "2s" }]
+traffic = [{ name = "web", rate = "20/s" }]
+
+[cluster]
+region = "eu-west-1"
+zones = ["a", "b", "c"]
+node_groups = [{ name = "general", instance_type = "m5.large", desired = 3, max = 6, private = true }]
+"#;
+
+const FAILED: &str = "traffic.failed";
+const P99: &str = "traffic.latency.p99";
+const ROLLOUT: &str = "changes+=deployment.update,deployment=web,at=1m";
+const ZONE_OUTAGE: &str = "faults+=zone.power_loss,zone=b,at=1m";
+/// Three pods of cart serve 15 requests a second, and get 20.
+const SLOW_CART: &str = "cart.workers=1; cart.service_time=200ms";
+
+/// One run with `--set` arguments that are separated by semicolons. `web.` and `cart.` stand for the Deployments.
+fn run(sets: &str) -> (Arc<Model>, DetailedRecord) {
+    let full = |set: &str| match set.starts_with("web.") || set.starts_with("cart.") {
+        true => format!("deployments.{set}"),
+        false => set.to_owned(),
+    };
+    let sets: Vec<String> = sets.split(';').map(str::trim).filter(|set| !set.is_empty()).map(full).collect();
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("shop.toml");
+    std::fs::write(&path, SHOP).expect("a file");
+    let request = Request { scenario: path.to_str().expect("UTF-8"), cluster: None, sets: &sets, still: false };
+    let model =
+        Arc::new(scenarios::load_model(&request, Extras::default()).unwrap_or_else(|errors| panic!("{errors}")));
+    let mut run = Run::of_model(&model, 1, 0);
+    run.run_until(model.end()).expect("time advances");
+    (model, run.finish_detailed())
+}
+
+fn diagnose(metric: &str, sets: &str) -> Diagnosis {
+    let (model, record) = run(sets);
+    Diagnosis::of_metric(&model, &record, metric).expect("the metric has a value")
+}
+
+/// Asserts the main cause of a defect, one of its subjects and a part of its text, and that `fix` halves the loss.
+#[track_caller]
+fn assert_named(metric: &str, defect: &str, (cause, subject, text): (Cause, Subject, &str), fix: &str) {
+    let found = diagnose(metric, defect);
+    let main = found.main_cause().unwrap_or_else(|| panic!("no cause: {found:#?}"));
+    assert!(main.cause == cause && main.subjects().contains(&&subject) && main.text().contains(text), "{found:#?}");
+    let fixed = diagnose(metric, &format!("{defect}; {fix}"));
+    assert!(fixed.loss <= 0.5 * found.loss, "{} of {} is left: {fixed:#?}", fixed.loss, found.loss);
+}
+
+fn workload(name: &str) -> Subject {
+    Subject::Workload(format!("default/{name}"))
+}
+
+fn balancer() -> Subject {
+    Subject::LoadBalancer("web".to_owned())
+}
+
+fn call() -> Subject {
+    Subject::Call { from: "default/web".to_owned(), to: "cart".to_owned() }
+}
+
+fn client(name: &str) -> Subject {
+    Subject::Client(name.to_owned())
+}
+
+#[test]
+fn a_healthy_cluster_has_only_ordinary_causes() {
+    let (model, record) = run(ROLLOUT);
+    for metric in [FAILED, "traffic.error_burst", P99, "service.cart.latency.p50", "api.availability", "slo.mutating"] {
+        let found = Diagnosis::of_metric(&model, &record, metric).expect("a value");
+        assert!(found.parts.iter().all(|part| part.is_ordinary), "{found:#?}");
+        assert!(found.summary().is_some(), "{metric}");
+    }
+}
+
+#[test]
+fn the_stages_add_up_to_the_metric() {
+    let (model, record) = run(&format!("{ZONE_OUTAGE}; cart.workers=1; cart.service_time=120ms"));
+    let metrics = [FAILED, "traffic.failed.during", "traffic.failed.timeout", "traffic.error_burst", P99];
+    for metric in metrics.into_iter().chain(["service.cart.failed"]) {
+        let found = Diagnosis::of_metric(&model, &record, metric).expect("a value");
+        let sum: f64 = found.stages().iter().map(|(_, impact)| impact).sum();
+        assert!(found.loss > 0.0 && (sum / found.loss - 1.0).abs() < 1e-9, "{sum}: {found:#?}");
+    }
+}
+
+#[test]
+fn a_rollout_names_what_its_pods_lack() {
+    let named = (Cause::PreStop, workload("web"), "web has no preStop hook, and ALB web keeps sending");
+    assert_named(FAILED, &format!("{ROLLOUT}; web.pre_stop=0s"), named, "web.pre_stop=15s");
+    let named = (Cause::PreStop, workload("web"), "the preStop hook of web takes only 2s");
+    assert_named(FAILED, &format!("{ROLLOUT}; web.pre_stop=2s"), named, "web.pre_stop=15s");
+    let named = (Cause::TerminationGracePeriod, workload("web"), "terminationGracePeriodSeconds of web is 3s");
+    assert_named(FAILED, &format!("{ROLLOUT}; web.termination_grace=3s"), named, "web.termination_grace=30s");
+    let ungated = "load_balancers.web.readiness_gate=false; alb.registration_time=60s; web.max_unavailable=0";
+    let named = (Cause::ReadinessGate, balancer(), "web has no readiness gate");
+    assert_named(FAILED, &format!("{ROLLOUT}; {ungated}"), named, "load_balancers.web.readiness_gate=true");
+}
+
+#[test]
+fn the_callee_is_named_instead_of_the_caller_that_passes_its_errors_on() {
+    let rollout = "changes+=deployment.update,deployment=cart,at=1m; cart.pre_stop=0s";
+    assert_named(FAILED, rollout, (Cause::PreStop, workload("cart"), "kube-proxy keeps sending"), "cart.pre_stop=10s");
+    let named = (Cause::TooFewReplicas, workload("cart"), "cart has 3 replicas with 1 worker each");
+    assert_named(FAILED, SLOW_CART, named.clone(), "cart.replicas=9");
+    assert_named(
+        FAILED,
+        &format!("{SLOW_CART}; web.blocking=true; web.workers=4; web.queue=4"),
+        named,
+        "cart.workers=8",
+    );
+}
+
+#[test]
+fn dead_pods_are_traced_to_whatever_keeps_sending_to_them() {
+    let node = "faults+=node.stop,count=1,at=1m; calls.0.retries=3; calls.0.timeout=300ms";
+    let named = (Cause::HealthCheck, balancer(), "checks their health every 1m and needs 2 failures");
+    let checks = "load_balancers.web.check_interval";
+    assert_named(FAILED, &format!("{node}; {checks}=60s"), named, &format!("{checks}=6s"));
+    let cached = format!("{ZONE_OUTAGE}; duration=8m; elb.zone_detection=10s; app_client.connection_age=10m");
+    let named = (Cause::ZoneInDns, balancer(), "cache it for 1h");
+    assert_named(
+        "traffic.error_burst",
+        &format!("{cached}; app_client.dns_cache=1h"),
+        named,
+        "app_client.dns_cache=0s",
+    );
+    let grpc = "faults+=node.stop,count=1,at=1m; duration=8m; web.replicas=9; calls.0.connections=multiplexed";
+    assert_named(FAILED, grpc, (Cause::DeadConnections, call(), "for 15m24s"), "app_client.dead_after=20s");
+}
+
+#[test]
+fn a_short_keep_alive_is_compared_with_the_load_balancer() {
+    let named = (Cause::IdleTimeout, workload("web"), "of web is 100ms, below the 1m of ALB web");
+    assert_named(FAILED, "web.keep_alive=100ms; traffic.web.rate=100/s", named, "web.keep_alive=75s");
+}
+
+#[test]
+fn an_overload_names_what_would_have_been_enough() {
+    let pinned = format!("{SLOW_CART}; web.replicas=1; cart.replicas=8; calls.0.connections=multiplexed");
+    let named = (Cause::PinnedConnections, call(), "at most 1 of 8 pods");
+    assert_named(FAILED, &pinned, named, "calls.0.connections=per-request");
+    let storm = "cart.workers=1; cart.service_time=120ms; calls.0.timeout=1s; calls.0.retries=3";
+    assert_named(FAILED, storm, (Cause::RetryStorm, call(), "retry up to 3 times"), "calls.0.retries=0");
+    let missing = "cart.workers=1; cart.service_time=110ms; faults+=node.stop,count=1,at=1m; duration=6m";
+    let named = (Cause::TooFewReplicas, workload("cart"), "while some are missing");
+    assert_named(FAILED, missing, named, "cart.replicas=9");
+}
+
+#[test]
+fn an_autoscaler_is_at_its_maximum_or_late_or_blind() {
+    let scaled = format!("{SLOW_CART}; cart.hpa_min=3; cart.hpa_max=12; cart.hpa_target=300%");
+    let by_cpu = format!("{scaled}; cart.cpu_per_request=190ms");
+    let named = (Cause::HpaMaximum, workload("cart"), "maxReplicas 3");
+    assert_named(FAILED, &format!("{by_cpu}; cart.hpa_max=3"), named, "cart.hpa_max=12");
+    let named = (Cause::HpaDelay, workload("cart"), "minReplicas 3");
+    assert_named(FAILED, &by_cpu, named, "cart.hpa_min=9; cart.replicas=9");
+    let named = (Cause::TooFewReplicas, workload("cart"), "no metric of its HPA");
+    assert_named(FAILED, &scaled, named, "cart.workers=4");
+}
+
+#[test]
+fn a_lack_of_cpu_names_the_limit_the_neighbour_or_the_credits() {
+    let limited = "cart.cpu_limit=200m; cart.cpu_per_request=28ms; cart.service_time=30ms";
+    assert_named(P99, limited, (Cause::CpuLimit, workload("cart"), "CPU limit of 200m"), "cart.cpu_limit=1");
+    let crowded = "cart.cpu=10m; cart.cpu_per_request=20ms; cart.service_time=25ms; web.cpu=1; web.load=12";
+    let named = (Cause::NodeCpu, workload("cart"), "web, which requests 1000m of CPU and has no limit");
+    assert_named(FAILED, crowded, named, "cart.cpu=500m");
+    let group = "cluster.node_groups.general";
+    let burstable = format!("{group}.instance_type=t3.medium; {group}.cpu_credits=standard");
+    let busy = format!("{burstable}; cart.cpu_per_request=70ms; cart.service_time=75ms");
+    let named = (Cause::CpuCredits, workload("cart"), "held at 400m");
+    assert_named(P99, &busy, named, &format!("{group}.cpu_credits=unlimited"));
+}
+
+#[test]
+fn pinned_connections_are_not_blamed_while_their_pod_is_idle() {
+    let pinned = "web.replicas=1; calls.0.connections=multiplexed; traffic.web.rate=1/s";
+    let limited = format!("{pinned}; cart.cpu_limit=200m; cart.cpu_per_request=60ms; cart.service_time=60ms");
+    let named = (Cause::CpuLimit, workload("cart"), "CPU limit of 200m");
+    assert_named("traffic.latency.p50", &limited, named, "cart.cpu_limit=2");
+}
+
+#[test]
+fn a_probe_is_the_cause_only_if_the_pods_could_serve_the_load() {
+    let probed = r#"cart.workers=1; cart.liveness_probe={ period = "2s", timeout = "1s", failures = 2 }"#;
+    let named = (Cause::LivenessProbe, workload("cart"), "times out after 1s under load");
+    let busy = format!("{probed}; cart.service_time=exponential(115ms); calls.0.timeout=10s");
+    assert_named(FAILED, &busy, named, "cart.liveness_probe.timeout=30s");
+    let named = (Cause::TooFewReplicas, workload("cart"), "too few for its load");
+    assert_named(FAILED, &format!("{probed}; {SLOW_CART}"), named, "cart.replicas=12");
+}
+
+#[test]
+fn a_service_without_pods_is_explained_by_its_pods() {
+    let named = (Cause::RolloutStrategy, workload("web"), "Recreate");
+    assert_named(FAILED, &format!("{ROLLOUT}; web.strategy=Recreate"), named, "web.strategy=RollingUpdate");
+    let leak = "faults+=workload.leak,deployment=cart,per_minute=200Mi,up_to=800Mi,at=40s; cart.memory=512Mi";
+    let named = (Cause::MemoryLimit, workload("cart"), "limit");
+    assert_named(FAILED, &format!("{leak}; cart.memory_limit=512Mi"), named, "cart.memory_limit=2Gi");
+}
+
+#[test]
+fn a_database_without_a_standby_is_named_through_two_calls() {
+    let calls = r#"calls=[{ from = "web", to = "cart" }, { from = "cart", to = "db", timeout = "1s" }]"#;
+    let single =
+        format!(r#"{ZONE_OUTAGE}; duration=8m; dependencies=[{{ name = "db", type = "rds", zone = "b" }}]; {calls}"#);
+    let named = (Cause::DependencyOutage, Subject::Dependency("db".to_owned()), "no standby outside the failed zone");
+    assert_named(FAILED, &single, named.clone(), "dependencies.db.type=rds-multi-az");
+    assert_named("dependency.downtime", &single, named, "dependencies.db.type=rds-multi-az");
+}
+
+#[test]
+fn a_phase_counts_only_its_own_failures() {
+    let impaired =
+        "faults+=deployment.impair,deployment=cart,errors=100%,at=1m,lasts=1m; cart.service_time=exponential(500ms)";
+    let (model, record) = run(impaired);
+    let main = |metric| Diagnosis::of_metric(&model, &record, metric)?.main_cause().map(|main| main.cause);
+    assert_eq!(main("traffic.failed.during"), Some(Cause::Fault));
+    assert_eq!(main("traffic.failed.after"), Some(Cause::ServiceTime));
+}
+
+#[test]
+fn a_blocked_client_of_the_api_gets_the_rule_that_it_lacks() {
+    let bastion = r#"network.access=private; clients=[{ name = "bastion", class = "admin", place = "vpc" }]"#;
+    let named =
+        (Cause::SecurityGroup, client("bastion"), "no inbound rule of ControlPlaneSecurityGroup allows TCP 443");
+    assert_named("api.availability.admin", bastion, named, r#"clients.bastion.security_groups=["eks-cluster-sg"]"#);
+    let listed = r#"network.public_access_cidrs=["198.51.100.0/24"]"#;
+    let named = (Cause::EndpointAccess, Subject::Cluster, "publicAccessCidrs does not list");
+    assert_named("nodes.not_ready", listed, named.clone(), "network.access=public-and-private");
+    assert_named(FAILED, listed, named, "network.access=public-and-private");
+    let single = "network.nat=Single; faults+=zone.power_loss,zone=a,at=1m";
+    let named = (Cause::SingleNatGateway, Subject::Cluster, "the only NAT gateway, in eu-west-1a");
+    assert_named("api.availability.kubelet", single, named.clone(), "network.nat=HighlyAvailable");
+    let cut_off = "network.nat=Single; faults+=zone.cut_off,zone=a,at=1m";
+    assert_named("api.availability.kubelet", cut_off, named, "network.nat=HighlyAvailable");
+}
+
+#[test]
+fn a_webhook_that_fails_closed_is_named() {
+    let webhooks = r#"webhooks=[{ name = "other" }, { name = "policy", reviews = "all", timeout = "1s" }]"#;
+    let down = format!(r#"clients=[{{ class = "ci" }}]; {webhooks}; faults+=webhook.down,webhook=policy,at=40s"#);
+    let named = (Cause::AdmissionWebhook, Subject::Webhook("policy".to_owned()), "failurePolicy is Fail");
+    assert_named("api.availability", &down, named, "webhooks.policy.failure_policy=Ignore");
+}
+
+#[test]
+fn a_full_etcd_database_names_its_quota() {
+    let filled = "etcd.quota_gb=0.05; faults+=etcd.fill,at=1m";
+    assert_named("api.availability", filled, (Cause::EtcdQuota, Subject::Cluster, "quota of 0.05 GB"), "faults=[]");
+}
+
+#[test]
+fn an_overloaded_api_names_the_client_and_its_priority_level() {
+    let quiet = r#"{ class = "operator", name = "quiet", does = "get", interval = "1s" }"#;
+    let hot = r#"{ class = "operator", name = "hot", does = "apply", workers = 1000, qps = 1000, burst = 1000 }"#;
+    let flood = format!("duration=40s; flow_control.seats=10; clients=[{quiet}, {hot}]");
+    let named = (Cause::ApiClientLoad, client("hot"), "priority level workload-low");
+    assert_named("api.rejected", &flood, named, "clients.hot.workers=1");
+    assert_eq!(diagnose("api.rejected", &flood).stages()[0].0, Stage::Queueing);
+}
