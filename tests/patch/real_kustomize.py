@@ -32,6 +32,11 @@ spec:
     spec:
       containers: [{name: web, image: "web:1", resources: {requests: {cpu: 700m}}}]
 """
+QUESTION = """duration = "8m"
+clients = []
+faults = [{kind = "zone.power_loss", zone = "a", at = "1m"}, {kind = "capacity.shortage", at = "1m"}]
+objectives = {"workload.web.recovery" = "<= 4m"}
+"""
 
 
 def expect(condition: bool, message: object) -> None:
@@ -90,9 +95,11 @@ def patches_give_the_model_of_their_settings(folder: Folder) -> None:
 def printed_commands_give_the_promised_verdict(folder: Folder) -> None:
     folder.write("in/cluster.yaml", SMALL_CLUSTER)
     folder.write("in/web.yaml", WEB)
-    question = ["az-failure", "-f", "in", "--objective", "workload.web.recovery<=4m", "--set", "duration=20m"]
+    folder.write("question.toml", QUESTION)
+    question = ["question.toml", "-f", "in"]
     folder.run("ekssim", "run", *question, code=MISSED)
     printed = folder.run("ekssim", "advise", *question, "--patch", "fix", code=None).splitlines()
+    expect(printed[0].startswith("MET"), "\n".join(printed))
     [patch] = [line for line in printed if line.startswith("    patch ")]
     [check] = [line for line in printed if line.startswith("    kubectl kustomize fix | ")]
     expect((folder.work / "in/cluster.yaml").read_bytes() == SMALL_CLUSTER.encode(), "an input has changed")

@@ -234,8 +234,9 @@ impl<'a> Editor<'a> {
     pub fn selector_of(&self, workload: usize) -> Edit<Value> {
         let of = &self.objects[workload];
         let labels = of.pod_labels();
-        let is_neighbour =
-            |other: &&Value| other.namespace() == of.namespace() && !std::ptr::eq(*other, of) && !other.is_owned();
+        let is_neighbour = |other: &&Value| {
+            other.namespace() == of.namespace() && !std::ptr::eq(*other, of) && !other.is_owned() && !other.is_hook()
+        };
         let others: Vec<&Value> = self.objects.iter().filter(is_neighbour).map(Value::pod_labels).collect();
         let selected_other = |selector: &Value| others.iter().find(|other| other.exists() && selector.selects(other));
         let own = of.at(&["spec", "selector"]);

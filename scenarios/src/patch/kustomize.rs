@@ -41,18 +41,17 @@ pub(super) fn write(manifests: &Manifests, edited: &[Value], patches: &mut Patch
         }
     }
     let copy = copy(manifests, patches);
-    if copy.is_empty() {
-        return;
-    }
     let mut root = map([("apiVersion", "kustomize.config.k8s.io/v1beta1".into()), ("kind", "Kustomization".into())]);
-    root.list(&["resources"]).push(COPY.into());
+    root.list(&["resources"]).extend((!copy.is_empty()).then(|| COPY.into()));
     if !patches.objects.is_empty() {
         root.list(&["components"]).push(COMPONENT.into());
         patches.files.push((format!("{COMPONENT}/kustomization.yaml"), signed(&component)));
     }
     patches.files.push(("kustomization.yaml".to_owned(), signed(&root)));
     let warning = "# A copy of your manifests without secrets, to preview and simulate the changes. Do not apply it to a cluster.";
-    patches.files.push((COPY.to_owned(), format!("# {SIGNATURE}\n{warning}\n{}", copy.join("---\n"))));
+    if !copy.is_empty() {
+        patches.files.push((COPY.to_owned(), format!("# {SIGNATURE}\n{warning}\n{}", copy.join("---\n"))));
+    }
 }
 
 fn signed(value: &Value) -> String {

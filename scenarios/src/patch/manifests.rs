@@ -79,6 +79,13 @@ impl Value {
         self.at(&["metadata", "ownerReferences"]).items().iter().any(|owner| owner.get("controller").text() == "true")
     }
 
+    /// Whether Helm or Argo CD runs it only during a release or a test.
+    pub fn is_hook(&self) -> bool {
+        ["helm.sh/hook", "argocd.argoproj.io/hook"]
+            .iter()
+            .any(|key| self.at(&["metadata", "annotations", key]).exists())
+    }
+
     /// The labels of its pods, if it is a pod or has a template of them.
     pub fn pod_labels(&self) -> &Value {
         match self.kind() {

@@ -90,6 +90,17 @@ fn new_budget_selects_only_its_own_workload() {
 }
 
 #[test]
+fn spread_selects_the_own_pods_whatever_a_test_hook_is_labelled() {
+    let constraint = r#""spec":{"topologySpreadConstraints":[{"maxSkew":1,"topologyKey":"topology.kubernetes.io/zone"}],"containers""#;
+    let web = deployment("web", "", "", "").replace(r#""spec":{"containers""#, constraint);
+    let hook =
+        r#"{"kind":"Pod","metadata":{"name":"test","labels":{"app":"web"},"annotations":{"helm.sh/hook":"test"}}}"#;
+    let patches = of_text(&format!("{web}\n{hook}"), &["deployments.web.topology_spread.0.selects_nothing=null"]);
+    let patch = file(&patches, "changes/deployment-web.yaml");
+    assert!(patch.ends_with("matchLabels:\n            app: web\n      - $patch: replace\n"), "{patch}");
+}
+
+#[test]
 fn owned_objects_and_secret_hooks_are_left_to_the_user() {
     let owner = r#","ownerReferences":[{"kind":"Shop","name":"shop","controller":true}]"#;
     let hook = r#","lifecycle":{"preStop":{"exec":{"command":["leave","--token=planted"]}}}"#;

@@ -35,11 +35,12 @@ impl Guide<'_> {
     }
 
     pub fn to_markdown(&self) -> String {
-        let mut text = format!("<!-- {SIGNATURE} -->\n\n# Recommended changes\n\n{}\n", escaped(&self.summary()));
-        if !self.changes.is_empty() {
-            text.push_str("Run the commands in the directory in which you ran ekssim.\n\n");
-            text.extend(self.changes.iter().map(|(name, _)| format!("1. {}\n", escaped(name))));
-        }
+        let mut text = format!("<!-- {SIGNATURE} -->\n\n# Recommended changes\n\n");
+        text.extend((1..).zip(self.changes).map(|(number, (name, _))| format!("{number}. {}\n", escaped(name))));
+        text.push_str(match self.changes {
+            [] => "There are none.\n",
+            _ => "\nRun the commands below in the directory in which you ran ekssim.\n",
+        });
         for (heading, items) in self.sections(true) {
             text.push_str(&format!("\n## {heading}\n"));
             for (sentence, commands) in items {

@@ -212,6 +212,11 @@ fn edit_constraint(spec: &mut Value, index: &str, key: &str, target: &Target<'_>
     let [topology, when] = ["topology_key", "when_unsatisfiable"].map(|key| table.text(key).unwrap_or_default());
     let constraint = constraints.iter_mut().rfind(|it| is_constraint(it, topology, when)).ok_or(Unpatched::Unclear)?;
     let field = match key {
+        // Without these keys a scenario's constraint counts the workload's own pods.
+        "selector" | "selector_expressions" | "selects_nothing" if setting.is_null() => {
+            constraint.set(&["labelSelector"], selector?);
+            return Ok(());
+        }
         "topology_key" => "topologyKey",
         "when_unsatisfiable" => "whenUnsatisfiable",
         "max_skew" => "maxSkew",
