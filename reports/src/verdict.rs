@@ -145,7 +145,8 @@ impl Judgement {
             _ if self.objective.share_of_runs == Some(1.0) => self.worst(estimate),
             (Some(value), _) if self.deciding_range().is_some() => {
                 let [low, high] = self.deciding_range().unwrap_or([value; 2]).map(|end| show(unit, end));
-                format!("{at_least}{} (single runs: {low} to {high})", self.against_threshold(unit, value))
+                let low = low.strip_suffix(" %").unwrap_or(&low);
+                format!("{at_least}{} (range {low} to {high})", self.against_threshold(unit, value))
             }
             (Some(value), Some([low, high])) if low < high => {
                 format!("{at_least}{}", show_between(unit, value, [low, high]).replacen(" (", &format!("{of} ("), 1))

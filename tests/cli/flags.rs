@@ -67,6 +67,7 @@ fn errors_name_the_flag_and_the_nearest_name() {
         ("--fault", "deployment.scale", "deployment.scale needs --change"),
         ("--change", "deployment.update,name=wbe", "did you mean web"),
         ("--objective", "workload.recovry<=1m", "did you mean workload.recovery"),
+        ("--objective", "workload.web.downtim<=1m", "did you mean workload.web.downtime"),
         ("--objective", "workload.recovery", "expected a metric, a comparison and a value"),
     ] {
         let (code, _, error) = place.run(&format!("check steady-state {flag} {value}"));

@@ -6,9 +6,9 @@ use crate::problem::did_you_mean;
 use sim_eks::plan::{Bound, Client, Deployment, Objective, WorkloadClient};
 use sim_eks::quantity::parse_duration;
 use sim_eks::record::{
-    AUTO_MODE_MEASURES, BALANCED_MEASURES, FARGATE_MEASURES, MEASURES, MEMORY_MEASURES, REPLICA_MEASURES, Unit,
-    WORKLOAD_MEASURES, client_measures, is_about_dependencies, is_about_requests, replica_measures, service_metric,
-    unit_of, workload_measures,
+    AUTO_MODE_MEASURES, BALANCED_MEASURES, FARGATE_MEASURES, MEASURES, MEMORY_MEASURES, REPLICA_MEASURES,
+    SERVICE_MEASURES, Unit, WORKLOAD_MEASURES, client_measures, is_about_dependencies, is_about_requests,
+    replica_measures, service_metric, unit_of, workload_measures,
 };
 
 /// The end of an objective that applies only to a run that has its metric.
@@ -55,7 +55,10 @@ pub(crate) fn resolve(
         {
             Ok(())
         } else {
-            check_measure(&leaf.path, &measures)
+            let of_workload = metrics_of_named_workload(&leaf.path);
+            let near = did_you_mean(&leaf.path, of_workload.iter().map(String::as_str));
+            let or_nearest = |problem| if near.is_empty() { problem } else { format!("is no measure of a run{near}") };
+            check_measure(&leaf.path, &measures).map_err(or_nearest)
         };
         match is_known.and_then(|()| objective(&leaf.path, &leaf.text)) {
             Ok(objective) => objectives.push(objective),
@@ -80,6 +83,14 @@ pub(crate) fn check_workloads(leaves: &[Leaf], deployments: &[Deployment], error
 fn is_of_workload(measure: &str) -> bool {
     let of = |what: &&str| measure.strip_prefix("workload.").and_then(|rest| rest.strip_suffix(*what));
     WORKLOAD_MEASURES.iter().chain(&REPLICA_MEASURES).filter_map(of).any(|name| name.len() > 1 && name.ends_with('.'))
+}
+
+/// The metrics of the workload that a name such as `workload.web.recovry` is about.
+fn metrics_of_named_workload(metric: &str) -> Vec<String> {
+    let named = metric.strip_prefix("workload.").and_then(|rest| rest.split_once('.'));
+    let Some((name, _)) = named.filter(|(name, _)| *name != "connections") else { return Vec::new() };
+    let ends = WORKLOAD_MEASURES.iter().chain(&SERVICE_MEASURES).chain(&REPLICA_MEASURES);
+    ends.map(|end| format!("workload.{name}.{end}")).collect()
 }
 
 /// Whether a run has such a measure.

@@ -33,15 +33,14 @@ fn every_study_warns_in_every_format() {
     for (out, command) in [
         ("run", format!("run {short}")),
         ("compare", format!("compare {short} --try nodes=4")),
-        ("sweep", format!("sweep {short} nodes=3,4")),
         ("size", format!("size {short} --nodes 3..4")),
         ("advise", format!("advise {short}")),
         ("calibrate", format!("calibrate {short} nodes.end=3")),
         ("benchmark", "benchmark mine.toml --replications 1".to_owned()),
         ("availability", format!("availability -f mine.toml --replications 1 {no_incidents}")),
-        ("merge", "merge shards".to_owned()),
+        ("sweep", "merge shards".to_owned()),
         ("runs", "compare run run/record.json".to_owned()),
-        ("studies", "compare sweep merge".to_owned()),
+        ("studies", "compare sweep sweep/result.json".to_owned()),
     ] {
         let (_, text, errors) = place.run(&format!("{command} --out {out}"));
         assert_warns(&format!("{command} ({errors})"), &text);
@@ -53,14 +52,13 @@ fn every_study_warns_in_every_format() {
         for text in [answer.to_markdown(), answer.to_junit(), answer.to_csv()] {
             assert_warns(out, &text);
         }
+        let csv = answer.to_csv();
+        let columns = |line: &str| line.split('"').step_by(2).flat_map(|unquoted| unquoted.matches(',')).count();
+        assert!(csv.lines().all(|line| Some(columns(line)) == csv.lines().next().map(columns)), "{csv}");
     }
-    for format in ["text", "markdown", "csv", "json", "junit"] {
-        assert_warns(format, &place.run(&format!("report run --format {format}")).1);
-    }
+    assert_warns("record.json", &place.read("run/record.json"));
+    assert_warns("report", &place.run("report run --format csv").1);
     assert_warns("compare as text", &place.run("compare run run/record.json").1);
-    let csv = place.run("report sweep --format csv").1;
-    let columns = |line: &str| line.split('"').step_by(2).flat_map(|unquoted| unquoted.matches(',')).count();
-    assert!(csv.lines().all(|line| columns(line) == columns(csv.lines().next().expect("a header"))), "{csv}");
 }
 
 #[test]

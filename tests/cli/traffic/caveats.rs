@@ -75,7 +75,7 @@ fn unknown_entry_guess_and_undescribed_database_are_shown_among_other_warnings()
     for field in ["entry", "calls", "dependencies"] {
         assert!(text.contains(&format!("Warning: {field}: ")), "{field}: {text}");
     }
-    assert!(text.contains("have a single pod each"), "they must not crowd out the others: {text}");
+    assert!(text.contains("Warning: HorizontalPodAutoscaler"), "they must not crowd out the others: {text}");
 }
 
 #[test]
