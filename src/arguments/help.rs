@@ -40,6 +40,7 @@ pub const RUN_EXAMPLES: &str = concat!(
     "  ekssim run az-failure
   ekssim run steady-state -f manifests/ --traffic web=200/s
   ekssim run steady-state --fault zone.cut_off,lasts=10m --objective 'workload.downtime<=30s'
+  ekssim run rollout -f manifests/ --sensitivity full
   ekssim run my-question.toml --seed 7 --out results/seven
   ekssim run az-failure --set node_lifecycle.grace_period=40s --set connection.read_idle=10s
   ekssim run az-failure --set placement.etcd_leader_zone=a --still

@@ -133,7 +133,9 @@ impl<'a> AssumptionCheck<'a> {
         }
         let Some((verdict, judgements)) = baseline.judged() else { return Ok(None) };
         let Ok(assumed) = self.source.assumptions(self.scenario, self.sets, baseline.model) else { return Ok(None) };
-        let deciding: Vec<&Judgement> = judgements.iter().filter(|judgement| judgement.outcome == verdict).collect();
+        // Only the missed objectives keep a verdict at MISSED. Any objective can change another verdict.
+        let is_deciding = |judgement: &&Judgement| verdict != Judged::Missed || judgement.outcome == verdict;
+        let deciding: Vec<&Judgement> = judgements.iter().filter(is_deciding).collect();
         let ranked = relevance::rank(assumed, &deciding, baseline);
         if !ranked.iter().any(|(_, is_relevant)| *is_relevant || depth == Depth::Full) {
             return Ok(None);

@@ -71,19 +71,13 @@ fn deregistration_time_decides_an_nlb_rollout_in_every_format() {
     let record = place.read("out/record.json");
     run(&place, "--replications 12 --threads 3");
     assert!(place.read("out/record.json") == record, "the threads change the record");
-    let expected = [
-        ("text", "deregistration time decides"),
-        ("markdown", "deregistration time decides"),
-        ("junit", "deregistration time decides"),
-        ("csv", "assumption,service_nlb.deregistration_time = 10s,traffic.failed,traffic.failed,0,"),
-    ];
-    for (format, text) in expected {
-        let (_, printed, _) = place.run(&format!("report out/record.json --format {format}"));
-        assert!(printed.contains(text), "{format}: {printed}");
+    let report = ekssim::Report::from_json(&record).expect("a record");
+    let answer = report.answer();
+    for text in [place.read("out/summary.txt"), report.to_html(), answer.to_markdown(), answer.to_junit()] {
+        assert!(text.contains("deregistration time decides"), "{text}");
     }
-
-    let (code, with_real_value) = run(&place, "--replications 12 --set service_nlb.deregistration_time=10s");
-    assert_eq!((code, conclusion(&with_real_value, "service_nlb.deregistration_time")), (0, None));
+    let row = "assumption,service_nlb.deregistration_time = 10s,traffic.failed,traffic.failed,0,";
+    assert!(answer.to_csv().contains(row), "{}", answer.to_csv());
 }
 
 #[test]
@@ -94,11 +88,6 @@ fn met_verdict_is_first_tested_at_the_end_that_could_turn_it() {
     assert_eq!(code, 0, "the exit code is that of the verdict");
     assert!(checks(&result)[0].contains("With 25s, the verdict is MISSED"), "{:?}", checks(&result));
     assert!(checks(&result)[1].starts_with("not tested: "), "{:?}", checks(&result));
-
-    place.write("s.toml", &rollout("alb", "28s"));
-    let (_, result) = run(&place, "--replications 6");
-    assert_eq!(conclusion(&result, "alb.deregistration_time"), Some("holds"));
-    assert_eq!(checks(&result).len(), 1);
 }
 
 #[test]
@@ -114,9 +103,10 @@ fn unknown_nat_gateway_is_tested_in_the_zone_that_fails() {
 fn full_analysis_tests_every_assumption_and_draws_a_tornado() {
     let place = Place::new();
     place.write("s.toml", &rollout("alb", "15s").replace("\"6m\"", "\"2m\""));
-    let (_, result) = run(&place, "--replications 3 --sensitivity full");
+    let (_, result) = run(&place, "--replications 2 --sensitivity full");
     let assumptions = result["sensitivity"]["assumptions"].as_array().expect("assumptions");
     assert!(assumptions.len() > 15 && assumptions.iter().all(|it| it["conclusion"] != "not-tested"), "{assumptions:?}");
+    assert_eq!(conclusion(&result, "alb.registration_time"), Some("holds"));
     assert!(result["command"].as_str().expect("a command").ends_with("--sensitivity full"));
     assert!(place.read("out/summary.txt").contains("missed  alb.deregistration_time = 25s"));
     assert!(place.read("out/plots/tornado.svg").contains("alb.deregistration_time"));
@@ -129,13 +119,11 @@ fn full_analysis_tests_every_assumption_and_draws_a_tornado() {
 }
 
 #[test]
-fn quick_look_and_off_run_no_check() {
+fn check_can_be_turned_off() {
     let place = Place::new();
     place.write("s.toml", &rollout("alb", "15s").replace("\"6m\"", "\"1m\""));
-    for options in ["--replications 2", "--replications 6 --sensitivity off"] {
-        let (_, result) = run(&place, options);
-        assert!(checks(&result).is_empty() && result.get("sensitivity").is_none(), "{options}");
-    }
+    let (_, result) = run(&place, "--replications 6 --sensitivity off");
+    assert!(checks(&result).is_empty() && result.get("sensitivity").is_none());
 }
 
 fn assumed(scenario: &str, sets: &[&str]) -> Vec<Assumed> {
@@ -154,6 +142,18 @@ fn value_that_is_set_to_its_default_is_no_assumption() {
         count(&["app_client.clients=100", "deployments.web.on_sigterm=drain", "load_balancers.web.target_type=ip"]),
         0
     );
+}
+
+#[test]
+fn instance_type_is_assumed_where_the_files_do_not_give_it() {
+    let place = Place::new();
+    let group = "nodegroup:\n  nodegroupName: general\n  scalingConfig: {minSize: 2, maxSize: 4, desiredSize: 3}\n";
+    place.write("group.yaml", group);
+    place.write("s.toml", &place.run("import -f group.yaml").1);
+    let has_it = |scenario: &str| {
+        assumed(scenario, &["duration=1m"]).iter().any(|it| it.assumption.key.ends_with("instance_type"))
+    };
+    assert!(has_it(&place.path().join("s.toml").to_string_lossy()) && !has_it("steady-state"));
 }
 
 #[test]

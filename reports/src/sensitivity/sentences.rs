@@ -63,11 +63,11 @@ impl Sensitivity {
     fn holding(&self, follows_another: bool) -> Option<String> {
         let holding = self.with_conclusion(Conclusion::Holds);
         let runs = || holding.iter().flat_map(|it| &it.ends).map(|end| end.runs).filter(|runs| *runs > 0);
-        let each = reruns(runs().min()?, runs().max()?);
+        let each = reruns(runs().min()?, runs().max()?) + if runs().count() > 1 { " each" } else { "" };
         let zone = self.zone.as_ref().map_or_else(String::new, |zone| format!(", with {zone} failing"));
         let subject = if follows_another { "it" } else { "the verdict" };
         let verb = if self.verdict == Judged::Open { "stays open" } else { "holds" };
-        let text = format!("{subject} {verb} for plausible values of {} ({each} each{zone})", titles(&holding));
+        let text = format!("{subject} {verb} for plausible values of {} ({each}{zone})", titles(&holding));
         Some(self.largest_change(&holding).map_or(text.clone(), |change| format!("{text}. {change}")))
     }
 

@@ -130,7 +130,7 @@ fn score(path: &Path, deciding: &[&Judgement], baseline: &Baseline<'_>) -> f64 {
         let diagnosed = Diagnosis::find(baseline.diagnoses, metric).map_or(0.0, |diagnosis| {
             let used = diagnosis.allowed_loss.filter(|allowed| *allowed > 0.0).map(|allowed| diagnosis.loss / allowed);
             let weight = match judgement.outcome {
-                Judged::Met => DIAGNOSED_IF_MET * used.unwrap_or(1.0).min(1.0),
+                Judged::Met | Judged::Open => DIAGNOSED_IF_MET * used.unwrap_or(1.0).min(1.0),
                 _ => DIAGNOSED,
             };
             weight * share(path, diagnosis)

@@ -213,7 +213,8 @@ fn order(findings: &Findings, sensitivity: &Sensitivity) -> Vec<usize> {
         let varies = rows.first().map(|(_, value)| value) != rows.last().map(|(_, value)| value);
         varies.then(|| rows.into_iter().map(|(row, _)| row).collect::<Vec<usize>>())
     };
-    let deciding = sensitivity.objectives.iter().filter(|reference| reference.result.outcome == sensitivity.verdict);
+    let is_missed = sensitivity.verdict == Judged::Missed;
+    let deciding = sensitivity.objectives.iter().filter(|it| !is_missed || it.result.outcome == Judged::Missed);
     let sorted: Vec<Vec<usize>> = deciding.filter_map(best_first).take(2).collect();
     let worst = sorted.iter().filter_map(|rows| rows.last().copied());
     let best_and_median = sorted.first().into_iter().flat_map(|rows| [rows[0], rows[rows.len() / 2]]);

@@ -137,7 +137,8 @@ fn sleeps(hook: Part<'_>) -> Option<u64> {
     }
     let command: Vec<&str> = hook.items("exec.command").filter_map(|word| word.node.text()).collect();
     let command = command.join(" ");
-    let words: Vec<&str> = command.split(|c: char| c.is_whitespace() || ";&|".contains(c)).collect();
+    let words = command.split(|c: char| c.is_whitespace() || ";&|\"'".contains(c));
+    let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
     let pairs = words.windows(2).filter(|pair| pair[0].rsplit('/').next() == Some("sleep"));
     let slept: Vec<u64> = pairs.filter_map(|pair| pair[1].trim_end_matches('s').parse().ok()).collect();
     // The hook of ingress-nginx only sends SIGTERM and waits for the program to end.

@@ -127,6 +127,11 @@ containers = [{ "name" = "a", "cpu" = "100m", "memory" = "64Mi", "startup_probe"
             "8: Deployment shop/web: its preStop hook sleeps 45s, and terminationGracePeriodSeconds is 30: its program is killed",
         ),
         (
+            &container("lifecycle: {preStop: {exec: {command: [/bin/sh, -c, 'sleep \"20\"']}}}"),
+            "ends_after = \"10s\"\npre_stop = \"20s\"",
+            "",
+        ),
+        (
             &container("lifecycle: {preStop: {httpGet: {path: /stop}}}"),
             "pre_stop_script = true",
             "not modelled: Pod.spec.containers.lifecycle.preStop: other than sleep (1)",
