@@ -73,7 +73,7 @@ pub enum Command {
     Explain(Explain),
     /// Render the report again from a stored record, without a new run
     Report(Report),
-    /// Try one change at a time to a scenario, and rank what helps by what it costs
+    /// Find the changes that address the cause of a miss, with their cost and drawbacks
     #[command(after_help = help::ADVISE_HELP)]
     Advise(Advise),
     /// Find the cheapest configuration that meets every objective: how many nodes, of which type

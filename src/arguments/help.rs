@@ -141,9 +141,10 @@ pub const ADVISE_HELP: &str = concat!(
     "  ekssim advise az-failure -f cluster.yaml -f manifests/
 
 ",
-    heading!("Table:"),
-    "  Each row is the scenario with one change, run with the same draws. What surely helps is listed: what meets the \
-most objectives first, then what improves them most for each dollar of a month. Changes that do not help are named."
+    heading!("Search:"),
+    "  It applies the best change for the diagnosed cause, diagnoses again, and repeats until the objectives are met or \
+nothing helps. It then drops the changes that were not needed and confirms the others with another seed. Make all of them \
+together. Services that go down get advice even if every objective is met."
 );
 
 pub const SWEEP_HELP: &str = concat!(

@@ -15,5 +15,6 @@ mod variants;
 
 pub use advisor::{Advice, Advisor, Assessment, Recommendation};
 pub use follow_up::follow_up_report;
+pub(super) use leads::remedies_for_misses;
 pub use remedies::{Remedy, remedies_for};
 pub use variants::{advice_of, runs_of_advice};

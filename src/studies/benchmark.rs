@@ -1,7 +1,8 @@
 //! Architectures side by side over a fixed suite of questions. A cell is a verdict and its figure; there is no total score.
 
+use super::advice::remedies_for_misses;
 use super::runner::Runner;
-use super::{Inquiry, Remedy, Source, remedies_for};
+use super::{Inquiry, Remedy, Source};
 use crate::trial::{Task, Trial};
 use crate::{Runs, Study, Work};
 use reports::chart::{Diagram, Grid, Tile};
@@ -71,7 +72,7 @@ impl<'s> Benchmark<'s> {
     /// The cell of each case, and the price of its architecture. It adds what the runs warn of to `warnings`.
     fn cells(&self, runner: &Runner<'_>, warnings: &mut Vec<RunWarning>) -> Result<Vec<(Cell, Cell)>, StudyError> {
         let read = |task: &Task, trial: Trial| {
-            let cells = (cell(&task.plan, &trial), reports::price(&trial.findings));
+            let cells = (cell(&task.plan, &trial), reports::price(&trial.findings), remedies_for_misses(&trial));
             (cells, RunWarning::of(&task.plan, &trial.findings, &trial.records))
         };
         let (found, warned): (Vec<_>, Vec<_>) = runner.all(&self.tasks(runner.study), read)?.into_iter().unzip();
@@ -83,11 +84,11 @@ impl<'s> Benchmark<'s> {
         let mut found = found.into_iter();
         let cells = self.cases.iter().map(|case| match &case.plan {
             Ok(_) => (case, found.next().expect("a task for each plan")),
-            Err(why) => (case, (Cell { why: Some(why.clone()), ..Cell::words("n/a") }, Cell::default())),
+            Err(why) => (case, (Cell { why: Some(why.clone()), ..Cell::words("n/a") }, Cell::default(), Vec::new())),
         });
-        runner.each(&cells.collect::<Vec<_>>(), |(case, (cell, price))| {
-            let missed = case.plan.as_ref().ok().filter(|_| cell.outcome == Some(Judged::Missed));
-            let fix = missed.map(|plan| case.fix(plan, price.value.unwrap_or(0.0), runner)).transpose()?;
+        runner.each(&cells.collect::<Vec<_>>(), |(case, (cell, price, remedies))| {
+            let is_missed = cell.outcome == Some(Judged::Missed);
+            let fix = is_missed.then(|| case.fix(remedies, price.value.unwrap_or(0.0), runner)).transpose()?;
             Ok((Cell { fix, ..cell.clone() }, price.clone()))
         })
     }
@@ -167,13 +168,13 @@ impl Inquiry for Benchmark<'_> {
 }
 
 impl Case<'_> {
-    /// The cheapest single change with which the plan meets its objectives.
-    fn fix(&self, plan: &Model, usd_a_month: f64, runner: &Runner<'_>) -> Result<String, StudyError> {
+    /// The cheapest of the remedies with which the plan meets its objectives.
+    fn fix(&self, remedies: &[Remedy], usd_a_month: f64, runner: &Runner<'_>) -> Result<String, StudyError> {
         let with = |remedy: Remedy| {
             Some((Arc::new(self.source.model_variation(self.question.name, &remedy.sets).ok()?), remedy))
         };
         let mut finalists = Vec::new();
-        for (plan, remedy) in remedies_for(plan).into_iter().filter_map(with) {
+        for (plan, remedy) in remedies.iter().cloned().filter_map(with) {
             let task = task(&plan, runner.study);
             let findings = runner.one(&task.clone().exactly(AUDITION.min(task.first_look())))?.findings;
             if judge_all(&plan.objectives, &findings).iter().all(|judgement| judgement.missed_runs.0 == 0) {

@@ -1,5 +1,6 @@
 //! The program as its users meet it: started, fed, interrupted, and judged by what it prints and leaves behind.
 
+mod advise;
 mod aws_network;
 mod benchmark;
 mod blast_radius;

@@ -25,8 +25,9 @@ fn says(text: &str, parts: &[&str]) {
 fn is_explained_and_mended(name: &str, reason: &str, remedy: &str) {
     let place = Place::new();
     let (_, advice) = answer(&place, &format!("advise {} --replications 1", cause(name)));
-    says(&advice, &[&format!(" changes: {remedy}"), "as it is: MISSED", "never", reason, " %"]);
+    says(&advice, &["MET with", &format!("fix: {remedy}"), "as it is: MISSED", "never", reason, " %"]);
     let sets = advice.split("change: ").nth(1).and_then(|rest| rest.split(" as it is:").next()).expect("settings");
+    let sets = sets.split(" remains:").next().unwrap_or(sets);
     let (code, mended) = answer(&place, &format!("run {} --replications 1 {sets}", cause(name)));
     assert!(code == 0 && mended.contains("MET") && mended.contains(" to spare"), "{mended}");
 }
@@ -38,7 +39,7 @@ fn a_single_nat_gateway_calls_for_one_in_each_zone() {
 
 #[test]
 fn no_capacity_calls_for_spare_nodes() {
-    is_explained_and_mended("capacity", "EC2 has insufficient capacity", "one more node in each zone");
+    is_explained_and_mended("capacity", "EC2 has insufficient capacity", "more nodes in general");
 }
 
 #[test]
@@ -64,7 +65,6 @@ fn the_limit_of_a_registry_calls_for_ecr() {
     is_explained_and_mended("registry", "the public registry answers 429", "images from ECR for web");
 }
 
-/// Both a standby and Karpenter, which has two pods, keep an autoscaler alive.
 #[test]
 fn a_lost_autoscaler_calls_for_one_that_survives() {
     is_explained_and_mended(
@@ -73,7 +73,7 @@ fn a_lost_autoscaler_calls_for_one_that_survives() {
         "",
     );
     let (_, out, _) = Place::new().run(&format!("advise {} --replications 1", cause("healer")));
-    says(&out, &["a standby autoscaler on any node: --set autoscaler.replicas=2"]);
+    says(&out, &["fix: a standby autoscaler on any node", "--set autoscaler.replicas=2"]);
 }
 
 #[test]
@@ -83,10 +83,10 @@ fn nothing_brings_back_a_pod_whose_volume_lies_in_the_lost_zone() {
 }
 
 #[test]
-fn a_second_cause_behind_the_first_is_named() {
+fn a_second_cause_behind_the_first_is_fixed_too() {
     let private = "--set cluster.node_groups.general.private=true";
     let (_, advice) = answer(&Place::new(), &format!("advise {} {private} --replications 1", cause("capacity")));
-    says(&advice, &["Nothing here helps", "why: the way out", "next: with a NAT gateway in each zone", "no capacity"]);
+    says(&advice, &["MET with 2 changes", "fix: a NAT gateway in each zone", "fix: more nodes in general"]);
 }
 
 #[test]

@@ -107,7 +107,7 @@ fn other_zones(plans: Vec<(String, Model)>, affordable: u32, study: &Study<'_>) 
     let tried = |(zone, plan): (String, Model)| {
         let plan = Arc::new(plan);
         let found = trial(&plan, runs, study)?;
-        Ok(Tried::of(&zone, &plan, &found.findings, &found.records))
+        Ok(Tried::diagnosed(&zone, &plan, &found.findings, &found.diagnoses))
     };
     plans.into_iter().filter(|_| runs > 0).map(tried).collect()
 }
@@ -139,7 +139,7 @@ fn fix(
         format!("{}{}", it.name, if it.has_other_costs { " (its own bill not included)" } else { "" })
     };
     let names: Vec<String> = changes.iter().map(name).collect();
-    let mut change = Tried::of(&list(&names), plan, &with.findings, &[]);
+    let mut change = Tried::diagnosed(&list(&names), plan, &with.findings, &[]);
     change.runs = runs * plan.zones_judged() as u32;
     let sets = search.current.sets();
     let gap = |goal: &Goal, findings| goal.gap(plan, findings, 1.0);

@@ -1,7 +1,9 @@
 //! From diagnoses to the changes that are worth a trial, in the order in which to try them.
 
-use super::remedies::{Demand, Effort, Proposal, Target, possible_causes, proposals};
+use super::remedies::{Demand, Effort, Proposal, Remedy, Target, possible_causes, proposals};
+use crate::trial::Trial;
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
+use reports::{Judged, judge_all};
 use sim_eks::Model;
 use sim_eks::record::DOWNTIME;
 use std::collections::BTreeMap;
@@ -169,6 +171,21 @@ impl Leads {
         ranked.sort_by(|(a, one), (b, other)| a.cmp(b).then(other.lead.weight.total_cmp(&one.lead.weight)));
         ranked.into_iter().map(|(_, batch)| batch).collect()
     }
+}
+
+/// Each single change for the causes of the objectives that a trial has missed.
+pub(in crate::studies) fn remedies_for_misses(trial: &Trial) -> Vec<Remedy> {
+    let (model, judgements) = (&trial.model, judge_all(&trial.model.objectives, &trial.findings));
+    let missed = judgements.iter().filter(|judgement| judgement.outcome == Judged::Missed);
+    let metrics: Vec<&str> = missed.map(|judgement| judgement.objective.measure.as_str()).collect();
+    let batches = Leads::new(model, trial.all_diagnoses(), &metrics, false).batches(model, &Demand::of(model));
+    let mut remedies: Vec<Remedy> = Vec::new();
+    for remedy in batches.iter().flat_map(|batch| &batch.proposals).map(Proposal::remedy) {
+        if !remedies.contains(&remedy) {
+            remedies.push(remedy);
+        }
+    }
+    remedies
 }
 
 /// For a longest time, the workloads whose own time exceeds the objective, each with that time. A slower workload hides

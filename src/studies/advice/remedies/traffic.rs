@@ -20,8 +20,10 @@ pub(super) const PRE_STOP: Kind = Kind {
     title: "a preStop sleep for",
     causes: &[Cause::PreStop, Cause::TerminationGracePeriod],
     effort: Effort::Setting,
-    drawback: "Each pod takes that much longer to stop, and so do rollouts and drains",
-    edits: |target| target.each_workload(|workload| pre_stop(workload).filter(|_| is_suspect(target, workload))),
+    drawback: "Pods take that much longer to stop, which slows rollouts and drains",
+    edits: |target| {
+        target.each_workload(|workload| pre_stop(target, workload).filter(|_| is_suspect(target, workload)))
+    },
 };
 
 pub(super) const READINESS_GATE: Kind = Kind {
@@ -182,7 +184,7 @@ fn is_suspect(target: &Target<'_>, workload: Workload<'_>) -> bool {
 }
 
 /// The pod keeps serving until no new request arrives, and so does its sidecar.
-fn pre_stop(workload: Workload<'_>) -> Option<Edit> {
+fn pre_stop(target: &Target<'_>, workload: Workload<'_>) -> Option<Edit> {
     let (model, (server, _)) = (workload.model, workload.server()?);
     let (needed, stop) = (seconds_until_traffic_ends(model, server), workload.control.start.stop);
     let sleep = stop.pre_stop.as_secs_f64().ceil().max(needed);
@@ -194,8 +196,23 @@ fn pre_stop(workload: Workload<'_>) -> Option<Edit> {
     let sidecar = model.proxy_of(server).filter(|proxy| proxy.is_sidecar() && !proxy.native);
     let exits_early = sidecar.filter(|sidecar| sidecar.exits_after().as_secs_f64() < needed);
     let native = exits_early.map(|sidecar| format!("proxies.{}.native=true", quoted(&sidecar.name)));
-    let value = if native.is_some() { format!("{sleep}s, with a native sidecar") } else { format!("{sleep}s") };
-    Some(workload.edit(keys).and(native).showing(value))
+    if keys.is_empty() && native.is_none() {
+        return None;
+    }
+    // Without a gate an old pod now and then leaves before its replacement is a healthy target. That is too rare for the
+    // search to see, so the gate comes with the hook.
+    let gates: Vec<String> = (target.load_balancers().into_iter())
+        .filter(|balancer| balancer.server == server && lacks_gate(balancer))
+        .map(|balancer| format!("load_balancers.{}.readiness_gate=true", quoted(&balancer.name)))
+        .collect();
+    let extras = [(native.is_some(), ", with a native sidecar"), (!gates.is_empty(), ", with a readiness gate")];
+    let extras: String = extras.into_iter().filter(|(is_set, _)| *is_set).map(|(_, words)| words).collect();
+    Some(workload.edit(keys).and(native).and(gates).showing(format!("{sleep}s{extras}")))
+}
+
+/// Only IP targets have readiness gates.
+fn lacks_gate(balancer: &LoadBalancer) -> bool {
+    balancer.targets() == TargetType::Ip && !balancer.readiness_gate
 }
 
 /// From a pod's deletion to its last new request, rounded up to 5 s.
@@ -213,14 +230,13 @@ fn seconds_until_traffic_ends(model: &Model, server: usize) -> f64 {
     ((times.chain(lags).fold(layout.network.proxy_delay.quantile(NEARLY_ALL), f64::max) + 1.0) / 5.0).ceil() * 5.0
 }
 
-/// Only IP targets have readiness gates.
 fn readiness_gate(target: &Target<'_>) -> Vec<Edit> {
     let traffic = &target.model.traffic;
     let is_needed = |balancer: &LoadBalancer| {
         let behind = traffic.servers[balancer.server].deployment;
         let is_replaced =
             target.all_workloads().any(|workload| workload.index == behind && is_suspect(target, workload));
-        balancer.targets() == TargetType::Ip && !balancer.readiness_gate && is_replaced
+        lacks_gate(balancer) && is_replaced
     };
     each_balancer(target, |balancer| is_needed(balancer).then(|| edit_balancer(balancer, ["readiness_gate=true"])))
 }

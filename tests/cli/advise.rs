@@ -1,0 +1,183 @@
+//! `ekssim advise` follows the diagnosis, keeps only what is needed, and says what remains.
+
+use crate::support::Place;
+use serde_json::Value;
+
+const NODES: &str = "cluster.node_groups = [{ name = 'general', desired = 3 }]\n";
+const ZONE_OUTAGE: &str = "duration = '12m'\nfaults = [{ kind = 'zone.cut_off', zone = 'every', at = '1m' }]\n";
+
+/// The advice for a scenario, as `result.json` has it.
+struct Advice(Value);
+
+impl Advice {
+    fn of(scenario: &str) -> Advice {
+        Advice::in_place(&Place::new(), scenario, "")
+    }
+
+    fn in_place(place: &Place, scenario: &str, options: &str) -> Advice {
+        place.write("case.toml", scenario);
+        let (code, out, err) = place.run(&format!("advise case.toml --replications 2 --format json {options}"));
+        assert_eq!(code, 0, "{err}");
+        Advice(serde_json::from_str(&out).expect("JSON"))
+    }
+
+    fn changes(&self) -> &[Value] {
+        self.0["remedies"].as_array().expect("a list")
+    }
+
+    fn sets(&self) -> Vec<&str> {
+        let sets = self.changes().iter().flat_map(|change| change["set"].as_array().expect("a list"));
+        sets.map(|set| set.as_str().expect("a text")).collect()
+    }
+
+    fn text(&self) -> String {
+        let sentences = self.0["answer"].as_array().expect("a list").iter();
+        sentences.map(|sentence| sentence["text"].as_str().expect("a text")).collect::<Vec<_>>().join("\n")
+    }
+
+    /// Asserts the verdict MET, and the settings of the changes in any order.
+    #[track_caller]
+    fn meets_with(&self, expected: &[&str]) {
+        let (mut found, mut expected) = (self.sets(), expected.to_vec());
+        found.sort_unstable();
+        expected.sort_unstable();
+        assert_eq!((found, self.0["advised"]["verdict"].as_str()), (expected, Some("met")), "{}", self.text());
+    }
+}
+
+#[test]
+fn a_locked_out_host_gets_a_security_group_rule() {
+    Advice::of(&format!(
+        "duration = '3m'\n{NODES}network.access = 'private'
+clients = [{{ name = 'bastion', class = 'admin', place = 'vpc', address = '192.168.100.7', zone = 'a' }}]
+objectives = {{ 'api.availability.admin' = '>= 99%' }}"
+    ))
+    .meets_with(&["network.extra_cidrs=192.168.100.7/32"]);
+}
+
+#[test]
+fn only_the_throttled_workload_gets_a_higher_limit() {
+    let advice = Advice::of(&format!(
+        "duration = '2m'\n{NODES}deployments = [
+    {{ name = 'web', replicas = 2, cpu_limit = '130m', service_time = '30ms', cpu_per_request = '30ms' }},
+    {{ name = 'idle', cpu_limit = '130m' }},
+]
+traffic = [{{ name = 'web', rate = '2/s', via = 'cluster-ip' }}]
+objectives = {{ 'traffic.latency.p50' = '<= 50ms' }}"
+    ));
+    advice.meets_with(&["deployments.default/web.cpu_limit=1000m"]);
+    let change = &advice.changes()[0];
+    assert!(change["cause"] == "cpu-limit" && change["drawback"].as_str().is_some_and(|text| text.contains("CPU")));
+    assert!(change["usd_a_month"].as_f64().is_some_and(|usd| usd.abs() < 0.5), "{change}");
+}
+
+/// Without the probe no new pod starts, which hides that the old ones would stop too early.
+#[test]
+fn a_cause_behind_another_is_found_after_the_first_is_fixed() {
+    Advice::of(&format!(
+        "duration = '6m'\n{NODES}deployments = [{{ name = 'web', replicas = 2, answers_after = '50s', liveness_probe = {{}} }}]
+load_balancers = [{{ name = 'web', readiness_gate = true }}]
+traffic = [{{ name = 'web', rate = '5/s' }}]
+changes = [{{ kind = 'deployment.update', deployment = 'web', at = '1m' }}]
+objectives = {{ 'traffic.failed' = '<= 0', 'deployments.rollout' = '<= 4m' }}"
+    ))
+    .meets_with(&[
+        "deployments.default/web.startup_probe.period=10s",
+        "deployments.default/web.startup_probe.failures=30",
+        "deployments.default/web.pre_stop=15s",
+    ]);
+}
+
+#[test]
+fn a_request_that_leaves_pods_pending_comes_with_the_nodes_for_it() {
+    let advice = Advice::of(
+        "duration = '8m'
+cluster.node_groups = [{ name = 'general', instance_type = 't3.small', desired = 2 }]
+deployments = [{ name = 'web', replicas = 4, memory = '64Mi', memory_used = '900Mi' }]
+objectives = { 'workload.web.availability' = '>= 99.9%' }",
+    );
+    assert!(advice.sets().contains(&"deployments.default/web.memory=960Mi"), "{}", advice.text());
+    assert!(advice.text().starts_with("MET with 2 changes, for ") && advice.text().contains("more nodes in general"));
+}
+
+#[test]
+fn a_budget_lets_crashing_pods_go() {
+    Advice::of(&format!(
+        "duration = '25m'\n{NODES}deployments = [{{ name = 'web', replicas = 3, pdb_max_unavailable = '1' }}]
+faults = [{{ kind = 'pod.crash_loop', deployment = 'web', at = '1m' }}]
+changes = [{{ kind = 'node_group.update', node_group = 'general', at = '2m' }}]
+objectives = {{ 'node_groups.update' = '<= 20m' }}"
+    ))
+    .meets_with(&["deployments.default/web.pdb_unhealthy_pod_eviction_policy=AlwaysAllow"]);
+}
+
+#[test]
+fn services_that_go_down_get_advice_although_the_objectives_are_met() {
+    let advice = Advice::of(&format!(
+        "{ZONE_OUTAGE}{NODES}deployments = [{{ name = 'web' }}, {{ name = 'cache', image = 'redis:7' }}]
+objectives = {{ 'workload.recovery' = '<= 10m' }}"
+    ));
+    advice.meets_with(&[
+        "deployments.default/web.replicas=2",
+        "deployments.default/web.topology_spread.0.topology_key=topology.kubernetes.io/zone",
+        "deployments.default/web.topology_spread.0.node_taints_policy=Honor",
+    ]);
+    let text = advice.text();
+    assert!(text.starts_with("The objectives are met, but services go down") && text.contains("default/web stays up"));
+    assert!(
+        text.contains("remains: default/cache still goes down") && text.contains("replication of its data"),
+        "{text}"
+    );
+    assert_eq!(advice.changes()[0]["serves_objectives"], false);
+}
+
+#[test]
+fn a_shorter_toleration_reaches_coredns_and_holds_with_another_seed() {
+    let place = Place::new();
+    let scenario = format!(
+        "{ZONE_OUTAGE}{NODES}deployments = [{{ name = 'web', replicas = 3 }}]\nobjectives = {{ 'workload.recovery' = '<= 3m' }}"
+    );
+    let advice = Advice::in_place(&place, &scenario, "");
+    advice.meets_with(&[
+        "deployments.default/web.evicted_after=30s",
+        "deployments.kube-system/coredns.evicted_after=30s",
+    ]);
+    assert_ne!(advice.0["advised"]["seed"], advice.0["seed"]);
+    let (code, out, _) =
+        place.run(&format!("run case.toml --replications 2 --seed 7 --set {}", advice.sets().join(" --set ")));
+    assert_eq!(code, 0, "{out}");
+    assert_eq!(Advice::in_place(&place, &scenario, "--threads 1").0["remedies"], advice.0["remedies"]);
+}
+
+#[test]
+fn a_standby_database_is_not_called_free() {
+    let advice = Advice::of(&format!(
+        "{ZONE_OUTAGE}{NODES}deployments = []\ndependencies = [{{ name = 'db', type = 'rds', zone = 'b' }}]
+objectives = {{ 'dependency.db.downtime' = '<= 5m' }}"
+    ));
+    advice.meets_with(&["dependencies.db.type=rds-multi-az"]);
+    assert!(advice.text().starts_with("MET with 1 change, at a cost that is not simulated"), "{}", advice.text());
+}
+
+#[test]
+fn a_limit_that_eks_sets_is_named_and_nothing_is_advised() {
+    let advice = Advice::of(&format!(
+        "{ZONE_OUTAGE}{NODES}deployments = [{{ name = 'web', replicas = 3, evicted_after = '1s' }}]
+objectives = {{ 'workload.web.recovery' = '<= 20s' }}"
+    ));
+    let text = advice.text();
+    assert!(advice.sets().is_empty() && text.starts_with("Nothing here helps"), "{text}");
+    assert!(text.contains("EKS sets this, and a customer cannot change it"), "{text}");
+}
+
+#[test]
+fn set_adds_coredns_as_it_is_and_a_constraint_only_at_the_end() {
+    let place = Place::new();
+    place.write("case.toml", &format!("duration = '1m'\n{NODES}deployments = [{{ name = 'web' }}]"));
+    let scenario = ekssim::Simulation::new(place.path().join("case.toml").to_string_lossy());
+    let listed = scenario.clone().set("deployments.coredns.replicas=2").load().expect("CoreDNS can be set");
+    assert_eq!(listed.deployments, scenario.load().expect("a valid scenario").deployments);
+    let constraint =
+        |index| scenario.clone().set(&format!("deployments.web.topology_spread.{index}.topology_key=rack")).load();
+    assert!(constraint(0).is_ok() && constraint(1).is_err());
+}
