@@ -102,8 +102,8 @@ fn brief(judgement: &Judgement) -> String {
 fn without_changes(advice: &Advice) -> String {
     let tried = match advice.rejected.len() {
         0 => "no setting addresses the cause".to_owned(),
-        1 => "the one change that was tried did not help".to_owned(),
-        count => format!("none of the {count} changes that were tried helped"),
+        1 => "the one change that was tried did not help enough".to_owned(),
+        count => format!("none of the {count} changes that were tried helped enough"),
     };
     let goes_down = outages(&advice.before.blast_radius).next().is_some();
     match advice.before.verdict {

@@ -57,6 +57,19 @@ impl Lead {
         parts.filter(|it| it.cause == self.cause && self.subjects.contains(&it.subject)).map(|it| it.amount).sum()
     }
 
+    /// A cause in the nodes or the cluster names no workload. If each metric is that of one, only those need a change.
+    fn narrow_to_its_metrics(&mut self, model: &Model) {
+        let workload_of = |metric: &String| {
+            let (name, _) = metric.strip_prefix("workload.")?.rsplit_once('.')?;
+            let is_meant =
+                |index: &usize| model.workload_name(*index) == name || model.workload_full_name(*index) == name;
+            (0..model.deployments.len()).find(is_meant).map(|index| Subject::Workload(model.workload_full_name(index)))
+        };
+        if !self.subjects.iter().any(|subject| matches!(subject, Subject::Workload(_))) {
+            self.subjects.extend(self.metrics.iter().map(workload_of).collect::<Option<Vec<_>>>().unwrap_or_default());
+        }
+    }
+
     /// Whether one of its metrics is about the pods of all workloads, whichever of them a fault hits.
     fn is_cluster_wide(&self) -> bool {
         let is_wide =
@@ -82,6 +95,7 @@ impl Leads {
                 leads.add_outages(diagnosis);
             }
         }
+        leads.0.values_mut().for_each(|lead| lead.narrow_to_its_metrics(model));
         for metric in missed.iter().filter(|metric| !explained.contains(metric)) {
             possible_causes(model).into_iter().for_each(|cause| leads.add(Urgency::Suspect, cause, metric, &[], 0.0));
         }

@@ -64,6 +64,7 @@ const KINDS: &[&Kind] = &[
     &disruption::LOOSER_BUDGET,
     &disruption::EVICT_UNHEALTHY,
     &disruption::DO_NOT_DISRUPT,
+    &disruption::NOT_SAFE_TO_EVICT,
     &disruption::SURGE_FIRST,
     &disruption::FASTER_ROLLOUT,
     &disruption::SHORTER_GRACE_PERIOD,
@@ -155,6 +156,13 @@ const PARTLY_PRICED: [&Kind; 5] = [
 ];
 
 impl Kind {
+    /// Whether it only helps for sure together with another. More nodes relieve pods that request too little only as long
+    /// as the scheduler happens to keep those apart.
+    pub fn relies_on(&self, other: &Kind) -> bool {
+        let is_request = [containers::CPU_REQUEST.title, containers::MEMORY_REQUEST.title].contains(&other.title);
+        is_request && self.causes.contains(&Cause::NoSpareCapacity)
+    }
+
     pub fn has_other_costs(&self) -> bool {
         PARTLY_PRICED.iter().any(|kind| kind.title == self.title)
     }

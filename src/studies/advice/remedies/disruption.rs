@@ -46,11 +46,17 @@ pub(super) const EVICT_UNHEALTHY: Kind = Kind {
 };
 
 pub(super) const DO_NOT_DISRUPT: Kind = Kind {
-    title: "an annotation against consolidation for",
+    title: "the annotation karpenter.sh/do-not-disrupt for",
     causes: &[Cause::Consolidation],
     effort: Effort::Setting,
     drawback: "The autoscaler keeps the nodes of these pods, however little they are used",
     edits: |target| target.each_workload(do_not_disrupt),
+};
+
+pub(super) const NOT_SAFE_TO_EVICT: Kind = Kind {
+    title: "the annotation safe-to-evict: false for",
+    edits: |target| target.each_workload(not_safe_to_evict),
+    ..DO_NOT_DISRUPT
 };
 
 pub(super) const SURGE_FIRST: Kind = Kind {
@@ -174,16 +180,16 @@ fn evict_unhealthy(workload: Workload<'_>) -> Option<Edit> {
 }
 
 fn do_not_disrupt(workload: Workload<'_>) -> Option<Edit> {
-    let template = workload.template();
-    let (key, annotation, is_there) = match workload.model.autoscaler.as_ref()?.kind {
-        AutoscalerKind::Karpenter => {
-            ("do_not_disrupt=true", "karpenter.sh/do-not-disrupt", template.is_some_and(|pod| pod.do_not_disrupt))
-        }
-        AutoscalerKind::ClusterAutoscaler { .. } => {
-            ("safe_to_evict=false", "safe-to-evict: false", template.is_some_and(|it| it.safe_to_evict == Some(false)))
-        }
-    };
-    (!is_there).then(|| workload.edit([key]).showing(annotation))
+    let has_karpenter = workload.model.autoscaler.as_ref()?.kind == AutoscalerKind::Karpenter;
+    let lacks_it = !workload.template().is_some_and(|pod| pod.do_not_disrupt);
+    (has_karpenter && lacks_it).then(|| workload.edit(["do_not_disrupt=true"]))
+}
+
+fn not_safe_to_evict(workload: Workload<'_>) -> Option<Edit> {
+    let mut autoscalers = workload.model.autoscaler.iter().chain(&workload.model.objects.node_autoscaling.second);
+    let has_cluster_autoscaler = autoscalers.any(|autoscaler| autoscaler.kind != AutoscalerKind::Karpenter);
+    let lacks_it = workload.template().is_none_or(|pod| pod.safe_to_evict != Some(false));
+    (has_cluster_autoscaler && lacks_it).then(|| workload.edit(["safe_to_evict=false"]))
 }
 
 /// The strategy of a Deployment whose pods can run side by side: a volume serves one node only.

@@ -137,6 +137,7 @@ fn relax_spread(workload: Workload<'_>, setting: &str) -> Edit {
         // minDomains needs DoNotSchedule, and makes a missing zone count as an empty one.
         keys.extend(spread.min_domains.map(|_| format!("topology_spread.{index}.min_domains=null")));
     }
+    let has_min_domains = spreads(workload).iter().any(|spread| spread.min_domains.is_some());
     let mut next = spreads(workload).len();
     for key in [ZONE_LABEL, HOSTNAME_LABEL] {
         let (shorthand, Some(skew)) = shorthand_spread(workload, key) else { continue };
@@ -147,7 +148,7 @@ fn relax_spread(workload: Workload<'_>, setting: &str) -> Edit {
         keys.extend(constraint(next, &[&format!("topology_key={key}"), &format!("max_skew={skew}"), setting]));
         next += 1;
     }
-    workload.edit(keys)
+    if has_min_domains { workload.edit(keys).showing("without minDomains") } else { workload.edit(keys) }
 }
 
 /// The shorthand for a spread over zones or nodes, and the skew that it allows the workload.

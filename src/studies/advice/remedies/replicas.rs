@@ -17,7 +17,7 @@ const LOW_TARGET: f64 = 0.5;
 const QUOTA_HEADROOM: f64 = 1.5;
 
 /// Images of programs that keep data. Two replicas of one are two different databases.
-const DATA_STORES: [&str; 12] = [
+const DATA_STORES: [&str; 13] = [
     "dynamodb-local",
     "elasticsearch",
     "etcd",
@@ -27,6 +27,7 @@ const DATA_STORES: [&str; 12] = [
     "mongodb",
     "mysql",
     "postgres",
+    "postgresql",
     "rabbitmq",
     "redis",
     "valkey",
@@ -108,7 +109,7 @@ pub(in crate::studies::advice) fn keeps_data(model: &Model, name: &str) -> bool 
         control.start.image.name.as_deref().and_then(|image| image.rsplit('/').next()?.split([':', '@']).next());
     control.kind == WorkloadKind::StatefulSet
         || model.workload(index).is_some_and(|own| !own.template.volume_claims.is_empty())
-        || image.is_some_and(|image| DATA_STORES.contains(&image))
+        || image.is_some_and(|image| DATA_STORES.iter().any(|store| image.ends_with(store)))
 }
 
 /// Not for what keeps data, which needs replication. `Recreate` says that two must never run, unless the scenario is about

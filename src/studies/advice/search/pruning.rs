@@ -12,7 +12,7 @@ const MARGIN: f64 = 0.9;
 const WORTHWHILE: f64 = 0.15;
 
 /// What one change adds to the others.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(in crate::studies::advice) struct Effect {
     pub usd_a_month: f64,
     /// Whether an objective needs it. If not, it keeps services up.
@@ -20,16 +20,20 @@ pub(in crate::studies::advice) struct Effect {
 }
 
 impl Search<'_> {
-    /// Runs the cluster without each change, the most demanding first, and drops it if nothing is lost. Those of the kinds in
-    /// `settled` were needed on other runs.
+    /// Runs the cluster without each change, the most demanding first, and drops it if nothing is lost. Those in `settled`
+    /// were needed on other runs, so only what has been added to one of them since can go.
     pub(super) fn prune(&mut self, settled: &[Proposal]) -> Result<(), StudyError> {
-        let is_new = |change: &&Proposal| settled.iter().all(|old| old.kind.title != change.kind.title);
+        let is_new = |change: &&Proposal| settled.iter().all(|old| old.sets() != change.sets());
         let mut new: Vec<Proposal> = self.current.changes.iter().filter(is_new).cloned().collect();
         new.sort_by_key(|change| std::cmp::Reverse(change.kind.effort));
         for change in new {
-            let others = self.current.changes.iter().filter(|other| other.kind.title != change.kind.title);
-            // A later change may build on this one.
-            let Some(without) = self.version(others.cloned().collect()) else { continue };
+            let title = change.kind.title;
+            let earlier = settled.iter().find(|old| old.kind.title == title);
+            let others =
+                self.current.changes.iter().filter_map(|it| if it.kind.title == title { earlier } else { Some(it) });
+            let is_relied_on = self.current.changes.iter().any(|other| other.kind.relies_on(change.kind));
+            // The input refuses a later change without one that it builds on.
+            let Some(without) = self.version(others.cloned().collect()).filter(|_| !is_relied_on) else { continue };
             let samples = self.samples(&[self.current.clone(), without.clone()])?;
             let [with_it, without_it] = &samples[..] else { continue };
             let usd_a_month = with_it.usd_a_month() - without_it.usd_a_month();
@@ -39,7 +43,10 @@ impl Search<'_> {
             let keeps_up = !without_it.down.is_subset(&with_it.down)
                 && without_it.outages - with_it.outages > price * without_it.outages;
             if serves_objectives || keeps_up {
-                self.effects.insert(change.kind.title, Effect { usd_a_month, serves_objectives });
+                let before = earlier.and_then(|_| self.effects.get(title).copied()).unwrap_or_default();
+                let (usd_a_month, serves_objectives) =
+                    (usd_a_month + before.usd_a_month, serves_objectives || before.serves_objectives);
+                self.effects.insert(title, Effect { usd_a_month, serves_objectives });
             } else {
                 self.current = without;
             }
@@ -53,7 +60,7 @@ impl Search<'_> {
             let rise = without_it.gap(goal, MARGIN) - with_it.gap(goal, MARGIN);
             match with_it.gap(goal, 1.0) == 0.0 {
                 true => rise >= NOTICEABLE || (goal.is_failing && without_it.gap(goal, 1.0) > 0.0),
-                false => rise >= WORTHWHILE + price,
+                false => rise >= WORTHWHILE && 1.0 - libm::exp(-rise) >= WORTHWHILE / 2.0 + price,
             }
         })
     }
@@ -90,6 +97,9 @@ impl Search<'_> {
         let Some(after) = self.sample(&self.current.clone())? else { return Ok(()) };
         let Some(before) = self.sample(&original)? else { return Ok(()) };
         self.usd_a_month = after.usd_a_month() - before.usd_a_month();
+        if let [only] = &self.current.changes[..] {
+            self.effects.entry(only.kind.title).and_modify(|effect| effect.usd_a_month = self.usd_a_month);
+        }
         self.down_before.extend(before.down.iter().cloned());
         self.down_after.clone_from(&after.down);
         for goal in self.goals.iter_mut().filter(|goal| goal.is_failing) {
