@@ -4,6 +4,7 @@ use reports::diagnosis::{Cause, Diagnosis, Stage, Subject};
 use scenarios::{Extras, Request};
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Model, Run};
+use sim_study::Subject as _;
 use std::sync::Arc;
 
 /// A healthy cluster in which web calls cart.
@@ -265,7 +266,7 @@ fn a_webhook_that_fails_closed_is_named() {
 
 #[test]
 fn a_full_etcd_database_names_its_quota() {
-    let filled = "etcd.quota_gb=0.05; faults+=etcd.fill,at=1m";
+    let filled = "etcd.quota_gb=0.05; faults+=etcd.fill,per_second=20,object_bytes=500000,at=1m";
     assert_named("api.availability", filled, (Cause::EtcdQuota, Subject::Cluster, "quota of 0.05 GB"), "faults=[]");
 }
 
