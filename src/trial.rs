@@ -54,7 +54,6 @@ pub(crate) struct Trial {
 pub(crate) struct ZoneTrial {
     pub zone: String,
     pub model: Arc<Model>,
-    pub outcome: Option<Judged>,
     pub findings: Findings,
     pub records: Vec<DetailedRecord>,
     pub diagnoses: Vec<Diagnosis>,

@@ -115,7 +115,6 @@ impl<'a> Column<'a> {
         ZoneTrial {
             zone: self.source.zone.clone().unwrap_or_default(),
             model: Arc::clone(&self.source.model),
-            outcome: outcome(&findings.decisions),
             findings,
             records,
             diagnoses: self.source.diagnoses(),

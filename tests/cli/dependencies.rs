@@ -109,20 +109,18 @@ fn undescribed_endpoint_gives_a_warning_with_the_command() {
 #[test]
 fn az_failure_names_a_dependency_that_no_objective_covers() {
     let place = Place::new();
-    let summary = |zone: &str| {
+    let summary = |zone: &str, failed: &str| {
         place.write("db.toml", &format!("[[dependencies]]\nname = \"ledger\"\ntype = \"rds\"\nzone = \"{zone}\"\n"));
-        words(&place.run(&format!("run az-failure -f db.toml {ONE_RUN}")).1)
+        words(&place.run(&format!("run az-failure -f db.toml --set faults.0.zone={failed} {ONE_RUN}")).1)
     };
-    let struck = summary("a");
+    let struck = summary("a", "a");
     assert!(struck.contains("but: ledger (RDS in a single zone) is down for"), "{struck}");
     assert!(struck.contains("ledger has no standby outside the failed zone eu-west-1a"), "{struck}");
-    let spared = summary("b");
-    let named = words(&place.run(&format!("run az-failure -f db.toml --set faults.0.zone=a {ONE_RUN}")).1);
-    assert!(named.contains("was spared, and has no standby outside eu-west-1b"), "{named}");
-    assert!(
-        spared.contains("but: ledger (RDS in a single zone) is down for") && spared.contains("if eu-west-1b fails"),
-        "{spared}"
-    );
+    let spared = summary("b", "a");
+    assert!(spared.contains("was spared, and has no standby outside eu-west-1b"), "{spared}");
+    let every = summary("b", "every");
+    assert!(every.contains("but: ledger (RDS in a single zone) is down for"), "{every}");
+    assert!(every.contains("dependency ledger") && !every.contains("was spared"), "{every}");
 }
 
 #[test]

@@ -95,7 +95,8 @@ fn exposure(report: &Report, of: &Dependency, struck: &[ZoneId]) -> Option<Strin
     if report.worst_zone().is_some() {
         let down = report.blast_radius.dependencies.iter().find(|down| down.name == of.name)?;
         let (zones, time) = (down.zones.join(" or "), show(Unit::Seconds, down.downtime_s));
-        return Some(format!("{} ({}) is down for {time} if {zones} fails", of.name, of.kind.title()));
+        let at_least = if down.is_unfinished { "more than " } else { "" };
+        return Some(format!("{} ({}) is down for {at_least}{time} if {zones} fails", of.name, of.kind.title()));
     }
     let zone = match &of.primary {
         Some(zone) if zone.planned().is_some_and(|zone| struck.contains(&zone)) => return None,
