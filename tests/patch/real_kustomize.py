@@ -69,7 +69,7 @@ def differences(left: Any, right: Any, path: str) -> list[str]:
         keys = sorted({*left, *right} - {"notes", "settings", "source", "origin"})
         return [found for key in keys for found in differences(left.get(key), right.get(key), f"{path}.{key}")]
     if isinstance(left, list) and isinstance(right, list) and len(left) == len(right):
-        return [found for at, pair in enumerate(zip(left, right)) for found in differences(*pair, f"{path}.{at}")]
+        return [found for at, item in enumerate(left) for found in differences(item, right[at], f"{path}.{at}")]
     return [] if left == right else [f"{path}: {left} and {right}"]
 
 

@@ -76,7 +76,9 @@ fn add_object(before: Option<&Value>, after: &Value, component: &mut Value, patc
             let mut target =
                 map([("kind", after.kind().into()), ("name", Value::Text(after.name().replace('.', "\\.")))]);
             for (field, value) in [("group", Some(after.group())), ("namespace", namespace)] {
-                value.filter(|value| !value.is_empty()).inspect(|value| target.set(&[field], *value));
+                if let Some(value) = value.filter(|value| !value.is_empty()) {
+                    target.set(&[field], value);
+                }
             }
             component.list(&["patches"]).push(map([("path", name.as_str().into()), ("target", target)]));
             let mut operations = Vec::new();

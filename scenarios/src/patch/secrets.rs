@@ -84,8 +84,8 @@ fn hide(value: &mut Value) -> usize {
 fn is_harmless(text: &str) -> bool {
     let is_variable = |text: &str| text.starts_with("$(") || text.starts_with("${") || text.starts_with("{{");
     let is_shell_variable = |name: &str| name.chars().all(|letter| letter.is_ascii_uppercase() || letter == '_');
-    ["", "true", "false", "0", "1"].iter().any(|word| word.eq_ignore_ascii_case(text))
-        || ["/etc/", "/var/", "/run/", "/mnt/"].iter().any(|folder| text.starts_with(folder))
+    ["", "true", "false", "0", "1", "required", "optional"].iter().any(|word| word.eq_ignore_ascii_case(text))
+        || ["/etc/", "/var/", "/run/", "/mnt/", "/usr/", "/opt/", "/tmp/"].iter().any(|folder| text.starts_with(folder))
         || is_variable(text)
         || text.strip_prefix('$').is_some_and(is_shell_variable)
 }
