@@ -1,5 +1,6 @@
 //! The first lines of the summary name the mechanism that a verdict hangs on, and `advise` the change that answers it.
 
+mod pods;
 mod scheduling;
 
 use crate::support::{Place, data};

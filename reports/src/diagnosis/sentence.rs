@@ -56,7 +56,7 @@ impl Diagnosis {
         let stages = self.stages().into_iter().map(|(stage, impact)| (stage, impact / total));
         let shown: Vec<(Stage, f64)> = stages.filter(|(_, share)| *share >= NEGLIGIBLE).collect();
         let figure = |share: f64| match duration(estimate) {
-            Some(seconds) => rounded(share * seconds),
+            Some(seconds) => part_of(share, seconds),
             None => percent(share, 1.0),
         };
         let each: Vec<String> =
@@ -110,7 +110,7 @@ impl Diagnosis {
         Some(match (duration(estimate), estimate) {
             (Some(seconds), Some(estimate)) => {
                 let until = if estimate.unfinished >= estimate.n { " until the run ends" } else { "" };
-                format!("{} of the {}{until}", rounded(share * seconds), show(Unit::Seconds, seconds))
+                format!("{} of the {}{until}", part_of(share, seconds), show(Unit::Seconds, seconds))
             }
             (_, Some(estimate)) if estimate.unit == Unit::Share => format!("{} of the loss", percent(share, 1.0)),
             _ => format!("{} of the total", percent(share, 1.0)),
@@ -132,6 +132,8 @@ fn duration(estimate: Option<&Estimate>) -> Option<f64> {
     estimate.filter(|estimate| estimate.unit == Unit::Seconds)?.mean
 }
 
-fn rounded(seconds: f64) -> String {
-    show(Unit::Seconds, if seconds >= 10.0 { seconds.round() } else { seconds })
+/// A fraction of a time, in whole seconds unless that time is short.
+fn part_of(share: f64, seconds: f64) -> String {
+    let part = share * seconds;
+    show(Unit::Seconds, if seconds >= 30.0 && part >= 1.0 { part.round() } else { part })
 }

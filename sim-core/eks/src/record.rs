@@ -88,6 +88,9 @@ pub fn replica_measures(deployments: &[Deployment]) -> Vec<String> {
 /// Workloads of which that is told; of a plan with more, only those that an objective names.
 pub const WORKLOADS_TOLD: usize = 50;
 
+/// The [`EventDetails::reason`] of a launch that EC2 refuses because the subnet has no free IP address: its error code.
+pub const SUBNET_IS_FULL: &str = "InsufficientFreeAddressesInSubnet";
+
 /// Whether a workload serves: a Job does not.
 fn is_served(deployment: &&Deployment) -> bool {
     deployment.control.job.is_none()

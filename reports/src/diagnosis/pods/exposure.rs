@@ -1,7 +1,7 @@
 //! Preconditions: what removed a workload's pods, and why that took so many at once.
 
-use super::memory;
 use super::run::Run;
+use super::{memory, obstacles};
 use crate::diagnosis::{Cause, Part, Stage, Subject};
 use sim_eks::objects::UpdateStrategy;
 use sim_eks::plan::ZoneId;
@@ -82,6 +82,11 @@ fn trigger<'r>(run: &Run<'r>, of: &WorkloadWaits, wait: &PodWait) -> Option<(Tri
     drain
 }
 
+/// Whether a wait began with the drain of a node.
+pub(super) fn is_drained(run: &Run<'_>, of: &WorkloadWaits, wait: &PodWait) -> bool {
+    matches!(trigger(run, of, wait), Some((Trigger::Drain | Trigger::Spot, _)))
+}
+
 /// The setting that removed a pod, as the precondition of one second of its wait. Faults and the user's own drains are none.
 pub(super) fn avoidable_loss(run: &Run<'_>, of: &WorkloadWaits, wait: &PodWait) -> Option<Part> {
     let (trigger, event) = trigger(run, of, wait)?;
@@ -158,8 +163,9 @@ fn preconditions(run: &Run<'_>, loss: &Loss<'_>, at: SimTime) -> Vec<Part> {
     let Some(first) = loss.last.steps.first() else { return Vec::new() };
     let trigger = trigger(run, loss.of, loss.last);
     let is_deleted = matches!(first.phase, WaitPhase::Creation | WaitPhase::Terminating);
-    let is_cut_off =
-        first.phase == WaitPhase::TaintQueue && super::obstacles::api_outage(run, (at, loss.last.until)).is_some();
+    let lost_api =
+        || obstacles::api_outage(run, (at, loss.last.until)).or_else(|| obstacles::rejected_kubelets(run, loss.last));
+    let is_cut_off = first.phase == WaitPhase::TaintQueue && lost_api().is_some();
     let mut parts = match trigger.map(|(trigger, _)| trigger) {
         Some(Trigger::Rollout) if is_deleted || loss.last.lost_on.is_none() => {
             let part = rollout_strategy(run, loss.of.workload);
@@ -271,7 +277,8 @@ fn of_drain(run: &Run<'_>, loss: &Loss<'_>, drain: Trigger) -> Vec<Part> {
     let is_ordinary = loss.missing == 1 || loss.of.has_disruption_budget && 2 * loss.missing < loss.wanted;
     let mut parts = vec![Part { is_ordinary, ..unprotected }];
     if loss.nodes() == 1 && loss.missing > 1 {
-        parts.push(run.part_of(workload, Stage::Precondition, Cause::ReplicasOnOneNode, drained));
+        let text = format!("{replicas} of {name} run on one node");
+        parts.push(run.part_of(workload, Stage::Precondition, Cause::ReplicasOnOneNode, text));
     }
     parts
 }

@@ -3,8 +3,9 @@
 use super::phases::of_cluster;
 use super::run::{Run, Window, overlap, recurs_for, seconds};
 use crate::diagnosis::{Cause, Part, Stage, Subject, api, baseline, events};
+use sim_eks::aim::ClientClass;
 use sim_eks::plan::{AwsService, Disturbance};
-use sim_eks::record::{ClosedWay, EventKind, Fact};
+use sim_eks::record::{ClosedWay, EventKind, Fact, PodWait, SUBNET_IS_FULL, WaitPhase};
 use sim_kernel::SimDuration;
 
 /// How long the Cluster Autoscaler and Karpenter leave a node group or an instance type alone after a refusal, at least.
@@ -44,6 +45,14 @@ pub(super) fn api_outage(run: &Run<'_>, window: Window) -> Option<Part> {
     let events =
         effects.into_iter().filter_map(|kind| run.events(kind).first()).flat_map(|event| run.chain_ids(Some(event.id)));
     Some(api::closed_way(run.model, run.record, index).resting_on(events))
+}
+
+/// Why the kubelets' requests failed, if that made most running nodes NotReady and cost this wait its pod.
+pub(super) fn rejected_kubelets(run: &Run<'_>, wait: &PodWait) -> Option<Part> {
+    let first = wait.steps.first().filter(|step| step.phase == WaitPhase::TaintQueue)?;
+    run.chain(first.event).find(|event| event.is(EventKind::NodeNotReadyFalsely))?;
+    run.value("nodes.not_ready_falsely.share").filter(|share| *share > 0.5)?;
+    run.kubelet_failure.get_or_init(|| api::main_cause(run.model, run.record, ClientClass::Kubelet)).clone()
 }
 
 fn failed_nat_gateway(run: &Run<'_>, zone: &str) -> Part {
@@ -136,7 +145,7 @@ pub(super) fn no_address(run: &Run<'_>, event: &Fact, window: Window) -> Part {
     {
         let part =
             of_cluster(Cause::IpAddresses, "a subnet has run out of IP addresses, so pods stay in ContainerCreating");
-        return part.with_detail(&short.text).resting_on([short.id, event.id]);
+        return part.resting_on([short.id, event.id]);
     }
     if let Some(failed) = run.events_in(EventKind::AwsNoAttachment, window).next() {
         return of_fault(run, failed);
@@ -211,6 +220,8 @@ fn refused_launch(run: &Run<'_>, event: &Fact, groups: &[usize]) -> Option<Part>
     let is_outage = |fault: &Disturbance| *fault == Disturbance::AwsOutage(AwsService::Ec2);
     let (cause, text) = if let Some(outage) = run.fault_in(window, is_outage) {
         (Cause::Fault, outage)
+    } else if run.details(event).is_some_and(|details| details.reason.as_deref() == Some(SUBNET_IS_FULL)) {
+        (Cause::IpAddresses, format!("the subnets of {name} have no IP address left for a new node"))
     } else if run.event(event.cause).is_some_and(|cause| cause.is(EventKind::CapacityShort)) {
         let first = &group.offerings.first()?.instance_type;
         let has_one_type = group.offerings.iter().all(|offering| offering.instance_type == *first);
@@ -222,10 +233,6 @@ fn refused_launch(run: &Run<'_>, event: &Fact, groups: &[usize]) -> Option<Part>
         (Cause::InstanceCapacity, format!("{name} finds no capacity in EC2 for {types}"))
     } else if let Some(quota) = run.fault_in(window, |fault| matches!(fault, Disturbance::VcpuQuota { .. })) {
         (Cause::AwsQuota, format!("{name} cannot grow: {quota}"))
-    } else if group.pool.is_none() && run.events(EventKind::GroupShift).is_empty()
-        || !run.events(EventKind::SubnetShort).is_empty()
-    {
-        (Cause::IpAddresses, format!("the subnets of {name} have no IP address left for a new node"))
     } else {
         return None;
     };

@@ -2,7 +2,7 @@
 
 use super::run::{Run, Window};
 use super::spans::Span;
-use super::{memory, obstacles, scheduling};
+use super::{exposure, memory, obstacles, scheduling};
 use crate::diagnosis::{Cause, Part, Stage, Subject, cpu};
 use sim_eks::plan::{Disturbance, WorkloadKind};
 use sim_eks::quantity::show_duration;
@@ -21,14 +21,19 @@ const PROMPT_S: f64 = 15.0;
 
 /// The causes of one second of a phase: one in its stage, and perhaps a precondition.
 pub(super) fn causes(run: &Run<'_>, span: &Span<'_>) -> Vec<Part> {
-    let outage = needs_api(span).then(|| obstacles::api_outage(run, span.window)).flatten();
+    let outage = || obstacles::api_outage(run, span.window).or_else(|| obstacles::rejected_kubelets(run, span.wait));
+    let outage = needs_api(span).then(outage).flatten();
     let mut parts = match (outage, span.step.phase) {
         (Some(outage), _) => vec![outage],
         (None, WaitPhase::Unschedulable) => scheduling::unschedulable(run, span),
         (None, _) => vec![cause(run, span)],
     };
     let origin = run.chain_ids(span.step.event.or(span.wait.origin));
+    let is_starting = matches!(span.step.phase, WaitPhase::ImagePull | WaitPhase::Starting);
     for part in &mut parts {
+        if is_starting && part.is_ordinary && exposure::is_drained(run, span.of, span.wait) {
+            part.detail = Some("a drain evicts pods before their replacements serve".to_owned());
+        }
         if part.stage != Stage::Precondition {
             part.stage = stage_of(span.step.phase);
         }
@@ -73,7 +78,7 @@ fn cause(run: &Run<'_>, span: &Span<'_>) -> Part {
     match phase {
         WaitPhase::Detection => detection(run, span),
         WaitPhase::TaintQueue => taint_queue(run, span),
-        WaitPhase::Toleration => toleration(run, span.workload()),
+        WaitPhase::Toleration => toleration(run, span),
         WaitPhase::Orphaned => {
             of_cluster(Cause::ControllerRate, "pods of a deleted Node wait for the pod garbage collector").ordinary()
         }
@@ -157,21 +162,25 @@ fn taint_queue(run: &Run<'_>, span: &Span<'_>) -> Part {
     ordinary_up_to(USUAL_S, span, of_cluster(Cause::NodeEvictionRate, text))
 }
 
-fn toleration(run: &Run<'_>, workload: usize) -> Part {
-    let name = run.name(workload);
-    let tolerated = run.model.unreachable_toleration(workload);
-    let text = match tolerated {
+fn toleration(run: &Run<'_>, span: &Span<'_>) -> Part {
+    let name = run.name(span.workload());
+    let text = match run.model.unreachable_toleration(span.workload()) {
         Some(DEFAULT_TOLERATION) => {
-            let text = "pods of a lost node are evicted after 5m (the default tolerationSeconds)";
-            return Part { source: None, ..run.part_of(workload, Stage::Other, Cause::Toleration, text).ordinary() };
+            let text = "pods stay on a lost node for up to 5m (the default tolerationSeconds)";
+            return Part { source: None, ..own(run, span, Cause::Toleration, text).ordinary() };
         }
         Some(time) => {
-            format!("pods of {name} on a lost node are evicted after {} (tolerationSeconds)", show_duration(time))
+            format!("pods of {name} stay on a lost node for up to {} (tolerationSeconds)", show_duration(time))
         }
         None => format!("pods of {name} tolerate an unreachable node without a time limit, so they are never evicted"),
     };
-    let is_ordinary = tolerated.is_some_and(|time| time < DEFAULT_TOLERATION);
-    Part { is_ordinary, ..run.part_of(workload, Stage::Other, Cause::Toleration, text) }
+    // A long toleration costs nothing where the Node is deleted, or comes back, before the default would have ended.
+    let usual = if span.wait.is_unfinished && span.next_phase().is_none() {
+        0.0
+    } else {
+        DEFAULT_TOLERATION.as_secs_f64() + PROMPT_S
+    };
+    ordinary_up_to(usual, span, own(run, span, Cause::Toleration, text))
 }
 
 fn termination(run: &Run<'_>, span: &Span<'_>) -> Part {

@@ -32,6 +32,8 @@ pub(super) struct Run<'r> {
     pub model: &'r Model,
     pub record: &'r DetailedRecord,
     pub end: SimTime,
+    /// Why most failed requests of kubelets failed, once that was asked.
+    pub kubelet_failure: OnceCell<Option<Part>>,
     waits: OnceCell<Cow<'r, [WorkloadWaits]>>,
     by_kind: OnceCell<BTreeMap<EventKind, Vec<&'r Fact>>>,
     by_name: OnceCell<BTreeMap<String, usize>>,
@@ -39,8 +41,8 @@ pub(super) struct Run<'r> {
 
 impl<'r> Run<'r> {
     pub fn new(model: &'r Model, record: &'r DetailedRecord) -> Self {
-        let (waits, by_kind, by_name) = Default::default();
-        Run { model, record, end: model.end(), waits, by_kind, by_name }
+        let (kubelet_failure, waits, by_kind, by_name) = Default::default();
+        Run { model, record, end: model.end(), kubelet_failure, waits, by_kind, by_name }
     }
 
     pub fn value(&self, metric: &str) -> Option<f64> {

@@ -42,8 +42,10 @@ pub(super) fn unschedulable(run: &Run<'_>, span: &Span<'_>) -> Vec<Part> {
         }
         if let Some(already) = already.as_ref().filter(|_| !run.model.steps.is_empty() || failure.groups.is_empty()) {
             let is_implied = failure.groups.is_empty() || part.cause == Cause::NoSpareCapacity;
-            part.detail = (!is_implied).then(|| part.text.clone());
-            part.text.clone_from(already);
+            (part.text, part.detail) = match is_implied {
+                true => (already.clone(), None),
+                false => (part.text.clone(), Some(already.clone())),
+            };
         }
         part.predates_fault = already.is_some();
     }
@@ -62,7 +64,7 @@ fn causes_of_failure(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure
         span.next_phase().is_some_and(|next| next == WaitPhase::NodeLaunch || next == WaitPhase::Unschedulable)
             && span.length() <= PROMPT_DECISION_S;
     if failure.is_autoscaled && (is_prompt || is_brief) && failure.limited_group.is_none_or(|_| is_brief) {
-        return vec![launch_time(run).ordinary()];
+        return vec![launch_time(run, span).ordinary()];
     }
     if failure.groups.is_empty() {
         return vec![constraint.unwrap_or_else(|| no_fitting_group(run, span, failure))];
@@ -77,7 +79,11 @@ fn causes_of_failure(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure
         obstacle.or_else(|| (!failure.rejects_empty_nodes).then(|| lack_of_nodes(run, span, failure, is_brief)));
     match supply {
         Some(supply) if supply.is_ordinary => vec![supply],
-        Some(supply) => vec![Part { stage: Stage::Precondition, ..constraint }, supply],
+        Some(supply) => {
+            // A constraint that new nodes would satisfy is no mistake where an autoscaler should have added them.
+            let is_secondary = !failure.rejects_empty_nodes && supply.cause != Cause::NoSpareCapacity;
+            vec![Part { stage: Stage::Precondition, is_ordinary: is_secondary, ..constraint }, supply]
+        }
         None => vec![Part { is_ordinary: is_brief, ..constraint }],
     }
 }
@@ -125,21 +131,22 @@ fn max_skew(run: &Run<'_>, workload: usize) -> u32 {
     placing.zone_skew.or(hard.map(|spread| spread.max_skew)).or(placing.host_skew).unwrap_or(1)
 }
 
-/// What the nodes lack, as the object of "no node has".
+/// What the nodes lack, as a clause.
 fn lacking(filter: DecidingFilter) -> &'static str {
     match filter {
-        DecidingFilter::Cpu => "enough unrequested CPU",
-        DecidingFilter::Memory => "enough unrequested memory",
-        DecidingFilter::Gpus => "a free GPU",
-        DecidingFilter::PodSlots => "a free pod slot (maxPods)",
-        _ => "room",
+        DecidingFilter::Cpu => "no node has enough unrequested CPU",
+        DecidingFilter::Memory => "no node has enough unrequested memory",
+        DecidingFilter::Gpus => "no node has a free GPU",
+        DecidingFilter::PodSlots => "no node has a free pod slot (maxPods)",
+        DecidingFilter::NoNodes | DecidingFilter::OtherResource => "no node has room",
+        _ => "no eligible node has room",
     }
 }
 
 fn no_fitting_group(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure) -> Part {
     let place = if run.failed_zones(span.window).next().is_some() { " outside the failed zone" } else { "" };
     let (name, lacking) = (run.name(span.workload()), lacking(failure.filter));
-    let text = format!("no node has {lacking} for {name}, and no node group can launch one that fits{place}");
+    let text = format!("{lacking} for {name}, and no node group can launch one that fits{place}");
     own(run, span, Cause::NoSpareCapacity, text)
 }
 
@@ -155,16 +162,21 @@ fn lack_of_nodes(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure, is
     if failure.is_autoscaled {
         let refusals = [EventKind::AutoscalerCannot, EventKind::KarpenterCannot];
         let refusal = refusals.into_iter().find_map(|kind| run.events_in(kind, span.window).next());
-        return match refusal.filter(|_| span.length() > USUAL_LAUNCH_S) {
-            Some(event) => of_cluster(Cause::AutoscalerUnavailable, &event.text).resting_on([event.id]),
-            None => ordinary_up_to(USUAL_LAUNCH_S, span, launch_time(run)),
+        return match (refusal.filter(|_| span.length() > USUAL_LAUNCH_S), span.wait.volume_zone) {
+            (Some(event), Some(zone)) => {
+                let text =
+                    format!("the EBS volume of {name} ties it to {}, where no node is added", run.zone_name(zone));
+                own(run, span, Cause::ZonalVolume, text).resting_on([event.id])
+            }
+            (Some(event), None) => of_cluster(Cause::AutoscalerUnavailable, &event.text).resting_on([event.id]),
+            (None, _) => ordinary_up_to(USUAL_LAUNCH_S, span, launch_time(run, span)),
         };
     }
     let autoscaler = match &run.model.autoscaler {
         Some(autoscaler) => format!("{} manages no node group that fits it", autoscaler.name()),
         None => "the cluster has no autoscaler".to_owned(),
     };
-    let text = format!("no node has {lacking} for {name}, and {autoscaler}");
+    let text = format!("{lacking} for {name}, and {autoscaler}");
     Part { is_ordinary: is_brief, ..own(run, span, Cause::NoSpareCapacity, text) }
 }
 
@@ -179,19 +191,37 @@ fn group_limit(run: &Run<'_>, span: &Span<'_>, group: usize, lacking: &str) -> O
         Some(pool) => {
             // That a NodePool has limits does not say that it has reached them.
             let refusal = run.events_in(EventKind::KarpenterCannot, span.window).next()?;
-            let limit =
-                pool.cpu_limit.map_or("fixed number of nodes".to_owned(), |cpus| format!("limit of {cpus} CPUs"));
-            (format!("NodePool {name} is at its {limit}"), Some(refusal))
+            (format!("NodePool {name} is at its {}", pool_limits(run, name, pool.cpu_limit)), Some(refusal))
         }
     };
-    let text = format!("{limit}, and no node has {lacking}");
+    let text = format!("{limit}, and {lacking}");
     let part = Part::new(Stage::Other, Cause::NodeGroupMaximum, Subject::NodeGroup(name.clone()), 1.0, text);
     Some(part.resting_on(refusal.map(|event| event.id)))
 }
 
-fn launch_time(run: &Run<'_>) -> Part {
+/// `limits (cpu: 100, memory: 400Gi)`.
+fn pool_limits(run: &Run<'_>, pool: &str, cpus: Option<u64>) -> String {
+    let settings = run.model.objects.node_autoscaling.pools.get(pool).cloned().unwrap_or_default();
+    let memory = |mib: u64| if mib.is_multiple_of(1024) { format!("{}Gi", mib / 1024) } else { format!("{mib}Mi") };
+    let limits = [
+        cpus.map(|cpus| format!("cpu: {cpus}")),
+        settings.memory_limit_mib.map(|mib| format!("memory: {}", memory(mib))),
+        settings.gpu_limit.map(|gpus| format!("nvidia.com/gpu: {gpus}")),
+        settings.node_limit.map(|nodes| format!("nodes: {nodes}")),
+        settings.replicas.map(|nodes| format!("replicas: {nodes}")),
+    ];
+    format!("limits ({})", limits.into_iter().flatten().collect::<Vec<_>>().join(", "))
+}
+
+/// The usual time until a new node is Ready. Its subject is the first node group that fits the pod.
+fn launch_time(run: &Run<'_>, span: &Span<'_>) -> Part {
     let who = run.model.autoscaler.as_ref().map_or("their node group", |autoscaler| autoscaler.name());
-    of_cluster(Cause::NodeLaunchTime, format!("pods wait while {who} launches new nodes"))
+    let groups = span.of.rejections.iter().flat_map(|failure| &failure.groups);
+    let groups = groups.filter_map(|group| run.model.cluster.node_groups.get(*group));
+    let subject = groups
+        .min_by_key(|group| group.pool.is_none())
+        .map_or(Subject::Cluster, |group| Subject::NodeGroup(group.name.clone()));
+    Part::new(Stage::Other, Cause::NodeLaunchTime, subject, 1.0, format!("pods wait while {who} launches new nodes"))
 }
 
 /// The cause of one second in which a pod's node or micro-VM was being launched.
@@ -223,6 +253,6 @@ pub(super) fn node_launch(run: &Run<'_>, span: &Span<'_>) -> Part {
     let events = launch.into_iter().filter_map(|kind| run.events_in(kind, (span.wait.from(), span.window.1)).next());
     let part = reason
         .filter(|part| !part.is_ordinary)
-        .unwrap_or_else(|| ordinary_up_to(USUAL_LAUNCH_S, span, launch_time(run)));
+        .unwrap_or_else(|| ordinary_up_to(USUAL_LAUNCH_S, span, launch_time(run, span)));
     part.resting_on(events.map(|event| event.id))
 }

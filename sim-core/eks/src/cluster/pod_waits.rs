@@ -14,6 +14,8 @@ const KEPT: usize = 24;
 const STEPS_MAX: usize = 32;
 /// A phase that is shorter than this counts as part of the next one.
 const SHORTEST_STEP: SimDuration = SimDuration::from_millis(500);
+/// A pod that is bound later than this after its node opened has waited for something other than that node.
+const BINDING: SimDuration = SimDuration::from_secs(60);
 
 /// A pod that does not serve, as it is now.
 #[derive(Clone, Copy, Debug)]
@@ -124,7 +126,7 @@ impl PodWaitProbe {
             let vacancy = replicas.vacancies.pop_front().map(|(_, wait)| wait).unwrap_or_default();
             PodWait { origin: vacancy.origin.max(pod.event), ..vacancy }
         });
-        let opened = pod.node.and_then(|(node, _)| self.opened.get(&node));
+        let opened = pod.node.and_then(|(node, _)| self.opened.get(&node)).filter(|opened| now < **opened + BINDING);
         if let Some((launched, opened)) = pod.node_launched.zip(opened).filter(|_| pod.phase > WaitPhase::NodeLaunch) {
             insert_node_launch(wait, launched, *opened);
         }

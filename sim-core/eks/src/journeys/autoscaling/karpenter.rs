@@ -245,9 +245,10 @@ impl World {
         let (why, what) = self.why_no_launch(claim.group, &zones);
         let name = &self.plan.cluster.node_groups[claim.group.index()].name;
         let place = claim.zone.map_or("any of its zones".to_owned(), |zone| self.zone_name(zone));
-        let note = || format!("NodePool {name} finds no {what} in {place}: its types there are left alone for a while");
+        let text = format!("NodePool {name} finds no {what} in {place}: its types there are left alone for a while");
+        let note = self.launch_refusal(claim.group, &zones, text);
         let subject = Involved::from(claim.group);
-        self.probes.timeline.record(now, Weight::Step, why.or(cause), EventKind::KarpenterNoCapacity, subject, note);
+        self.probes.timeline.record(now, Weight::Step, why.or(cause), EventKind::KarpenterNoCapacity, subject, || note);
         Answer::NotToBeHad
     }
 

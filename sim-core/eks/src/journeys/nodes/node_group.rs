@@ -7,9 +7,9 @@ use crate::fault::{Effect, Launches, Target};
 use crate::ids::{GroupId, NodeId, OfferingId};
 use crate::journeys::faults::AwsCall;
 use crate::plan::{AwsService, ZoneId};
-use crate::probes::timeline::Involved;
+use crate::probes::timeline::{Involved, Message};
 use crate::quantity::counted;
-use crate::record::{EventKind, Weight};
+use crate::record::{EventKind, SUBNET_IS_FULL, Weight};
 use crate::stations::compute::node::{Instance, Launch, Node, Ready};
 use crate::stations::compute::node_group::Limit;
 use crate::world::World;
@@ -141,8 +141,9 @@ impl World {
         if self.cluster.groups[group.index()].must_retry() {
             let name = &self.plan.cluster.node_groups[group.index()].name;
             let (cause, what) = self.why_no_launch(group, &self.plan.cluster.node_groups[group.index()].zones);
-            let note = || format!("node group {name} finds no {what} in any of its zones, and tries again");
-            self.probes.timeline.record(now, Weight::Step, cause, EventKind::GroupNoCapacity, group, note);
+            let text = format!("node group {name} finds no {what} in any of its zones, and tries again");
+            let note = self.launch_refusal(group, &self.plan.cluster.node_groups[group.index()].zones, text);
+            self.probes.timeline.record(now, Weight::Step, cause, EventKind::GroupNoCapacity, group, || note);
             future.schedule(now + self.plan.parameters.node_group.launch_failure_retry, Event::NodeGroup(group));
         }
     }
@@ -166,11 +167,26 @@ impl World {
         let short = self.shortages().find(|(short, _)| zones.iter().any(|zone| short.concern(group, *zone)));
         let dark = zones.iter().find_map(|zone| self.zones.dark_since(*zone)).and_then(|(_, cause)| cause);
         let has_power = zones.iter().any(|zone| self.zones.has_power(*zone));
-        match short {
+        match short.filter(|_| !self.lacks_only_addresses(group, zones)) {
             Some((_, cause)) => (cause.or(dark), "capacity"),
             None if has_power => (dark, "address for an instance"),
             None => (dark, "capacity"),
         }
+    }
+
+    /// Whether EC2 has an instance for a group in one of some zones, but the subnet there has no address for it.
+    fn lacks_only_addresses(&self, group: GroupId, zones: &[ZoneId]) -> bool {
+        let offerings = &self.plan.cluster.node_groups[group.index()].offerings;
+        zones.iter().copied().filter(|zone| self.zones.has_power(*zone)).any(|zone| {
+            let is_available = |offering| !self.shortages().any(|(short, _)| short.include(group, zone, offering));
+            !self.has_address_for_node(group.index(), zone) && offerings.iter().any(is_available)
+        })
+    }
+
+    /// The message of a refused launch, with EC2's error code if a subnet is full.
+    pub(crate) fn launch_refusal(&self, group: GroupId, zones: &[ZoneId], text: String) -> Message {
+        let message = Message::from(text);
+        if self.lacks_only_addresses(group, zones) { message.with_reason(SUBNET_IS_FULL) } else { message }
     }
 
     /// EC2 throttles the launches of the account: the group goes on when it may. Groups that wait do not ask at one

@@ -209,7 +209,11 @@ impl World {
     fn is_limited(&self, group: usize) -> bool {
         let id = GroupId(group as u16);
         match self.pool(id) {
-            Some(pool) => pool.cpu_limit.is_some() || self.plan.static_size(id).is_some(),
+            Some(pool) => {
+                let others =
+                    self.plan.pool_settings(id).map(|it| it.memory_limit_mib.or(it.node_limit).or(it.gpu_limit));
+                pool.cpu_limit.or(others.flatten()).is_some() || self.plan.static_size(id).is_some()
+            }
             None => self.cluster.groups[group].has() >= self.cluster.groups[group].max(),
         }
     }

@@ -1,0 +1,231 @@
+//! The diagnosis of pods and nodes names the setting behind a loss, and removing that setting improves the result.
+
+use super::{answer, says};
+use crate::support::Place;
+use ekssim::{Report, Simulation};
+use reports::diagnosis::{Cause, Stage, Subject, outage_cause};
+use serde_json::Value;
+
+/// Three nodes in three zones, and three replicas of `web`.
+const CLUSTER: &str = r#"
+duration = "12m"
+warm_up = "30s"
+cluster.node_groups = [{ name = "general", instance_type = "m5.large", desired = 3 }]
+deployments = [{ name = "web", replicas = 3, cpu = "100m" }]
+"#;
+const ZONE_CUT: &str = r#"faults=[{ kind = "zone.cut_off", zone = "a", at = "1m" }]"#;
+const SCALE_OUT: &str = r#"changes=[{ kind = "deployment.scale", deployment = "web", replicas = 12, at = "1m" }]"#;
+const ROLLOUT: &str = r#"changes=[{ kind = "deployment.update", deployment = "web", at = "1m" }]"#;
+const DRAIN: &str = r#"changes=[{ kind = "node.drain", node_group = "general", at = "1m" }]"#;
+
+/// Runs the cluster with some settings and one objective, such as `workload.recovery <= 8m`.
+fn run(objective: &str, sets: &[&str], replications: u32) -> Report {
+    let place = Place::new();
+    let (metric, bound) = objective.split_once(' ').expect("a metric and its bound");
+    place.write("case.toml", &format!("{CLUSTER}objectives = {{ \"{metric}\" = \"{bound}\" }}"));
+    let simulation = Simulation::new(place.path().join("case.toml").to_string_lossy()).threads(1);
+    let simulation = sets.iter().fold(simulation, |simulation, set| simulation.set(*set));
+    simulation.replications(replications).run().unwrap_or_else(|error| panic!("{sets:?}: {error}"))
+}
+
+fn why(report: &Report) -> String {
+    report.why(&report.plan.objectives[0]).expect("a reason")
+}
+
+/// Checks the main cause and its words, and that `fix` takes at least a third off the loss.
+#[track_caller]
+fn is_caused_by(cause: Cause, words: &str, objective: &str, sets: &[&str], fix: &str) {
+    let metric = objective.split(' ').next().expect("a metric");
+    let report = run(objective, sets, 1);
+    let diagnosis = report.diagnosis(metric).expect("a diagnosis");
+    let main = diagnosis.main_cause().expect("a cause");
+    assert_eq!((main.cause, main.is_ordinary), (cause, false), "{}", why(&report));
+    says(&why(&report), &[words]);
+    let fixed = run(objective, &[sets, &[fix]].concat(), 1).diagnosis(metric).expect("a diagnosis").loss;
+    assert!(fixed < diagnosis.loss * 2.0 / 3.0, "{fix} changes the loss from {} to {fixed}", diagnosis.loss);
+}
+
+#[test]
+fn healthy_cluster_has_only_ordinary_causes_and_stages_that_add_up() {
+    let report = run("workload.recovery <= 10m", &[ZONE_CUT], 3);
+    let diagnosis = report.diagnosis("workload.recovery").expect("a diagnosis");
+    assert!(diagnosis.runs == 3 && diagnosis.parts.iter().all(|part| part.is_ordinary), "{diagnosis:?}");
+    let stages = diagnosis.stages();
+    assert!((stages.iter().map(|(_, seconds)| seconds).sum::<f64>() - diagnosis.loss).abs() < 1.0, "{stages:?}");
+    let toleration = stages.iter().find(|(stage, _)| *stage == Stage::Toleration).expect("a stage").1;
+    assert!((toleration - 300.0).abs() < 1.0, "{stages:?}");
+    says(&why(&report), &["nothing unusual: pods stay on a lost node for up to 5m", "This accounts for 5m of the "]);
+}
+
+#[test]
+fn eviction_rate_is_blamed_when_many_nodes_wait_for_their_taint() {
+    let sets = [
+        ZONE_CUT,
+        "cluster.node_groups.general.desired=30",
+        "deployments.web.replicas=30",
+        "node_lifecycle.eviction_rate=0.02",
+        "duration=18m",
+    ];
+    let (cause, words) = (Cause::NodeEvictionRate, "taints only one lost node every 50s");
+    is_caused_by(cause, words, "workload.recovery <= 8m", &sets, "node_lifecycle.eviction_rate=10");
+}
+
+#[test]
+fn long_toleration_and_slow_start_are_told_apart() {
+    let (objective, sets) =
+        ("workload.recovery <= 7m", [ZONE_CUT, "duration=16m", "deployments.web.evicted_after=12m"]);
+    is_caused_by(Cause::Toleration, "for up to 12m", objective, &sets, "deployments.web.evicted_after=5m");
+    let sets = [ZONE_CUT, "deployments.web.answers_after=4m"];
+    is_caused_by(Cause::StartupTime, "take 4m to start", objective, &sets, "deployments.web.answers_after=5s");
+}
+
+#[test]
+fn every_affected_workload_has_its_parts() {
+    let slow = |name: &str, start: &str| format!("{{ name = '{name}', replicas = 3, answers_after = '{start}' }}");
+    let workloads = format!("deployments=[{}, {}]", slow("a", "2m"), slow("b", "4m"));
+    let report = run("workload.recovery <= 7m", &[ZONE_CUT, &workloads], 1);
+    let diagnosis = report.diagnosis("workload.recovery").expect("a diagnosis");
+    let main = diagnosis.main_cause().expect("a cause");
+    let starts: Vec<_> =
+        main.parts.iter().map(|part| (&part.subject, (part.amount / 60.0).round(), part.impact > 0.0)).collect();
+    let workload = |name: &str| Subject::Workload(format!("default/{name}"));
+    assert_eq!(starts, [(&workload("b"), 4.0, true), (&workload("a"), 2.0, false)]);
+    says(&why(&report), &["pods of b take 4m", "likewise 1 other workload"]);
+}
+
+#[test]
+fn lack_of_nodes_names_the_resource_and_the_limit() {
+    let (objective, large) = ("workload.growth <= 5m", "deployments.web.cpu=1");
+    let words = "no node has enough unrequested CPU for web, and the cluster has no autoscaler";
+    is_caused_by(
+        Cause::NoSpareCapacity,
+        words,
+        objective,
+        &[SCALE_OUT, large],
+        "cluster.node_groups.general.desired=12",
+    );
+    let sets = [SCALE_OUT, large, "autoscaler.kind=cluster-autoscaler", "cluster.node_groups.general.max=5"];
+    let words = "node group general is at its maximum size of 5";
+    is_caused_by(Cause::NodeGroupMaximum, words, objective, &sets, "cluster.node_groups.general.max=20");
+    let sets = [SCALE_OUT, large, "autoscaler.kind=karpenter", r#"node_pools=[{ name = "apps", cpu_limit = 4 }]"#];
+    is_caused_by(
+        Cause::NodeGroupMaximum,
+        "NodePool apps is at its limits (cpu: 4)",
+        objective,
+        &sets,
+        "node_pools.apps.cpu_limit=100",
+    );
+}
+
+#[test]
+fn spread_constraint_is_blamed_with_the_count_of_nodes_by_filter() {
+    let sets = [ZONE_CUT, "duration=15m", "deployments.web.replicas=6", "deployments.web.spread_zones=true"];
+    let words = "(maxSkew 1, DoNotSchedule) allows no further pod on the nodes outside the failed zone; in one run the \
+                 scheduler said \"0/3 nodes are available: 1 node(s) had untolerated taint(s), 2 node(s) didn't match";
+    is_caused_by(Cause::TopologySpread, words, "workload.recovery <= 8m", &sets, "deployments.web.spread_zones=false");
+}
+
+#[test]
+fn large_image_and_quota_slow_a_scale_out() {
+    let objective = "deployments.rollout <= 2m";
+    let sets = [ROLLOUT, "deployments.web.image_size=8Gi"];
+    is_caused_by(
+        Cause::ImagePullTime,
+        "the image of web (8192 MiB)",
+        objective,
+        &sets,
+        "deployments.web.image_size=100Mi",
+    );
+    let sets = [ROLLOUT, r#"resource_quotas=[{ name = "team", pods = 3 }]"#];
+    is_caused_by(Cause::ResourceQuota, "exceeded quota", objective, &sets, "resource_quotas.0.pods=10");
+}
+
+#[test]
+fn liveness_probe_that_kills_a_slow_start_stops_a_rollout() {
+    let sets = [ROLLOUT, "deployments.web.answers_after=80s", r#"deployments.web.liveness_probe={ period = "10s" }"#];
+    let words = "a liveness or startup probe kills web before it has started, which takes 1m20s";
+    is_caused_by(
+        Cause::LivenessProbe,
+        words,
+        "deployments.rollout <= 6m",
+        &sets,
+        "deployments.web.liveness_probe=null",
+    );
+}
+
+#[test]
+fn memory_request_is_compared_with_use() {
+    let sets =
+        ["duration=4m", "deployments.web.replicas=9", "deployments.web.memory=64Mi", "deployments.web.memory_used=3Gi"];
+    let words = "web uses 3072Mi of memory but requests 64Mi";
+    is_caused_by(
+        Cause::MemoryRequest,
+        words,
+        "workload.web.availability >= 99%",
+        &sets,
+        "deployments.web.memory_used=64Mi",
+    );
+}
+
+#[test]
+fn preconditions_of_an_outage_are_its_main_cause() {
+    let (objective, short) = ("workload.web.downtime <= 1s", "duration=4m");
+    let in_zone_a = r#"deployments.web.node_selector={ "topology.kubernetes.io/zone" = "eu-west-1a" }"#;
+    let words = "all 3 replicas of web run in the failed zone eu-west-1a";
+    is_caused_by(
+        Cause::ReplicasInOneZone,
+        words,
+        objective,
+        &[ZONE_CUT, short, in_zone_a],
+        "deployments.web.node_selector=null",
+    );
+    let words = "drains the node with all 3 replicas of web, which has no PodDisruptionBudget";
+    is_caused_by(
+        Cause::NoDisruptionBudget,
+        words,
+        objective,
+        &[DRAIN, short, in_zone_a, "deployments.web.cpu=10m"],
+        "deployments.web.pdb_max_unavailable=1",
+    );
+    let sets = [ROLLOUT, short, "deployments.web.strategy=Recreate"];
+    is_caused_by(
+        Cause::RolloutStrategy,
+        "the strategy Recreate",
+        objective,
+        &sets,
+        "deployments.web.strategy=RollingUpdate",
+    );
+}
+
+#[test]
+fn service_without_an_objective_has_a_short_cause() {
+    let db = r#"deployments=[{ name = "db", kind = "StatefulSet", replicas = 1, volume = "1Gi", node_selector = { "topology.kubernetes.io/zone" = "eu-west-1a" } }]"#;
+    let report = run("api.availability >= 1%", &[ZONE_CUT, db], 1);
+    let cause = outage_cause(&report.diagnoses, "default/db");
+    assert_eq!(cause.as_deref(), Some("single replica, EBS volume in the failed zone"));
+}
+
+#[test]
+fn kubelets_that_cannot_authenticate_are_not_blamed_on_the_taint_queue() {
+    let place = Place::new();
+    let (_, text) = answer(&place, "run sts-outage --replications 1 --set variants=[]");
+    says(&text, &["why: STS does not answer"]);
+}
+
+#[test]
+fn result_has_the_diagnosis_and_an_old_record_says_how_many_runs_it_rests_on() {
+    let place = Place::new();
+    let fault = ZONE_CUT.replacen('=', " = ", 1);
+    place.write("case.toml", &format!("{CLUSTER}{fault}\nobjectives = {{ 'workload.recovery' = '<= 10m' }}"));
+    let (_, text) = answer(&place, "run case.toml --replications 12 --out out");
+    says(&text, &["stages: detection ", "toleration 5m, "]);
+    let result: Value = serde_json::from_str(&place.read("out/result.json")).expect("JSON");
+    let diagnosis = &result["diagnosis"][0];
+    assert_eq!((&diagnosis["runs"], &diagnosis["causes"][0]["cause"]), (&12.into(), &"toleration".into()));
+
+    let mut record: Value = serde_json::from_str(&place.read("out/record.json")).expect("JSON");
+    record.as_object_mut().expect("an object").retain(|key, _| key != "diagnoses" && key != "details");
+    let old = Report::from_json(&record.to_string()).expect("a record");
+    let kept = format!("This rests on the {} runs that the record keeps", old.records.len());
+    says(&why(&old), &["pods stay on a lost node for up to 5m", &kept]);
+}
