@@ -27,7 +27,7 @@ const NO_WORKLOADS: &str = "workloads";
 /// The field of the note that a scenario's example stands in for the user's cluster or workloads. The report of a run
 /// describes its cluster, but a study does not, so it warns.
 const EXAMPLE: &str = "example";
-/// The field of the warnings about support for a Kubernetes version. They change a price at most.
+/// The field of the warnings about the Kubernetes version.
 const VERSION: &str = "version";
 /// The fields of the warning that no file describes the NAT gateways.
 const ASSUMED_NAT: [&str; 2] = ["network.nat", "network"];
@@ -53,10 +53,18 @@ pub(crate) fn is_nat_assumed(plan: &Plan) -> bool {
 struct Warning<'p> {
     note: &'p Note,
     plans: usize,
+    /// Whether it can change the verdict on its plan, and so belongs next to it.
+    matters: bool,
+}
+
+/// The support for a Kubernetes version changes only the price. Warnings about it have no place in a file.
+fn can_change_verdict(note: &Note, plan: &Plan) -> bool {
+    let is_about_support = note.field == VERSION && note.place.is_empty();
+    !is_about_support || plan.objectives.iter().any(|objective| objective.measure.starts_with("cost."))
 }
 
 /// The distinct warnings of some plans: first those about the whole cluster or all requests, then the most common ones, and
-/// last those that cannot change a verdict.
+/// last those about the Kubernetes version.
 ///
 /// Plans share a warning if it has the same place and field, since its counts differ between them. The first text is kept.
 fn distinct<'p>(plans: &[&'p Plan], is_of_study: bool) -> Vec<Warning<'p>> {
@@ -71,7 +79,7 @@ fn distinct<'p>(plans: &[&'p Plan], is_of_study: bool) -> Vec<Warning<'p>> {
             *occurrence += 1;
             let position = *positions.entry((place, field, *occurrence)).or_insert(warnings.len());
             if position == warnings.len() {
-                warnings.push(Warning { note, plans: 0 });
+                warnings.push(Warning { note, plans: 0, matters: can_change_verdict(note, plan) });
             }
             warnings[position].plans += 1;
         }
@@ -94,7 +102,7 @@ fn sentences(warnings: &[Warning<'_>], plans: usize) -> Vec<Sentence> {
     let is_of_requests = |warning: &Warning<'_>| ASSUMED_REQUESTS.contains(&warning.note.field.as_str());
     let mut groups: Vec<(&Warning<'_>, usize)> = Vec::new();
     let mut not_shown = 0;
-    for warning in warnings {
+    for warning in warnings.iter().filter(|warning| warning.matters) {
         let alike = groups.iter().filter(|(other, _)| is_of_requests(other) == is_of_requests(warning)).count();
         let has_room = alike < if is_of_requests(warning) { SHOWN_OF_REQUESTS } else { SHOWN };
         match groups.iter().position(|(first, _)| first.note.text == warning.note.text) {

@@ -70,18 +70,13 @@ fn a_variant_is_linted() {
 }
 
 #[test]
-fn a_warning_about_a_price_comes_after_those_about_the_verdict() {
-    let place = Place::new();
-    let notes =
-        ["one", "two", "three"].map(|text| format!("{{ kind = 'warning', about = '{text}', text = '{text}' }}"));
-    place.write(
-        "old.toml",
-        &format!("duration = '1m'\ncluster = {{ version = '1.32', node_groups = [{{ name = 'a' }}] }}"),
-    );
-    place.write("notes.toml", &format!("notes = [{}]", notes.join(", ")));
-    let (_, out, errors) = place.run("sweep old.toml -f notes.toml nodes=2,3 --replications 1 --out out");
-    assert!(out.contains("Warning: three: three") && !out.contains("extended support"), "{out}{errors}");
-    assert!(place.read("out/report.html").contains("extended support"));
+fn a_warning_about_a_price_stands_only_next_to_a_verdict_on_cost() {
+    let old = Simulation::new("steady-state").set("cluster.version=1.32").set("duration=1m").replications(1);
+    for (simulation, is_shown) in [(old.clone(), false), (old.set("objectives+=cost.month.total<=900"), true)] {
+        let answer = simulation.run().expect("a run").answer();
+        assert_eq!(answer.to_markdown().contains("extended support"), is_shown);
+        assert!(answer.to_json().contains("extended support"));
+    }
 }
 
 #[test]
