@@ -107,7 +107,8 @@ impl<'a> AssumptionCheck<'a> {
         let (model, records) = (report.model().without_variants(), report.detailed_records());
         let mut baseline = Baseline::new(&model, &report.findings, &report.diagnoses, &records);
         let of_variants = report.variants.iter().map(|variant| variant.findings.replications);
-        baseline.runs = of_variants.fold(baseline.runs, u32::saturating_add);
+        let of_other_zones = report.follow_up.other_zones.iter().map(|zone| zone.runs);
+        baseline.runs = of_variants.chain(of_other_zones).fold(report.findings.replications, u32::saturating_add);
         // The verdict that a variant's own objective decides is not the one that is tested here.
         let is_own_verdict = baseline.judged().map(|(outcome, _)| outcome) == reports::verdict(report).outcome();
         if is_own_verdict || depth == Depth::Full {
