@@ -572,7 +572,9 @@ pub(crate) fn tone_of(outcome: Judged) -> Tone {
 fn remarks(judgement: &Judgement, document: &Document) -> String {
     let mut remarks = judgement.caveats();
     let cases = &document.findings.cases;
-    if !judgement.missed_in.is_empty() && cases.len() > 1 {
+    if judgement.missed_in.len() == cases.len() && cases.len() > 1 {
+        remarks.push(format!("missed in all {} cases", cases.len()));
+    } else if !judgement.missed_in.is_empty() && cases.len() > 1 {
         let chance: f64 = judgement.missed_in.iter().map(|&case| cases[case].case.probability).sum();
         remarks.push(format!(
             "missed in {} of {} cases ({})",

@@ -33,7 +33,8 @@ fn warnings_follow_a_met_verdict_grouped_and_counted() {
         [("a", "ignored"), ("b", "ignored"), ("c", "third"), ("d", "fourth"), ("workloads", "none was read")];
     let report = study_model(model("b", &warnings), &once()).expect("a run");
     let text = report.to_text(STYLE);
-    let lines: Vec<&str> = text.lines().skip(1).filter(|line| !line.starts_with("but: ")).take(6).collect();
+    let is_other = |line: &&str| ["but: ", "stages: ", "down: "].iter().any(|label| line.starts_with(label));
+    let lines: Vec<&str> = text.lines().skip(1).filter(|line| !is_other(line)).take(6).collect();
     assert!(lines[0].starts_with("MET: ") && lines[0].contains("for example pods only"), "{text}");
     let expected =
         ["workloads: none was read", "a and 1 more: ignored", "c: third"].map(|text| format!("Warning: {text}"));
