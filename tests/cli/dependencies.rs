@@ -133,9 +133,9 @@ fn why_names_the_failover_or_the_clients_reconnection() {
         words(&place.run(&format!("run zone-loss-with-database {sets} {objectives} {own} {ONE_RUN}")).1)
     };
     let failover = why("10s");
-    assert!(failover.contains("because database fails over from eu-west-1a to"), "{failover}");
+    assert!(failover.contains("why: database fails over"), "{failover}");
     let reconnection = why("6m");
-    assert!(reconnection.contains("because the clients of database keep dead connections for"), "{reconnection}");
+    assert!(reconnection.contains("why: the clients of database keep dead connections for 6m"), "{reconnection}");
 }
 
 #[test]

@@ -75,6 +75,9 @@ fn kubelets(model: &Model, record: &DetailedRecord) -> String {
         time if silence > grace && has_new_leader() => format!(
             "kubelets were without the API for {time}, but a new leader of the controllers restarts their grace period"
         ),
+        time if silence > grace => {
+            format!("kubelets were without the API for up to {time}, but no Ready node turned NotReady")
+        }
         time => format!("kubelets were without the API for at most {time}, and the grace period is {}", brief(grace)),
     }
 }

@@ -136,7 +136,7 @@ fn dead_pods_are_traced_to_whatever_keeps_sending_to_them() {
     let named = (Cause::HealthCheck, balancer(), "checks their health every 1m and needs 2 failures");
     let checks = "load_balancers.web.check_interval";
     assert_named(FAILED, &format!("{node}; {checks}=60s"), named, &format!("{checks}=6s"));
-    let cached = format!("{ZONE_OUTAGE}; duration=8m; elb.zone_detection=10s; app_client.connection_age=10m");
+    let cached = format!("{ZONE_OUTAGE}; duration=8m; elb.zone_detection=10s");
     let named = (Cause::ZoneInDns, balancer(), "cache it for 1h");
     assert_named(
         "traffic.error_burst",
@@ -190,6 +190,14 @@ fn a_lack_of_cpu_names_the_limit_the_neighbour_or_the_credits() {
     let busy = format!("{burstable}; cart.cpu_per_request=70ms; cart.service_time=75ms");
     let named = (Cause::CpuCredits, workload("cart"), "held at 400m");
     assert_named(P99, &busy, named, &format!("{group}.cpu_credits=unlimited"));
+}
+
+#[test]
+fn failed_health_checks_are_only_a_symptom_of_saturated_nodes() {
+    let crowded =
+        "duration=90s; traffic.web.rate=100/s; web.replicas=12; web.cpu_per_request=80ms; web.service_time=80ms";
+    let named = (Cause::NodeCpu, workload("web"), "web requests 200m of CPU");
+    assert_named(FAILED, crowded, named, "cluster.node_groups.general.instance_type=m5.2xlarge");
 }
 
 #[test]
@@ -247,7 +255,7 @@ fn a_blocked_client_of_the_api_gets_the_rule_that_it_lacks() {
     assert_named("api.availability.admin", bastion, named, r#"clients.bastion.security_groups=["eks-cluster-sg"]"#);
     let listed = r#"network.public_access_cidrs=["198.51.100.0/24"]"#;
     let named = (Cause::EndpointAccess, Subject::Cluster, "publicAccessCidrs does not list");
-    assert_named("nodes.not_ready", listed, named.clone(), "network.access=public-and-private");
+    assert_named("api.availability.kubelet", listed, named.clone(), "network.access=public-and-private");
     assert_named(FAILED, listed, named, "network.access=public-and-private");
     let single = "network.nat=Single; faults+=zone.power_loss,zone=a,at=1m";
     let named = (Cause::SingleNatGateway, Subject::Cluster, "the only NAT gateway, in eu-west-1a");
@@ -267,14 +275,21 @@ fn a_webhook_that_fails_closed_is_named() {
 #[test]
 fn a_full_etcd_database_names_its_quota() {
     let filled = "etcd.quota_gb=0.05; faults+=etcd.fill,per_second=20,object_bytes=500000,at=1m";
-    assert_named("api.availability", filled, (Cause::EtcdQuota, Subject::Cluster, "quota of 0.05 GB"), "faults=[]");
+    assert_named(
+        "api.availability",
+        filled,
+        (Cause::EtcdQuota, Subject::Cluster, "quota of 0.05 GB"),
+        "etcd.quota_gb=8",
+    );
 }
 
 #[test]
 fn an_overloaded_api_names_the_client_and_its_priority_level() {
     let quiet = r#"{ class = "operator", name = "quiet", does = "get", interval = "1s" }"#;
-    let hot = r#"{ class = "operator", name = "hot", does = "apply", workers = 1000, qps = 1000, burst = 1000 }"#;
-    let flood = format!("duration=40s; flow_control.seats=10; clients=[{quiet}, {hot}]");
+    let hot = r#"{ class = "operator", name = "hot", does = "apply", workers = 1000, qps = 5000, burst = 5000, back_off = false }"#;
+    let flood = format!(
+        "duration=40s; flow_control.seats=10; flow_control.workload_low_queues=1; flow_control.workload_low_hand_size=1; clients=[{quiet}, {hot}]"
+    );
     let named = (Cause::ApiClientLoad, client("hot"), "priority level workload-low");
     assert_named("api.rejected", &flood, named, "clients.hot.workers=1");
     assert_eq!(diagnose("api.rejected", &flood).stages()[0].0, Stage::Queueing);

@@ -110,7 +110,10 @@ fn pods_that_get_no_node_count_in_the_wait_for_the_autoscaler() {
 fn objective_on_the_cpu_is_explained_by_its_node() {
     let place = scenario(&format!("{SLIGHT_OVERLOAD}\nobjectives = {{ 'cpu.node.peak' = '<= 80%' }}"));
     let text = printed(&place, "run own.toml --replications 1");
-    assert!(text.contains("why: node 0 (m5.large, eu-west-1a) is saturated for"), "{text}");
+    assert!(
+        text.contains("why: web uses the CPU of the busiest node; node 0 (m5.large, eu-west-1a) is saturated for"),
+        "{text}"
+    );
 }
 
 #[test]
@@ -124,5 +127,5 @@ fn latency_is_explained_by_the_interruption_that_delayed_requests() {
         objectives = { 'traffic.latency.p99' = '<= 200ms' }",
     );
     let text = printed(&place, "run own.toml --replications 1");
-    assert!(text.contains("MISSED: ") && text.contains("why: zone eu-west-1b is cut off"), "{text}");
+    assert!(text.contains("MISSED: ") && text.contains("why: db is cut off in eu-west-1b"), "{text}");
 }

@@ -132,7 +132,7 @@ fn losing_the_zone_of_the_proxy_fails_every_request_and_names_it() {
     let (code, out, _) = place.run("run own.toml --replications 1");
     let out = out.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(code == 99 && out.contains("Path of web: NLB -> ingress-nginx -> web"), "{out}");
-    assert!(out.contains("the proxy edge"), "{out}");
+    assert!(out.contains("why: both replicas of edge run in the failed zone"), "{out}");
     run(&model(&[EDGE, TRAFFIC, fault], "")).has("traffic.availability", 0.45..0.55);
 }
 

@@ -41,8 +41,7 @@ pub(super) fn explain(context: &Context<'_>, span @ (from, until): Span) -> Vec<
     if missing.is_empty() && value(record, "dns.utilization.peak") >= Some(1.0) {
         return vec![part(format!("CoreDNS, with {replicas}, gets more lookups than it can answer"))];
     }
-    let preconditions = missing.into_iter().filter(|part| part.stage == Stage::Precondition);
-    preconditions
-        .chain([part("CoreDNS lacks pods that answer, and new connections need a lookup".to_owned())])
-        .collect()
+    let mut lookups = part("CoreDNS lacks pods that answer, and new connections need a lookup".to_owned());
+    lookups.is_ordinary = !missing.is_empty() && missing.iter().all(|part| part.is_ordinary);
+    missing.into_iter().filter(|part| part.stage == Stage::Precondition).chain([lookups]).collect()
 }

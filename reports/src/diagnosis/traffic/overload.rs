@@ -16,7 +16,7 @@ use sim_eks::record::{EventKind, FailureCause, ServerLoad, ServerState, Workload
 
 /// The utilization from which queues grow quickly.
 const BUSY: f64 = 0.7;
-/// The utilization of the busiest pod from which an uneven spread explains its queue.
+/// The mean utilization of the busiest pod from which an uneven spread explains its queue.
 const HOT: f64 = 0.5;
 /// The utilization up to which pods keep up.
 const FULL: f64 = 0.95;
@@ -96,7 +96,8 @@ pub(super) fn explain(context: &Context<'_>, pressure: &Pressure) -> Vec<Part> {
     let would_suffice = |pods: u32| busy >= BUSY && capacity.utilization(load.without_retries_per_s, pods) < FULL;
     let balancer = context.balancers.iter().find(|of| of.planned.server == server);
     if let Some(balancer) = balancer.filter(|_| usable < state.answering && would_suffice(state.answering)) {
-        return vec![routing::unregistered_pods(context, balancer, span, state)];
+        let unregistered = || vec![routing::unregistered_pods(context, balancer, span, state)];
+        return with_all_pods(context, pressure).unwrap_or_else(unregistered);
     }
     let autoscaler = context.model.pod_autoscalers().swap_remove(context.server(server).deployment);
     if state.answering < state.desired && would_suffice(state.desired) {
@@ -119,11 +120,12 @@ fn despite_capacity(
     shortage: Option<Shortage<'_>>,
 ) -> Option<Vec<Part>> {
     let (server, rate) = (pressure.server, pressure.load.attempts_per_s);
-    // Pods that came or went during the run lower the busiest pod's share, so it is taken from the rates.
-    let skew = usage(context, server).and_then(|of| Some(of.pods.first()?.requests_per_s / of.requests_per_s));
-    let busiest = skew.unwrap_or(1.0) * capacity.utilization(rate, usable_pods(pressure.state));
-    // The load is unknown in records of earlier versions, and behind a shared Service.
-    let has_hot_pod = busiest >= HOT || rate == 0.0;
+    let rates = usage(context, server).and_then(|of| Some((of.pods.first()?.requests_per_s, of.requests_per_s)));
+    let is_hot = |(busiest, mean): (f64, f64)| {
+        let just_then = busiest / mean * capacity.utilization(rate, usable_pods(pressure.state));
+        capacity.utilization(busiest, 1) >= HOT || just_then >= FULL
+    };
+    let has_hot_pod = rates.is_none_or(is_hot);
     let uneven = || pinned_connections(context, server).or_else(|| zonal_routing(context, server));
     match (has_hot_pod.then(uneven).flatten(), shortage) {
         (Some(part), _) => Some(vec![part]),
@@ -273,24 +275,41 @@ fn retry_storm(context: &Context<'_>, server: usize) -> Part {
 fn missing_pods(context: &Context<'_>, pressure: &Pressure, autoscaler: Option<&HorizontalPodAutoscaler>) -> Vec<Part> {
     let Pressure { server, span, state, .. } = *pressure;
     let mut parts = scaled_to(1.0, routing::missing_pods(context, server, span, state));
-    match autoscaler.filter(|_| state.desired > context.planned_state(server).desired) {
-        Some(autoscaler) if parts.iter().all(|part| part.cause == Cause::Other) => {
-            return vec![late_autoscaler(context, server, autoscaler)];
-        }
-        Some(_) => {}
-        None if parts.iter().all(|part| part.stage != Stage::Precondition) && state.answering > 0 => {
+    let scaling_out = autoscaler.filter(|_| state.desired > context.planned_state(server).desired);
+    let headroom = match scaling_out {
+        Some(autoscaler) => late_autoscaler(context, server, autoscaler),
+        None => {
             let (replicas, name) = (counted(state.desired.into(), "replica"), context.name(server));
             let text = format!("{name} has {replicas}, too few to serve its load while some are missing");
-            parts.push(context.of_server(server, Stage::Precondition, Cause::TooFewReplicas, text));
+            context.of_server(server, Stage::Queueing, Cause::TooFewReplicas, text)
         }
-        None => {}
+    };
+    if parts.iter().all(|part| part.cause == Cause::Other) {
+        return vec![headroom];
+    }
+    // Pods take their usual time to come. If nothing unusual has happened to them, the workload lacks headroom.
+    let is_exposed = parts.iter().any(|part| part.stage == Stage::Precondition && !part.is_ordinary);
+    let is_usual = |part: &&Part| part.stage != Stage::Precondition && (part.is_ordinary || part.cause == Cause::Fault);
+    let usual: f64 = parts.iter().filter(is_usual).map(|part| part.amount).sum();
+    if !is_exposed && state.answering > 0 {
+        parts.push(Part { stage: Stage::Precondition, ..headroom.scaled(usual) });
     }
     parts
 }
 
+/// The causes of an overload that the server would have even if all its pods took requests. Probes and health checks that
+/// fail meanwhile are only its symptoms.
+pub(super) fn with_all_pods(context: &Context<'_>, pressure: &Pressure) -> Option<Vec<Part>> {
+    let Pressure { server, mut state, load, .. } = *pressure;
+    let is_overloaded = Capacity::of(context, server).utilization(load.without_retries_per_s, state.desired) >= FULL;
+    (state.answering, state.targets) = (state.desired, None);
+    (is_overloaded || matches!(cpu_shortage(context, pressure), Some(Shortage::Node(_))))
+        .then(|| explain(context, &Pressure { state, ..*pressure }))
+}
+
 /// Probes wait in the same queue as requests. If they took pods away, the cause is the overload, or else the probe.
 pub(super) fn failed_probes(context: &Context<'_>, pressure: &Pressure) -> Option<Vec<Part>> {
-    let Pressure { server, span, mut state, load, .. } = *pressure;
+    let Pressure { server, span, state, .. } = *pressure;
     let event = crate::diagnosis::events::by_id(context.record, state.exit_event);
     let event = (event.filter(|event| event.is(EventKind::TrafficRestarted)))
         .or_else(|| context.event(server, span, &[EventKind::TrafficUnready]))?;
@@ -307,10 +326,8 @@ pub(super) fn failed_probes(context: &Context<'_>, pressure: &Pressure) -> Optio
     if let Some(fault) = context.fault_at(server, span, Stage::Routing, slows_probes) {
         return Some(vec![fault.with_detail(format!("the {kind} probe of {name} then {effect} its pods"))]);
     }
-    let is_overloaded = Capacity::of(context, server).utilization(load.without_retries_per_s, state.desired) >= FULL;
-    if is_overloaded || matches!(cpu_shortage(context, pressure), Some(Shortage::Node(_))) {
-        (state.answering, state.targets) = (state.desired, None);
-        return Some(explain(context, &Pressure { state, ..*pressure }));
+    if let Some(overload) = with_all_pods(context, pressure) {
+        return Some(overload);
     }
     let timeout = show_duration(probe.timeout);
     let text = format!("the {kind} probe of {name} times out after {timeout} under load, and {effect} busy pods");

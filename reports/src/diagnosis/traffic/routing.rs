@@ -85,6 +85,9 @@ pub(super) fn without_pods(context: &Context<'_>, episode: &Episode<'_>) -> Vec<
     if let Some(stale) = frozen_targets(context, episode).or_else(|| frozen_proxy(context, episode)) {
         return vec![stale];
     }
+    if let Some(overload) = overload::with_all_pods(context, &episode.pressure()) {
+        return overload;
+    }
     match context.balancer(hop) {
         Some(balancer) => vec![unregistered_pods(context, balancer, episode.span(), state)],
         None => {
@@ -148,10 +151,12 @@ pub(super) fn missing_pods(context: &Context<'_>, server: usize, (from, until): 
     vec![fault.unwrap_or_else(unknown)]
 }
 
-/// Why running nodes turned NotReady, if any did. Their pods leave the endpoints, and controllers on them cannot act.
+/// Why running nodes were without the API for longer than their grace period, if any were.
+/// Their pods leave the endpoints, and controllers on them cannot act.
 fn cut_off_nodes(context: &Context<'_>) -> Option<Part> {
     let (model, record) = (context.model, context.record);
-    let has_any = value(record, "nodes.not_ready_falsely") > Some(0.0);
+    let has_any =
+        value(record, "api.outage.kubelet") >= Some(model.parameters.node_lifecycle.grace_period.as_secs_f64());
     has_any.then(|| api::main_cause(model, record, ClientClass::Kubelet)).flatten()
 }
 

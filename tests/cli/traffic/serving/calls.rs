@@ -86,7 +86,7 @@ fn pinned_calls_are_the_reason_and_balancing_is_the_advice() {
     place.write("grpc.toml", &format!("{CLUSTER}\n{GRPC}"));
     let words = |line: &str| place.run(line).1.split_whitespace().collect::<Vec<_>>().join(" ");
     let summary = words("run grpc.toml --replications 1");
-    assert!(summary.contains("pin the calls front-backend to at most 2 of 8 pods"), "{summary}");
+    assert!(summary.contains("pin the calls from front to backend to at most 2 of 8 pods"), "{summary}");
     let advice = words("advise grpc.toml --replications 3");
     assert!(advice.contains("calls.front-backend.balancing=round-robin"), "{advice}");
     assert!(!advice.contains("backend.replicas"), "{advice}");
