@@ -8,12 +8,18 @@ use sim_study::Unit;
 
 /// The relative change of a figure below which only the page and the files list an end.
 const NEGLIGIBLE: f64 = 0.05;
+/// The same for a bar of a tornado chart.
+const INVISIBLE: f64 = 0.01;
 
 impl Answer {
     /// Adds the test of the assumptions behind a study's recommendation: its sentences, its table and its JSON.
     #[must_use]
     pub fn with_sensitivity(mut self, sensitivity: &Sensitivity) -> Answer {
-        self.sentences.extend(sensitivity.sentences());
+        let mut sentences = sensitivity.sentences();
+        if let Some(first) = sentences.first_mut() {
+            first.text.insert_str(0, "for the recommended configuration, ");
+        }
+        self.sentences.extend(sentences);
         self.list_sensitivity(sensitivity);
         self
     }
@@ -96,8 +102,15 @@ impl Sensitivity {
         };
         let bar =
             |of: &TestedAssumption| Bar { name: of.key.clone(), ends: of.ends.iter().filter_map(bar_end).collect() };
-        let mut bars: Vec<Bar> = self.assumptions.iter().map(bar).collect();
-        bars.retain(|bar| bar.width(original) > 0.0);
+        let moves = |of: &&TestedAssumption| {
+            let mut effects = of.ends.iter().filter_map(|end| end.effects.get(objective));
+            effects.any(|effect| reference.relative_change(effect) >= INVISIBLE)
+        };
+        let mut bars: Vec<Bar> = self.assumptions.iter().filter(moves).map(bar).collect();
+        if bars.is_empty() && objective == 0 {
+            // That nothing moves the deciding figure is a result too.
+            bars = self.assumptions.iter().map(bar).collect();
+        }
         bars.sort_by(|one, other| other.width(original).total_cmp(&one.width(original)));
         Some(Tornado {
             title: format!("{}, at the ends of each plausible range", reference.heading()),
