@@ -127,7 +127,7 @@ fn node_pool_gets_a_limit_that_holds_its_pods() {
 fn node_pool_gets_a_buffer_if_nothing_can_be_launched() {
     let group = "name: system, instanceType: m5.large, desiredCapacity: 3, taints: [{key: CriticalAddonsOnly, effect: NoSchedule}]";
     let pool = "autoscaler = { kind = 'karpenter', cpu = '100m' }
-        node_pools = [{ name = 'apps', requirements = ['node.kubernetes.io/instance-type in m5.large'] }]";
+        node_pools = [{ name = 'apps', consolidation = 'when-empty', requirements = ['node.kubernetes.io/instance-type in m5.large'] }]";
     size(&[group], &format!("{pool}\ndeployments = [{}]", web(6, "1", "")), &format!("--group apps {NO_CAPACITY}"))
         .has("/best/groups/1/nodes_before", 9)
         .says("add a CapacityBuffer with percentage: 50 for default/web");
@@ -146,7 +146,7 @@ fn one_node_is_no_answer_to_a_zone_outage_unless_downtime_is_allowed() {
     assert!(rows.iter().any(|row| row["name"] == "Fargate" && row["verdict"] == "met"), "{rows:?}");
     size(&[THREE_LARGE], &workloads, "--nodes 1..2 --allow-downtime")
         .has("/best/nodes", 1)
-        .says("default/web down completely");
+        .says("the fault takes default/web");
 }
 
 #[test]
@@ -160,8 +160,8 @@ fn outage_at_every_size_buys_no_nodes() {
 
 #[test]
 fn ebs_volume_is_named_with_the_size_that_capacity_needs() {
-    let db = "{ name = 'db', kind = 'StatefulSet', replicas = 1, cpu = '100m', memory = '64Mi', volume = '1Gi' }";
-    let workloads = format!("deployments = [{}, {db}]", web(8, "800m", ""));
+    let db = "{ name = 'db', kind = 'StatefulSet', replicas = 1, cpu = '10m', memory = '64Mi', volume = '1Gi' }";
+    let workloads = format!("deployments = [{}, {db}]", web(8, "750m", ""));
     // Two pods fit on a node. The wait for the volume must not hide that four nodes have to remain.
     for (options, nodes) in [("", 4), (NO_CAPACITY, 6)] {
         let sized = size(&[THREE_LARGE], &workloads, options);
@@ -175,7 +175,7 @@ fn rejected_sizes_name_their_limit() {
     let alone = ", labels = { app = 'web' }, pod_affinity_terms = [{ anti = true, topology_key = 'kubernetes.io/hostname', selector = { app = 'web' } }]";
     for (workload, limit) in [
         (web(60, "10m", "").replace("256Mi", "16Mi"), "pods per node: 62 pod slots needed, 54 pod slots available"),
-        (web(4, "10m", "").replace("256Mi", "4Gi"), "memory requests: 16 GiB needed"),
+        (web(4, "10m", "").replace("256Mi", "4Gi"), "memory requests: 16.1 GiB needed"),
         (web(3, "1", ""), "the nodes hold 2 of the 3 pods that need 1 CPU or more"),
         (web(3, "10m", alone), "the 3 pods of default/web need a node each, and can use 2 nodes"),
     ] {

@@ -209,11 +209,11 @@ impl Chosen<'_> {
             }
         }
         let sentence = |miss: &Miss<'_>| {
-            let cause = miss.cause_beyond_size().map(|cause| format!("{cause} ")).unwrap_or_default();
+            let cause = miss.cause_beyond_size().map(|cause| format!(", because {cause}")).unwrap_or_default();
             let largest = self.largest().map(|(choice, _)| format!(": {} misses too", choice.name)).unwrap_or_default();
             let figure = miss.figure();
             Sentence::why(format!(
-                "{cause}({figure}). More nodes do not help{largest}. Run `ekssim advise` for what does"
+                "{figure}{cause}. More nodes do not help{largest}. Run `ekssim advise` for what does"
             ))
         };
         misses.iter().map(sentence).collect()
@@ -336,10 +336,12 @@ fn none_meets(searcher: &Searcher<'_>) -> Vec<Sentence> {
         true => Sentence::answer(Some(Judged::Missed), format!("none of {all} meets every objective")),
         false => Sentence::answer(Some(Judged::Open), format!("none of {all} is shown to meet every objective")),
     };
-    let is_downtime = entries.last().and_then(|entry| entry.limit.as_ref()).is_some_and(|limit| limit.key == "zones");
-    let next = match is_downtime {
-        true => "next: widen --nodes, or accept the outage with --allow-downtime",
-        false => "next: widen --nodes or --types, or ask `ekssim advise` what else would help",
+    let next = match entries.last() {
+        Some(Entry { limit: Some(Limit { key: "zones", .. }), .. }) => {
+            "next: widen --nodes, or accept the outage with --allow-downtime"
+        }
+        Some(entry) if entry.choice.nodes == 0 => "next: ask `ekssim advise` what else would help",
+        _ => "next: widen --nodes or --types, or ask `ekssim advise` what else would help",
     };
     let why = entries.last().and_then(misses).into_iter().flat_map(|why| [why, Sentence::answer(None, next)]);
     std::iter::once(first).chain(missing_requests(searcher.search)).chain(why).collect()

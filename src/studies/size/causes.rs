@@ -6,15 +6,19 @@ use super::limit::{Limit, listed};
 use super::running::Running;
 use super::search::Choice;
 use crate::trial::Trial;
-use reports::blast_radius::DownService;
+use reports::blast_radius::{BlastRadius, DownService};
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
 use reports::{Cell, Column};
+use sim_eks::quantity::counted;
 use sim_eks::record::{UnschedulablePods, unit_of};
 use sim_study::{Findings, Judged, Objective, Unit};
 use std::collections::BTreeMap;
 
 /// A cause with a smaller fraction of a loss, or of the runs, does not limit a size.
 const NOTABLE: f64 = 0.1;
+/// When a zone is lost, shorter outages than this are those of living nodes that are NotReady until their kubelets have
+/// reconnected, which no size prevents. Assumed: no pod of the lost zone is replaced so soon.
+const RECONNECT_S: f64 = 60.0;
 /// Where the largest size has outages too, placement is a matter of chance. A smaller one may then have this multiple of
 /// its outages per run, and this many more. Assumed.
 const OUTAGES_ALLOWED: [f64; 2] = [1.25, 0.1];
@@ -142,13 +146,14 @@ impl Miss<'_> {
                 Limit::new("cpu-use", format!("CPU use, {} on the busiest node: {}", busiest.brief(), cause.text()))
             }
             Cause::MemoryRequest | Cause::NodeEvictionRate => Limit::new("other", cause.text()),
-            _ => with_shortage(choice, cause.text()),
+            _ => with_shortage(choice, cause.text(), self.findings),
         }
     }
 }
 
-/// A cause of waiting for room, after the amount that the candidate's own nodes lack in the scenario.
-fn with_shortage(choice: &Choice, cause: &str) -> Limit {
+/// A cause of waiting for room, after the amount that the candidate's own nodes lack in the scenario, or else with the
+/// number of pods that wait.
+fn with_shortage(choice: &Choice, cause: &str, findings: &Findings) -> Limit {
     let mut demand = Demand::of(&choice.model);
     let supply = demand.own_supply(&choice.sized);
     let after_loss = loses_a_zone(&choice.model).then(|| demand.shortage_after_zone_loss(&supply)).flatten();
@@ -160,7 +165,14 @@ fn with_shortage(choice: &Choice, cause: &str) -> Limit {
     });
     match shortage {
         Some(shortage) => Limit::new(shortage.key, format!("{} ({cause})", shortage.text)),
-        None => Limit::new("spare-capacity", cause),
+        None => {
+            let pending = findings.bands.iter().filter(|band| band.name == "pods.pending");
+            let most = pending.flat_map(|band| band.mean.iter().flatten().copied()).fold(1.0, f64::max);
+            Limit::new(
+                "spare-capacity",
+                format!("no room for up to {} ({cause})", counted(most.ceil() as usize, "pod")),
+            )
+        }
     }
 }
 
@@ -191,8 +203,8 @@ pub(super) fn waiting_for_capacity<'t>(trial: &'t Trial, metrics: &[String]) -> 
 }
 
 /// Says that a workload or node group waits for capacity.
-pub(super) fn waiting_limit(choice: &Choice, part: &Part) -> Limit {
-    with_shortage(choice, &part.text)
+pub(super) fn waiting_limit(choice: &Choice, trial: &Trial, part: &Part) -> Limit {
+    with_shortage(choice, &part.text, &trial.findings)
 }
 
 /// The pods that find no node before the first fault, by workload, in a cluster that no autoscaler adds nodes to.
@@ -205,7 +217,7 @@ pub(super) fn pending_before_fault(trial: &Trial) -> BTreeMap<&str, &Unschedulab
 /// Says that pods find no node although the totals would do.
 pub(super) fn pending_limit(pods: &UnschedulablePods) -> Limit {
     let reason = pods.reason.as_ref().map(|reason| format!(": {}", reason.trim_end_matches('.'))).unwrap_or_default();
-    let count = sim_eks::quantity::counted(pods.pods as usize, "pod");
+    let count = counted(pods.pods as usize, "pod");
     Limit::new("scheduling", format!("no node takes {count} of {} even before the fault{reason}", pods.workload))
 }
 
@@ -224,7 +236,9 @@ pub(super) fn outgrown_limit(choice: &Choice, trial: &Trial) -> Option<Limit> {
 
 /// The services that the scenario takes down completely and not just briefly: those with several replicas, or with one.
 pub(super) fn down(trial: &Trial, replicated: bool) -> Vec<&DownService> {
-    let lasting = trial.blast_radius.down.iter().filter(|service| !service.never_served && !service.is_brief());
+    let shortest = if loses_a_zone(&trial.model) { RECONNECT_S } else { BlastRadius::BRIEF_S };
+    let down = trial.blast_radius.down.iter().filter(|service| !service.never_served);
+    let lasting = down.filter(|service| service.downtime_s >= shortest || service.is_unfinished);
     lasting.filter(|service| (service.replicas > 1) == replicated).collect()
 }
 

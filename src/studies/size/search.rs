@@ -133,7 +133,7 @@ impl Search {
         let entries = self.by_price(&runner)?;
         let mut searcher = Searcher { search: self, runner: &runner, entries, families: BTreeMap::new(), chosen: None };
         searcher.find_cheapest()?;
-        searcher.ask_neighbours()?;
+        searcher.ask_rivals()?;
         let comparisons = searcher.comparisons()?;
         let empty = Answer { title: self.title.clone(), ..study.answer("size") };
         let trials = searcher.chosen.iter().map(|(_, trial)| trial);
@@ -177,9 +177,14 @@ impl Search {
             let entries = if limit.is_some() { &mut rejected } else { &mut possible };
             entries.push(Entry { choice, usd_a_month: None, row, limit, runs: 0 });
         }
-        let tasks: Vec<Task> = possible.iter().map(|entry| pricing(&entry.choice.model, runner)).collect();
-        let prices = runner.all(&tasks, |_, trial| price(&trial.findings).unwrap_or(0.0))?;
-        possible.iter_mut().zip(prices).for_each(|(entry, usd)| entry.usd_a_month = Some(usd));
+        let choices: Vec<&Choice> = possible.iter().map(|entry| entry.choice).collect();
+        possible = runner.each(&choices, |&choice| {
+            let trial = runner.one(&pricing(&choice.model, runner))?;
+            let limit = causes::outgrown_limit(choice, &trial);
+            let row = limit.as_ref().map(|limit| answer::row(self, choice, &trial, Some(limit)));
+            let usd_a_month = Some(price(&trial.findings).unwrap_or(0.0));
+            Ok(Entry { choice, usd_a_month, runs: u32::from(row.is_some()), row, limit })
+        })?;
         // Whole cents, so that a candidate that only raises a limit stays behind the one that does not.
         possible.sort_by_key(|entry| (entry.usd_a_month.unwrap_or(0.0) * 100.0).round() as u64);
         rejected.append(&mut possible);
@@ -332,25 +337,23 @@ impl Searcher<'_> {
         let always_waiting = causes::waiting_for_capacity(largest, &family.excused);
         let mut waiting = causes::waiting_for_capacity(trial, &family.excused).into_iter();
         if let Some((_, part)) = waiting.find(|(subject, _)| !always_waiting.contains_key(subject)) {
-            return Some(causes::waiting_limit(choice, part));
+            return Some(causes::waiting_limit(choice, trial, part));
         }
         causes::outage_limit(trial, largest).filter(|_| self.search.keeps_services_up)
     }
 
-    /// Takes a first look at dearer candidates: the next size up, and the smallest size of each rival that does not miss.
-    fn ask_neighbours(&mut self) -> Result<(), StudyError> {
+    /// Takes a first look at the dearer families, up to the smallest size of each that does not miss.
+    fn ask_rivals(&mut self) -> Result<(), StudyError> {
         let Some(best) = self.chosen.as_ref().map(|(at, _)| *at).filter(|_| self.is_met()) else { return Ok(()) };
-        let own = self.entries[best].choice;
-        let mut is_found = BTreeMap::from([(own.family, false)]);
+        let mut is_found = BTreeMap::from([(self.entries[best].choice.family, true)]);
         for at in best + 1..self.entries.len() {
-            let choice = self.entries[at].choice;
+            let family = self.entries[at].choice.family;
             if is_found.len() <= RIVALS {
-                is_found.entry(choice.family).or_insert(false);
+                is_found.entry(family).or_insert(false);
             }
-            if is_found.get(&choice.family) == Some(&false) && (choice.family, choice.nodes) != (own.family, own.nodes)
-            {
+            if is_found.get(&family) == Some(&false) && self.entries[at].limit.is_none() {
                 self.ask(at, true)?;
-                is_found.insert(choice.family, self.entries[at].limit.is_none());
+                is_found.insert(family, self.entries[at].limit.is_none());
             }
         }
         Ok(())
@@ -368,7 +371,7 @@ impl Searcher<'_> {
         let model = &self.entries[*at].choice.model;
         let judged = trial.other_zones.iter().map(|zone| Row {
             name: zone.zone.clone(),
-            ..reports::detailed_row(&zone.model, &zone.findings, &zone.records, &[])
+            ..reports::diagnosed_row(&zone.model, &zone.findings, &zone.diagnoses, &[])
         });
         let worst = trial.zone.iter().map(|zone| Row { name: zone.clone(), ..trial.row(model, &[]) });
         let mut zones: Vec<Row> = worst.chain(judged).collect();
