@@ -34,7 +34,8 @@ impl BlastRadius {
         }
         if !brief.is_empty() {
             let verb = if brief.len() == 1 { "is" } else { "are" };
-            let which = if down.is_empty() { list(&brief, 1, with_downtime) } else { format!("{} more", brief.len()) };
+            let which =
+                if down.is_empty() { list(&brief, NAMED, with_downtime) } else { format!("{} more", brief.len()) };
             clauses.push(format!("{which} {verb} down only briefly"));
         }
         if !never.is_empty() {

@@ -68,18 +68,16 @@ impl BlastRadius {
         }
     }
 
-    /// What went down, split into what the first screen lists and the rest. Gateways and dependencies get their rows first.
+    /// What went down, split into what the first screen lists and the rest. Brief outages are not listed. Half of the rows
+    /// are reserved for gateways and dependencies, which affect more than themselves.
     fn first_screen(&self) -> (Vec<&DownService>, Vec<&DownService>) {
-        let all: Vec<&DownService> = self.down.iter().chain(&self.dependencies).collect();
-        let mut order: Vec<usize> = (0..all.len()).collect();
-        order.sort_by_key(|at| all[*at].dependents.is_empty() && !all[*at].is_dependency());
-        let shared = order.iter().take(SHOWN / 2).copied();
-        let mut shown: Vec<usize> = shared.collect();
-        let rest: Vec<usize> = (0..all.len()).filter(|at| !shown.contains(at)).take(SHOWN - shown.len()).collect();
-        shown.extend(rest);
-        let pick =
-            |is_shown: bool| (0..all.len()).filter(|at| shown.contains(at) == is_shown).map(|at| all[at]).collect();
-        (pick(true), pick(false))
+        let all = || self.down.iter().chain(&self.dependencies);
+        let long = || all().filter(|service| !service.is_brief());
+        let shared = long().filter(|service| service.is_dependency() || !service.dependents.is_empty());
+        let mut shown: Vec<&DownService> = shared.take(SHOWN / 2).collect();
+        let others: Vec<_> = long().filter(|service| !shown.contains(service)).take(SHOWN - shown.len()).collect();
+        shown.extend(others);
+        all().partition(|service| shown.contains(service))
     }
 }
 
