@@ -4,7 +4,6 @@
 
 use super::advisor::{recommendations, unseen_seed};
 use super::goals::{Goal, NOTICEABLE};
-use super::remedies::list;
 use super::sample::services_down;
 use super::search::{Evidence, Search};
 use super::{Recommendation, Remedy};
@@ -139,17 +138,19 @@ fn fix(
         format!("{}{}", it.name, if it.has_other_costs { " (its own bill not included)" } else { "" })
     };
     let names: Vec<String> = changes.iter().map(name).collect();
-    let mut change = Tried::diagnosed(&list(&names), plan, &with.findings, &[]);
+    let mut change = Tried::diagnosed(&names.join(", plus "), plan, &with.findings, &[]);
     change.runs = runs * plan.zones_judged() as u32;
     let sets = search.current.sets();
     let gap = |goal: &Goal, findings| goal.gap(plan, findings, 1.0);
     let moved: Vec<&Goal> = search.goals.iter().filter(|goal| goal.is_failing && goal.depends_on(&sets)).collect();
     let gain: f64 = moved.iter().map(|goal| gap(goal, &report.findings) - gap(goal, &with.findings)).sum();
     let is_met = !moved.is_empty() && moved.iter().all(|goal| gap(goal, &with.findings) == 0.0);
-    let keeps_up = with.blast_radius.most_down < report.blast_radius.most_down;
-    change.figures.retain(|figure| moved.iter().any(|goal| goal.objective.measure == figure.estimate.name));
+    let keeps_up = changes.iter().any(|change| !change.serves_objectives)
+        && services_down(&with.blast_radius).count() < evidence.down.len();
+    let improves = is_met || gain >= NOTICEABLE;
+    change.figures.retain(|figure| improves && moved.iter().any(|goal| goal.objective.measure == figure.estimate.name));
     let down = with.findings.total.iter().find(|estimate| keeps_up && estimate.name == SERVICES_DOWN);
     change.figures.extend(down.map(|estimate| Figure { outcome: Judged::Unknown, estimate: estimate.clone() }));
-    let holds = is_met || gain >= NOTICEABLE || keeps_up;
+    let holds = improves || keeps_up;
     Ok(if holds { Some(Fix::Found { change, sets, usd_a_month: search.usd_a_month }) } else { not_found })
 }

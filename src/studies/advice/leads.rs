@@ -2,6 +2,7 @@
 
 use super::remedies::{Demand, Effort, Proposal, Remedy, Target, possible_causes, proposals};
 use crate::trial::Trial;
+use reports::blast_radius::BlastRadius;
 use reports::diagnosis::{Cause, Diagnosis, Part, Stage, Subject};
 use reports::{Judged, judge_all};
 use sim_eks::Model;
@@ -12,6 +13,8 @@ use std::collections::BTreeMap;
 const LEAST_SHARE: f64 = 0.02;
 /// The same for a cause that healthy clusters have too, unless it is enough to meet the objective.
 const LEAST_ORDINARY_SHARE: f64 = 0.1;
+/// An object that a cause costs less than this of what it costs the main one is left alone until that one is fixed.
+const LEAST_OF_LARGEST: f64 = 0.1;
 /// If more of a loss than this is unexplained or put down to the fault, the causes that the scenario can show are tried too.
 const UNEXPLAINED_SHARE: f64 = 0.3;
 
@@ -113,8 +116,10 @@ impl Leads {
                 unexplained += ranked.share;
             }
             let least = if ranked.is_ordinary { excess.clamp(LEAST_SHARE, LEAST_ORDINARY_SHARE) } else { LEAST_SHARE };
+            let least_impact = LEAST_OF_LARGEST * ranked.parts[0].impact;
             let counts = |part: &&&Part| {
-                part.impact > 0.0 || beyond.get(&part.subject).is_some_and(|loss| part.amount >= LEAST_SHARE * loss)
+                part.impact > least_impact
+                    || beyond.get(&part.subject).is_some_and(|loss| part.amount >= LEAST_SHARE * loss)
             };
             let subjects: Vec<&Subject> = ranked.parts.iter().filter(counts).map(|part| &part.subject).collect();
             if ranked.share >= least && !subjects.is_empty() {
@@ -132,7 +137,8 @@ impl Leads {
         for part in &diagnosis.parts {
             let is_workload = matches!(part.subject, Subject::Workload(_));
             let strikes = is_workload && !part.is_ordinary && !exposed.contains(&&part.subject);
-            if part.stage == Stage::Precondition || strikes {
+            let seconds = part.amount * f64::from(diagnosis.runs) / f64::from(part.runs.max(1));
+            if (part.stage == Stage::Precondition || strikes) && seconds >= BlastRadius::BRIEF_S {
                 self.add(Urgency::Outage, part.cause, DOWNTIME, &[&part.subject], 1.0);
             }
         }

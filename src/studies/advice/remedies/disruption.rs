@@ -26,7 +26,7 @@ pub(super) const BUDGET: Kind = Kind {
     causes: &[Cause::NoDisruptionBudget, Cause::Consolidation],
     effort: Effort::Setting,
     drawback: "Node drains and upgrades take longer, because the pods leave one at a time",
-    edits: |target| target.exposed_workloads().into_iter().filter_map(strict_budget).collect(),
+    edits: strict_budgets,
 };
 
 pub(super) const LOOSER_BUDGET: Kind = Kind {
@@ -155,6 +155,17 @@ impl<'m> Budget<'m> {
         let minimum = has_minimum.then(|| "min_available=null".to_owned());
         self.edit(workload, &minimum.into_iter().chain([format!("max_unavailable={pods}")]).collect::<Vec<_>>())
     }
+}
+
+/// Which workload a drain hits differs from run to run, so this covers all that have as few replicas as the diagnosed ones.
+fn strict_budgets(target: &Target<'_>) -> Vec<Edit> {
+    let most = target.workloads().iter().map(|workload| workload.replicas).max().unwrap_or(0);
+    target
+        .exposed_workloads()
+        .into_iter()
+        .filter(|workload| workload.replicas <= most)
+        .filter_map(strict_budget)
+        .collect()
 }
 
 /// Never a second budget: the Eviction API refuses every pod that two budgets select.
