@@ -18,7 +18,8 @@ pub(super) fn scope(report: &Report, first: &Judgement) -> String {
     let is_alike = |other: &Tried| is_alike(first, other);
     match source_of(report, first) {
         Some(other) => format!(", if {} fails", other.name),
-        None if first.outcome == Judged::Met || others.iter().all(is_alike) => ", whichever zone fails".to_owned(),
+        None if first.outcome == Judged::Met => " in every zone".to_owned(),
+        None if others.iter().all(is_alike) => ", whichever zone fails".to_owned(),
         None => format!(", if {zone} fails"),
     }
 }
