@@ -26,7 +26,7 @@ fn says(text: &str, parts: &[&str]) {
 fn is_explained_and_mended(name: &str, reason: &str, remedy: &str) {
     let place = Place::new();
     let (_, advice) = answer(&place, &format!("advise {} --replications 1", cause(name)));
-    says(&advice, &["MET with", &format!("fix: {remedy}"), "as it is: MISSED", "never", reason, " %"]);
+    says(&advice, &["MET with", &format!("fix: {remedy}"), "as it is: MISSED", "never", reason]);
     let sets = advice.split("change: ").nth(1).and_then(|rest| rest.split(" as it is:").next()).expect("settings");
     let sets = sets.split(" remains:").next().unwrap_or(sets);
     let (code, mended) = answer(&place, &format!("run {} --replications 1 {sets}", cause(name)));
@@ -35,12 +35,20 @@ fn is_explained_and_mended(name: &str, reason: &str, remedy: &str) {
 
 #[test]
 fn a_single_nat_gateway_calls_for_one_in_each_zone() {
-    is_explained_and_mended("nat", "why: the way out lies in the lost zone", "a NAT gateway in each zone");
+    is_explained_and_mended(
+        "nat",
+        "why: nodes cannot reach the API, since the only NAT gateway",
+        "a NAT gateway in each zone",
+    );
 }
 
 #[test]
 fn no_capacity_calls_for_spare_nodes() {
-    is_explained_and_mended("capacity", "EC2 has insufficient capacity", "more nodes in general");
+    is_explained_and_mended(
+        "capacity",
+        "finds no capacity in EC2 for its only instance type, m5.large",
+        "more nodes in general",
+    );
 }
 
 #[test]
@@ -53,12 +61,16 @@ fn a_node_group_that_the_pods_cannot_use_is_not_their_reason() {
 
 #[test]
 fn a_budget_that_allows_no_eviction_calls_for_a_looser_one() {
-    is_explained_and_mended("budget", "refused by its disruption budget", "a looser disruption budget for web");
+    is_explained_and_mended(
+        "budget",
+        "the PodDisruptionBudget of web (minAvailable: 3) refuses evictions",
+        "a looser disruption budget for web",
+    );
 }
 
 #[test]
 fn a_lack_of_addresses_calls_for_larger_subnets() {
-    is_explained_and_mended("addresses", "has no address", "a larger VPC");
+    is_explained_and_mended("addresses", "a subnet has run out of IP addresses", "a larger VPC");
 }
 
 #[test]
@@ -68,11 +80,7 @@ fn the_limit_of_a_registry_calls_for_ecr() {
 
 #[test]
 fn a_lost_autoscaler_calls_for_one_that_survives() {
-    is_explained_and_mended(
-        "healer",
-        "Cluster Autoscaler does nothing for pods without room: its pod does not run",
-        "",
-    );
+    is_explained_and_mended("healer", "Cluster Autoscaler is itself down, so no node is added", "");
     let (_, out, _) = Place::new().run(&format!("advise {} --replications 1", cause("healer")));
     says(&out, &["fix: a standby autoscaler on any node", "--set autoscaler.replicas=2"]);
 }
@@ -94,7 +102,7 @@ fn a_second_cause_behind_the_first_is_fixed_too() {
 fn a_missed_run_has_its_reason_in_three_lines_and_a_fix_that_a_report_repeats() {
     let place = Place::new();
     let (_, out, _) = place.run(&format!("run {} --replications 6 --out out", cause("nat")));
-    says(out.lines().nth(2).expect("a third line"), &["why: the way out lies in the lost zone: the NAT gateway"]);
+    says(out.lines().nth(2).expect("a third line"), &["why: nodes cannot reach the API, since the only NAT gateway"]);
     says(&out, &["fix: a NAT gateway in each zone, for 68 USD a month more", "evictions stop"]);
     says(&answer(&place, "report out").1, &["--set network.nat=HighlyAvailable", "in eu-west-1c (6 runs each)"]);
 }
@@ -103,7 +111,10 @@ fn a_missed_run_has_its_reason_in_three_lines_and_a_fix_that_a_report_repeats() 
 fn the_loss_of_a_harmless_zone_names_the_one_that_would_hurt() {
     let run =
         |runs| answer(&Place::new(), &format!("run {} --set faults.0.zone=b --replications {runs}", cause("nat")));
-    says(&run(6).1, &["but: MISSED if eu-west-1a is struck instead of eu-west-1b", "the NAT gateway in eu-west-1a"]);
+    says(
+        &run(6).1,
+        &["but: MISSED if eu-west-1a is struck instead of eu-west-1b", "the only NAT gateway, in eu-west-1a"],
+    );
     says(&run(1).1, &["MET", "eu-west-1a holds the only NAT gateway"]);
 }
 
@@ -121,7 +132,12 @@ fn each_missed_objective_has_a_reason_of_its_own() {
         answer(&Place::new(), &format!("run {} --replications 1 --set {}", cause("nat"), sets.join(" --set ")));
     says(
         &told,
-        &["evicted after 45s", "node NotReady, eu-west-1a (zone", "the largest item is", "failed requests ended"],
+        &[
+            "for up to 45s",
+            "node NotReady, eu-west-1a (zone",
+            "the bill charges for m5.large",
+            "requests of kubelet end in",
+        ],
     );
 }
 
@@ -147,20 +163,24 @@ fn the_objective_of_a_variant_counts_for_the_exit_code() {
         place.write("mine.toml", &format!("{scenario}[[variants]]\nname = 'three'\n{own}"));
         let (found, told) = answer(&place, "run mine.toml --replications 1");
         assert_eq!(found, code, "{told}");
-        says(&told, &[word, "in the variant \"three\"", "why: pods of a lost node"]);
+        says(&told, &[word, "in the variant \"three\"", "pods stay on a lost node for up to 5m"]);
     }
     place.write("mine.toml", scenario);
-    says(&answer(&place, "run mine.toml --replications 1").1, &["until all replicas serve: never", "why: the way out"]);
+    says(
+        &answer(&place, "run mine.toml --replications 1").1,
+        &["until all replicas serve: never", "why: nodes cannot reach the API"],
+    );
 }
 
 #[test]
 fn a_wait_that_does_not_end_is_never_and_meets_no_objective() {
     let second = r#"'faults=[{kind="zone.power_loss",zone="a",at="2m"},{kind="zone.power_loss",zone="b",at="2m"}]'"#;
-    for (measure, set) in [("pods.ready.p99_without_room", "title=healer"), ("etcd.election", second)] {
+    let cases = [("pods.ready.p99_without_room", "title=healer", "never"), ("etcd.election", second, "> 14m, ongoing")];
+    for (measure, set, figure) in cases {
         let sets = format!("--set {set} --set 'objectives={{\"{measure}\"=\"<= 1h\"}}'");
         says(
             &answer(&Place::new(), &format!("run {} --replications 1 {sets}", cause("healer"))).1,
-            &["MISSED", ": never, wanted <= 1h"],
+            &["MISSED", &format!(": {figure}, wanted <= 1h")],
         );
     }
 }

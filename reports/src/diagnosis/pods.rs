@@ -13,7 +13,7 @@ mod scheduling;
 mod spans;
 mod updates;
 
-use super::{Cause, Part, Stage, Subject};
+use super::{Cause, Part, Stage, Subject, events};
 use run::{Run, Window};
 use sim_eks::Model;
 use sim_eks::record::{
@@ -209,7 +209,18 @@ fn of_named_workload(run: &Run<'_>, metric: &str, value: f64) -> Option<Vec<Part
             let window = (worst.worst_at, worst.until);
             let waits = || spans::parts(run, &spans::blame(&[own], &[window], Blame::Fastest).spans);
             // How many pods are missing at once does not depend on how long they take to return.
-            if exposed.is_empty() { waits() } else { exposed }
+            let majority = match run.value(&format!("workload.{name}.quorum")).map(|share| 1.0 - share) {
+                Some(lost) if lost > 0.0 => {
+                    let measured = run.end.saturating_since(run.measured().0);
+                    format!(
+                        "in one run no majority serves for {}",
+                        events::of_the_run(run.model, measured.scaled(lost))
+                    )
+                }
+                _ => "a majority always serves".to_owned(),
+            };
+            let parts = if exposed.is_empty() { waits() } else { exposed };
+            parts.into_iter().map(|part| part.with_detail(&majority)).collect()
         }
         "quorum" => {
             let mut parts = Vec::new();

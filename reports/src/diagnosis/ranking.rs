@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 
 /// An ordinary cause counts this much beside an unusual one of the same size, since it can only be shortened, not removed.
 const ORDINARY_WEIGHT: f64 = 0.5;
+/// The same for an ordinary setting of the control plane, which only EKS can shorten.
+const MANAGED_WEIGHT: f64 = 0.25;
 
 /// One cause of a diagnosis, with all its subjects and stages.
 #[derive(Clone, Debug, PartialEq)]
@@ -111,7 +113,11 @@ impl Diagnosis {
     /// How far the removal of a cause goes toward the objective. Removing more than the objective needs is worth no more.
     fn benefit(&self, cause: &RankedCause<'_>) -> f64 {
         let excess = self.allowed_loss.filter(|allowed| *allowed < self.loss).map(|allowed| 1.0 - allowed / self.loss);
-        let weight = if cause.is_ordinary { ORDINARY_WEIGHT } else { 1.0 };
+        let weight = match cause.cause {
+            _ if !cause.is_ordinary => 1.0,
+            Cause::NodeMonitorGracePeriod | Cause::NodeEvictionRate | Cause::ControllerRate => MANAGED_WEIGHT,
+            _ => ORDINARY_WEIGHT,
+        };
         (cause.share * weight).min(excess.unwrap_or(1.0))
     }
 }

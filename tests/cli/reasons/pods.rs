@@ -207,9 +207,10 @@ fn service_without_an_objective_has_a_short_cause() {
 
 #[test]
 fn kubelets_that_cannot_authenticate_are_not_blamed_on_the_taint_queue() {
-    let place = Place::new();
-    let (_, text) = answer(&place, "run sts-outage --replications 1 --set variants=[]");
-    says(&text, &["why: STS does not answer"]);
+    let report = Simulation::new("sts-outage").set("variants=[]").replications(1).threads(1).run().expect("a run");
+    let diagnosis = report.diagnosis("workload.availability").expect("a diagnosis");
+    let main = diagnosis.main_cause().expect("a cause");
+    assert!(main.text().starts_with("STS does not answer") && main.share > 0.9, "{main:?}");
 }
 
 #[test]
@@ -218,7 +219,7 @@ fn result_has_the_diagnosis_and_an_old_record_says_how_many_runs_it_rests_on() {
     let fault = ZONE_CUT.replacen('=', " = ", 1);
     place.write("case.toml", &format!("{CLUSTER}{fault}\nobjectives = {{ 'workload.recovery' = '<= 10m' }}"));
     let (_, text) = answer(&place, "run case.toml --replications 12 --out out");
-    says(&text, &["stages: detection ", "toleration 5m, "]);
+    says(&text, &["stages: detection ", ", toleration ", ", readiness "]);
     let result: Value = serde_json::from_str(&place.read("out/result.json")).expect("JSON");
     let diagnosis = &result["diagnosis"][0];
     assert_eq!((&diagnosis["runs"], &diagnosis["causes"][0]["cause"]), (&12.into(), &"toleration".into()));

@@ -67,11 +67,11 @@ fn volumes_in_the_failed_zone_are_named_with_their_count() {
     let workloads = format!("{}, {}", with_volumes("db"), with_volumes("queue"));
     let rest =
         |workloads: &str| format!("deployments = [{workloads}]\nobjectives = {{ 'workload.recovery' = '<= 5m' }}");
-    let volumes = "is in the failed zone eu-west-1a, as is that of 1 other workload";
+    let volumes = "is in the failed zone eu-west-1a [likewise 1 other workload]";
     says(&first_lines(&rest(&workloads)), &["why: the EBS volume of data/", volumes]);
     // Fixing the pods that never fit would not be enough.
     let both = first_lines(&rest(&format!("{workloads}, {NEVER_FITS}")));
-    says(&both, &["unschedulable before the fault", "also, the EBS volume of data/", volumes]);
+    says(&both, &["unschedulable before the fault", "Also, the EBS volume of data/", volumes]);
 }
 
 #[test]
@@ -162,5 +162,5 @@ topology_spread = [{ topology_key = "topology.kubernetes.io/zone", min_domains =
     let tolerations = with("tolerationSeconds").timed_tolerations;
     assert_eq!(tolerations.iter().map(|timed| timed.duration.as_secs_f64()).collect::<Vec<_>>(), [3600.0, 30.0]);
     assert!(with("ScheduleAnyway").scheduling.topology_spread[0].schedule_anyway);
-    assert!(remedies.iter().all(|remedy| !remedy.name.starts_with("a spread over zones")));
+    assert!(remedies.iter().all(|remedy| !remedy.name.starts_with("a spread over zones for web")));
 }

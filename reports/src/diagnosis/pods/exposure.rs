@@ -165,7 +165,7 @@ fn preconditions(run: &Run<'_>, loss: &Loss<'_>, at: SimTime) -> Vec<Part> {
     let is_deleted = matches!(first.phase, WaitPhase::Creation | WaitPhase::Terminating);
     let lost_api =
         || obstacles::api_outage(run, (at, loss.last.until)).or_else(|| obstacles::rejected_kubelets(run, loss.last));
-    let is_cut_off = first.phase == WaitPhase::TaintQueue && lost_api().is_some();
+    let is_cut_off = matches!(first.phase, WaitPhase::TaintQueue | WaitPhase::Toleration) && lost_api().is_some();
     let mut parts = match trigger.map(|(trigger, _)| trigger) {
         Some(Trigger::Rollout) if is_deleted || loss.last.lost_on.is_none() => {
             let part = rollout_strategy(run, loss.of.workload);

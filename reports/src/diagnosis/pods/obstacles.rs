@@ -49,7 +49,8 @@ pub(super) fn api_outage(run: &Run<'_>, window: Window) -> Option<Part> {
 
 /// Why the kubelets' requests failed, if that made most running nodes NotReady and cost this wait its pod.
 pub(super) fn rejected_kubelets(run: &Run<'_>, wait: &PodWait) -> Option<Part> {
-    let first = wait.steps.first().filter(|step| step.phase == WaitPhase::TaintQueue)?;
+    let first =
+        wait.steps.first().filter(|step| matches!(step.phase, WaitPhase::TaintQueue | WaitPhase::Toleration))?;
     run.chain(first.event).find(|event| event.is(EventKind::NodeNotReadyFalsely))?;
     run.value("nodes.not_ready_falsely.share").filter(|share| *share > 0.5)?;
     run.kubelet_failure.get_or_init(|| api::main_cause(run.model, run.record, ClientClass::Kubelet)).clone()
