@@ -9,9 +9,12 @@ use scenarios::InputError;
 use scenarios::source::{self, Unreadable};
 use serde::de::IgnoredAny;
 use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 
-const MIB_MAX: u64 = reports::Document::FILE_MIB_MAX;
+/// Largest file that is read although it does not begin as ours do, in MiB.
+const FOREIGN_MIB_MAX: u64 = 32;
 const RESULT: &str = "result.json";
 
 /// Renders the report of a stored record again. The record itself stays as it is.
@@ -56,7 +59,7 @@ pub(super) struct Stored {
 pub(super) fn read(named: &Path) -> Result<Stored, Failure> {
     let file = record_file(named);
     let wrong = |problem: Unreadable| InputError::new(&file, problem.line, "", problem.why);
-    let text = source::read(&file, MIB_MAX, "the record.json of a run").map_err(wrong)?;
+    let text = source::read(&file, mib_max(&file), "the record.json of a run").map_err(wrong)?;
     let report =
         reports::Report::from_json(&text).map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?;
     Ok(Stored { file, text, report })
@@ -67,7 +70,7 @@ pub(super) fn result_file(named: &Path) -> Option<PathBuf> {
     if named.is_dir() {
         return Some(named.join(RESULT)).filter(|file| file.exists() && !record_file(named).exists());
     }
-    let text = named.is_file().then(|| source::read(named, MIB_MAX, RESULT).ok())??;
+    let text = named.is_file().then(|| source::read(named, mib_max(named), RESULT).ok())??;
     let keys: BTreeMap<String, IgnoredAny> = serde_json::from_str(&text).ok()?;
     keys.contains_key("study").then(|| named.to_owned())
 }
@@ -80,9 +83,17 @@ pub(super) fn read_result(named: &Path) -> Result<Answer, Failure> {
 fn read_result_and_text(named: &Path) -> Result<(Answer, String), Failure> {
     let file = if named.is_dir() { named.join(RESULT) } else { named.to_owned() };
     let wrong = |problem: Unreadable| InputError::new(&file, problem.line, "", problem.why);
-    let text = source::read(&file, MIB_MAX, "the result.json of a study").map_err(wrong)?;
+    let text = source::read(&file, mib_max(&file), "the result.json of a study").map_err(wrong)?;
     let answer = Answer::from_json(&text).map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?;
     Ok((answer, text))
+}
+
+/// Whatever this program can write is read. A large file of another kind is refused unread.
+fn mib_max(file: &Path) -> u64 {
+    let mut start = Vec::new();
+    let is_read = file.is_file() && File::open(file).and_then(|file| file.take(256).read_to_end(&mut start)).is_ok();
+    let is_ours = is_read && String::from_utf8_lossy(&start).contains("\"ekssim ");
+    if is_ours { reports::Document::FILE_MIB_MAX } else { FOREIGN_MIB_MAX }
 }
 
 fn folder_of(file: &Path) -> &Path {

@@ -28,7 +28,7 @@ fn what_is_no_cluster_config() {
     for (text, start, end) in [
         ("", "f.yaml: the file is empty;", "kind: ClusterConfig)"),
         ("# only a comment\n", "f.yaml: the file is empty;", "kind: ClusterConfig)"),
-        ("hello\n", "f.yaml:1: found hello;", "kind: ClusterConfig)"),
+        ("hello\n", "f.yaml:1: found plain text;", "kind: ClusterConfig)"),
         ("- a\n- b\n", "f.yaml:1: found a list;", "kind: ClusterConfig)"),
         ("a: 1\n", "f.yaml:1: kind: found no kind;", "kind: ClusterConfig)"),
         ("apiVersion: apps/v1\nkind: Deployment\n", "f.yaml:2: kind: found kind Deployment;", "kind: ClusterConfig)"),
