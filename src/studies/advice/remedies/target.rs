@@ -38,7 +38,10 @@ impl<'m> Target<'m> {
     /// The diagnosed workloads, and those behind the diagnosed load balancers, calls and webhooks.
     pub(super) fn workloads(&self) -> Vec<Workload<'m>> {
         let named: BTreeSet<usize> = self.subjects.iter().flat_map(|subject| self.workloads_of(subject)).collect();
-        self.all_workloads().filter(|workload| named.is_empty() || named.contains(&workload.index)).collect()
+        // A cause that is only suspected is no reason to change an add-on.
+        let is_suspect = |workload: &Workload<'_>| !self.subjects.is_empty() || workload.namespace != "kube-system";
+        let is_meant = |it: &Workload<'_>| if named.is_empty() { is_suspect(it) } else { named.contains(&it.index) };
+        self.all_workloads().filter(is_meant).collect()
     }
 
     /// The same, but all workloads if the metric covers them all: which ones a fault hits differs from run to run.
