@@ -12,7 +12,6 @@ use crate::numbers::NONE;
 use crate::variants::survivors;
 use crate::{Document, Report, VariantFindings, Verdict, story};
 use sim_eks::Plan;
-use sim_eks::record::DetailedRecord;
 use sim_study::{Estimate, Findings, Objective};
 
 const MONTH: &str = "cost.month.total";
@@ -49,11 +48,6 @@ impl Report {
     }
 }
 
-/// [`diagnosed_row`] for a plan of whose runs only some records are left.
-pub fn detailed_row(plan: &Plan, findings: &Findings, records: &[DetailedRecord], measures: &[String]) -> Row {
-    diagnosed_row(plan, findings, &Diagnosis::of_objectives(&plan.clone().into(), records), measures)
-}
-
 /// A plan as a row without a name: its objectives, the price of a month, further measures, and the reason.
 pub fn diagnosed_row(plan: &Plan, findings: &Findings, diagnoses: &[Diagnosis], measures: &[String]) -> Row {
     let mut row = judged(&plan.objectives, findings);
@@ -67,7 +61,7 @@ pub fn summary_cells(plan: &Plan, findings: &Findings) -> Vec<Cell> {
     told.map(|estimate| Cell::measured(findings, &estimate.name)).collect()
 }
 
-/// The columns of a [`detailed_row`].
+/// The columns of a [`diagnosed_row`].
 pub fn columns(objectives: &[Objective], measures: &[String]) -> Vec<Column> {
     let objectives = objectives.iter().map(|objective| {
         let Column { name, heading } = Column::of_measure(&objective.measure);

@@ -2,7 +2,7 @@
 //! which also knows the Kubernetes objects and the objects of timeline events.
 
 use crate::diagnosis::Diagnosis;
-use crate::{Answer, Document, Report, Row, Sentence, Style, Tried, WriteError, Writing, detailed_row};
+use crate::{Answer, Document, Report, Row, Sentence, Style, Tried, WriteError, Writing, diagnosed_row};
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Plan, Record};
 use sim_study::{Findings, Objective};
@@ -50,9 +50,9 @@ pub fn compared(document: &Document) -> Answer {
     report(document).compared()
 }
 
-/// [`detailed_row`] for records without details.
+/// [`diagnosed_row`] with the diagnosis of some stored records.
 pub fn row(plan: &Plan, findings: &Findings, records: &[Record], measures: &[String]) -> Row {
-    detailed_row(plan, findings, &without_details(records), measures)
+    diagnosed_row(plan, findings, &diagnoses(plan, records), measures)
 }
 
 /// [`Report::write`] for a document.
@@ -71,9 +71,9 @@ impl Answer {
 }
 
 impl Tried {
-    /// [`Tried::of`] for records without details.
+    /// [`Tried::diagnosed`] with the diagnosis of some stored records.
     pub fn new(name: &str, plan: &Plan, findings: &Findings, records: &[Record]) -> Tried {
-        Tried::of(name, plan, findings, &without_details(records))
+        Tried::diagnosed(name, plan, findings, &diagnoses(plan, records))
     }
 }
 

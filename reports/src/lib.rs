@@ -34,7 +34,7 @@ mod warnings;
 mod write;
 
 pub use answer::{Answer, Cell, Column, Detail, Difference, NotComparable, RESULT_SCHEMA, ResultError, Row, Sentence};
-pub use choices::{by_interest, columns, detailed_row, diagnosed_row, frontiers, month, pairs, price, summary_cells};
+pub use choices::{by_interest, columns, diagnosed_row, frontiers, month, pairs, price, summary_cells};
 pub use compat::{choices, compared, headline, html, row, terminal, why, write_all};
 pub use creation::{Created, creation_json, creation_text};
 pub use document::{Document, Figure, Fix, FollowUp, ReadError, Tried, VariantFindings};

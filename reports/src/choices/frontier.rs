@@ -7,7 +7,7 @@ use sim_study::{Judged, Objective, Unit};
 /// Rows that are all named in a picture; of more, only the major ones are.
 const NAMED: usize = 12;
 
-/// A picture for each objective of rows made by [`detailed_row`](super::detailed_row), the most telling first. A line joins the rows
+/// A picture for each objective of rows made by [`diagnosed_row`](super::diagnosed_row), the most telling first. A line joins the rows
 /// that no cheaper one beats.
 pub fn frontiers(objectives: &[Objective], rows: &[Row]) -> Vec<Diagram> {
     let order = by_interest(objectives.len(), rows.iter());

@@ -31,7 +31,9 @@ impl Diagnosis {
     pub fn sentence(&self, estimate: Option<&Estimate>) -> Option<String> {
         let causes = self.causes();
         let Some((main, others)) = causes.split_first() else { return self.remark.clone() };
-        let second = others.iter().find(|other| self.is_notable(other) && other.text() != main.text());
+        // Pods that never ran have a sentence of their own.
+        let is_new = |other: &RankedCause<'_>| !other.parts[0].predates_fault && other.text() != main.text();
+        let second = others.iter().find(|other| self.is_notable(other) && is_new(other));
         let is_met = self.allowed_loss.is_none_or(|allowed| self.loss <= allowed);
         let opening = if main.is_ordinary && second.is_none() && is_met { "nothing unusual: " } else { "" };
         let detail = main.parts[0].detail.as_ref().map_or_else(String::new, |detail| format!("; {detail}"));

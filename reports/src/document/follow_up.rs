@@ -3,7 +3,6 @@
 use crate::diagnosis::Diagnosis;
 use crate::judge_all;
 use serde::{Deserialize, Serialize};
-use sim_eks::record::DetailedRecord;
 use sim_eks::{Plan, Record};
 use sim_study::{Estimate, Findings, Judged};
 
@@ -69,11 +68,6 @@ impl FollowUp {
 }
 
 impl Tried {
-    /// Sums up the runs of a plan, of which only `records` are left. Without any it has no reason.
-    pub fn of(name: &str, plan: &Plan, findings: &Findings, records: &[DetailedRecord]) -> Tried {
-        Tried::diagnosed(name, plan, findings, &Diagnosis::of_objectives(&plan.clone().into(), records))
-    }
-
     /// Sums up the runs of a plan, with the main cause of its verdict.
     pub fn diagnosed(name: &str, plan: &Plan, findings: &Findings, diagnoses: &[Diagnosis]) -> Tried {
         let judged = judge_all(&plan.objectives, findings).into_iter();

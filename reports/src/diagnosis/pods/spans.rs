@@ -86,7 +86,7 @@ pub(super) fn blame<'w>(workloads: &[&'w WorkloadWaits], windows: &[Window], rul
     let mut candidates: Vec<Span<'w>> = workloads.iter().flat_map(|of| spans_of(of)).collect();
     candidates.sort_by_key(|span| {
         let ends = i128::from(span.wait.until.as_nanos());
-        (waits_for_predecessor(span), if rule == Blame::Fastest { ends } else { -ends })
+        (waits_for_predecessor(span), if rule == Blame::Fastest { ends } else { -ends }, span.wait.from())
     });
     let mut blamed = Blamed { spans: Vec::new(), uncovered: windows.to_vec() };
     for span in candidates {
