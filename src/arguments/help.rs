@@ -25,7 +25,7 @@ pub const EXAMPLES: &str = concat!(
   ekssim run az-failure --cluster my.yaml       the same on your own eksctl file
   ekssim run az-failure --replications 200      case by case, with confidence intervals
   ekssim size az-failure --nodes 4..9           the cheapest cluster that survives it
-  ekssim benchmark --suite 2 a.yaml karpenter   a scorecard over nine incidents
+  ekssim benchmark --suite 2 a.yaml karpenter   a scorecard over eight incidents
   ekssim paths az-failure                       who reaches whom in the VPC, and why not
   ekssim explain node_lifecycle.grace_period    where a figure comes from, how sure it is
 

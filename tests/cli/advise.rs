@@ -178,6 +178,6 @@ fn set_adds_coredns_as_it_is_and_a_constraint_only_at_the_end() {
     let listed = scenario.clone().set("deployments.coredns.replicas=2").load().expect("CoreDNS can be set");
     assert_eq!(listed.deployments, scenario.load().expect("a valid scenario").deployments);
     let constraint =
-        |index| scenario.clone().set(&format!("deployments.web.topology_spread.{index}.topology_key=rack")).load();
+        |index| scenario.clone().set(format!("deployments.web.topology_spread.{index}.topology_key=rack")).load();
     assert!(constraint(0).is_ok() && constraint(1).is_err());
 }

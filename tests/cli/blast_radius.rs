@@ -211,7 +211,7 @@ fn shards_hold_the_runs_of_every_zone() {
     let model = std::sync::Arc::new(simulation(&place).load().expect("a model"));
     let store = ekssim::Store::default();
     let study = ekssim::Study { runs: ekssim::Runs::Exactly(1), threads: Some(1), ..Default::default() };
-    let work = ekssim::Work::of_models(&[model.clone()], &study);
+    let work = ekssim::Work::of_models(std::slice::from_ref(&model), &study);
     (1..=2).for_each(|number| work.run(ekssim::Shard { number, of: 2 }, &store, &study).expect("runs"));
     let merged = ekssim::study_model((*model).clone(), &ekssim::Study { finished: Some(&store), ..study });
     assert_eq!(store.len(), 3, "the shards left nothing to run");

@@ -224,7 +224,7 @@ impl Tracker {
 
     fn end_degraded(&mut self, at: SimTime, window: Window) {
         if let Some((since, _)) = self.degraded_since.take() {
-            self.degraded = self.degraded + at.saturating_since(since.max(window.counted_from));
+            self.degraded += at.saturating_since(since.max(window.counted_from));
         }
     }
 
@@ -244,9 +244,9 @@ impl Tracker {
         if at <= from {
             return;
         }
-        self.down = self.down + (at - from);
+        self.down += at - from;
         if self.degraded_since.is_none() {
-            self.degraded = self.degraded + (at - from);
+            self.degraded += at - from;
         }
         let lost = if never_served { Vec::new() } else { self.lost.clone() };
         self.outages.push(Outage { from, until: at, never_served, replicas: self.wanted_then, lost });
