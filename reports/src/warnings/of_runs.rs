@@ -18,12 +18,21 @@ const SURVIVORS: &str = "survivors";
 /// The success rate below which the failures would decide a 99th percentile.
 const FEW_SURVIVORS: f64 = 0.99;
 
+/// The kind of the warning that a change is not complete when the run ends.
+const UNFINISHED_CHANGE: &str = "unfinished_change";
+/// The metrics that time a change, each with its name in a sentence.
+const CHANGES: [(&str, &str); 3] = [
+    ("deployments.rollout", "a rollout"),
+    ("node_groups.update", "a node group update"),
+    ("control_plane.update", "the control plane update"),
+];
+
 /// Something that the runs of a plan have shown, and that could change its verdict or its cost.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct RunWarning {
-    /// What it is about, for programs: `cpu_overload`, `bandwidth`, `cpu_credits`, `cpu_shortage`, `met_on_average` or
-    /// `survivors`.
+    /// What it is about, for programs: `cpu_overload`, `bandwidth`, `cpu_credits`, `cpu_shortage`, `met_on_average`,
+    /// `survivors` or `unfinished_change`.
     pub kind: String,
     /// The warning, without a final period.
     pub text: String,
@@ -41,13 +50,15 @@ impl RunWarning {
         let judgements = || verdict.objectives.iter().filter(|_| !verdict.missed);
         let misses = judgements().filter_map(many_misses).map(|text| (MET_ON_AVERAGE, text));
         let failures = judgements().find_map(|it| ignored_failures(it, findings)).map(|text| (SURVIVORS, text));
-        let found = misses.chain(failures).chain(crate::cpu::warnings(plan, &cpu, verdict.missed));
+        let changes = unfinished_changes(plan, findings).filter(|_| judgements().next().is_some());
+        let changes = changes.map(|text| (UNFINISHED_CHANGE, text));
+        let found = changes.chain(misses).chain(failures).chain(crate::cpu::warnings(plan, &cpu, verdict.missed));
         found.map(|(kind, text)| RunWarning { kind: kind.to_owned(), text, configuration: None }).collect()
     }
 
     /// Whether it qualifies the verdict on an objective, and says nothing else about the runs.
     pub fn is_about_verdict(&self) -> bool {
-        [MET_ON_AVERAGE, SURVIVORS].contains(&self.kind.as_str())
+        [MET_ON_AVERAGE, SURVIVORS, UNFINISHED_CHANGE].contains(&self.kind.as_str())
     }
 
     /// The same warning as one of a variant or of a row of a study.
@@ -55,6 +66,20 @@ impl RunWarning {
     pub fn in_configuration(self, name: &str) -> RunWarning {
         RunWarning { configuration: Some(name.to_owned()), ..self }
     }
+}
+
+/// Names the changes that fail or outlast the run without an objective on them. A rollout that is stuck loses no request.
+fn unfinished_changes<'p>(plan: &'p Plan, findings: &'p Findings) -> impl Iterator<Item = String> + 'p {
+    CHANGES.into_iter().filter_map(move |(metric, change)| {
+        let estimate = story::measure(&findings.total, metric).filter(|estimate| estimate.unfinished > 0)?;
+        let (unfinished, runs) = (estimate.unfinished, findings.replications);
+        plan.objectives.iter().all(|objective| objective.measure != metric).then(|| {
+            format!(
+                "{change} does not complete in {unfinished} of {runs} runs, so the verdict covers only part of it. \
+                 Set a longer duration, or an objective on {metric} to see the cause"
+            )
+        })
+    })
 }
 
 /// Says so if the mean meets an objective that many single runs miss. An incident is one run, not the mean of many.

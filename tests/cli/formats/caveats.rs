@@ -130,6 +130,17 @@ fn a_mean_that_many_runs_miss_is_qualified() {
 }
 
 #[test]
+fn a_stuck_rollout_qualifies_the_verdict() {
+    let place = Place::new();
+    let rollout = "run rollout --traffic web=1/s --replications 1 --set deployments.web.pre_stop=20s";
+    let slow_start = "--set deployments.web.answers_after=80s --set deployments.web.liveness_probe.period=10s";
+    let (code, stuck, errors) = place.run(&format!("{rollout} {slow_start} --set deployments.web.max_unavailable=0"));
+    assert_eq!(code, 0, "{stuck}{errors}");
+    assert!(stuck.contains("but: a rollout does not complete in 1 of 1 runs"), "{stuck}");
+    assert!(!place.run(rollout).1.contains("does not complete"));
+}
+
+#[test]
 fn latency_of_the_survivors_is_no_improvement() {
     let place = Place::new();
     let scenario = "duration = '1m'
