@@ -203,3 +203,27 @@ fn cell(plan: &Plan, trial: &Trial) -> Cell {
     let deciding = row.cells.iter().find(|cell| cell.outcome == trial.outcome).cloned().unwrap_or_default();
     Cell { why: row.why.filter(|_| trial.outcome == Some(Judged::Missed)), ..deciding }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn undecided_cell_is_neither_a_miss_nor_a_pass() {
+        use Judged::{Met, Missed, Open};
+        let names = vec!["one".to_owned(), "other".to_owned()];
+        let benchmark = Benchmark { suite: Suite::first(), names, cases: Vec::new() };
+        let sentences = |outcomes: [Option<Judged>; 2]| {
+            let cells = outcomes.map(|outcome| Cell { outcome, ..Cell::default() }).into();
+            let row = Row { name: "x".to_owned(), cells, ..Row::default() };
+            benchmark.sentences(&[row]).into_iter().map(|sentence| sentence.text).collect::<Vec<_>>()
+        };
+        assert_eq!(sentences([Some(Missed), Some(Missed)]), ["none meets the objective when: x"]);
+        assert_eq!(sentences([Some(Missed), Some(Open)]), ["some miss and the others are undecided when: x"]);
+        assert_eq!(sentences([Some(Missed), None]), ["all to which the question applies miss when: x"]);
+        assert_eq!(
+            sentences([Some(Met), Some(Open)]),
+            ["no objective of the suite is missed", "undecided for some when: x"]
+        );
+    }
+}

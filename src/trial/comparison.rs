@@ -27,8 +27,8 @@ pub(super) fn is_worse(objectives: &[Objective], zone: &Findings, other: &Findin
 }
 
 /// Whether the verdict of `reference` on an objective can stand for a zone that has not decided it: the zone keeps the
-/// bound on average and in nearly all runs, and does no worse than `reference`. More runs there would only look for the
-/// same rare events again. A share of runs is never taken from another zone, since few runs say little about it.
+/// bound with its plain 95 % interval and in nearly all runs, and does no worse than `reference`. More runs there would only
+/// look for the same rare events again. A share of runs is never taken from another zone, since few runs say little about it.
 pub(super) fn is_covered(objective: &Objective, zone: &Findings, reference: &Findings) -> bool {
     let Some(column) = zone.total.iter().position(|estimate| estimate.name == objective.measure) else { return true };
     let values: Vec<f64> = zone.runs.iter().filter_map(|run| run.values.get(column).copied()?).collect();
@@ -37,12 +37,30 @@ pub(super) fn is_covered(objective: &Objective, zone: &Findings, reference: &Fin
         None => broken * RARE <= values.len(),
         Some(share) => share >= 1.0 && broken == 0,
     };
-    let is_comparable = estimate(&objective.measure, reference).is_some_and(|estimate| estimate.mean.is_some());
+    let own = &zone.total[column];
+    let is_comparable = |there: &Estimate| there.mean.is_some() && is_no_worse(objective, own, there);
     values.is_empty()
         || is_rare
-            && is_comparable
             && keeps_mean(objective, zone) == Some(true)
-            && excess_of(objective, zone, reference) <= 0.0
+            && keeps_interval(objective, own)
+            && estimate(&objective.measure, reference).is_some_and(is_comparable)
+}
+
+/// Whether the plain 95 % interval keeps a bound on the mean.
+fn keeps_interval(objective: &Objective, estimate: &Estimate) -> bool {
+    let (None, Some(mean), Some(half)) = (objective.share_of_runs, estimate.mean, estimate.half_width) else {
+        return true;
+    };
+    objective.keeps(mean - half) && objective.keeps(mean + half)
+}
+
+/// Whether the scatter of the reference's runs explains a zone's mean. The zone's own scatter is no excuse: a rare loss
+/// that only this zone has would widen its interval enough to hide itself.
+fn is_no_worse(objective: &Objective, zone: &Estimate, reference: &Estimate) -> bool {
+    let if_alike = reference.half_width.map(|half| half * (f64::from(reference.n) / f64::from(zone.n)).sqrt());
+    let half_width = zone.half_width.map(|own| own.min(if_alike.unwrap_or(own)));
+    let zone = Estimate { half_width, ..zone.clone() };
+    excess_between(&zone, reference, objective.is_upper(), objective.threshold) <= 0.0
 }
 
 /// Whether the mean keeps the bound; `None` without a value. A wait that was not over keeps no upper bound.
@@ -58,6 +76,10 @@ fn excess_of(objective: &Objective, zone: &Findings, other: &Findings) -> f64 {
 /// By how much a zone's mean is worse than another's, from -1 to 1; 0 within the 95 % interval of the difference.
 fn excess(metric: &str, is_less_better: bool, threshold: f64, zone: &Findings, other: &Findings) -> f64 {
     let (Some(here), Some(there)) = (estimate(metric, zone), estimate(metric, other)) else { return 0.0 };
+    excess_between(here, there, is_less_better, threshold)
+}
+
+fn excess_between(here: &Estimate, there: &Estimate, is_less_better: bool, threshold: f64) -> f64 {
     let (Some(own), Some(others)) = (here.mean, there.mean) else { return 0.0 };
     let best = if !is_less_better && here.unit == Unit::Share { 1.0 } else { 0.0 };
     let scale = [own, others, threshold].map(|value| (value - best).abs()).into_iter().fold(0.0, f64::max);

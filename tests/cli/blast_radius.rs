@@ -229,3 +229,34 @@ fn unknown_service_and_overlapping_zones_are_refused() {
         assert!(err.split_whitespace().collect::<Vec<_>>().join(" ").contains(problem), "{err}");
     }
 }
+
+/// Only zone b has the pod, and loses it in one run of four: 2.6 s on average.
+#[test]
+fn rare_loss_of_one_zone_does_not_get_the_verdict_of_another() {
+    let place = Place::new();
+    let scenario = "duration = '90s'
+        warm_up = '5s'
+        cluster = { region = 'eu-west-1', zones = ['a', 'b'], node_groups = [
+            { name = 'a', zones = ['a'], desired = 1 }, { name = 'b', zones = ['b'], desired = 4 }] }
+        deployments = [{ name = 'cart', replicas = 1, node_selector = { 'topology.kubernetes.io/zone' = 'eu-west-1b' } }]
+        faults = [{ kind = 'node.terminate', zone = 'every', count = 1, at = '10s' }]
+        objectives = { 'workload.cart.downtime' = '<= 2s' }";
+    place.write("s.toml", scenario);
+    for seed in [1, 2] {
+        let (_, out, errors) = place.run(&format!("run s.toml --seed {seed} --replications 18 --sensitivity off"));
+        assert!(out.contains("OPEN: ") && out.contains("if eu-west-1b fails"), "{out}{errors}");
+    }
+}
+
+#[test]
+fn first_sentence_gives_the_larger_loss_of_another_zone() {
+    let steps = format!("{EVERY_ZONE}[objectives]\n\"workload.cart.downtime\" = \"<= 20m\"\n");
+    let mut report =
+        run_once(&steps.replace("\"2m\"", "\"2m\"\nlasts = \"1m\""), &[deployment("cart", "cart", 1, "b")]);
+    assert!(report.headline()[0].told().ends_with("in every zone"), "{}", headline(&report));
+    let larger = 1.2 * mean(&report, "workload.cart.downtime");
+    let other = &mut report.document.follow_up.other_zones[0];
+    other.figures.iter_mut().for_each(|figure| figure.estimate.mean = Some(larger));
+    let end = format!(" if {} fails)", other.name);
+    assert!(report.headline()[0].told().ends_with(&end), "{}", headline(&report));
+}

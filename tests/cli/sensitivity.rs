@@ -78,6 +78,11 @@ fn deregistration_time_decides_an_nlb_rollout_in_every_format() {
     }
     let row = "assumption,service_nlb.deregistration_time = 10s,traffic.failed,traffic.failed,0,";
     assert!(answer.to_csv().contains(row), "{}", answer.to_csv());
+
+    let mut of_every_zone = report.sensitivity.expect("a check");
+    of_every_zone.zone = Some("eu-west-1a".to_owned());
+    let first = &of_every_zone.sentences()[0].text;
+    assert!(first.contains("the verdict is MET for eu-west-1a, the only zone that was rerun"), "{first}");
 }
 
 #[test]

@@ -239,15 +239,18 @@ fn cause_of(record: &DetailedRecord, event: &Fact) -> Option<Cause> {
 /// The most frequent of some events of one kind, with how often and for how long they happened.
 fn most_frequent(model: &Model, record: &DetailedRecord, events: &[&Fact]) -> Option<Part> {
     let event = events.iter().rev().max_by_key(|event| event.count)?;
+    // A scale-in is no repeat of a scale-out.
+    let is_scale_in = |event: &Fact| record.details.of(event).is_some_and(|details| details.is_scale_in);
+    let repeats: Vec<&Fact> = events.iter().copied().filter(|other| is_scale_in(other) == is_scale_in(event)).collect();
     let fault = model.steps.iter().find(|step| event.cause.is_none() && step.at == event.first);
     let stop = record.timeline.iter().find(|event| event.is(EventKind::FaultStopped));
     let until_stop =
         fault.filter(|step| step.change.is_fault()).zip(stop).map(|(step, stop)| stop.first.saturating_since(step.at));
     let lasts = fault.and_then(|step| step.change.lasts()).map(|lasts| lasts.min(until_stop.unwrap_or(lasts)));
-    let time = match (lasts, events.iter().map(|event| event.count).sum()) {
+    let time = match (lasts, repeats.iter().map(|event| event.count).sum()) {
         (Some(lasts), _) => format!("that lasts for {}", of_the_run(model, lasts)),
-        (None, 1) => format!("in one run that happens {}", when(model, events)),
-        (None, times) => format!("in one run that happens {} {}", counted(times, "time"), when(model, events)),
+        (None, 1) => format!("in one run that happens {}", when(model, &repeats)),
+        (None, times) => format!("in one run that happens {} {}", counted(times, "time"), when(model, &repeats)),
     };
     let rule = event.event_kind().and_then(|kind| rule(model, record, kind));
     let follows = record.timeline.iter().find(|next| next.cause == Some(event.id) && next.weight >= Weight::Turn);

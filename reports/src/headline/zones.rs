@@ -5,6 +5,11 @@ use crate::numbers::number_of_runs;
 use crate::{Document, Judged, Judgement, Report, Sentence, Tried, Verdict, warnings};
 use sim_eks::Plan;
 use sim_eks::plan::ZoneId;
+use sim_study::Unit;
+
+/// The first sentence names another zone whose loss is larger by this fraction, and by this fraction of the allowed loss.
+const NOTABLE: f64 = 0.1;
+const NOTABLE_OF_ALLOWED: f64 = 0.01;
 
 /// A sentence with an outcome for each zone in which the verdict is worse, and one without for all other zones.
 pub(super) fn sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
@@ -16,12 +21,29 @@ pub(super) fn scope(report: &Report, first: &Judgement) -> String {
     let Some(zone) = report.worst_zone().filter(|_| first.objective.variant.is_none()) else { return String::new() };
     let others = &report.follow_up.other_zones;
     let is_alike = |other: &Tried| is_alike(first, other);
-    match source_of(report, first) {
+    let zones = match source_of(report, first) {
         Some(other) => format!(", if {} fails", other.name),
         None if first.outcome == Judged::Met => " in every zone".to_owned(),
         None if others.iter().all(is_alike) => ", whichever zone fails".to_owned(),
         None => format!(", if {zone} fails"),
-    }
+    };
+    zones + &larger_loss(first, others).unwrap_or_default()
+}
+
+/// The figure of the zone with the largest loss, if that is notably larger than the one that the sentence gives.
+fn larger_loss(here: &Judgement, others: &[Tried]) -> Option<String> {
+    let (objective, own) = (&here.objective, here.estimate.as_ref()?);
+    let best = if !objective.is_upper() && own.unit == Unit::Share { 1.0 } else { 0.0 };
+    let loss = |value: f64| if objective.is_upper() { value } else { best - value };
+    let with_loss = |other| {
+        let estimate = &Tried::figure(other, &objective.measure)?.estimate;
+        Some((other, estimate, loss(estimate.mean?)))
+    };
+    let (other, estimate, largest) = others.iter().filter_map(with_loss).max_by(|a, b| a.2.total_cmp(&b.2))?;
+    let own_loss = loss(own.mean?);
+    let least = (NOTABLE * own_loss.abs()).max(NOTABLE_OF_ALLOWED * loss(objective.threshold).abs());
+    let is_notable = objective.share_of_runs.is_none() && largest - own_loss > least;
+    is_notable.then(|| format!(" ({} if {} fails)", figure(estimate), other.name))
 }
 
 impl Report {

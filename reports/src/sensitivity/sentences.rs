@@ -40,7 +40,7 @@ impl Sensitivity {
         let end = self.deciding_end(assumption)?;
         let (reference, effect) = self.deciding_figure(end)?;
         let (claim, result) = match self.conclusion_at(end) {
-            Conclusion::Decides => ("decides", format!("is {}", end.verdict()?.word().to_uppercase())),
+            Conclusion::Decides => ("decides", self.verdict_at(end)?),
             _ => ("may decide", "is too close to call".to_owned()),
         };
         let TestedAssumption { title, assumed, look_up, .. } = assumption;
@@ -51,6 +51,14 @@ impl Sensitivity {
             end.value,
             shell_word(&format!("{}=VALUE", key_to_set(assumption, end))),
         ))
+    }
+
+    /// `is MISSED`. Only one zone is rerun, which is enough for MISSED but not for MET.
+    fn verdict_at(&self, end: &TestedEnd) -> Option<String> {
+        let verdict = end.verdict()?;
+        let zone = self.zone.as_ref().filter(|_| verdict == Judged::Met);
+        let scope = zone.map_or_else(String::new, |zone| format!(" for {zone}, the only zone that was rerun"));
+        Some(format!("is {}{scope}", verdict.word().to_uppercase()))
     }
 
     fn also_deciding(&self, deciding: &[&TestedAssumption]) -> Option<String> {

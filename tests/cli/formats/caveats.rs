@@ -3,6 +3,7 @@
 use crate::support::Place;
 use ekssim::Simulation;
 use serde_json::json;
+use sim_eks::record::EventKind;
 
 /// Burstable nodes that run above their baseline, which only a run shows, and a warning about the input.
 const CLUSTER: &str = "
@@ -177,4 +178,89 @@ fn drains_restarts_and_replicas_are_counted() {
     let names = ["workload.web.replicas.peak", "workload.web.replicas.end", "pods.restarts.max", "pods.evicted"];
     assert_eq!(names.map(value), [9.0, 4.0, 1.0, 0.0].map(Some));
     assert!(value("pods.drained") >= Some(1.0), "the scheduler spreads the pods of web over the nodes");
+}
+
+/// One run on a single node that may grow to nine.
+fn small_run(tables: &str) -> ekssim::Report {
+    let place = Place::new();
+    let nodes = "cluster.node_groups = [{ name = 'general', min = 1, desired = 1, max = 9 }]";
+    place.write("s.toml", &format!("warm_up = '10s'\n{nodes}\n{tables}"));
+    Simulation::new(place.path().join("s.toml").to_string_lossy()).replications(1).run().expect("a run")
+}
+
+/// A metric in whole seconds, and whether its wait was still open at the end.
+fn wait(report: &ekssim::Report, name: &str) -> (f64, bool) {
+    let estimate = report.findings.total.iter().find(|it| it.name == name).expect(name);
+    (estimate.mean.expect(name).round(), estimate.unfinished > 0)
+}
+
+#[test]
+fn api_call_that_hangs_at_the_end_counts_in_the_service_level() {
+    let report = small_run(
+        "duration = '1m'
+        deployments = [{ name = 'web', replicas = 1 }]
+        webhooks = [{ name = 'guard', reviews = 'pods', timeout = '30s' }]
+        faults = [{ kind = 'webhook.down', webhook = 'guard', at = '30s' }]
+        changes = [{ kind = 'deployment.scale', deployment = 'web', replicas = 2, at = '40s' }]",
+    );
+    assert_eq!(wait(&report, "slo.mutating").0, 20.0, "from the scale-out to the end");
+}
+
+#[test]
+fn pods_without_an_ordered_node_count_in_the_mean_wait() {
+    let report = small_run(
+        "duration = '4m'
+        autoscaler = { kind = 'cluster-autoscaler' }
+        deployments = [{ name = 'web', replicas = 1, cpu = '1' }]
+        changes = [{ kind = 'deployment.scale', deployment = 'web', replicas = 20, at = '15s' }]",
+    );
+    // Of 19 new pods, 11 never get a node and wait for 225 s. The others wait for one scan.
+    let (mean, is_open) = wait(&report, "autoscaler.latency.mean");
+    assert!(is_open && (130.0..=140.0).contains(&mean), "{mean}");
+}
+
+#[test]
+fn nodes_that_never_arrive_count_in_the_stages_that_they_have_not_reached() {
+    for (fault, is_registered) in [("node.never_joins", false), ("node.never_initialises", true)] {
+        let report = small_run(&format!(
+            "duration = '5m'
+            faults = [{{ kind = '{fault}', at = '110s' }}]
+            changes = [{{ kind = 'node_group.scale', node_group = 'general', desired = 2, at = '15s' }},
+                {{ kind = 'node_group.scale', node_group = 'general', desired = 5, at = '2m' }}]"
+        ));
+        for stage in ["initialised", "p50", "p99"] {
+            assert_eq!(wait(&report, &format!("nodes.start.{stage}")), (179.0, true), "{fault}, {stage}");
+        }
+        assert_eq!(wait(&report, "nodes.start.registered").1, !is_registered, "{fault}");
+    }
+}
+
+#[test]
+fn scale_in_is_no_repeat_of_a_scale_out() {
+    let report = small_run(
+        "duration = '2m'
+        objectives = { 'nodes.peak' = '<= 3' }
+        changes = [{ kind = 'node_group.scale', node_group = 'general', desired = 4, at = '15s' },
+            { kind = 'node_group.scale', node_group = 'general', desired = 1, at = '90s' }]",
+    );
+    let text = one_line(&report.to_text(reports::Style { colour: false, width: 200 }));
+    assert!(text.contains("scaled from 1 to 4 instances; in one run that happens at 0:00:15"), "{text}");
+
+    let record = &report.detailed_records()[0];
+    let scalings = record.timeline.iter().filter(|event| event.is(EventKind::GroupScaled));
+    let are_scale_ins: Vec<bool> = scalings.filter_map(|event| Some(record.details.of(event)?.is_scale_in)).collect();
+    assert_eq!(are_scale_ins, [false, true]);
+}
+
+#[test]
+fn unknown_instance_type_is_a_warning() {
+    let place = Place::new();
+    let group = "nodegroup:\n  nodegroupName: general\n  scalingConfig: {minSize: 2, maxSize: 4, desiredSize: 3}\n";
+    for (types, found) in [("", "its launch template"), ("  instanceTypes: [z9.huge]\n", "z9.huge")] {
+        place.write("group.yaml", &format!("{group}{types}"));
+        let (_, out, errors) = place.run("run steady-state -f group.yaml --set duration=1m --replications 1");
+        let text = one_line(&out);
+        assert!(text.contains(&format!("Warning: node group general: {found}")), "{text}{errors}");
+        assert!(text.contains("m5.large"), "{text}");
+    }
 }
