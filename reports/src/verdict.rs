@@ -116,14 +116,17 @@ fn is_kept(objective: &Objective, estimate: &Estimate) -> Option<bool> {
 }
 
 impl Judgement {
-    /// What was touched at all comes first; then requests to services, the wait for their pods, their other measures, the rest.
+    /// What was touched at all comes first. Then come requests to services and updates that never complete, the wait for
+    /// the services' pods, their other measures, and the rest.
     fn rank(&self) -> (bool, u8) {
         let best = if self.objective.is_upper() { 0.0 } else { 1.0 };
         let is_untouched =
             self.outcome == Judged::Met && self.estimate.as_ref().is_some_and(|of| of.mean == Some(best));
         let measure = &self.objective.measure;
+        let never_ends = self.estimate.as_ref().is_some_and(|of| of.unfinished > 0 && of.unfinished >= of.n);
         let kind = match measure.split('.').next() {
             Some("traffic") => 0,
+            Some("deployments" | "node_groups" | "control_plane") if never_ends => 1,
             Some("workload") if measure.ends_with(".recovery") || measure.ends_with(".growth") => 1,
             Some("workload") => 2,
             _ => 3,

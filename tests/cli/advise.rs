@@ -181,3 +181,56 @@ fn set_adds_coredns_as_it_is_and_a_constraint_only_at_the_end() {
         |index| scenario.clone().set(format!("deployments.web.topology_spread.{index}.topology_key=rack")).load();
     assert!(constraint(0).is_ok() && constraint(1).is_err());
 }
+
+/// The blocked update loses no replica, so every change that unblocks it lowers the availability.
+#[test]
+fn a_budget_that_two_workloads_share_is_loosened_although_the_drains_then_cost_availability() {
+    let place = Place::new();
+    let deployment = |name: &str| {
+        format!(
+            "apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: {name}}}\nspec:\n  replicas: 2
+  selector: {{matchLabels: {{app: {name}}}}}\n  template:\n    metadata: {{labels: {{app: {name}, tier: front}}}}
+    spec: {{containers: [{{name: app, image: app, resources: {{requests: {{cpu: 250m}}}}}}]}}\n---\n"
+        )
+    };
+    let budget = "apiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata: {name: front}
+spec: {minAvailable: 4, selector: {matchLabels: {tier: front}}}\n";
+    place.write("app.yaml", &(deployment("web") + &deployment("api") + budget));
+    let scenario = format!(
+        "duration = '30m'\n{NODES}changes = [{{ kind = 'node_group.update', node_group = 'general', at = '1m' }}]
+objectives = {{ 'node_groups.update' = '<= 25m', 'workload.web.availability' = '>= 99.99%' }}"
+    );
+    let advice = Advice::in_place(&place, &scenario, "-f app.yaml");
+    let text = advice.text();
+    assert_eq!(
+        advice.changes()[0]["name"],
+        "a looser disruption budget for default/front (maxUnavailable 1)",
+        "{text}"
+    );
+    assert!(text.contains("instead of never. Newly missed: wanted replicas that serve"), "{text}");
+}
+
+#[test]
+fn a_rollout_that_a_quota_blocks_is_not_called_fine() {
+    let text = Advice::of(&format!(
+        "duration = '3m'\n{NODES}deployments = [{{ name = 'web', replicas = 2, cpu = '500m', max_unavailable = '0' }}]
+resource_quotas = [{{ name = 'cpu', cpu = '1' }}]
+changes = [{{ kind = 'deployment.update', deployment = 'web', at = '1m' }}]
+objectives = {{ 'workload.downtime' = '<= 0' }}"
+    ))
+    .text();
+    assert!(text.starts_with("Every objective is met already, but with the caveat below"), "{text}");
+    assert_eq!(text.matches("a rollout does not complete").count(), 1, "{text}");
+}
+
+#[test]
+fn a_higher_maximum_is_not_called_free() {
+    let advice = Advice::of(
+        "duration = '8m'\ncluster.node_groups = [{ name = 'general', desired = 2, max = 2 }]
+autoscaler.kind = 'cluster-autoscaler'
+deployments = [{ name = 'web', replicas = 2, cpu = '1' }]
+changes = [{ kind = 'deployment.scale', deployment = 'web', replicas = 3, at = '1m' }]
+objectives = { 'pods.pending.end' = '<= 0' }",
+    );
+    assert!(advice.text().starts_with("MET with 1 change, at a cost that is not simulated"), "{}", advice.text());
+}

@@ -205,3 +205,58 @@ fn paired_differences_have_twenty_times_less_variance_than_independent_ones() {
     let (paired, independent) = (variance(&differences), variance(&usual) + variance(&sooner));
     assert!(paired > 0.0 && independent >= 20.0 * paired, "{independent} against {paired}");
 }
+
+/// The first lines of one run of a built-in scenario, without its variants.
+fn one_run(arguments: &str) -> String {
+    answer(&Place::new(), &format!("run {arguments} --replications 1 --sensitivity off --set variants=null")).1
+}
+
+#[test]
+fn an_update_that_never_completes_leads_the_verdict() {
+    says(
+        &one_run("nodegroup-upgrade"),
+        &["objectives; until node groups are updated: never", "why: the PodDisruptionBudget of database"],
+    );
+}
+
+#[test]
+fn coredns_that_is_scaled_to_zero_is_named_so() {
+    says(&one_run("dns-outage --set traffic.web.rate=2/s"), &["why: CoreDNS is scaled to 0 replicas"]);
+}
+
+#[test]
+fn failures_outside_the_window_of_an_objective_do_not_count_against_it() {
+    let text = one_run("dns-overload --set traffic.web.rate=2/s");
+    says(&text, &["answered after: 100 %", "why: none of the requests that this objective covers failed"]);
+}
+
+#[test]
+fn a_node_that_is_briefly_not_ready_in_a_healthy_zone_is_no_lost_node() {
+    let place = Place::new();
+    place.write(
+        "case.toml",
+        "duration = '4m'\ncluster.node_groups = [{ name = 'general', desired = 3 }]
+deployments = [{ name = 'web', replicas = 2, spread_zones = true }]
+faults = [{ kind = 'zone.cut_off', zone = 'b', at = '1m' }]
+objectives = { 'workload.downtime' = '<= 0' }",
+    );
+    let (_, text) = answer(&place, "run case.toml --replications 18 --sensitivity off");
+    says(&text, &["MISSED", "why: a node in a healthy zone is briefly NotReady"]);
+}
+
+#[test]
+fn no_disruption_budget_would_bridge_a_long_wait_for_spot_capacity() {
+    let place = Place::new();
+    place.write(
+        "case.toml",
+        "duration = '12m'
+cluster.node_groups = [{ name = 'general', desired = 2 }]
+autoscaler.kind = 'karpenter'
+node_pools = [{ name = 'spot', requirements = ['karpenter.sh/capacity-type in spot'] }]
+deployments = [{ name = 'web', replicas = 2, node_selector = { 'karpenter.sh/nodepool' = 'spot' } }]
+faults = [{ kind = 'capacity.shortage', at = '1m' }, { kind = 'spot.reclaim', share = '100%', at = '2m' }]
+objectives = { 'workload.downtime' = '<= 0' }",
+    );
+    let (_, text) = answer(&place, "run case.toml --replications 1 --sensitivity off");
+    says(&text, &["why: both replicas of web run on one node"]);
+}

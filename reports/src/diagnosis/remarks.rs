@@ -23,6 +23,9 @@ pub(super) fn spared(model: &Model, record: &DetailedRecord, metric: &str) -> Op
         _ if metric.ends_with(".quorum") => "a majority always serves".to_owned(),
         _ if is_about_dependencies(metric) => unharmed_dependency(record, metric),
         _ if is_about_requests(metric) && record.failed_requests.is_empty() => "no request failed".to_owned(),
+        _ if is_about_requests(metric) && metric.contains(".availability") => {
+            "none of the requests that this objective covers failed".to_owned()
+        }
         _ if metric.starts_with("nodes.not_ready") => kubelets(model, record),
         _ if is_of_pods && value(record, "nodes.not_ready") == Some(0.0) => {
             format!("running pods serve on while their nodes stay Ready; {}", kubelets(model, record))

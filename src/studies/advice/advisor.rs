@@ -118,6 +118,11 @@ impl<'a> Advisor<'a> {
             after =
                 (!search.current.changes.is_empty()).then(|| confirm(&search, &before, seed, &runner)).transpose()?;
         }
+        // The few runs of the search can overlook harm that the verdict shows.
+        let is_missed = |assessment: &Assessment| assessment.verdict == Some(Judged::Missed);
+        if after.take_if(|after| is_missed(after) && !is_missed(&before)).is_some() {
+            search.discard_changes();
+        }
         let is_made = |title: &str| search.current.changes.iter().any(|change| change.kind.title == title);
         let down_before: BTreeSet<String> =
             services_down(&before.blast_radius).chain(search.down_before.clone()).collect();

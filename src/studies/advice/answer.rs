@@ -27,13 +27,16 @@ pub(super) fn answer(advice: &Advice) -> Answer {
     answer.sentences.extend(advice.changes.iter().map(change));
     answer.sentences.extend(settings(advice));
     answer.sentences.extend(remaining_misses(advice.result()));
-    answer.sentences.extend(remaining_outages(advice.result()));
+    answer.sentences.extend(remaining_outages(advice));
     answer.sentences.extend(as_it_is(&before));
     answer.notes = notes(advice);
     answer.named.insert("remedies".to_owned(), advice.changes.iter().map(change_as_json).collect());
     answer.named.extend(advice.after.as_ref().map(|after| ("advised".to_owned(), result_as_json(advice, after))));
     let Assessment { model, findings, records, .. } = advice.result();
-    answer.with_run_warnings(&RunWarning::of(model, findings, records)).with_warnings(&[&model.plan])
+    let warnings = RunWarning::of(model, findings, records);
+    // The verdict as it is may have the same caveats.
+    answer.sentences.retain(|sentence| warnings.iter().all(|warning| warning.text != sentence.text));
+    answer.with_run_warnings(&warnings).with_warnings(&[&model.plan])
 }
 
 fn report(assessment: &Assessment) -> Report {
@@ -82,7 +85,17 @@ fn first_sentence(advice: &Advice) -> String {
         let verb = if advice.kept_up.len() == 1 { "stays" } else { "stay" };
         results.push(format!("{} {verb} up", list(&advice.kept_up)));
     }
-    if results.is_empty() { verdict } else { format!("{verdict}: {}", results.join("; ")) }
+    let gains = if results.is_empty() { verdict } else { format!("{verdict}: {}", results.join("; ")) };
+    gains + &new_misses(&advice.before, after).unwrap_or_default()
+}
+
+/// A sentence on the objectives that are met as it is, and missed with the changes.
+fn new_misses(before: &Assessment, after: &Assessment) -> Option<String> {
+    let pairs = judgements(before).into_iter().zip(judgements(after));
+    let lost = pairs.filter(|(was, is)| (was.outcome, is.outcome) == (Judged::Met, Judged::Missed));
+    let lost: Vec<String> =
+        lost.map(|(was, is)| format!("{} {} instead of {}", heading(&is), brief(&is), brief(&was))).collect();
+    (!lost.is_empty()).then(|| format!(". Newly missed: {}", lost.join("; ")))
 }
 
 fn price(usd_a_month: f64, has_other_costs: bool) -> String {
@@ -106,12 +119,16 @@ fn without_changes(advice: &Advice) -> String {
         count => format!("none of the {count} changes that were tried helped enough"),
     };
     let goes_down = outages(&advice.before.blast_radius).next().is_some();
+    let Assessment { model, findings, records, .. } = &advice.before;
+    let has_caveat = RunWarning::of(model, findings, records).iter().any(RunWarning::is_about_verdict);
     match advice.before.verdict {
         Some(Judged::Met) if goes_down => format!("Every objective is met, but services go down, and {tried}"),
+        Some(Judged::Met) if has_caveat => "Every objective is met already, but with the caveat below".to_owned(),
         Some(Judged::Met) => "Every objective is met already, and no change is needed".to_owned(),
         Some(Judged::Missed) => format!("Nothing here helps, and the verdict stays MISSED: {tried}"),
-        _ => "No objective is missed, but the runs do not decide all of them, and no change was found that would"
-            .to_owned(),
+        _ => {
+            "No objective is missed, but the runs do not decide all of them. No change was found that helps".to_owned()
+        }
     }
 }
 
@@ -151,8 +168,9 @@ fn remaining_misses(result: &Assessment) -> Vec<Sentence> {
     missed.map(sentence).collect()
 }
 
-/// The services that still go down, grouped by their cause.
-fn remaining_outages(result: &Assessment) -> Vec<Sentence> {
+/// The services that go down in the end, grouped by their cause.
+fn remaining_outages(advice: &Advice) -> Vec<Sentence> {
+    let result = advice.result();
     let mut groups: BTreeMap<(&str, Option<Cause>), Vec<String>> = BTreeMap::new();
     for service in outages(&result.blast_radius) {
         let has = |cause: &Cause| {
@@ -171,7 +189,9 @@ fn remaining_outages(result: &Assessment) -> Vec<Sentence> {
     let sentence = |((cause, lasting), names): ((&str, Option<Cause>), Vec<String>)| {
         let verb = if names.len() == 1 { "goes" } else { "go" };
         let obstacle = lasting.and_then(obstacle).map_or_else(String::new, |obstacle| format!(". {obstacle}"));
-        labelled("remains", format!("{} still {verb} down ({cause}){obstacle}", list(&names)))
+        let was_down = |name: &String| outages(&advice.before.blast_radius).any(|service| service.name == *name);
+        let still = if names.iter().all(was_down) { " still" } else { "" };
+        labelled("remains", format!("{}{still} {verb} down ({cause}){obstacle}", list(&names)))
     };
     groups.into_iter().map(sentence).collect()
 }

@@ -147,11 +147,12 @@ const KINDS: &[&Kind] = &[
 ];
 
 /// The remedies with a cost of their own that the simulated bill does not have.
-const PARTLY_PRICED: [&Kind; 5] = [
+const PARTLY_PRICED: [&Kind; 6] = [
     &network::STANDBY_DATABASE,
     &network::MULTI_AZ_CLUSTER,
     &traffic::RESERVED_CAPACITY,
     &capacity::CLUSTER_AUTOSCALER,
+    &capacity::HIGHER_MAXIMUM,
     &nodes::UNLIMITED_CREDITS,
 ];
 

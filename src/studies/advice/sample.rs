@@ -12,6 +12,9 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+/// The metrics that time a rollout or an update.
+const UPDATES: [&str; 3] = ["deployments.rollout", "node_groups.update", "control_plane.update"];
+
 /// The cluster with some changes.
 #[derive(Clone)]
 pub(super) struct Version {
@@ -85,6 +88,12 @@ impl Sample {
     pub fn gap(&self, goal: &Goal, margin: f64) -> f64 {
         let gaps = self.findings.iter().map(|findings| goal.gap(&self.model, findings, margin));
         gaps.sum::<f64>() / self.findings.len() as f64
+    }
+
+    /// Whether a rollout or an update fails, or outlasts a run.
+    pub fn has_stalled_update(&self) -> bool {
+        let mut estimates = self.findings.iter().flat_map(|findings| &findings.total);
+        estimates.any(|estimate| estimate.unfinished > 0 && UPDATES.contains(&estimate.name.as_str()))
     }
 
     /// The monthly bill in US dollars.

@@ -141,6 +141,12 @@ impl<'a> Search<'a> {
         Ok(self.current.sets() != start.sets())
     }
 
+    /// Gives up all changes.
+    pub fn discard_changes(&mut self) {
+        self.current = Version { changes: Vec::new(), model: Arc::clone(&self.original) };
+        self.usd_a_month = 0.0;
+    }
+
     /// A service that went down in a few runs of the verdict may do so in none of a sample. The setting that removes its
     /// exposure is then taken if it does no harm.
     fn remove_rare_exposures(&mut self, mut known: Leads) -> Result<(), StudyError> {
@@ -181,9 +187,9 @@ impl<'a> Search<'a> {
         Leads::new(&sample.model, sample.diagnoses.iter(), &metrics, sample.outages > 0.0)
     }
 
-    /// The best change of the first batch that has a helpful one.
+    /// The best change of the first batch that has a helpful one. Failing that, one that gets a stalled update done.
     fn next_step(&mut self, batches: &[Batch], sample: &Sample) -> Result<Option<Step>, StudyError> {
-        let (from, mut failed) = (self.current.clone(), Vec::new());
+        let (from, mut failed, mut unblocking) = (self.current.clone(), Vec::new(), None);
         for batch in batches {
             let proposals = self.untried(batch);
             let mut steps = self.try_each(&from, &proposals, &batch.lead, sample)?;
@@ -196,12 +202,15 @@ impl<'a> Search<'a> {
                 return Ok(Some(further));
             }
             self.rejected.extend(proposals.iter().map(Proposal::sets));
+            if unblocking.is_none() {
+                unblocking = steps.iter().position(|step| step.progress.unblocks_update()).map(|at| steps.remove(at));
+            }
             let is_harmless = |step: &Step| !step.progress.is_harmful();
             let first = steps.into_iter().find(is_harmless).and_then(|mut step| step.version.changes.pop());
             let is_diagnosed = matches!(batch.lead.urgency, Urgency::Defect | Urgency::Ordinary);
             failed.extend(first.filter(|it| is_diagnosed && it.kind.effort != Effort::Workaround));
         }
-        self.try_together(&failed, sample)
+        Ok(self.try_together(&failed, sample)?.or(unblocking))
     }
 
     /// The proposals of a batch that have not failed, and that can move one of the metrics in question.

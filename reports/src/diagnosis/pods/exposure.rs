@@ -11,6 +11,8 @@ use std::collections::BTreeSet;
 
 /// The time in which the endpoints follow the loss of a pod.
 const PROPAGATION: SimDuration = SimDuration::from_secs(2);
+/// Twice the two minutes for which EC2 announces a Spot interruption.
+const TWO_SPOT_NOTICES: SimDuration = SimDuration::from_secs(240);
 
 /// What removed a pod from a working node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -184,6 +186,8 @@ fn preconditions(run: &Run<'_>, loss: &Loss<'_>, at: SimTime) -> Vec<Part> {
         }
         // Nodes that all lose the API at once would have taken any placement down.
         _ if is_cut_off => Vec::new(),
+        // The last replica was not lost, so the placement is not to blame.
+        _ if loss.wanted > 1 && obstacles::kubelet_failover(run, loss.last).is_some() => Vec::new(),
         _ if first.phase.is_on_failed_node() => placement(run, loss, at).into_iter().collect(),
         Some(Trigger::Spot | Trigger::Rebalancing | Trigger::Drain) => placement(run, loss, at).into_iter().collect(),
         Some(Trigger::Fault) if first.phase == WaitPhase::Stopping => placement(run, loss, at).into_iter().collect(),
@@ -275,7 +279,10 @@ fn of_drain(run: &Run<'_>, loss: &Loss<'_>, drain: Trigger) -> Vec<Part> {
     let unprotected =
         run.part_of(workload, Stage::Precondition, Cause::NoDisruptionBudget, format!("{drained}, {budget}"));
     let is_ordinary = loss.missing == 1 || loss.of.has_disruption_budget && 2 * loss.missing < loss.wanted;
-    let mut parts = vec![Part { is_ordinary, ..unprotected }];
+    // A budget keeps a pod only until EC2 takes its instance, which is less than half of such a wait.
+    let outlasts_notice =
+        drain == Trigger::Spot && loss.last.until.saturating_since(loss.last.from()) > TWO_SPOT_NOTICES;
+    let mut parts = vec![Part { is_ordinary: is_ordinary || outlasts_notice, ..unprotected }];
     if loss.nodes() == 1 && loss.missing > 1 {
         let text = format!("{replicas} of {name} run on one node");
         parts.push(run.part_of(workload, Stage::Precondition, Cause::ReplicasOnOneNode, text));

@@ -10,6 +10,8 @@ use sim_kernel::SimDuration;
 
 /// How long the Cluster Autoscaler and Karpenter leave a node group or an instance type alone after a refusal, at least.
 const BACKOFF: SimDuration = SimDuration::from_secs(180);
+/// The longest time for which the failover of a kubelet leaves its node NotReady, in seconds. Assumed.
+const FAILOVER_S: f64 = 60.0;
 
 /// Whether an event recurs through a third of a window. What recurs only briefly is no obstacle.
 fn persists(event: &Fact, window: Window) -> bool {
@@ -54,6 +56,18 @@ pub(super) fn rejected_kubelets(run: &Run<'_>, wait: &PodWait) -> Option<Part> {
     run.chain(first.event).find(|event| event.is(EventKind::NodeNotReadyFalsely))?;
     run.value("nodes.not_ready_falsely.share").filter(|share| *share > 0.5)?;
     run.kubelet_failure.get_or_init(|| api::main_cause(run.model, run.record, ClientClass::Kubelet)).clone()
+}
+
+/// The failover of a kubelet, if a wait is only the brief time in which its node is NotReady although another zone has failed.
+pub(super) fn kubelet_failover(run: &Run<'_>, wait: &PodWait) -> Option<Part> {
+    let is_on_unready_node = |phase| matches!(phase, WaitPhase::TaintQueue | WaitPhase::Toleration);
+    let first = wait.steps.first().filter(|step| is_on_unready_node(step.phase))?;
+    let (window, (_, zone)) = ((wait.from(), wait.until), wait.lost_on?);
+    let is_elsewhere = run.failed_zones(window).next().is_some() && !run.has_failed(zone, window);
+    let event = run.chain(first.event).find(|event| event.is(EventKind::NodeNotReadyFalsely))?;
+    let text = "a node in a healthy zone is briefly NotReady, until its kubelet has found another API server";
+    (is_elsewhere && seconds(window) <= FAILOVER_S)
+        .then(|| of_cluster(Cause::ControlPlaneFailover, text).ordinary().resting_on([event.id]))
 }
 
 fn failed_nat_gateway(run: &Run<'_>, zone: &str) -> Part {

@@ -75,6 +75,9 @@ fn cause(run: &Run<'_>, span: &Span<'_>) -> Part {
     if let Some(volume) = scheduling::stranded_volume(run, span).filter(|_| is_on_failed_node) {
         return volume;
     }
+    if let Some(failover) = obstacles::kubelet_failover(run, span.wait).filter(|_| phase.is_on_failed_node()) {
+        return failover;
+    }
     match phase {
         WaitPhase::Detection => detection(run, span),
         WaitPhase::TaintQueue => taint_queue(run, span),

@@ -3,7 +3,9 @@
 use super::context::{Context, Span};
 use crate::diagnosis::metrics::{of_workload, scaled_to, value};
 use crate::diagnosis::{Cause, Part, Stage, Subject, api, faults, pods};
+use sim_eks::Model;
 use sim_eks::aim::ClientClass;
+use sim_eks::plan::Change;
 use sim_eks::record::EventKind;
 
 /// The causes of failed lookups, in any scale.
@@ -28,6 +30,10 @@ pub(super) fn explain(context: &Context<'_>, span @ (from, until): Span) -> Vec<
             .resting_on([event.id]),
         ];
     }
+    if workload.is_some_and(|workload| is_scaled_to_zero(model, workload, span)) {
+        let text = "CoreDNS is scaled to 0 replicas, and new connections need a lookup".to_owned();
+        return vec![part(text)];
+    }
     let replicas =
         crate::story::counted(workload.map_or(0, |index| model.deployments[index].replicas).into(), "replica");
     if let Some(event) = happened(EventKind::DnsOutOfMemory) {
@@ -44,4 +50,14 @@ pub(super) fn explain(context: &Context<'_>, span @ (from, until): Span) -> Vec<
     let mut lookups = part("CoreDNS lacks pods that answer, and new connections need a lookup".to_owned());
     lookups.is_ordinary = !missing.is_empty() && missing.iter().all(|part| part.is_ordinary);
     missing.into_iter().filter(|part| part.stage == Stage::Precondition).chain([lookups]).collect()
+}
+
+/// Whether a change of the scenario leaves a workload without replicas at some time in a span.
+fn is_scaled_to_zero(model: &Model, workload: usize, (from, until): Span) -> bool {
+    let scalings = model.steps.iter().filter_map(|step| match step.change {
+        Change::ScaleDeployment { deployment, replicas } if deployment == workload => Some((step.at, replicas)),
+        _ => None,
+    });
+    let (before, during): (Vec<_>, Vec<_>) = scalings.filter(|(at, _)| *at <= until).partition(|(at, _)| *at <= from);
+    before.into_iter().max().into_iter().chain(during).any(|(_, replicas)| replicas == 0)
 }

@@ -83,7 +83,9 @@ impl Edit {
 impl Proposal {
     /// `None` if there is nothing to set.
     pub(super) fn new(kind: &'static Kind, cause: Cause, mut edits: Vec<Edit>) -> Option<Proposal> {
-        edits.retain(|edit| !edit.sets.is_empty());
+        // Workloads that share an object, such as a PodDisruptionBudget, each ask for the same edit.
+        let mut seen = std::collections::BTreeSet::new();
+        edits.retain(|edit| !edit.sets.is_empty() && seen.insert(edit.sets.clone()));
         (!edits.is_empty()).then_some(Proposal { kind, cause, edits })
     }
 

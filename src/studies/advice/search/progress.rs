@@ -33,6 +33,8 @@ pub(super) struct Progress {
     outages_saved: f64,
     /// Whether the cause that it addresses has gone, even if another one hides the gain.
     removes_cause: bool,
+    /// Whether a rollout or an update that stalled without it completes.
+    completes_update: bool,
     usd_a_month: f64,
 }
 
@@ -53,6 +55,12 @@ impl Progress {
         self.does_its_job() && !self.is_harmful()
     }
 
+    /// Whether it gets a stalled update done and takes no service down. An update that stalls disturbs nothing, so the
+    /// other objectives may have been met only for that reason.
+    pub fn unblocks_update(&self) -> bool {
+        self.completes_update && self.improves_objectives() && self.outages_saved >= 0.0
+    }
+
     /// Whether it solves one problem and makes another.
     pub fn trades_problems(&self) -> bool {
         self.does_its_job() && self.is_harmful()
@@ -68,6 +76,7 @@ impl Search<'_> {
             closes_all: true,
             outages_saved: before.outages - after.outages,
             removes_cause: has < REMOVED * had,
+            completes_update: before.has_stalled_update() && !after.has_stalled_update(),
             usd_a_month: after.usd_a_month() - before.usd_a_month(),
             ..Progress::default()
         };
