@@ -234,3 +234,15 @@ objectives = { 'pods.pending.end' = '<= 0' }",
     );
     assert!(advice.text().starts_with("MET with 1 change, at a cost that is not simulated"), "{}", advice.text());
 }
+
+#[test]
+fn a_scheduler_gets_no_second_replica() {
+    let advice = Advice::of(&format!(
+        "{ZONE_OUTAGE}{NODES}deployments = [{{ name = 'heartbeat' }}, {{ name = 'celery-beat' }}, {{ name = 'sync', max_surge = '0' }}]
+objectives = {{ 'workload.recovery' = '<= 10m' }}"
+    ));
+    let (text, sets) = (advice.text(), advice.sets());
+    let doubled: Vec<&str> = sets.into_iter().filter(|set| set.ends_with(".replicas=2")).collect();
+    assert_eq!(doubled, ["deployments.default/heartbeat.replicas=2"], "{text}");
+    assert!(text.contains("default/celery-beat") && text.contains("must not run twice"), "{text}");
+}

@@ -1,7 +1,7 @@
 //! The advice in words: what the changes achieve, each change with its price and drawback, and what remains.
 
 use super::goals::Goal;
-use super::remedies::{keeps_data, list};
+use super::remedies::{keeps_data, list, looks_like_singleton};
 use super::sample::outages;
 use super::{Advice, Assessment, Recommendation};
 use crate::{PROGRAM, Report};
@@ -16,6 +16,9 @@ use std::collections::BTreeMap;
 
 /// The most settings that the first sentences spell out.
 const SETS: usize = 12;
+/// Why a workload that looks like a singleton gets no second replica.
+const SINGLETON: &str =
+    "The name or update strategy suggests a program that must not run twice. If it can, add a replica";
 
 pub(super) fn answer(advice: &Advice) -> Answer {
     let before = report(&advice.before);
@@ -171,7 +174,7 @@ fn remaining_misses(result: &Assessment) -> Vec<Sentence> {
 /// The services that go down in the end, grouped by their cause.
 fn remaining_outages(advice: &Advice) -> Vec<Sentence> {
     let result = advice.result();
-    let mut groups: BTreeMap<(&str, Option<Cause>), Vec<String>> = BTreeMap::new();
+    let mut groups: BTreeMap<(&str, Option<&str>), Vec<String>> = BTreeMap::new();
     for service in outages(&result.blast_radius) {
         let has = |cause: &Cause| {
             let mut parts = result.diagnoses.iter().chain(&result.elsewhere).flat_map(|diagnosis| &diagnosis.parts);
@@ -181,14 +184,17 @@ fn remaining_outages(advice: &Advice) -> Vec<Sentence> {
         };
         let keeps_data = service.workloads.iter().any(|name| keeps_data(&result.model, name));
         let lasting = [Cause::ZonalVolume, Cause::SingleReplica].into_iter().find(has).filter(|_| keeps_data);
+        let is_singleton = has(&Cause::SingleReplica)
+            && service.workloads.iter().any(|name| looks_like_singleton(&result.model, name));
+        let lasting = lasting.and_then(obstacle).or(is_singleton.then_some(SINGLETON));
         groups
             .entry((service.cause.as_deref().unwrap_or("cause unknown"), lasting))
             .or_default()
             .push(service.name.clone());
     }
-    let sentence = |((cause, lasting), names): ((&str, Option<Cause>), Vec<String>)| {
+    let sentence = |((cause, lasting), names): ((&str, Option<&str>), Vec<String>)| {
         let verb = if names.len() == 1 { "goes" } else { "go" };
-        let obstacle = lasting.and_then(obstacle).map_or_else(String::new, |obstacle| format!(". {obstacle}"));
+        let obstacle = lasting.map_or_else(String::new, |obstacle| format!(". {obstacle}"));
         let was_down = |name: &String| outages(&advice.before.blast_radius).any(|service| service.name == *name);
         let still = if names.iter().all(was_down) { " still" } else { "" };
         labelled("remains", format!("{}{still} {verb} down ({cause}){obstacle}", list(&names)))

@@ -18,7 +18,7 @@ mod traffic;
 
 pub(super) use demand::Demand;
 pub(super) use proposal::{Effort, Proposal, list};
-pub(super) use replicas::keeps_data;
+pub(super) use replicas::{keeps_data, looks_like_singleton};
 pub(super) use scenario::possible_causes;
 pub(super) use target::Target;
 

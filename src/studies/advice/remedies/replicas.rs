@@ -33,6 +33,10 @@ const DATA_STORES: [&str; 13] = [
     "valkey",
 ];
 
+/// Words in the names of programs that would do their work twice with two replicas. Assumed.
+const SINGLETON_WORDS: [&str; 10] =
+    ["beat", "celerybeat", "clock", "cron", "migrate", "migration", "migrations", "migrator", "scheduler", "singleton"];
+
 pub(super) const SECOND_REPLICA: Kind = Kind {
     title: "a second replica, kept apart from the first, for",
     causes: &[Cause::SingleReplica, Cause::AdmissionWebhook],
@@ -112,13 +116,24 @@ pub(in crate::studies::advice) fn keeps_data(model: &Model, name: &str) -> bool 
         || image.is_some_and(|image| DATA_STORES.iter().any(|store| image.ends_with(store)))
 }
 
-/// Not for what keeps data, which needs replication. `Recreate` says that two must never run, unless the scenario is about
-/// that very rollout.
+/// Whether a workload (`namespace/name`) seems to be one that must not run twice, by its name or its strategy. `Recreate`
+/// and `maxSurge: 0` keep a second pod from running, but say nothing if the scenario is about that very rollout.
+pub(in crate::studies::advice) fn looks_like_singleton(model: &Model, name: &str) -> bool {
+    let Some(index) = (0..model.deployments.len()).find(|index| model.workload_full_name(*index) == name) else {
+        return false;
+    };
+    let planned = &model.deployments[index];
+    let updates = |it: &Change| matches!(it, Change::UpdateDeployment { deployment } if *deployment == index);
+    let recreates = model.workload(index).is_some_and(|own| own.rollout.strategy == UpdateStrategy::Recreate);
+    let never_overlaps = recreates || (planned.replicas == 1 && planned.control.max_surge == Some(0));
+    let is_named_so = planned.name.split(['-', '.']).any(|word| SINGLETON_WORDS.contains(&word));
+    is_named_so || (never_overlaps && !happens(model, updates))
+}
+
+/// Not for what keeps data, which needs replication, nor for what must not run twice.
 fn second_replica(workload: Workload<'_>) -> Option<Edit> {
-    let model = workload.model;
-    let updates = |it: &Change| matches!(it, Change::UpdateDeployment { deployment } if *deployment == workload.index);
-    let recreates = model.workload(workload.index).is_some_and(|own| own.rollout.strategy == UpdateStrategy::Recreate);
-    let is_stateless = !keeps_data(model, &workload.full_name()) && (!recreates || happens(model, updates));
+    let (model, name) = (workload.model, workload.full_name());
+    let is_stateless = !keeps_data(model, &name) && !looks_like_singleton(model, &name);
     let least = workload.autoscaler().map_or(workload.replicas, |hpa| hpa.min_replicas.min(workload.replicas));
     (is_stateless && least == 1)
         .then(|| workload.edit([replica_keys(workload, 2), keys_to_keep_apart(workload)].concat()))
