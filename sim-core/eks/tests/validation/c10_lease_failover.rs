@@ -1,12 +1,15 @@
 //! C10: failover of a leader lease of 15 s, renew deadline 10 s, retry period 2 s and jitter 1.2, by the death of the API
-//! server instance beside its holder. The published figures come from a simulation of the rule alone; here the candidates
+//! server instance beside its holder. The reference figures come from our own simulation of the rule alone; here the candidates
 //! ask real API servers, which adds some milliseconds.
 
+use crate::sources;
 use crate::story::{fact, story};
-use crate::table::{Allowed, Row, check};
+use crate::table::{Allowed, Evidence, Row, check, rule};
 use sim_eks::Record;
 use sim_eks::plan::{Change, Step, ZoneId};
 use sim_kernel::{SimDuration, SimTime};
+
+const FAILOVER: Evidence = rule("C10", sources::LEADER_ELECTION);
 
 const DIES: SimTime = SimTime::from_nanos(12_000_000_000);
 
@@ -35,12 +38,8 @@ fn failovers(api_servers: &str, runs: u64) -> Vec<f64> {
 fn rows(standbys: &str, times: &[f64], published: &[(&str, f64)], range: [f64; 2]) {
     let mean = times.iter().sum::<f64>() / times.len() as f64;
     let quantile = |p: f64| times[(p * times.len() as f64) as usize];
-    let row = |what: &str, published, found, allowed| Row {
-        result: "C10",
-        what: format!("{standbys}, {what}, s"),
-        published,
-        found,
-        allowed,
+    let row = |what: &str, reference: f64, found, allowed| {
+        FAILOVER.row(format!("{standbys}, {what}, s"), reference, found, allowed)
     };
     let mut rows: Vec<Row> = Vec::new();
     for (what, published) in published {
@@ -52,8 +51,13 @@ fn rows(standbys: &str, times: &[f64], published: &[(&str, f64)], range: [f64; 2
     }
     // Extremes grow with the sample: that of which one in 5,000 lies beyond.
     let few = times.len() / 5000;
-    rows.push(row("one in 5,000 is shorter", range[0], times[few], Allowed::AtLeast));
-    rows.push(row("one in 5,000 is longer", range[1], times[times.len() - 1 - few], Allowed::AtMost));
+    rows.push(row("one in 5,000 is shorter", range[0], times[few], Allowed::Between(range[0], range[0] + 1.0)));
+    rows.push(row(
+        "one in 5,000 is longer",
+        range[1],
+        times[times.len() - 1 - few],
+        Allowed::Between(range[1] - 1.5, range[1]),
+    ));
     check(&rows);
 }
 

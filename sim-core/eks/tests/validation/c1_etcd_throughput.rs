@@ -1,12 +1,12 @@
 //! C1: etcd's published performance, from 1 to 1000 clients, puts and reads, out of one set of parameters.
 //! Source: etcd-io/website, content/en/docs/v3.6/op-guide/performance.md (etcd 3.2, three members of 8 vCPU in one zone).
+//! The CPU costs of etcd and of the bench's clients were fitted to these rates.
 
 use crate::etcd_bench::{Bench, Measured, Operation};
-use crate::table::{Allowed, Row, check};
+use crate::sources;
+use crate::table::{Allowed, Evidence, calibration, check};
 
-fn row(what: &str, published: f64, found: f64, allowed: Allowed) -> Row {
-    Row { result: "C1", what: what.to_owned(), published, found, allowed }
-}
+const FITTED: Evidence = calibration("C1", sources::ETCD_PERFORMANCE);
 
 /// Requests under way on average, by Little's law.
 fn busy(measured: Measured) -> f64 {
@@ -25,23 +25,48 @@ fn one_set_of_parameters_gives_every_published_rate() {
     let reads = Bench::new(Operation::Linearizable, 1000).run();
     let local = Bench::new(Operation::Serializable, 1000).run();
     check(&[
-        row("puts/s, 1 client, leader", 583.0, one_put.rate, quarter),
-        row("puts/s, 1000 clients, leader", 44_341.0, puts_leader.rate, quarter),
-        row("puts/s, 1000 clients, all members", 50_104.0, puts_all.rate, quarter),
-        row("linearizable reads/s, 1 client", 1_353.0, one_read.rate, quarter),
-        row("serializable reads/s, 1 client", 2_909.0, one_local.rate, quarter),
-        row("linearizable reads/s, 1000 clients", 141_578.0, reads.rate, quarter),
-        row("serializable reads/s, 1000 clients", 185_758.0, local.rate, quarter),
-        row("ms of a put, 1 client", 1.6, one_put.latency * 1e3, quarter),
-        row("ms of a put, 1000 clients, leader", 22.0, puts_leader.latency * 1e3, quarter),
-        row("ms of a put, 1000 clients, all members", 20.0, puts_all.latency * 1e3, quarter),
-        row("ms of a linearizable read, 1 client", 0.7, one_read.latency * 1e3, quarter),
-        row("clients busy, 1 put", 0.93, busy(one_put), Allowed::Off(0.05)),
-        row("clients busy, 1000 puts, leader", 975.0, busy(puts_leader), Allowed::Off(30.0)),
-        row("clients busy, 1000 puts, all members", 1_002.0, busy(puts_all), Allowed::Off(30.0)),
-        row("clients busy, 1 linearizable read", 0.95, busy(one_read), Allowed::Off(0.1)),
-        row("clients busy, 1000 linearizable reads", 779.0, busy(reads), Allowed::AtMost),
-        row("clients busy, 1000 serializable reads", 409.0, busy(local), Allowed::AtMost),
+        FITTED.row("puts/s, 1 client, leader", 583.0, one_put.rate, quarter),
+        FITTED.row("puts/s, 1000 clients, leader (circular: `etcd.proposal_cpu`)", 44_341.0, puts_leader.rate, quarter),
+        FITTED.row("puts/s, 1000 clients, all members (circular: `etcd.apply_cpu`)", 50_104.0, puts_all.rate, quarter),
+        FITTED.row("linearizable reads/s, 1 client", 1_353.0, one_read.rate, quarter),
+        FITTED.row("serializable reads/s, 1 client", 2_909.0, one_local.rate, quarter),
+        FITTED.row(
+            "linearizable reads/s, 1000 clients (circular: the CPU cost of the test's client)",
+            141_578.0,
+            reads.rate,
+            quarter,
+        ),
+        FITTED.row(
+            "serializable reads/s, 1000 clients (circular: the CPU cost of the test's client)",
+            185_758.0,
+            local.rate,
+            quarter,
+        ),
+        FITTED.row("ms of a put, 1 client", 1.6, one_put.latency * 1e3, quarter),
+        FITTED.row("ms of a put, 1000 clients, leader", 22.0, puts_leader.latency * 1e3, quarter),
+        FITTED.row("ms of a put, 1000 clients, all members", 20.0, puts_all.latency * 1e3, quarter),
+        FITTED.row("ms of a linearizable read, 1 client", 0.7, one_read.latency * 1e3, quarter),
+        FITTED.row("clients busy (computed: rate × latency), 1 put", 0.93, busy(one_put), Allowed::Off(0.05)),
+        FITTED.row(
+            "clients busy (computed: rate × latency), 1000 puts, leader",
+            975.0,
+            busy(puts_leader),
+            Allowed::Off(30.0),
+        ),
+        FITTED.row(
+            "clients busy (computed: rate × latency), 1000 puts, all members",
+            1_002.0,
+            busy(puts_all),
+            Allowed::Off(30.0),
+        ),
+        FITTED.row(
+            "clients busy (computed: rate × latency), 1 linearizable read",
+            0.95,
+            busy(one_read),
+            Allowed::Off(0.1),
+        ),
+        FITTED.row("ms of a linearizable read, 1000 clients", 5.5, reads.latency * 1e3, Allowed::Miss(1.4, 1.9)),
+        FITTED.row("ms of a serializable read, 1000 clients", 2.2, local.latency * 1e3, Allowed::Miss(0.28, 0.38)),
     ]);
     assert!(puts_leader.rate < puts_all.rate, "the leader's cores also handle what all clients ask");
 }
@@ -54,20 +79,8 @@ fn with_a_larger_machine_for_the_clients_reads_are_faster_than_published_and_put
         bench.client_cores = 1000;
         bench.run().rate
     };
-    let rows = [
-        row(
-            "linearizable reads/s without a limit at the clients",
-            141_578.0,
-            unlimited(Operation::Linearizable),
-            Allowed::AtLeast,
-        ),
-        row(
-            "serializable reads/s without a limit at the clients",
-            185_758.0,
-            unlimited(Operation::Serializable),
-            Allowed::AtLeast,
-        ),
-        row("puts/s without a limit at the clients", 50_104.0, unlimited(Operation::Put), Allowed::Share(0.25)),
-    ];
-    check(&rows);
+    // Nobody measured this set-up, so it has no rows.
+    assert!(unlimited(Operation::Linearizable) >= 2.0 * 141_578.0);
+    assert!(unlimited(Operation::Serializable) >= 2.0 * 185_758.0);
+    assert!((unlimited(Operation::Put) / 50_104.0 - 1.0).abs() <= 0.05);
 }

@@ -2,9 +2,14 @@
 //! Source: etcd-io/etcd issue 7156 (puts of 256 B, one client, SSD).
 
 use crate::etcd_bench::{Bench, Operation, US};
-use crate::table::{Allowed, Row, check};
+use crate::sources;
+use crate::table::{Allowed, Evidence, calibration, check, prediction, rule};
 use sim_eks::stations::control_plane::ObjectTimes;
 use sim_kernel::SimDuration;
+
+const FITTED: Evidence = calibration("C2", sources::ETCD_PUT_TIME);
+const ROUND_TRIPS: Evidence = rule("C2", sources::RAFT);
+const ON_AWS: Evidence = prediction("C2", sources::ETCD_ON_AWS);
 
 fn latency(bench: Bench) -> f64 {
     bench.run().latency
@@ -19,13 +24,7 @@ fn alone(client_rtt: SimDuration) -> Bench {
 
 #[test]
 fn the_order_of_five_set_ups_is_as_measured() {
-    let row = |what: &str, published, found| Row {
-        result: "C2",
-        what: what.to_owned(),
-        published,
-        found,
-        allowed: Allowed::Share(0.2),
-    };
+    let row = |what: &str, reference: f64, found| FITTED.row(what, reference, found, Allowed::Share(0.2));
     let three = Bench::new(Operation::Put, 1).leader().run().rate;
     let local = alone(US * 80).run().rate;
     let remote = alone(US * 300).run().rate;
@@ -56,12 +55,8 @@ fn latency_rises_by_the_round_trips_that_a_request_takes() {
         assert!(slopes.iter().all(|slope| (slope - slopes[0]).abs() < 0.01), "a straight line: {slopes:?}");
         slopes[0]
     };
-    let row = |what: &str, published, found| Row {
-        result: "C2",
-        what: format!("round trips of a {what}"),
-        published,
-        found,
-        allowed: Allowed::Off(0.01),
+    let row = |what: &str, reference: f64, found| {
+        ROUND_TRIPS.row(format!("round trips of a {what}"), reference, found, Allowed::Off(0.01))
     };
     check(&[
         row("put through the leader", 1.0, slope(Operation::Put, false)),
@@ -123,17 +118,26 @@ fn a_put_of_a_megabyte_takes_twenty_milliseconds_and_many_at_once_wait_for_the_d
         bench.counted = (100, 1_000);
         bench
     };
-    let row = |what: &str, published, found| Row {
-        result: "C2",
-        what: what.to_owned(),
-        published,
-        found,
-        allowed: Allowed::Share(0.25),
-    };
+    let row = |what: &str, reference: f64, found| ON_AWS.row(what, reference, found, Allowed::Share(0.25));
     check(&[
         row("ms of a put of 1 MB, 1 member", 16.35, latency(large(1, 1)) * 1e3),
         row("ms of a put of 1 MB, 3 members", 20.64, latency(large(1, 3)) * 1e3),
         row("ms of a put of 1 MB, through a follower", 23.1, latency(large(1, 3).follower()) * 1e3),
         row("puts of 1 MB/s, 300 clients", 67.3, large(300, 3).run().rate),
+    ]);
+}
+
+/// The same source measured small puts. The bench keeps the 8 cores and the disk of C1.
+#[test]
+fn small_puts_on_aws_match_for_one_client_and_not_for_a_thousand() {
+    let rate = |clients| Bench::new(Operation::Put, clients).leader().run().rate;
+    check(&[
+        ON_AWS.row("puts of 256 B/s, 1 client", 586.5, rate(1), Allowed::Share(0.1)),
+        ON_AWS.row(
+            "puts of 256 B/s, 1000 clients (the model keeps the 8 cores of C1)",
+            13_789.0,
+            rate(1000),
+            Allowed::Miss(38_000.0, 46_000.0),
+        ),
     ]);
 }

@@ -1,16 +1,21 @@
 //! C3: the arithmetic of API Priority and Fairness. Sources: AWS's guide to the scalability of the control plane, the
 //! Kubernetes page on flow control, kubernetes/apiserver, and the page on provisioned control planes.
 
-use crate::table::{Allowed, Row, check};
+use crate::sources;
+use crate::table::{Allowed, Evidence, check, rule};
 use sim_eks::Parameters;
 use sim_eks::aim::Level;
 use sim_eks::ids::RequestRef;
 use sim_eks::stations::control_plane::flow_control::{Admission, FlowControl, Listed, Width, deal};
 use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
 
-fn row(result: &'static str, what: String, published: f64, found: f64, allowed: Allowed) -> Row {
-    Row { result, what, published, found, allowed }
-}
+const SEATS: Evidence = rule("C3 (a)", sources::CONTROL_PLANE_GUIDE);
+const SHARDING: Evidence = rule("C3 (b)", sources::FLOW_CONTROL);
+const LISTS: Evidence = rule("C3 (c)", sources::WORK_ESTIMATOR);
+const WRITES: Evidence = rule("C3 (c)", sources::WRITE_ESTIMATOR);
+const QUEUE: Evidence = rule("C3 (c)", sources::FLOW_DEFAULTS);
+const RETRIES: Evidence = rule("C3 (c)", sources::RETRY_AFTER);
+const TIERS: Evidence = rule("C3 (d)", sources::CONTROL_PLANE_TIERS);
 
 fn with_seats(seats: u64) -> FlowControl {
     let mut parameters = Parameters::default().flow_control;
@@ -32,7 +37,7 @@ fn nominal_seats_are_those_that_aws_prints() {
     ];
     let rows = printed.map(|(level, seats)| {
         let what = format!("nominal seats of {} at 600", level.name());
-        row("C3 (a)", what, f64::from(seats), flow.nominal_seats(level) as f64, Allowed::Exactly)
+        SEATS.row(what, f64::from(seats), flow.nominal_seats(level) as f64, Allowed::Exactly)
     });
     check(&rows);
 }
@@ -76,18 +81,15 @@ fn chance_of_squishing(hand: u64, queues: u64, elephants: u64) -> f64 {
 }
 
 /// A hand that is dealt is as likely as any other (a test of the dealer shows it), so that the whole table is arithmetic;
-/// one elephant squishes the mouse that has its hand: 1 in all hands.
+/// one elephant squishes the mouse that has its hand: 1 in all hands. This checks the table, not the model, and has no rows.
 #[test]
 fn the_published_table_is_that_of_equally_likely_hands() {
-    let mut rows = Vec::new();
     for (hand, queues, one, four, sixteen) in SQUISHED {
         for (elephants, published) in [(1, one), (4, four), (16, sixteen)] {
             let found = chance_of_squishing(hand, queues, elephants);
-            let what = format!("squished by {elephants} elephants, {hand} of {queues}");
-            rows.push(row("C3 (b)", what, published, found, Allowed::Share(1e-4)));
+            assert!((found / published - 1.0).abs() <= 1e-4, "{elephants} elephants, {hand} of {queues}: {found}");
         }
     }
-    check(&rows);
 }
 
 /// The share of a million deals, to elephants and mice, in which the elephants hold every queue of their mouse; and how
@@ -118,10 +120,12 @@ fn elephants_squish_a_mouse_as_often_as_published() {
             if published < 1e-4 {
                 continue; // a million deals do not show it
             }
-            let what = format!("squished by {elephants} elephants, {hand} of {queues}, dealt");
+            let what = format!(
+                "chance that {elephants} heavy flows share all queues of a light one, {hand} of {queues} queues"
+            );
             let (found, mice) = squished(hand, queues, elephants);
             let error = (published * (1.0 - published) / mice).sqrt();
-            rows.push(row("C3 (b)", what, published, found, Allowed::Off(3.0 * error)));
+            rows.push(SHARDING.row(what, published, found, Allowed::Off(3.0 * error)));
         }
     }
     check(&rows);
@@ -133,16 +137,14 @@ fn requests_are_as_wide_as_upstream_makes_them() {
     let wide = |list| Width::of_list(list, 1000, &parameters).initial.into();
     let by_bytes = |bytes, streamed| wide(Listed { objects: 30_000, bytes, streamed, by_bytes: true });
     let mut rows = vec![
-        row(
-            "C3 (c)",
-            "seats of a LIST of 25 MB from etcd, since 1.34".into(),
+        LISTS.row(
+            "seats of a LIST of 25 MB from etcd, since 1.34",
             100.0,
             by_bytes(25_000_000, false),
             Allowed::Exactly,
         ),
-        row(
-            "C3 (c)",
-            "seats of a LIST of 25 MB streamed from the cache".into(),
+        LISTS.row(
+            "seats of a LIST of 25 MB streamed from the cache",
             10.0,
             by_bytes(25_000_000, true),
             Allowed::Exactly,
@@ -151,16 +153,15 @@ fn requests_are_as_wide_as_upstream_makes_them() {
     for (objects, seats) in [(450, 5.0), (2500, 10.0)] {
         let found = wide(Listed { objects, bytes: 0, streamed: false, by_bytes: false });
         let what = format!("seats of a LIST of {objects} objects, up to 1.33");
-        rows.push(row("C3 (c)", what, seats, found, Allowed::Exactly));
+        rows.push(LISTS.row(what, seats, found, Allowed::Exactly));
     }
     for (watchers, seats, ms) in [(9, 0.0, 0.0), (10, 1.0, 5.0), (100, 10.0, 5.0), (250, 10.0, 12.5)] {
         let width = Width::of_write(watchers, 1000, &parameters);
         let what = |of| format!("{of} after a write with {watchers} watchers");
-        rows.push(row("C3 (c)", what("seats"), seats, width.last.into(), Allowed::Exactly));
-        rows.push(row("C3 (c)", what("milliseconds"), ms, width.after.as_secs_f64() * 1e3, Allowed::Exactly));
-        let held = seats.max(1.0);
-        rows.push(row(
-            "C3 (c)",
+        rows.push(WRITES.row(what("seats"), seats, width.last.into(), Allowed::Exactly));
+        rows.push(WRITES.row(what("milliseconds"), ms, width.after.as_secs_f64() * 1e3, Allowed::Exactly));
+        let held = f64::max(seats, 1.0);
+        rows.push(WRITES.row(
             format!("seats during a write with {watchers} watchers"),
             held,
             width.held() as f64,
@@ -184,8 +185,7 @@ fn a_queue_takes_fifty_and_a_sustained_flood_climbs_the_ladder() {
     let seated = (0..).take_while(|_| matches!(arrive(&mut flow, start), Admission::Seated(_))).count();
     let queued = 1 + (0..).take_while(|_| matches!(arrive(&mut flow, start), Admission::Queued(_))).count();
     assert_eq!(seated as u64, flow.seats(Level::System));
-    let mut rows =
-        vec![row("C3 (c)", "requests in one queue before a 429".into(), 50.0, queued as f64, Allowed::Exactly)];
+    let mut rows = vec![QUEUE.row("requests in one queue before a 429", 50.0, queued as f64, Allowed::Exactly)];
     let mut ladder = Vec::new();
     for tenth in 0..1_000 {
         let now = start + SimDuration::from_millis(100) * tenth;
@@ -195,7 +195,7 @@ fn a_queue_takes_fifty_and_a_sustained_flood_climbs_the_ladder() {
         }
     }
     for (step, told) in [1.0, 2.0, 4.0, 8.0, 16.0, 32.0].into_iter().zip(&ladder) {
-        rows.push(row("C3 (c)", "Retry-After under sustained drops, s".into(), step, *told as f64, Allowed::Exactly));
+        rows.push(RETRIES.row("Retry-After under sustained drops, s", step, *told as f64, Allowed::Exactly));
     }
     assert_eq!(ladder.len(), 6, "{ladder:?}");
     check(&rows);
@@ -211,7 +211,12 @@ fn the_seats_of_a_tiers_servers_add_up_to_its_concurrency() {
         // Rounded up for each level, so some seats more than the total.
         let nominal: u64 = Level::ALL.map(|level| flow.nominal_seats(level)).iter().sum();
         let found = (servers * nominal) as f64;
-        row("C3 (d)", format!("seats of tier {tier}"), published, found, Allowed::Share(0.005))
+        TIERS.row(
+            format!("seats of tier {tier} (circular: the seats of each server are inputs)"),
+            published,
+            found,
+            Allowed::Share(0.005),
+        )
     });
     check(&rows);
     let flow = with_seats(2_267);

@@ -1,8 +1,8 @@
 //! C4: how many pods a scheduler places in a second, with and without a limit at its client.
 //!
 //! (a) The floors of upstream's own test, at the commit of 2025 that has them: 5,000 nodes of 4 cores, pods of 100m, no
-//! limit at the client (kubernetes/kubernetes, test/integration/scheduler_perf/misc/performance-config.yaml). One set of
-//! costs gives all rows. Sizes that the list of results leaves open, from that file: unschedulable pods of 9 cores come
+//! limit at the client (kubernetes/kubernetes, test/integration/scheduler_perf/misc/performance-config.yaml). The scheduler's
+//! costs were fitted to them. Sizes that the list of results leaves open, from that file: unschedulable pods of 9 cores come
 //! at 5/s beside 10,000 measured ones, with 100 or 20,000 pods there before.
 //!
 //! The daemon set's 30,000 pods of 15,000 nodes are those of two DaemonSets; 20,000 low pods of 0.9 cores fill 5,000
@@ -14,15 +14,17 @@
 //! takes no notice. In the row of extended resources each of 5,000 nodes has a resource of its own name and each pod
 //! asks for one of these: every search goes over all nodes and finds one. Here one node has all that pods ask for.
 
+use crate::sources;
 use crate::story::{Story, deployment, measure, roomy, story};
-use crate::table::{Allowed, Row, check};
+use crate::table::{Allowed, Evidence, calibration, check, prediction, rule};
 use sim_eks::plan::{Change, DaemonSet, NodeGroup, PodTrace, Step, TracePod};
 use sim_eks::quantity::Resources;
 use sim_kernel::{Digest, SimDuration, SimTime};
 
-fn row(result: &'static str, what: &str, published: f64, found: f64, allowed: Allowed) -> Row {
-    Row { result, what: what.to_owned(), published, found, allowed }
-}
+const FITTED: Evidence = calibration("C4 (a)", sources::SCHEDULER_PERF);
+const BURST: Evidence = rule("C4 (b)", sources::SCHEDULER_DEFAULTS);
+const LIMIT: Evidence = rule("C4 (c)", sources::CONTROL_PLANE_TIERS);
+const GKE: Evidence = prediction("C4 (c)", sources::GKE_BENCHMARK);
 
 /// Empty nodes of 4 cores and 32 GiB, and an API that holds nobody up.
 fn cluster(nodes: u32) -> Story {
@@ -79,11 +81,26 @@ fn without_a_limit_the_rate_follows_from_the_nodes_that_are_looked_at() {
     let few_nodes = free(100, &[(10, 10_000, 5_000.0)]);
     let many_nodes = free(65_000, &[(100, 15_000, 5_000.0)]);
     check(&[
-        row("C4 (a)", "pods/s, basic, 5,000 nodes, 10,000 pods", 680.0, basic, floors),
-        row("C4 (a)", "pods/s, basic, 5,000 nodes, 50,000 pods", 810.0, more, floors),
-        row("C4 (a)", "pods/s beside unschedulable pods, 100 there before", 590.0, unschedulable, floors),
-        row("C4 (a)", "pods/s beside unschedulable pods, 20,000 there before", 600.0, after_many, floors),
-        row("C4 (c)", "pods/s, 65,000 nodes (65,000 pods in about 150 s)", 433.0, many_nodes, Allowed::Share(0.2)),
+        FITTED.row(
+            "pods/s, basic, 5,000 nodes, 10,000 pods (circular: `scheduler.filter_time`, `score_time`)",
+            680.0,
+            basic,
+            floors,
+        ),
+        FITTED.row(
+            "pods/s, basic, 5,000 nodes, 50,000 pods (circular: `scheduler.filter_time`, `score_time`)",
+            810.0,
+            more,
+            floors,
+        ),
+        FITTED.row("pods/s beside unschedulable pods, 100 there before", 590.0, unschedulable, floors),
+        FITTED.row("pods/s beside unschedulable pods, 20,000 there before", 600.0, after_many, floors),
+        GKE.row(
+            "pods/s on 65,000 nodes (source: 65,000 pods running after about 150 s; here 15,000 are scheduled)",
+            433.0,
+            many_nodes,
+            Allowed::Share(0.2),
+        ),
     ]);
     assert!(few_nodes > basic && basic > many_nodes, "{few_nodes}, {basic}, {many_nodes} pods/s");
 }
@@ -105,7 +122,12 @@ fn a_pod_that_names_its_node_costs_no_look_at_the_others() {
         });
     }
     let found = unlimited(rolled_out);
-    check(&[row("C4 (a)", "pods/s, daemon set, 15,000 nodes", 1_100.0, found, Allowed::UpTo(1.6))]);
+    check(&[FITTED.row(
+        "pods/s, daemon set, 15,000 nodes (circular: `scheduler.cycle_time`)",
+        1_100.0,
+        found,
+        Allowed::UpTo(1.6),
+    )]);
 }
 
 #[test]
@@ -121,7 +143,7 @@ fn preemption_holds_up_those_that_find_room_for_its_dry_runs_alone() {
     let record = full.set("scheduler.qps", "100000").set("scheduler.burst", "100000").minutes(1).record();
     assert!(measure(&record, "pods.preempted") > 30.0, "{}", measure(&record, "pods.preempted"));
     let found = measure(&record, "scheduler.throughput");
-    check(&[row("C4 (a)", "pods/s beside preemption, async, 5,000 nodes", 570.0, found, Allowed::UpTo(1.6))]);
+    check(&[FITTED.row("pods/s beside preemption, async, 5,000 nodes", 570.0, found, Allowed::UpTo(1.6))]);
 }
 
 #[test]
@@ -145,7 +167,7 @@ fn gated_pods_cost_nothing_while_others_leave() {
     }
     trace.rows.sort_by_key(|row| row.arrival);
     let found = unlimited(gated);
-    check(&[row("C4 (a)", "pods/s while 10,000 are gated and 50/s leave, one node", 910.0, found, Allowed::UpTo(1.6))]);
+    check(&[FITTED.row("pods/s while 10,000 are gated and 50/s leave, one node", 910.0, found, Allowed::UpTo(1.6))]);
 }
 
 #[test]
@@ -155,7 +177,7 @@ fn deleted_pods_cost_the_scheduler_nothing() {
     let leaving = trace.rows.iter_mut().filter(|row| row.shape == 1);
     (0u64..).zip(leaving).for_each(|(number, row)| row.duration = SimDuration::from_millis(10 * number));
     let found = unlimited(deleted);
-    check(&[row("C4 (a)", "pods/s while 100/s are deleted, 5,000 nodes", 830.0, found, Allowed::UpTo(1.6))]);
+    check(&[FITTED.row("pods/s while 100/s are deleted, 5,000 nodes", 830.0, found, Allowed::UpTo(1.6))]);
 }
 
 #[test]
@@ -168,7 +190,12 @@ fn a_pod_that_fits_on_one_node_alone_is_looked_for_on_all() {
     let shape = &mut rare.plan.deployments[1];
     (shape.requests, shape.control.placing.gpus) = (Resources::default(), 1);
     let found = unlimited(rare);
-    check(&[row("C4 (a)", "pods/s, extended resources, one node of 5,000 fits", 180.0, found, Allowed::UpTo(1.6))]);
+    check(&[FITTED.row(
+        "pods/s, extended resources, one node of 5,000 fits (circular: `scheduler.reject_time`)",
+        180.0,
+        found,
+        Allowed::UpTo(1.6),
+    )]);
 }
 
 #[test]
@@ -180,7 +207,7 @@ fn nodes_that_come_wake_the_unschedulable_and_hold_up_nobody_else() {
         mixed.plan.steps.push(Step { at, change: Change::scaled_to(0, desired) });
     }
     let found = unlimited(mixed.set("node_group.launch_time", "100ms").set("node_group.boot_time", "100ms"));
-    check(&[row("C4 (a)", "pods/s, mixed with churn, 5,000 nodes", 710.0, found, Allowed::UpTo(1.6))]);
+    check(&[FITTED.row("pods/s, mixed with churn, 5,000 nodes", 710.0, found, Allowed::UpTo(1.6))]);
 }
 
 #[test]
@@ -195,20 +222,17 @@ fn the_limit_of_the_schedulers_client_is_the_rate_of_binding() {
         limited = limited.set("scheduler.qps", &qps.to_string());
         measure(&limited.record(), "scheduler.throughput")
     };
-    let limits = [50.0, 167.0, 283.0, 400.0];
+    let limits: [f64; 4] = [50.0, 167.0, 283.0, 400.0];
     let found = limits.map(limited);
-    let mut rows =
-        vec![row("C4 (b)", "s for 1,000 pods, default limit", 18.0, p99 * 900.0 / 890.0, Allowed::Share(0.05))];
+    let mut rows = vec![BURST.row("s for 1,000 pods, default limit", 18.0, p99 * 900.0 / 890.0, Allowed::Share(0.05))];
     for (limit, found) in limits.into_iter().zip(found) {
-        let with_one_at_the_edge = limit + 1.0 / 40.0; // of the forty seconds that count
-        rows.push(row(
-            "C4 (c)",
-            &format!("pods/s at saturation, limit {limit}"),
-            with_one_at_the_edge,
+        // One more pod may fall at the edge of the forty seconds that count.
+        rows.push(LIMIT.row(
+            format!("pods/s at saturation, limit {limit}"),
+            limit,
             found,
-            Allowed::AtMost,
+            Allowed::Between(limit - 1.0, limit + 1.0 / 40.0),
         ));
-        rows.push(row("C4 (c)", &format!("80 % of the limit {limit}"), 0.8 * limit, found, Allowed::AtLeast));
     }
     check(&rows);
     assert!(found.is_sorted(), "{found:?}");

@@ -5,13 +5,13 @@
 //! all; a talk puts it at about 350 s. The look that finds a node dead queues it for its taint, and the queue is looked at
 //! ten times a second (`kubernetes/kubernetes` pull 120816).
 
+use crate::sources;
 use crate::story::{at_minute, fact, loss_in_zone_a, measure, value};
-use crate::table::{Allowed, Row, check};
+use crate::table::{Allowed, Evidence, check, rule};
 use sim_eks::Record;
 
-fn row(result: &'static str, what: String, published: f64, found: f64, allowed: Allowed) -> Row {
-    Row { result, what, published, found, allowed }
-}
+const ONE_NODE: Evidence = rule("C5 (a)", sources::NODE_TIMERS);
+const ZONE: Evidence = rule("C5 (b)", sources::NODE_TIMERS);
 
 #[test]
 fn a_single_dead_node_is_not_ready_after_its_grace_and_its_pods_leave_five_minutes_later() {
@@ -22,11 +22,11 @@ fn a_single_dead_node_is_not_ready_after_its_grace_and_its_pods_leave_five_minut
     let most = |times: &[f64]| times.iter().copied().fold(0.0, f64::max);
     let mean = evicted.iter().sum::<f64>() / evicted.len() as f64;
     check(&[
-        row("C5 (a)", "NotReady after, shortest, s".to_owned(), 40.0, least(&not_ready), Allowed::AtLeast),
-        row("C5 (a)", "NotReady after, longest, s".to_owned(), 55.2, most(&not_ready), Allowed::AtMost),
-        row("C5 (a)", "pods deleted after, shortest, s".to_owned(), 340.0, least(&evicted), Allowed::AtLeast),
-        row("C5 (a)", "pods deleted after, longest, s".to_owned(), 355.3, most(&evicted), Allowed::AtMost),
-        row("C5 (a)", "pods deleted after, mean, s".to_owned(), 350.0, mean, Allowed::Off(5.0)),
+        ONE_NODE.row("NotReady after, shortest, s", 40.0, least(&not_ready), Allowed::Between(40.0, 44.0)),
+        ONE_NODE.row("NotReady after, longest, s", 55.2, most(&not_ready), Allowed::Between(51.0, 55.2)),
+        ONE_NODE.row("pods deleted after, shortest, s", 340.0, least(&evicted), Allowed::Between(340.0, 344.0)),
+        ONE_NODE.row("pods deleted after, longest, s", 355.3, most(&evicted), Allowed::Between(351.0, 355.3)),
+        ONE_NODE.row("pods deleted after, mean, s", 350.0, mean, Allowed::Off(5.0)),
     ]);
 }
 
@@ -44,7 +44,7 @@ fn is_row(nodes: u32, share: f64, minutes: u64, [tainted, evicted, tolerance]: [
         let off = |record: &&Record| (measure(record, name) - expected).abs();
         let worst = records.iter().max_by(|a, b| off(a).total_cmp(&off(b))).expect("four runs");
         let what = format!("{:.0} % of {nodes} nodes of a zone die: {text}, s", share * 100.0);
-        rows.push(row("C5 (b)", what, expected, measure(worst, name), Allowed::Off(tolerance)));
+        rows.push(ZONE.row(what, expected, measure(worst, name), Allowed::Off(tolerance)));
     }
     check(&rows);
 }
@@ -95,14 +95,8 @@ fn small_zones_that_are_partly_disrupted_and_clusters_that_are_dark_are_not_tain
         }
         let text = |rest: &str| format!("{what}: {rest}");
         check(&[
-            row(
-                "C5 (b)",
-                text("last taint after the threshold was crossed, s"),
-                0.0,
-                later.max(0.0),
-                Allowed::Off(1.0),
-            ),
-            row("C5 (b)", text("nodes tainted beyond the normal rate before"), 0.0, beyond, Allowed::AtMost),
+            ZONE.row(text("last taint after the threshold was crossed, s"), 0.0, later.max(0.0), Allowed::Off(1.0)),
+            ZONE.row(text("nodes tainted beyond the normal rate before"), 0.0, beyond, Allowed::Between(-1.0, 0.0)),
         ]);
     }
 }

@@ -1,12 +1,19 @@
-//! C6: durations of EKS operations and the lock-out. Here (c), the change of the endpoint's access, (d), an upgrade, and (f); (a) and
-//! (b) are in `d1_creation.rs`. The law of (c) is an input that spans its measurements; what is tested is that the
+//! C6: durations of EKS operations and the lock-out. Here (c), the change of the endpoint's access, (d), an upgrade, and (f); (a)
+//! is in `d1_creation.rs`. The law of (c) is an input that spans its measurements; what is tested is that the
 //! operation as a whole, with the replacement of the API servers in it, takes the time that people measured.
 
+use crate::sources;
 use crate::story::{Story, fact, story};
-use crate::table::{Allowed, Row, check};
+use crate::table::{Allowed, Evidence, calibration, check, rule};
 use sim_eks::Record;
 use sim_eks::plan::{Change, Client, ClientPlace, EndpointAccess, ExternalClient, Network, Peer, Rule};
 use sim_kernel::SimDuration;
+
+const TYPICAL_UPDATE: Evidence = calibration("C6 (c)", sources::ACCESS_UPDATE);
+const SHORT_UPDATE: Evidence = calibration("C6 (c)", sources::ACCESS_TIMEOUT);
+const SHORT_UPGRADE: Evidence = calibration("C6 (d)", sources::UPGRADE_2025);
+const LONG_UPGRADE: Evidence = calibration("C6 (d)", sources::UPGRADE_2020);
+const LOCK_OUT: Evidence = rule("C6 (f)", sources::SECURITY_GROUPS);
 
 fn switched(access: EndpointAccess, minutes: u64) -> Story {
     let group = story(3).plan.cluster.network.security_groups.len();
@@ -33,17 +40,10 @@ fn c_the_change_of_the_endpoints_access_takes_minutes() {
     let access = EndpointAccess { public: true, private: true, public_cidrs: vec![restricted] };
     let mut minutes: Vec<f64> = switched(access, 40).records(0..200).iter().map(lasted).collect();
     minutes.sort_by(f64::total_cmp);
-    let row = |what: &str, published, found, allowed| Row {
-        result: "C6",
-        what: format!("(c) access update, min, {what}"),
-        published,
-        found,
-        allowed,
-    };
+    let what = |rank: &str| format!("endpoint access update, {rank} of 200, min (circular: `endpoint.update_time`)");
     check(&[
-        row("shortest of 200", 3.5, minutes[0], Allowed::AtLeast),
-        row("one in three is longer than one log", 5.0, minutes[133], Allowed::AtLeast),
-        row("one in three is shorter than another log", 8.0, minutes[66], Allowed::AtMost),
+        SHORT_UPDATE.row(what("shortest"), "over 3.5", minutes[0], Allowed::Between(3.5, 5.0)),
+        TYPICAL_UPDATE.row(what("median"), "5; 8 in another log", minutes[100], Allowed::Between(5.0, 8.0)),
     ]);
 }
 
@@ -59,16 +59,10 @@ fn d_an_upgrade_takes_as_long_as_people_saw() {
     };
     let mut minutes: Vec<f64> = upgraded.records(0..200).iter().map(lasted).collect();
     minutes.sort_by(f64::total_cmp);
-    let row = |what: &str, published, found, allowed| Row {
-        result: "C6",
-        what: format!("(d) version upgrade, min, {what}"),
-        published,
-        found,
-        allowed,
-    };
+    let what = |rank: &str| format!("version upgrade, {rank} of 200, min (circular: `control_plane.upgrade_time`)");
     check(&[
-        row("shortest of 200, beside the log of 2025", 9.917, minutes[0], Allowed::AtMost),
-        row("longest of 200, beside the log of 2020", 24.2, minutes[199], Allowed::Share(0.05)),
+        SHORT_UPGRADE.row(what("shortest"), 9.917, minutes[0], Allowed::Between(8.0, 9.917)),
+        LONG_UPGRADE.row(what("longest"), 24.2, minutes[199], Allowed::Share(0.05)),
     ]);
 }
 
@@ -86,12 +80,13 @@ fn f_the_lock_out_and_its_repair() {
     };
     let rule = Rule::port(443, Peer::Cidr("192.168.1.100/32".parse().expect("a range")));
     let repair = Change::SecurityRule { group: Network::CONTROL_PLANE_GROUP, rule, allow: true };
-    let row = |what: &str, published, found| Row {
-        result: "C6",
-        what: format!("(f) share of the admin host's calls that succeed, {what}"),
-        published,
-        found,
-        allowed: Allowed::Exactly,
+    let row = |what: &str, reference: f64, found| {
+        LOCK_OUT.row(
+            format!("share of the admin host's calls that succeed, {what}"),
+            reference,
+            found,
+            Allowed::Exactly,
+        )
     };
     check(&[
         row("private only", 0.0, succeeded(&locked)),

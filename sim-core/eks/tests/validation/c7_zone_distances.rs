@@ -1,11 +1,14 @@
 //! C7: round trips between zones, by the survey of June 2019 (richardimaoka/aws-ping).
 
+use crate::sources;
 use crate::story::story;
-use crate::table::{Allowed, Row, check};
+use crate::table::{Allowed, Evidence, Row, calibration, check};
 use sim_eks::Parameters;
 use sim_eks::plan::ZoneId;
 use sim_eks::stations::network::{Distances, Place, Zones};
 use sim_kernel::{Purpose, RunKey};
+
+const FITTED: Evidence = calibration("C7", sources::PING_SURVEY);
 
 /// The means of all pairs of `zones` zones of a region, milliseconds, as one run has them.
 fn pairs_ms(region: &str, zones: u8, seed: u64) -> Vec<f64> {
@@ -17,7 +20,7 @@ fn pairs_ms(region: &str, zones: u8, seed: u64) -> Vec<f64> {
 }
 
 fn row(what: &str, published: f64, found: f64, allowed: Allowed) -> Row {
-    Row { result: "C7", what: what.to_owned(), published, found, allowed }
+    FITTED.row(format!("{what} (circular: the survey is the model's input)"), published, found, allowed)
 }
 
 /// Where no pair was measured: 20,000 runs of three pairs each; standard error of the median 2 µs, of the share 0.0012.

@@ -1,8 +1,8 @@
 //! C8: the official service levels, at their thresholds (kubernetes/community, sig-scalability/slos/slos.md and
 //! configs-and-limits/thresholds.md): 5,000 nodes, 150,000 pods, a churn of 20 pods a second, default parameters.
+//! The levels are upper limits, not measurements. They say nothing about accuracy, so these tests have no rows.
 
 use crate::story::{deployment, measure, roomy, story};
-use crate::table::{Allowed, Row, check};
 use sim_eks::Record;
 
 /// A cluster at the thresholds, ten minutes after five of warm-up, with `churn` pods created and deleted in a second.
@@ -20,28 +20,13 @@ fn at_the_thresholds(churn: f64, sets: &[(&str, &str)]) -> Record {
     large.record()
 }
 
-fn row(what: &str, published: f64, found: f64, allowed: Allowed) -> Row {
-    Row { result: "C8", what: what.to_owned(), published, found, allowed }
-}
-
 #[test]
 fn a_cluster_at_the_thresholds_meets_the_levels() {
     let record = at_the_thresholds(20.0, &[]);
-    check(&[
-        row(
-            "5,000 nodes, 150,000 pods, churn 20/s: writes of one object, p99, s",
-            1.0,
-            measure(&record, "slo.mutating"),
-            Allowed::AtMost,
-        ),
-        row("the same: reads of one object, p99, s", 1.0, measure(&record, "slo.read.resource"), Allowed::AtMost),
-        row(
-            "the same: start of a pod, p99 of the worst five minutes, s",
-            5.0,
-            measure(&record, "pods.start.p99.worst"),
-            Allowed::AtMost,
-        ),
-    ]);
+    for (metric, limit) in [("slo.mutating", 1.0), ("slo.read.resource", 1.0), ("pods.start.p99.worst", 5.0)] {
+        let found = measure(&record, metric);
+        assert!(found > 0.0 && found <= limit, "{metric}: {found} s");
+    }
 }
 
 /// Beyond the thresholds the levels need not be met, and then the resource that limits is named: with controllers that

@@ -2,10 +2,15 @@
 //! finds out within (n + 1) I when its time-out is I. Sources: openshift/installer pull 1537,
 //! openshift/cluster-kube-apiserver-operator pulls 411, 1070 and 1079.
 
+use crate::sources;
 use crate::story::{Story, story};
-use crate::table::{Allowed, Row, check};
+use crate::table::{Allowed, Evidence, check, rule};
 use sim_eks::Record;
 use sim_eks::plan::Change;
+
+const REFUSALS: Evidence = rule("C9", sources::GRACEFUL_STOP);
+const THREE_CHECKS: Evidence = rule("C9", sources::THREE_CHECKS);
+const FAIL_OPEN: Evidence = rule("C9", sources::RESTART_GAP);
 
 /// Two servers behind one address, which both nodes send to, and an administrator who opens a new flow ten times a second.
 fn restarts(delay: &str, threshold: &str, lag: &str) -> Story {
@@ -40,11 +45,25 @@ fn mean(story: &Story) -> f64 {
 
 #[test]
 fn c9_no_flow_is_refused_where_the_shutdown_delay_covers_checks_and_lag() {
-    let row = |what: &str, found, allowed| Row { result: "C9", what: what.to_owned(), published: 0.0, found, allowed };
+    let row = |what: &str, found, allowed| REFUSALS.row(what, 0.0, found, allowed);
     check(&[
-        row("refused flows, D 35 s, I 10 s, n 2: not by the rule", mean(&restarts("35s", "2", "0s")), Allowed::Exactly),
-        row("refused flows, D 70 s, n 2, lag 35 s", mean(&restarts("70s", "2", "35s")), Allowed::Exactly),
-        row("refused flows, D 210 s, n 2, lag 120 s", mean(&restarts("210s", "2", "120s")), Allowed::Exactly),
+        THREE_CHECKS.row(
+            "refused flows, shutdown delay 35 s, 3 failed checks",
+            "some",
+            mean(&restarts("35s", "3", "0s")),
+            Allowed::Miss(0.0, 0.0),
+        ),
+        row("refused flows, shutdown delay 35 s, 2 failed checks", mean(&restarts("35s", "2", "0s")), Allowed::Exactly),
+        row(
+            "refused flows, shutdown delay 70 s, 2 failed checks, lag 35 s",
+            mean(&restarts("70s", "2", "35s")),
+            Allowed::Exactly,
+        ),
+        row(
+            "refused flows, shutdown delay 210 s, 2 failed checks, lag 120 s",
+            mean(&restarts("210s", "2", "120s")),
+            Allowed::Exactly,
+        ),
     ]);
 }
 
@@ -55,12 +74,9 @@ fn c9_no_flow_is_refused_where_the_shutdown_delay_covers_checks_and_lag() {
 fn c9_refusals_are_proportional_to_the_deficit() {
     let expected = |mean: f64, smaller: f64| 2.0 * 10.0 * (2.0 * mean + smaller) / 4.0;
     let rows = [("10s", 5.0, 10.0 / 3.0), ("5s", 10.0, 25.0 / 3.0), ("0s", 15.0, 40.0 / 3.0)];
-    let rows = rows.map(|(delay, deficit, smaller)| Row {
-        result: "C9",
-        what: format!("refused flows in a restart of two servers, D {delay}, I 10 s, n 2"),
-        published: expected(deficit, smaller),
-        found: mean(&restarts(delay, "2", "0s")),
-        allowed: Allowed::Share(0.25),
+    let rows = rows.map(|(delay, deficit, smaller)| {
+        let what = format!("refused flows in a restart of two servers, shutdown delay {delay}, 2 failed checks");
+        REFUSALS.row(what, expected(deficit, smaller), mean(&restarts(delay, "2", "0s")), Allowed::Share(0.25))
     });
     check(&rows);
     assert!(mean(&restarts("35s", "2", "40s")) > 0.0, "the lag counts too");
@@ -74,12 +90,13 @@ fn c9_the_second_hazard_appears_without_a_gap_and_vanishes_with_one() {
         let records = restarts("35s", "2", "0s").set("control_plane.restart_gap", gap).records(0..12);
         records.iter().filter(fails_open).count() as f64
     };
-    let row = |gap: &str, published, allowed| Row {
-        result: "C9",
-        what: format!("restarts of 12 in which the balancer fails open, gap {gap}"),
-        published,
-        found: hazard(gap),
-        allowed,
+    let row = |gap: &str, reference: f64, allowed| {
+        FAIL_OPEN.row(
+            format!("restarts of 12 in which the balancer fails open, gap {gap}"),
+            reference,
+            hazard(gap),
+            allowed,
+        )
     };
     check(&[row("0s", 12.0, Allowed::Exactly), row("30s", 0.0, Allowed::Exactly)]);
 }

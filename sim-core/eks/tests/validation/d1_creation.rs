@@ -1,15 +1,23 @@
-//! C6 (a), (b), D1 and the profile of D2: how long `eksctl create cluster` takes, as a log of July 2022 has it:
+//! C6 (a), D1 and the profile of D2: how long `eksctl create cluster` takes, as a log of July 2022 has it:
 //! eksctl 0.105 in Seoul, an existing VPC with two private subnets, one managed group of two m5.large; and the same with
 //! a Fargate profile in its place. In 2022 EKS put CoreDNS into the cluster as soon as its API answered, so
 //! `creation.provider_addons` is on. Medians of 100 runs; their spread within a region is an assumption.
 
+use crate::sources;
 use crate::story::{Story, deployment, story};
-use crate::table::{Allowed, Row, check};
+use crate::table::{Allowed, Evidence, calibration, check, prediction, rule};
 use sim_eks::plan::creation::{REGIONS, mean_creation_s};
 use sim_eks::plan::{Creation, DaemonSet, FargateProfile, FargateSelector, Wishes, ZoneId};
 use sim_eks::record::{CreationRecord, TaskRecord};
 use sim_kernel::SimDuration;
 use std::collections::BTreeMap;
+
+const REGIONAL: Evidence = calibration("C6 (a)", sources::REGION_SURVEY);
+const NODES: Evidence = calibration("D1", sources::EKSCTL_LOG);
+const NODES_RULE: Evidence = rule("D1", sources::EKSCTL_LOG);
+const FARGATE: Evidence = calibration("D2", sources::EKSCTL_LOG);
+const FARGATE_RULE: Evidence = rule("D2", sources::EKSCTL_LOG);
+const FARGATE_START: Evidence = prediction("D2", sources::EKSCTL_LOG);
 
 const RUNS: std::ops::Range<u64> = 1..101;
 
@@ -64,12 +72,8 @@ fn whole(creation: &CreationRecord) -> f64 {
     creation.ended.expect("eksctl has ended").as_secs_f64()
 }
 
-fn row(result: &'static str, what: &str, published: f64, found: f64, allowed: Allowed) -> Row {
-    Row { result, what: what.to_owned(), published, found, allowed }
-}
-
 #[test]
-fn d1_and_c6_b_a_cluster_with_a_managed_group() {
+fn d1_a_cluster_with_a_managed_group() {
     let runs = runs(&seoul(Wishes { vpc_is_given: true, ..Wishes::default() }, 2));
     let of = |what: &dyn Fn(&CreationRecord) -> f64| median(runs.iter().map(what).collect());
     let cluster = of(&|creation| ended(creation, "control plane"));
@@ -86,20 +90,27 @@ fn d1_and_c6_b_a_cluster_with_a_managed_group() {
     };
     let nodes_late = |creation: &CreationRecord| took(creation, "wait for the nodes");
     check(&[
-        row("D1", "cluster phase, s", 783.0, cluster, Allowed::Off(60.0)),
-        row("D1", "node group phase, s", 220.0, group, Allowed::Off(45.0)),
-        row("D1", "nodes Ready after the node group phase, s", 1.0, of(&nodes_late), Allowed::AtMost),
-        row("D1", "total, s", 1014.0, of(&whole), Allowed::Off(90.0)),
-        row("D1", "CoreDNS Pending before the first node joins, s", 525.0, of(&late), Allowed::Off(30.0)),
-        row("D1", "pods of CoreDNS that run at the end", 2.0, of(&running), Allowed::Exactly),
-        row("C6", "(b) cluster phase, s", 783.0, cluster, Allowed::Share(0.1)),
-        row("C6", "(b) node group phase, s", 220.0, group, Allowed::Share(0.1)),
-        row("C6", "(b) total with nodes, s", 1014.0, of(&whole), Allowed::Share(0.1)),
+        NODES.row("cluster phase, s (circular: `creation.control_plane`)", 783.0, cluster, Allowed::Off(60.0)),
+        NODES.row("node group phase, s (circular: `creation.managed_group`)", 220.0, group, Allowed::Share(0.1)),
+        NODES.row(
+            "nodes Ready after the node group phase, s",
+            "at most 1",
+            of(&nodes_late),
+            Allowed::Between(0.0, 1.0),
+        ),
+        NODES.row("total, s", 1014.0, of(&whole), Allowed::Off(90.0)),
+        NODES.row(
+            "CoreDNS Pending before the first node joins, s (circular: `creation.api_share`)",
+            525.0,
+            of(&late),
+            Allowed::Off(30.0),
+        ),
+        NODES_RULE.row("pods of CoreDNS that run at the end", 2.0, of(&running), Allowed::Exactly),
     ]);
 }
 
 #[test]
-fn d2_and_c6_b_a_fargate_profile() {
+fn d2_a_fargate_profile() {
     let runs = runs(&seoul(Wishes { vpc_is_given: true, ..Wishes::default() }, 0));
     let of = |what: &dyn Fn(&CreationRecord) -> f64| median(runs.iter().map(what).collect());
     let profile = of(&|creation| took(creation, "Fargate profile"));
@@ -116,14 +127,16 @@ fn d2_and_c6_b_a_fargate_profile() {
         f64::from(listing.daemon_sets.iter().map(|set| set.desired).sum::<u32>())
     };
     check(&[
-        row("D2", "Fargate profile, s", 259.0, profile, Allowed::Off(60.0)),
-        row("D2", "pods of CoreDNS placed after they may, at least, s", 30.0, of(&moved) - 30.0, Allowed::AtLeast),
-        row("D2", "pods of CoreDNS placed after they may, at most, s", 75.0, of(&moved) - 30.0, Allowed::AtMost),
-        row("D2", "Fargate nodes with a pod each", 2.0, of(&pods), Allowed::Exactly),
-        row("D2", "pods that DaemonSets want", 0.0, of(&daemons), Allowed::Exactly),
-        row("D2", "total, s", 1136.0, of(&whole), Allowed::Off(90.0)),
-        row("C6", "(b) Fargate profile, s", 259.0, profile, Allowed::Share(0.1)),
-        row("C6", "(b) CoreDNS placed after the profile, s", 93.0, of(&moved), Allowed::Share(0.1)),
+        FARGATE.row("Fargate profile, s (circular: `creation.fargate_profile`)", 259.0, profile, Allowed::Share(0.1)),
+        FARGATE_RULE.row("Fargate nodes with a pod each", 2.0, of(&pods), Allowed::Exactly),
+        FARGATE_RULE.row("pods that DaemonSets want", 0.0, of(&daemons), Allowed::Exactly),
+        FARGATE.row("total, s", 1136.0, of(&whole), Allowed::Off(90.0)),
+        FARGATE_START.row(
+            "CoreDNS placed after the profile, with eksctl's pause of 30 s, s",
+            93.0,
+            of(&moved),
+            Allowed::Share(0.1),
+        ),
     ]);
 }
 
@@ -152,15 +165,8 @@ fn c6_a_regions_and_questions() {
             .map(|pair| pair[1].begun.expect("begun").saturating_since(pair[0].ended.expect("ended")).as_secs_f64())
             .sum::<f64>()
     };
-    check(&[
-        row("C6", "(a) creation in 17 regions, mean, s", mean_creation_s(), mean, Allowed::Share(0.1)),
-        row(
-            "C6",
-            "(a) last question after the full minute, s",
-            5.0,
-            all.iter().map(off_grid).fold(0.0, f64::max),
-            Allowed::AtMost,
-        ),
-        row("C6", "(a) time between the phases, s", 0.0, all.iter().map(gaps).sum::<f64>(), Allowed::Exactly),
-    ]);
+    let what = "control plane creation, mean of 17 regions, s (the ratios between regions are inputs)";
+    check(&[REGIONAL.row(what, mean_creation_s(), mean, Allowed::Share(0.1))]);
+    assert!(all.iter().map(off_grid).all(|seconds| seconds <= 5.0), "eksctl polls once a minute");
+    assert_eq!(all.iter().map(gaps).sum::<f64>(), 0.0, "each phase begins when the previous one ends");
 }

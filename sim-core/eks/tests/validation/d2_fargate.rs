@@ -1,10 +1,14 @@
 //! D2: two pods of CoreDNS on Fargate, in a cluster without nodes, as a log of eksctl has them (2022). The creation of the
 //! profile and of the cluster is another matter: here both are there, and the pods become eligible.
 
+use crate::sources;
 use crate::story::{Story, deployment, fact, measure, story};
-use crate::table::{Allowed, Row, check};
+use crate::table::{Allowed, Evidence, check, prediction, rule};
 use sim_eks::plan::{Change, FargateProfile, FargateSelector, ZoneId};
 use std::collections::BTreeMap;
+
+const START: Evidence = prediction("D2", sources::EKSCTL_LOG);
+const RULE: Evidence = rule("D2", sources::EKSCTL_LOG);
 
 /// A cluster without nodes and with a profile for a namespace, whose one Deployment wants no pods.
 pub fn without_nodes(namespace: &str) -> Story {
@@ -31,12 +35,20 @@ fn d2_two_pods_are_placed_on_two_nodes_within_a_minute() {
         let facts = record.timeline.iter().filter(|fact| fact.text.starts_with("Fargate node Ready"));
         facts.map(|fact| fact.count).sum()
     });
-    let row =
-        |what: &str, published, found, allowed| Row { result: "D2", what: what.to_owned(), published, found, allowed };
     check(&[
-        row("two pods of CoreDNS on Fargate: both placed after, s (mean of 20 runs)", 63.0, mean, Allowed::Off(33.0)),
-        row("the same: nodes of Fargate", 2.0, ready as f64, Allowed::Exactly),
-        row("the same: pods of DaemonSets", 0.0, measure(record, "pods.daemons"), Allowed::Exactly),
+        START.row(
+            "two pods of CoreDNS on Fargate: both placed after, s (mean of 20 runs)",
+            63.0,
+            mean,
+            Allowed::Between(40.0, 75.0),
+        ),
+        RULE.row("two pods of CoreDNS on Fargate: nodes", 2.0, ready as f64, Allowed::Exactly),
+        RULE.row(
+            "two pods of CoreDNS on Fargate: DaemonSet pods",
+            0.0,
+            measure(record, "pods.daemons"),
+            Allowed::Exactly,
+        ),
     ]);
     for record in &records {
         let placed = measure(record, "fargate.placed.max");

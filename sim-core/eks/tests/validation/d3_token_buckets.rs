@@ -2,8 +2,9 @@
 
 use crate::d2_fargate::without_nodes;
 use crate::d4_warm_pool::defaults;
+use crate::sources;
 use crate::story::{Story, at_minute, measure, roomy, story};
-use crate::table::{Allowed, Row, check};
+use crate::table::{Allowed, Evidence, Row, calibration, check, rule};
 use sim_eks::ids::PodId;
 use sim_eks::plan::Change;
 use sim_eks::stations::compute::fargate::{Fargate, Turn};
@@ -12,8 +13,14 @@ use sim_eks::stations::compute::vpc_cni::{AddressPool, PoolSettings};
 use sim_eks::stations::network::{Ec2Action, Ec2Api};
 use sim_kernel::{SimDuration, SimTime};
 
-fn row(what: &str, published: f64, found: f64) -> Row {
-    Row { result: "D3", what: what.to_owned(), published, found, allowed: Allowed::Exactly }
+const EC2: Evidence = rule("D3", sources::EC2_THROTTLING);
+const CNI: Evidence = rule("D3", sources::CNI_RULES);
+const KUBELET: Evidence = rule("D3", sources::KUBELET_CONFIG);
+const FARGATE: Evidence = rule("D3", sources::FARGATE_THROTTLING);
+const FARGATE_MEASURED: Evidence = calibration("D3", sources::FARGATE_SCALING);
+
+fn exact(evidence: Evidence, what: &str, reference: f64, found: f64) -> Row {
+    evidence.row(what, reference, found, Allowed::Exactly)
 }
 
 #[test]
@@ -26,7 +33,7 @@ fn d3_the_last_of_200_calls_is_accepted_after_five_seconds() {
         }
     }
     let last = now.saturating_since(SimTime::ZERO).as_secs_f64();
-    check(&[row("200 calls at once, bucket of 100, 20 a second: the last is accepted, s", 5.0, last)]);
+    check(&[exact(EC2, "200 calls at once, bucket of 100, 20 a second: the last is accepted, s", 5.0, last)]);
 }
 
 #[test]
@@ -39,7 +46,7 @@ fn d3_no_address_is_used_again_within_30_s() {
         now += SimDuration::from_millis(100);
     }
     let first = now.saturating_since(SimTime::ZERO).as_secs_f64();
-    check(&[row("29 addresses given back at once: the first is free again, s", 30.0, first)]);
+    check(&[exact(CNI, "29 addresses given back at once: the first is free again, s", 30.0, first)]);
 }
 
 /// Three thousand instances are wanted at minute 1, in a run of so many seconds after that.
@@ -59,9 +66,14 @@ fn three_thousand_instances_take_a_thousand_seconds() {
     let launches = record.timeline.iter().filter(|fact| fact.text.starts_with("instance launched"));
     let last = launches.map(|fact| fact.last).max().expect("instances are launched");
     check(&[
-        row("3000 instances ordered: launched at once", 1000.0, at_once),
-        row("3000 instances ordered: launched in all", 3000.0, measure(&record, "nodes.launched")),
-        row("3000 instances ordered: the last one after, s", 1000.0, last.saturating_since(at_minute(1)).as_secs_f64()),
+        exact(EC2, "3000 instances ordered: launched at once", 1000.0, at_once),
+        exact(EC2, "3000 instances ordered: launched in all", 3000.0, measure(&record, "nodes.launched")),
+        exact(
+            EC2,
+            "3000 instances ordered: the last one after, s",
+            1000.0,
+            last.saturating_since(at_minute(1)).as_secs_f64(),
+        ),
     ]);
 }
 
@@ -88,25 +100,25 @@ fn last_of_3500(burst: &str, of_cluster: Option<&str>) -> f64 {
 #[test]
 fn d3_fargate_launches_3500_pods_in_three_minutes() {
     check(&[
-        row(
+        exact(
+            FARGATE,
             "3500 pods on Fargate, account of EKS only (20, and 20/s): the last is launched, s",
             174.0,
             last_of_3500("20", Some("1000")),
         ),
-        row(
-            "the same, account of ECS as well (100, and 20/s): the last is launched, s",
+        exact(
+            FARGATE,
+            "3500 pods on Fargate, account of ECS as well (100, and 20/s): the last is launched, s",
             170.0,
             last_of_3500("100", Some("1000")),
         ),
         // Ready after 8.5 minutes, the first after one: what lies between are the launches.
-        Row {
-            allowed: Allowed::Share(0.05),
-            ..row(
-                "3500 pods on Fargate in one cluster, measured in 2022: the last is launched, s",
-                450.0,
-                last_of_3500("20", None),
-            )
-        },
+        FARGATE_MEASURED.row(
+            "3500 pods on Fargate in one cluster: the last is launched, s (circular: `fargate.cluster_rate`)",
+            450.0,
+            last_of_3500("20", None),
+            Allowed::Share(0.05),
+        ),
     ]);
 }
 
@@ -123,5 +135,10 @@ fn d3_the_last_of_60_images_is_asked_for_after_ten_seconds() {
         }
     }
     let last = now.saturating_since(SimTime::ZERO).as_secs_f64();
-    check(&[row("a kubelet pulls 60 images, 10 at once and 5 a second more: the last is asked for, s", 10.0, last)]);
+    check(&[exact(
+        KUBELET,
+        "a kubelet pulls 60 images, 10 at once and 5 a second more: the last is asked for, s",
+        10.0,
+        last,
+    )]);
 }

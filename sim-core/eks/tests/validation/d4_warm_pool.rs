@@ -1,9 +1,13 @@
 //! D4: how many addresses the VPC CNI keeps on a node. Source: aws/amazon-vpc-cni-k8s, docs/eni-and-ip-target.md and
 //! docs/prefix-and-ip-target.md.
 
-use crate::table::{Allowed, Row, check};
+use crate::sources;
+use crate::table::{Allowed, Evidence, Row, check, rule};
 use sim_eks::stations::compute::vpc_cni::{AddressPool, PoolSettings};
 use sim_kernel::SimDuration;
+
+const ADDRESSES: Evidence = rule("D4", sources::CNI_ADDRESSES);
+const PREFIXES: Evidence = rule("D4", sources::CNI_PREFIXES);
 
 /// The defaults on an instance with so many interfaces of so many addresses.
 pub fn defaults(enis: u32, ipv4_per_eni: u32) -> PoolSettings {
@@ -24,14 +28,14 @@ pub fn defaults(enis: u32, ipv4_per_eni: u32) -> PoolSettings {
     }
 }
 
-fn row(what: String, published: u32, found: u32) -> Row {
-    Row { result: "D4", what, published: published.into(), found: found.into(), allowed: Allowed::Exactly }
-}
-
 /// The rows of one case: interfaces, addresses, those that no pod has.
 fn rows(name: &str, settings: &PoolSettings, pods: u32, [enis, total, unused]: [u32; 3]) -> [Row; 3] {
     let (pool, given) = AddressPool::settled(pods, settings, |_| true);
     assert_eq!(given.len() as u32, pods, "every pod has an address");
+    let evidence = if settings.prefixes { PREFIXES } else { ADDRESSES };
+    let row = |what: String, reference: u32, found: u32| {
+        evidence.row(what, f64::from(reference), found.into(), Allowed::Exactly)
+    };
     [
         row(format!("{name}, {pods} pods: network interfaces"), enis, pool.enis()),
         row(format!("{name}, {pods} pods: addresses or prefixes"), total, pool.total() / settings.block()),

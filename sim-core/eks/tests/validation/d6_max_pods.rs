@@ -2,11 +2,14 @@
 //! max-pods-calculator. That the formula gives the published figure for each of the 1,391 types of the catalogue is
 //! tested with the catalogue.
 
-use crate::table::{Allowed, Row, check};
+use crate::sources;
+use crate::table::{Allowed, Evidence, Row, check, rule};
 use sim_eks::stations::compute::vpc_cni::max_pods;
 
+const MAX_PODS: Evidence = rule("D6", sources::CNI_MAX_PODS);
+
 fn row(what: String, published: u32, found: u32) -> Row {
-    Row { result: "D6", what, published: published.into(), found: found.into(), allowed: Allowed::Exactly }
+    MAX_PODS.row(what, f64::from(published), found.into(), Allowed::Exactly)
 }
 
 #[test]

@@ -1,10 +1,15 @@
 //! D7: the update of a managed node group (EKS user guide), and how long it took others: aws/containers-roadmap issue 1560,
 //! aws-quickstart/quickstart-amazon-eks-cluster-resource-provider issue 377. Pods leave within their grace of 30 s.
 
+use crate::sources;
 use crate::story::{Story, fact, story};
-use crate::table::{Allowed, Row, check};
+use crate::table::{Allowed, Evidence, calibration, check, rule};
 use sim_eks::Record;
 use sim_eks::plan::Change;
+
+const COMPUTED: Evidence = rule("D7", sources::NODE_UPDATE);
+const SMALL: Evidence = calibration("D7", sources::SMALL_UPDATE);
+const LARGE: Evidence = calibration("D7", sources::LARGE_UPDATE);
 
 fn updated(nodes: u32, minutes: u64) -> Story {
     let mut story = story(nodes).minutes(minutes);
@@ -22,10 +27,6 @@ fn median(mut values: Vec<f64>) -> f64 {
     values[values.len() / 2]
 }
 
-fn row(what: &str, published: f64, found: f64, allowed: Allowed) -> Row {
-    Row { result: "D7", what: what.to_owned(), published, found, allowed }
-}
-
 /// Three zones, six nodes, one at a time: 6 x (30 + 60 + 45) s, where EKS looks at once.
 #[test]
 fn the_upgrade_is_the_sum_of_its_parts() {
@@ -34,28 +35,36 @@ fn the_upgrade_is_the_sum_of_its_parts() {
     let upgrade = between(&record, "update/upgrade", "update/scale-down");
     let surge = between(&record, "update/begins 6", "update/upgrade");
     check(&[
-        row("upgrade of 6 nodes, one at a time, s", 810.0, upgrade, Allowed::Share(0.03)),
-        row("surge of 6 nodes, at least, s", 90.0, surge, Allowed::AtLeast),
-        row("surge of 6 nodes, at most, s", 220.0, surge, Allowed::AtMost),
+        COMPUTED.row(
+            "upgrade of 6 nodes, one at a time, s (the sum of the test's inputs)",
+            810.0,
+            upgrade,
+            Allowed::Share(0.03),
+        ),
+        COMPUTED.row("surge of 6 nodes, s", "90 to 220", surge, Allowed::Between(90.0, 220.0)),
     ]);
 }
 
-/// The hour and more of 20 nodes is of the same year as the unexplained wait before the first drain, and is compared with it.
+/// Both reports are from 2021, when one of them saw an unexplained wait of 20 min before the first drain. The model agrees
+/// with them only with that wait, which is off by default.
 #[test]
 fn whole_updates_take_as_long_as_others_saw() {
     let whole = |record: &Record| between(record, "update/begins", "update/ends") / 60.0;
-    let waiting = |nodes, minutes| {
+    let with_wait = |nodes, minutes| {
         let update = updated(nodes, minutes).set("node_group.update_wait", "20m");
         median(update.records(1..8).iter().map(whole).collect())
     };
-    let small = median(updated(3, 60).records(1..8).iter().map(whole).collect());
-    let (slow, large) = (waiting(3, 80), waiting(20, 150));
+    let by_default = |nodes, minutes| median(updated(nodes, minutes).records(1..8).iter().map(whole).collect());
+    let what = |nodes: u32| format!("update of {nodes} nodes with `node_group.update_wait=20m` (not the default), min");
     check(&[
-        row("3 nodes, min, at least", 12.0, small, Allowed::AtLeast),
-        row("3 nodes, min, at most", 18.0, small, Allowed::AtMost),
-        row("3 nodes with the unexplained wait, min, at least", 20.0, slow, Allowed::AtLeast),
-        row("3 nodes with the unexplained wait, min, at most", 35.0, slow, Allowed::AtMost),
-        row("20 nodes with the unexplained wait, min, at least", 60.0, large, Allowed::AtLeast),
-        row("20 nodes with the unexplained wait, min, at most", 110.0, large, Allowed::AtMost),
+        SMALL.row("update of 3 nodes with the defaults, min", 30.0, by_default(3, 60), Allowed::Miss(12.0, 18.0)),
+        LARGE.row(
+            "update of 20 nodes with the defaults, min",
+            "over 60",
+            by_default(20, 90),
+            Allowed::Miss(49.0, 59.0),
+        ),
+        SMALL.row(what(3), 30.0, with_wait(3, 80), Allowed::Between(20.0, 35.0)),
+        LARGE.row(what(20), "over 60", with_wait(20, 150), Allowed::Between(60.0, 90.0)),
     ]);
 }

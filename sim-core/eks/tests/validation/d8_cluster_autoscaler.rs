@@ -1,14 +1,14 @@
 //! D8: the Cluster Autoscaler: from a pod without room to the call to the cloud, and how many nodes may be not Ready.
 
+use crate::sources;
 use crate::story::{Story, fact, measure, story};
-use crate::table::{Allowed, Row, check};
+use crate::table::{Allowed, Evidence, check, rule};
 use sim_eks::Record;
 use sim_eks::plan::{Change, NodeGroup, Taint, TaintEffect, ZoneId};
 use sim_kernel::{SimDuration, SimTime};
 
-fn row(what: &str, published: f64, found: f64, allowed: Allowed) -> Row {
-    Row { result: "D8", what: what.to_owned(), published, found, allowed }
-}
+const FAQ: Evidence = rule("D8", sources::AUTOSCALER_FAQ);
+const COMPUTED: Evidence = rule("D8", sources::FORMULA);
 
 /// Ten pods a node, and twice a dozen nodes' worth of pods more at some moment.
 fn growing(nodes: u32) -> Story {
@@ -28,13 +28,24 @@ fn latency(records: &[Record]) -> (f64, f64) {
 fn a_pod_without_room_waits_half_a_scan_for_the_call_to_the_cloud() {
     let (mean, most) = latency(&growing(12).records(1..61));
     let (slow_mean, slow) = latency(&growing(12).set("cluster_autoscaler.scan_interval", "60s").records(1..61));
-    let (_, large) = latency(&growing(120).records(1..4));
+    let (large_mean, large) = latency(&growing(120).records(1..4));
     check(&[
-        row("less than 100 nodes: unschedulable to cloud call, mean, s", 5.0, mean, Allowed::Off(1.0)),
-        row("less than 100 nodes: unschedulable to cloud call, longest, s", 30.0, most, Allowed::AtMost),
-        row("100 to 1000 nodes: unschedulable to cloud call, longest, s", 60.0, large, Allowed::AtMost),
-        row("scan every 60 s: unschedulable to cloud call, mean, s", 30.0, slow_mean, Allowed::Off(6.0)),
-        row(
+        FAQ.row("less than 100 nodes: unschedulable to cloud call, mean, s", 5.0, mean, Allowed::Off(1.0)),
+        FAQ.row(
+            "less than 100 nodes: unschedulable to cloud call, longest, s",
+            "at most 30",
+            most,
+            Allowed::Between(9.0, 15.0),
+        ),
+        FAQ.row("120 nodes: unschedulable to cloud call, longest, s", "at most 60", large, Allowed::Between(3.0, 15.0)),
+        FAQ.row(
+            "120 nodes: unschedulable to cloud call, mean, s (source: 100 to 1000 nodes)",
+            15.0,
+            large_mean,
+            Allowed::Miss(1.0, 11.0),
+        ),
+        COMPUTED.row("scan every 60 s: unschedulable to cloud call, mean, s", 30.0, slow_mean, Allowed::Off(6.0)),
+        COMPUTED.row(
             "scan every 60 s in place of 10 s, nodes of 120 s: slower by, %",
             38.0,
             ((120.0 + slow) / (120.0 + most) - 1.0) * 100.0,
@@ -72,19 +83,19 @@ fn an_idle_node_goes_ten_minutes_after_it_was_found_so_and_after_the_last_growth
     let ((least, most), (after_least, after_most)) = (idle_until_gone(false), idle_until_gone(true));
     // The call to AWS itself is not among what the FAQ adds up.
     check(&[
-        row("idle node: removed after, shortest, s", 605.0, least, Allowed::Off(3.0)),
-        row("idle node: removed after, longest, s", 615.0, most, Allowed::Off(3.0)),
-        row(
+        FAQ.row("idle node: removed after, shortest, s", 605.0, least, Allowed::Off(3.0)),
+        FAQ.row("idle node: removed after, longest, s", 615.0, most, Allowed::Off(3.0)),
+        FAQ.row(
             "idle node: removed after a growth a minute before it is due, shortest, s",
             605.0,
             after_least,
             Allowed::Off(3.0),
         ),
-        row(
+        FAQ.row(
             "idle node: removed after a growth a minute before it is due, longest, s",
             615.0,
             after_most,
-            Allowed::AtMost,
+            Allowed::Between(605.0, 615.0),
         ),
     ]);
 }
@@ -104,9 +115,9 @@ fn it_stops_acting_beyond_three_nodes_and_45_percent_that_are_not_ready() {
     let stops = |record: &Record| f64::from(u8::from(fact(record, "autoscaler/unhealthy").is_some()));
     let (third, few, half) = (one_zone_lost(9, 3), one_zone_lost(4, 2), one_zone_lost(10, 2));
     check(&[
-        row("3 of 9 nodes not Ready: stops acting", 0.0, stops(&third), Allowed::Exactly),
-        row("2 of 4 nodes not Ready: stops acting", 0.0, stops(&few), Allowed::Exactly),
-        row("5 of 10 nodes not Ready: stops acting", 1.0, stops(&half), Allowed::Exactly),
+        FAQ.row("3 of 9 nodes not Ready: stops acting", 0.0, stops(&third), Allowed::Exactly),
+        FAQ.row("2 of 4 nodes not Ready: stops acting", 0.0, stops(&few), Allowed::Exactly),
+        FAQ.row("5 of 10 nodes not Ready: stops acting", 1.0, stops(&half), Allowed::Exactly),
     ]);
     for record in [&third, &few] {
         assert!(fact(record, "autoscaler/decides").is_some(), "it goes on");

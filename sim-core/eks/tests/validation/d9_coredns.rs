@@ -1,14 +1,14 @@
 //! D9: what saturates CoreDNS, as its scaling guide measured it, and the limit of the VPC's resolver.
 
-use crate::table::{Allowed, Row, check};
+use crate::sources;
+use crate::table::{Allowed, Evidence, calibration, check, rule};
 use sim_eks::Parameters;
 use sim_eks::ids::NodeId;
 use sim_eks::journeys::coredns::{dns_settings, offered};
 use sim_eks::stations::services::coredns::{Offered, Replica, serve};
 
-fn row(what: &str, published: f64, found: f64, allowed: Allowed) -> Row {
-    Row { result: "D9", what: what.to_owned(), published, found, allowed }
-}
+const FITTED: Evidence = calibration("D9", sources::COREDNS_SCALING);
+const RESOLVER: Evidence = rule("D9", sources::VPC_RESOLVER);
 
 /// Most names in a second of which one replica loses none, if this share of them is outside the cluster.
 fn most_names(external_share: f64) -> f64 {
@@ -24,9 +24,24 @@ fn most_names(external_share: f64) -> f64 {
 fn d9_one_replica_answers_what_the_scaling_guide_measured() {
     let (internal, external) = (most_names(0.0), most_names(1.0));
     check(&[
-        row("one replica on two vCPUs, names inside the cluster, a second", 33_669.0, internal, Allowed::Share(0.05)),
-        row("the same, names outside with four more look-ups each, a second", 6_733.0, external, Allowed::Share(0.05)),
-        row("names inside for one outside", 5.0, internal / external, Allowed::Share(0.01)),
+        FITTED.row(
+            "one replica on two vCPUs, names inside the cluster, a second (circular: `coredns.core_rate`)",
+            33_669.0,
+            internal,
+            Allowed::Share(0.05),
+        ),
+        FITTED.row(
+            "one replica on two vCPUs, names outside the cluster, a second (circular: `coredns.core_rate`)",
+            6_733.0,
+            external,
+            Allowed::Share(0.05),
+        ),
+        FITTED.row(
+            "names inside for one outside (circular: `coredns.search_queries`)",
+            5.0,
+            internal / external,
+            Allowed::Share(0.01),
+        ),
     ]);
 }
 
@@ -39,12 +54,17 @@ fn d9_the_vpc_resolver_takes_1024_packets_a_second_from_each_node() {
         offered.upstream - serve(offered, &replicas, &settings).dropped
     };
     check(&[
-        row(
+        RESOLVER.row(
             "two replicas on two nodes: packets to the VPC's resolver, a second",
             2048.0,
             passes([0, 1]),
             Allowed::Exactly,
         ),
-        row("two replicas on one node", 1024.0, passes([0, 0]), Allowed::Exactly),
+        RESOLVER.row(
+            "two replicas on one node: packets to the VPC's resolver, a second",
+            1024.0,
+            passes([0, 0]),
+            Allowed::Exactly,
+        ),
     ]);
 }

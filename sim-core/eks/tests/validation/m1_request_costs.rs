@@ -1,8 +1,10 @@
 //! M1: what an API request costs the API server, and how long it takes. M2: when watchers learn of a change. Measured on
 //! Kubernetes 1.36.2 and etcd 3.6.13: one client, one request after another, JSON with gzip, everything on one machine with 2 vCPUs.
+//! The CPU costs of the API server were fitted to these measurements. The model compresses large responses here too.
 
+use crate::sources;
 use crate::story::{Story, story, verb};
-use crate::table::{Allowed, Row, check};
+use crate::table::{Allowed, Evidence, calibration, check};
 use sim_eks::Parameters;
 use sim_eks::aim::{Aim, Caller, Work};
 use sim_eks::ids::{DeploymentId, NodeId, PodId};
@@ -10,11 +12,10 @@ use sim_eks::plan::{AutoscalerBounds, WorkloadCall, WorkloadClient};
 use sim_eks::stations::control_plane::Cores;
 use sim_kernel::{Purpose, RunKey, SimDuration};
 
-const KIB: u64 = 1024;
+const REQUESTS: Evidence = calibration("M1", sources::OWN_MEASUREMENT);
+const WATCHES: Evidence = calibration("M2", sources::OWN_MEASUREMENT);
 
-fn row(result: &'static str, what: String, published: f64, found: f64, allowed: Allowed) -> Row {
-    Row { result, what, published, found, allowed }
-}
+const KIB: u64 = 1024;
 
 /// The mean CPU time that an idle API server spends for a request: on its way, on waking up for it, and on the change that
 /// comes back from etcd.
@@ -48,7 +49,7 @@ fn m1_a_request_costs_an_idle_api_server_what_was_measured() {
         ("LIST of 1,000, 1 KiB each", Aim::List(0), 1_000, KIB, 8.0),
     ];
     check(&rows.map(|(what, aim, objects, bytes, published)| {
-        row("M1", format!("CPU ms, {what}"), published, cpu_ms(aim, objects, bytes), Allowed::Share(0.25))
+        REQUESTS.row(format!("CPU ms, {what}"), published, cpu_ms(aim, objects, bytes), Allowed::Share(0.25))
     }));
 }
 
@@ -122,7 +123,7 @@ fn m1_a_request_takes_as_long_as_was_measured() {
     ];
     check(&rows.map(|(what, record, class, name, published)| {
         let median = verb(record, class, name).latency_s.expect("some succeed")[1] * 1e3;
-        row("M1", format!("p50 ms, {what}"), published, median, Allowed::Share(0.25))
+        REQUESTS.row(format!("p50 ms, {what}"), published, median, Allowed::Share(0.25))
     }));
 }
 
@@ -137,6 +138,6 @@ fn m2_the_first_watchers_learn_of_a_change_with_the_answer_and_a_thousand_take_t
     let rows = [(10, 0.0, Allowed::Off(0.25)), (100, 0.4, Allowed::Off(0.25)), (1_000, 7.0, Allowed::Share(0.25))];
     check(&rows.map(|(watchers, published, allowed)| {
         let what = format!("ms from the answer to a write to the event, median of {watchers} watchers");
-        row("M2", what, published, median_ms(watchers), allowed)
+        WATCHES.row(what, published, median_ms(watchers), allowed)
     }));
 }

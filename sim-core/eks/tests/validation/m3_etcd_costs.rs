@@ -1,13 +1,16 @@
-//! M3 and M4: what requests cost an unloaded etcd, and how long a defragmentation takes.
+//! M3: what requests cost an unloaded etcd, and how long a defragmentation takes.
 //! Source: measured on etcd 3.6.13, one client, loopback, 2 vCPUs. The parameters of etcd's costs were chosen from the same
 //! measurement: these rows are a calibration.
 
 use crate::etcd_bench::{Bench, Measured, Operation, US};
-use crate::table::{Allowed, Row, check};
+use crate::sources;
+use crate::table::{Allowed, Evidence, calibration, check};
 use sim_eks::Parameters;
 use sim_eks::stations::control_plane::ObjectTimes;
 use sim_eks::stations::control_plane::etcd::storage::defragmentation_time;
 use sim_kernel::SimDuration;
+
+const FITTED: Evidence = calibration("M3", sources::OWN_MEASUREMENT);
 
 const QUARTER: Allowed = Allowed::Share(0.25);
 
@@ -23,12 +26,8 @@ fn loopback(operation: Operation, members: u8) -> Bench {
 #[test]
 fn a_request_to_an_unloaded_etcd_takes_what_was_measured() {
     let rows = |what: &str, [p50, p99]: [f64; 2], found: Measured| {
-        let row = |rank: &str, published, found| Row {
-            result: "M3",
-            what: format!("{what}, one client, {rank}, ms"),
-            published,
-            found: found * 1e3,
-            allowed: QUARTER,
+        let row = |rank: &str, reference: f64, found: f64| {
+            FITTED.row(format!("{what}, one client, {rank}, ms"), reference, found * 1e3, QUARTER)
         };
         [row("p50", p50, found.p50), row("p99", p99, found.p99)]
     };
@@ -55,12 +54,8 @@ fn a_request_alone_costs_etcd_the_cpu_time_that_was_measured() {
         };
         bench.run().cpu * 1e3
     };
-    let row = |what: &str, published, found| Row {
-        result: "M3",
-        what: format!("{what}, CPU time of etcd, ms"),
-        published,
-        found,
-        allowed: QUARTER,
+    let row = |what: &str, reference: f64, found| {
+        FITTED.row(format!("{what}, CPU time of etcd, ms"), reference, found, QUARTER)
     };
     let (put, large_put) = (cpu(Operation::Put, 1.0), cpu(Operation::Put, 100.0));
     let (read, large_read) = (cpu(Operation::Linearizable, 1.0), cpu(Operation::Linearizable, 100.0));
@@ -80,15 +75,12 @@ fn a_request_alone_costs_etcd_the_cpu_time_that_was_measured() {
     ]);
 }
 
+/// The defaults are the line that was fitted to the measurement. This compares that line with itself, so it has no rows.
 #[test]
 fn a_defragmentation_takes_a_quarter_of_a_second_and_its_live_data() {
     let etcd = Parameters::default().etcd;
-    let row = |megabytes: f64| Row {
-        result: "M4",
-        what: format!("defragmentation of {megabytes} MB of live data, s"),
-        published: 0.25 + 4.9e-3 * megabytes,
-        found: defragmentation_time(&etcd, (megabytes * 1e6) as u64).as_secs_f64(),
-        allowed: QUARTER,
-    };
-    check(&[row(10.0), row(100.0), row(1000.0)]);
+    for megabytes in [10.0, 100.0, 1000.0] {
+        let found = defragmentation_time(&etcd, (megabytes * 1e6) as u64).as_secs_f64();
+        assert!((found / (0.25 + 4.9e-3 * megabytes) - 1.0).abs() < 0.01, "{megabytes} MB: {found} s");
+    }
 }

@@ -1,10 +1,11 @@
-//! Published results that the model must agree with: one module for each row of the list of published results, C1 to
-//! C10, D1 to D10, and one for each theme of S1 to S20.
-//! `EKSSIM_VALIDATION=FILE cargo test -p sim-eks --test validation` also writes the table of
-//! `docs/validation.md` to the end of a file.
+//! Comparisons of the model with formulas, documented rules and measurements. `docs/validation-results.md` lists the rows,
+//! explains their groups (C1 to S20), and says how to regenerate them.
 
 #[path = "../story/mod.rs"]
 mod story;
+
+mod sources;
+mod summary;
 mod table;
 
 mod c10_lease_failover;

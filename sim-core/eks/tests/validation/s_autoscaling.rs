@@ -1,12 +1,16 @@
 //! S8 and S18: the HorizontalPodAutoscaler, driven by the CPU that requests use.
 
 use crate::service::{mean, secs, web};
+use crate::sources;
 use crate::story::{Story, fact};
-use crate::table::{Allowed, check, row};
+use crate::table::{Allowed, Evidence, check, prediction, rule};
 use sim_eks::Record;
 use sim_eks::plan::traffic::Demand;
 use sim_eks::plan::{AutoscalerBounds, Readiness};
 use sim_kernel::Law;
+
+const ONE_STEP: Evidence = rule("S8", sources::HPA_WALKTHROUGH);
+const LATE: Evidence = prediction("S18", sources::SLOW_HPA);
 
 /// Pods that request 200m, and requests of 10 ms of CPU: each request a second uses 10m.
 fn autoscaled(bounds: AutoscalerBounds, rates: &[(f64, f64)], poisson: bool) -> Story {
@@ -31,10 +35,15 @@ fn s8_a_load_of_305_percent_makes_seven_replicas_of_one() {
     let (up, down): (Vec<_>, Vec<_>) =
         scalings.map(|fact| (fact.first.as_secs_f64(), replicas(&fact.text))).partition(|&(time, _)| time < 300.0);
     check(&[
-        row("S8", "305 % against a target of 50 %: replicas", 7.0, up[up.len() - 1].1, Allowed::Exactly),
-        row("S8", "305 % against a target of 50 %: steps", 1.0, up.len() as f64, Allowed::Differs),
-        row("S8", "load gone: back to one replica after, s", 300.0, down[down.len() - 1].0 - 300.0, Allowed::AtLeast),
-        row("S8", "load gone: replicas in the end", 1.0, down[down.len() - 1].1, Allowed::Exactly),
+        ONE_STEP.row("305 % against a target of 50 %: replicas", 7.0, up[up.len() - 1].1, Allowed::Exactly),
+        ONE_STEP.row("305 % against a target of 50 %: steps", 1.0, up.len() as f64, Allowed::Miss(2.0, 2.0)),
+        ONE_STEP.row(
+            "load gone: back to one replica after, s",
+            "at least 300",
+            down[down.len() - 1].0 - 300.0,
+            Allowed::Between(300.0, 420.0),
+        ),
+        ONE_STEP.row("load gone: replicas in the end", 1.0, down[down.len() - 1].1, Allowed::Exactly),
     ]);
 }
 
@@ -58,20 +67,7 @@ fn s18_latency_stays_high_until_metrics_and_new_pods_have_come() {
         story.plan.deployments[0].control.start.readiness = Some(readiness);
         mean(story.records(1..7).iter().map(slow_minutes))
     };
-    check(&[
-        row(
-            "S18",
-            "metrics every 60 s, pods start in 45 s: p99 is high for, min",
-            3.5,
-            slow("60s", 45.0),
-            Allowed::Between(1.5, 5.0),
-        ),
-        row(
-            "S18",
-            "metrics every 15 s, pods start in 5 s: p99 is high for, min",
-            1.0,
-            slow("15s", 5.0),
-            Allowed::AtMost,
-        ),
-    ]);
+    let what = "metrics every 60 s: p99 is high for, min (the spike and a pod start of 45 s are assumed)";
+    check(&[LATE.row(what, 3.5, slow("60s", 45.0), Allowed::Between(2.0, 5.0))]);
+    assert!(slow("15s", 5.0) <= 1.0, "fresh metrics and fast pods end it within a minute");
 }

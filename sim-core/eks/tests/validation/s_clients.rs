@@ -1,9 +1,14 @@
 //! S6, S7 and S10: retries, fan-out and closed loops.
 
 use crate::service::{at, ideal, layout, secs, share, start, total};
-use crate::table::{Allowed, check, row};
+use crate::sources;
+use crate::table::{Allowed, Evidence, calibration, check, rule};
 use sim_kernel::Law;
 use sim_traffic::{Call, Change, Impairment, Layout, Load, RetryBudget, ServiceId, SourceId};
+
+const RETRIES: Evidence = rule("S6", sources::FORMULA);
+const FAN_OUT: Evidence = rule("S7", sources::FORMULA);
+const CLOSED_LOOP: Evidence = calibration("S10", sources::CLOSED_LOOP);
 
 /// A chain of services with workers to spare; each calls the next as the clients call the first.
 fn chain(mut layout: Layout, services: u16, fan_out: f64) -> Layout {
@@ -32,8 +37,7 @@ fn tries(rate: f64, layers: u16, errors: f64, budget: Option<RetryBudget>) -> f6
 fn s6_retries_multiply_load_unless_they_have_a_budget() {
     let (near, budget) = (Allowed::Share(0.01), Some(RetryBudget { per_request: 0.1, burst: 10.0 }));
     check(&[(0.1, 1.111), (0.5, 1.875), (0.9, 3.439), (1.0, 4.0)].map(|(errors, published)| {
-        row(
-            "S6",
+        RETRIES.row(
             format!("3 retries, chance of failure {errors}: tries for each request"),
             published,
             tries(300.0, 1, errors, None),
@@ -41,8 +45,8 @@ fn s6_retries_multiply_load_unless_they_have_a_budget() {
         )
     }));
     check(&[
-        row("S6", "three such layers above a dead service", 64.0, tries(1.0, 3, 1.0, None), near),
-        row("S6", "a dead service and a budget of 0.1", 1.1, tries(300.0, 1, 1.0, budget), near),
+        RETRIES.row("three such layers above a dead service", 64.0, tries(1.0, 3, 1.0, None), near),
+        RETRIES.row("a dead service and a budget of 0.1", 1.1, tries(300.0, 1, 1.0, budget), near),
     ]);
 }
 
@@ -55,7 +59,7 @@ fn s7_fan_out_makes_rare_slowness_common() {
         let latencies = total(&mut start(layout, &[0], 1), 1500.0).latencies;
         let slow = (1.0 - latencies.share_at_most(secs(0.5)).expect("answers")) * latencies.count() as f64;
         share(
-            "S7",
+            FAN_OUT,
             format!("{calls} calls, 1 % of them slow: share of slow requests"),
             published,
             slow.round() as u64,
@@ -75,14 +79,18 @@ fn s10_a_closed_loop_hides_the_load_that_it_does_not_send() {
     let [closed, open] = [closed, open].map(|layout| total(&mut start(layout, &[0], 1), 60.0));
     let [closed_s, open_s] = [&closed, &open].map(|counts| counts.latencies.mean().expect("answers").as_secs_f64());
     check(&[
-        row(
-            "S10",
-            "8 threads that aim at 500/s: requests a second",
+        CLOSED_LOOP.row(
+            "8 threads that aim at 500/s: requests a second (circular: the service time comes from it)",
             34.0,
             closed.sent as f64 / 60.0,
             Allowed::Share(0.03),
         ),
-        row("S10", "8 threads that aim at 500/s: mean latency, s", 0.233, closed_s, Allowed::Share(0.03)),
+        CLOSED_LOOP.row(
+            "8 threads that aim at 500/s: mean latency, s (computed by Little's law)",
+            0.233,
+            closed_s,
+            Allowed::Share(0.03),
+        ),
     ]);
     assert!(open.sent > 29_000 && open_s > 20.0, "an open loop sends everything, and its queue grows");
 }

@@ -1,13 +1,22 @@
 //! S9, S14, S16, S17 and S19: load balancers with their default parameters, in front of scripted pods.
 
 use crate::service::{at, balancer, last_failure, layout, mean, node, secs, start, total};
-use crate::table::{Allowed, check, row};
+use crate::sources;
+use crate::table::{Allowed, Evidence, calibration, check, prediction, rule};
 use sim_eks::plan::traffic::{LoadBalancer, LoadBalancerKind};
 use sim_kernel::Law;
 use sim_traffic::{
     Change, Connections, Counts, Endpoint, Impairment, Load, Moment, Node, NodeId, PodId, Process, SourceId,
     TargetEvent, TargetType, Traffic,
 };
+
+const ALB_CHECKS: Evidence = rule("S9", sources::ALB_CHECKS);
+const CLASSIC_CHECKS: Evidence = rule("S9", sources::CLASSIC_CHECKS);
+const DEREGISTERED: Evidence = calibration("S14", sources::NLB_DEREGISTRATION);
+const UNHEALTHY: Evidence = calibration("S14", sources::NLB_EJECTION);
+const STOPPED: Evidence = calibration("S16", sources::STOPPED_TASK);
+const KEEP_ALIVE: Evidence = prediction("S17", sources::KEEP_ALIVE);
+const COLD: Evidence = prediction("S19", sources::COLD_CLASSIC);
 
 const POD: PodId = PodId(0);
 
@@ -24,10 +33,10 @@ fn time_of(traffic: &mut Traffic, until: f64, wanted: TargetEvent) -> f64 {
 fn s9_health_checks_eject_a_dead_target_within_their_window() {
     let (closed, silent) =
         (Change::Process(POD, Process::Down), Change::Node(NodeId(0), Node { reachable: false, ..node(0) }));
-    for (case, kind, death, low, high) in [
-        ("ALB, port closed", LoadBalancerKind::Alb, &closed, 15.0, 30.0),
-        ("ALB, silent", LoadBalancerKind::Alb, &silent, 20.0, 35.0),
-        ("Classic, port closed", LoadBalancerKind::Classic, &closed, 50.0, 60.0),
+    for (case, evidence, kind, death, low, high) in [
+        ("ALB, port closed", ALB_CHECKS, LoadBalancerKind::Alb, &closed, 15.0, 30.0),
+        ("ALB, silent", ALB_CHECKS, LoadBalancerKind::Alb, &silent, 20.0, 35.0),
+        ("Classic, port closed", CLASSIC_CHECKS, LoadBalancerKind::Classic, &closed, 50.0, 60.0),
     ] {
         let layout = layout(100.0, Some(LoadBalancer { target_type: Some(TargetType::Ip), ..balancer(kind) }));
         let (mut times, mut shares) = (Vec::new(), Vec::new());
@@ -49,9 +58,24 @@ fn s9_health_checks_eject_a_dead_target_within_their_window() {
             (0..).zip(&times).map(|(rank, time)| ((time - low) / (high - low) - (f64::from(rank) + 0.5) / 200.0).abs());
         assert!(gaps.fold(0.0, f64::max) < 0.11, "uniform, by Kolmogorov-Smirnov at 1 %");
         check(&[
-            row("S9", format!("{case}: earliest ejection of 200, s"), low, times[0], Allowed::AtLeast),
-            row("S9", format!("{case}: latest ejection of 200, s"), high, times[199], Allowed::AtMost),
-            row("S9", format!("{case}: share that fails until then, 5 targets"), 0.2, mean(shares), Allowed::Off(0.01)),
+            evidence.row(
+                format!("{case}: earliest ejection of 200, s"),
+                low,
+                times[0],
+                Allowed::Between(low, low + 1.0),
+            ),
+            evidence.row(
+                format!("{case}: latest ejection of 200, s"),
+                high,
+                times[199],
+                Allowed::Between(high - 1.0, high),
+            ),
+            evidence.row(
+                format!("{case}: share that fails until then, 5 targets"),
+                0.2,
+                mean(shares),
+                Allowed::Off(0.01),
+            ),
         ]);
     }
 }
@@ -71,18 +95,15 @@ fn s14_an_nlb_goes_on_sending_whatever_the_deregistration_delay() {
     };
     check(&[0.0, 5.0, 300.0].map(|delay| {
         let found = lag(delay, Change::Endpoint(POD, Endpoint::Absent), TargetEvent::Deregistered);
-        row(
-            "S14",
-            format!("NLB, delay {delay} s: last new connection after deregistration, s"),
+        DEREGISTERED.row(format!("NLB, delay {delay} s: last new connection after deregistration, s (circular: `service_nlb.deregistration_time`)"),
             120.0,
             found,
             Allowed::Between(100.0, 140.0),
         )
     }));
     let found = lag(300.0, Change::Process(POD, Process::Down), TargetEvent::Unhealthy);
-    check(&[row(
-        "S14",
-        "NLB: last new connection after a target turns unhealthy, s",
+    check(&[UNHEALTHY.row(
+        "NLB: last new connection after a target turns unhealthy, s (circular: `service_nlb.ejection_time`)",
         35.0,
         found,
         Allowed::Between(25.0, 45.0),
@@ -105,14 +126,18 @@ fn s16_a_task_stopped_at_its_deregistration_fails_every_second_request() {
     let (failed, lasts): (Vec<_>, Vec<_>) = runs.unzip();
     let (failed, lasts) = (mean(failed), mean(lasts));
     check(&[
-        row(
-            "S16",
-            "one of two targets stopped at its deregistration: errors last, s",
+        STOPPED.row(
+            "one of two targets stopped at its deregistration: errors last, s (circular: `alb.deregistration_time`)",
             4.0,
             lasts,
             Allowed::Between(2.0, 10.0),
         ),
-        row("S16", "share of errors in that time", 0.5, failed / (lasts / 0.39), Allowed::Between(0.4, 0.6)),
+        STOPPED.row(
+            "one of two targets stopped at its deregistration: share of errors meanwhile",
+            0.5,
+            failed / (lasts / 0.39),
+            Allowed::Between(0.4, 0.6),
+        ),
     ]);
 }
 
@@ -130,8 +155,13 @@ fn s17_a_keep_alive_below_the_idle_time_out_causes_rare_502s() {
         100.0 * counts.failed() as f64 / counts.sent as f64
     };
     check(&[
-        row("S17", "ALB, keep-alive of 5 s in the pod: 502s, %", 0.001, percent(5.0), Allowed::Between(0.0003, 0.03)),
-        row("S17", "ALB, keep-alive of 61 s in the pod: 502s, %", 0.0, percent(61.0), Allowed::Exactly),
+        KEEP_ALIVE.row(
+            "ALB, keep-alive of 5 s in the pod: 502s, % (the request rate and round trip are assumed)",
+            0.001,
+            percent(5.0),
+            Allowed::Between(0.0005, 0.007),
+        ),
+        KEEP_ALIVE.row("ALB, keep-alive of 61 s in the pod: 502s, %", 0.0, percent(61.0), Allowed::Exactly),
     ]);
 }
 
@@ -149,28 +179,12 @@ fn s19_a_load_balancer_that_has_not_grown_refuses_part_of_a_jump() {
     let minutes = run(cold, jump.clone());
     let flat = minutes.iter().take_while(|minute| minute.answered() * 10 < minutes[0].answered() * 11).count() as f64;
     let gentle = (0..7).map(|step| (secs(300.0 * f64::from(step)), 2.0 * 1.3_f64.powi(step))).collect();
+    let what = |figure: &str| format!("new Classic Load Balancer, 12 times its given capacity: minutes {figure}");
     check(&[
-        row(
-            "S19",
-            "new Classic Load Balancer, 12 times its capacity: minutes with refusals",
-            1.0,
-            short_minutes(&minutes),
-            Allowed::AtLeast,
-        ),
-        row(
-            "S19",
-            "new Classic Load Balancer, 12 times its capacity: minutes without growth",
-            30.0,
-            flat,
-            Allowed::Differs,
-        ),
-        row("S19", "pre-warmed: minutes with refusals", 0.0, short_minutes(&run(None, jump)), Allowed::Exactly),
-        row(
-            "S19",
-            "traffic grows by 30 % in 5 min: minutes with refusals",
-            0.0,
-            short_minutes(&run(cold, gentle)),
-            Allowed::Exactly,
-        ),
+        COLD.row(what("with refusals"), "at least 30", short_minutes(&minutes), Allowed::Between(30.0, 40.0)),
+        COLD.row(what("without growth"), "30 to 60", flat, Allowed::Miss(5.0, 5.0)),
     ]);
+    // These follow from the test's inputs, so they have no rows.
+    assert_eq!(short_minutes(&run(None, jump)), 0.0, "a pre-warmed load balancer has no limit");
+    assert_eq!(short_minutes(&run(cold, gentle)), 0.0, "it keeps up with 30 % in 5 min");
 }

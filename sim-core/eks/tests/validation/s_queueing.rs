@@ -4,10 +4,15 @@
 //! standard errors (20 batch means after one of warm-up); the ignored long runs have no such allowance.
 
 use crate::service::{at, balancer, ideal, layout, mean, secs, start};
-use crate::table::{Allowed, Row, check, row};
+use crate::sources;
+use crate::table::{Allowed, Evidence, Row, check, rule};
 use sim_eks::plan::traffic::{LoadBalancer, LoadBalancerKind};
 use sim_kernel::Law;
 use sim_traffic::{Algorithm, Counts};
+
+const ERLANG: Evidence = rule("S1", sources::FORMULA);
+const SPREAD: Evidence = rule("S2", sources::FORMULA);
+const CHOICE: Evidence = rule("S3", sources::FORMULA);
 
 const SERVICE_S: f64 = 0.05;
 const BATCHES: usize = 20;
@@ -54,12 +59,12 @@ impl Batches {
         self.0.iter().sum()
     }
 
-    fn row(&self, result: &'static str, what: String, published: f64, share: f64, of: impl Fn(&Counts) -> f64) -> Row {
+    fn row(&self, evidence: Evidence, what: String, published: f64, share: f64, of: impl Fn(&Counts) -> f64) -> Row {
         let centre = mean(self.0.iter().map(&of));
         let error = (mean(self.0.iter().map(|batch| (of(batch) - centre).powi(2))) / (BATCHES - 1) as f64).sqrt();
         let is_noisy = self.1 == Length::Short && 3.0 * error > share * published;
         let allowed = if is_noisy { Allowed::Off(3.0 * error) } else { Allowed::Share(share) };
-        row(result, what, published, of(&self.all()), allowed)
+        evidence.row(what, published, of(&self.all()), allowed)
     }
 }
 
@@ -77,19 +82,26 @@ fn erlang_c(workers: u32, load: f64) -> f64 {
     blocked / (1.0 - load * (1.0 - blocked))
 }
 
+/// The mean response, in service times, of a pod that gets every tenth request of a Poisson stream (E10/M/1).
+fn strict_rotation(load: f64) -> f64 {
+    let waits = (0..10_000).fold(0.0, |waits: f64, _| (10.0 * load / (10.0 * load + 1.0 - waits)).powi(10));
+    1.0 / (1.0 - waits)
+}
+
 fn many_workers(workers: u32, load: f64, length: Length) -> Vec<Row> {
     let batches = Queues { workers, ..Queues::single() }.run(load, length);
     let (what, chance) = (|figure: &str| format!("M/M/{workers} at load {load}: {figure}"), erlang_c(workers, load));
     let wait = 1000.0 * chance * SERVICE_S / (f64::from(workers) * (1.0 - load));
     let mut rows = vec![
-        batches.row("S1", what("chance of waiting"), chance, 0.02, |counts| counts.queued as f64 / counts.sent as f64),
-        batches.row("S1", what("mean wait, ms"), wait, 0.02, wait_ms),
+        batches
+            .row(ERLANG, what("chance of waiting"), chance, 0.02, |counts| counts.queued as f64 / counts.sent as f64),
+        batches.row(ERLANG, what("mean wait, ms"), wait, 0.02, wait_ms),
     ];
     if (workers, load) == (1, 0.9) {
         rows.extend([(50.0, 346.6), (95.0, 1497.9), (99.0, 2302.6)].map(|(percent, published)| {
             let of =
                 |counts: &Counts| 1000.0 * counts.latencies.quantile(percent / 100.0).expect("answers").as_secs_f64();
-            batches.row("S1", what(&format!("response p{percent}, ms")), published, 0.02, of)
+            batches.row(ERLANG, what(&format!("response p{percent}, ms")), published, 0.02, of)
         }));
     }
     rows
@@ -105,7 +117,7 @@ fn spread_of_service_times(length: Length) -> Vec<Row> {
         [0.5, 0.7, 0.9].map(|load| {
             let wait = 1000.0 * SERVICE_S * load / (1.0 - load) * (1.0 + variation * variation) / 2.0;
             let what = format!("M/G/1 at load {load}, coefficient of variation {variation}: mean wait, ms");
-            Queues { law: law.clone(), ..Queues::single() }.run(load, length).row("S2", what, wait, share, wait_ms)
+            Queues { law: law.clone(), ..Queues::single() }.run(load, length).row(SPREAD, what, wait, share, wait_ms)
         })
     });
     rows.collect()
@@ -114,7 +126,7 @@ fn spread_of_service_times(length: Length) -> Vec<Row> {
 fn random_choice(load: f64, length: Length) -> Row {
     let what = format!("10 pods at load {load}, random: response in service times");
     Queues { pods: 10, ..Queues::single() }.run(load, length).row(
-        "S3",
+        CHOICE,
         what,
         1.0 / (1.0 - load),
         0.03,
@@ -144,11 +156,15 @@ fn s3_least_outstanding_requests_beats_round_robin_which_beats_random() {
         let what = |choice: &str| format!("10 pods at load {load}, {choice}");
         check(&[
             random_choice(load, Length::Short),
-            row("S3", what("round robin, against random"), 1.0 / (1.0 - load), in_turn, Allowed::AtMost),
-            row(
-                "S3",
-                what("least outstanding, against two random choices"),
-                two_choices,
+            CHOICE.row(
+                what("round robin: response in service times, against a strict rotation"),
+                strict_rotation(load),
+                in_turn,
+                Allowed::Share(0.2),
+            ),
+            CHOICE.row(
+                what("least outstanding: response in service times"),
+                format!("{common_queue} (one queue) to {two_choices} (two choices)").as_str(),
                 least,
                 Allowed::Between(common_queue, two_choices),
             ),

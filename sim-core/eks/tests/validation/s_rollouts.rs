@@ -1,11 +1,19 @@
 //! S11 to S13, S15 and S20: rolling updates of a Deployment in a whole cluster, as people reported them.
 
 use crate::service::{balancer, mean, secs, web};
+use crate::sources;
 use crate::story::{Story, at_minute, measure};
-use crate::table::{Allowed, check, row};
+use crate::table::{Allowed, Evidence, calibration, check, prediction};
 use sim_eks::plan::traffic::{LoadBalancer, LoadBalancerKind, TargetType};
 use sim_eks::plan::{Change, PodStop};
 use sim_kernel::Law;
+
+const BURSTS: Evidence = prediction("S11", sources::OPEN_VSX);
+const BURSTS_FITTED: Evidence = calibration("S11", sources::OPEN_VSX);
+const PRE_STOP: Evidence = calibration("S12", sources::ALB_PRE_STOP);
+const INSTANCE_TARGETS: Evidence = prediction("S13", sources::INSTANCE_TARGETS);
+const NLB_ROLLOUT: Evidence = prediction("S15", sources::NLB_ROLLOUT);
+const UNPREPARED: Evidence = prediction("S20", sources::UNPREPARED_UPDATE);
 
 /// A rolling update at minute 1. The server exits a second after SIGTERM.
 fn rollout(front: LoadBalancer, replicas: u32, rate: f64, pre_stop: f64, grace: f64) -> Story {
@@ -37,46 +45,46 @@ fn s11_a_pre_stop_of_25_s_fails_only_if_the_alb_sends_until_its_delay_ends() {
     };
     let failed = |story: Story| measure(&story.record(), "traffic.failed");
     let late = |pre_stop| failed(story(pre_stop).set("alb.deregistration_time", "30s"));
+    let what = |pre_stop: u32| {
+        format!("ALB with `alb.deregistration_time=30s` (not the default), preStop {pre_stop} s: failed requests")
+    };
+    let bursts = "642 to 1000 a minute";
     check(&[
-        row(
-            "S11",
-            "preStop 25 s, default timers: failed requests, against the worst minute",
-            1000.0,
+        BURSTS.row(
+            "ALB, preStop 25 s: failed requests (pods, rate and readiness gate are assumed)",
+            bursts,
             failed(story(25.0)),
-            Allowed::Differs,
+            Allowed::Miss(0.0, 0.0),
         ),
-        row(
-            "S11",
-            "the ALB sends for 30 s, preStop 25 s: failed requests, against a burst",
-            642.0,
-            late(25.0),
-            Allowed::AtLeast,
-        ),
-        row(
-            "S11",
-            "the ALB sends for 30 s, preStop 35 s: failed requests, against 3 calm minutes",
-            75.0,
-            late(35.0),
-            Allowed::AtMost,
-        ),
+        BURSTS_FITTED.row(what(25), bursts, late(25.0), Allowed::Between(900.0, 1800.0)),
+        BURSTS_FITTED.row(what(35), "12 to 25 a minute", late(35.0), Allowed::Between(5.0, 50.0)),
     ]);
 }
 
-/// Source: kubernetes-sigs/aws-load-balancer-controller issue 1064. The gate stands for a rollout that is slow enough for
-/// new targets to register.
+/// Source: kubernetes-sigs/aws-load-balancer-controller issue 1064. The source has no readiness gate and does not
+/// say how fast its rollout was, so the case runs with and without one.
 #[test]
 fn s12_an_alb_needs_more_than_5_s_of_pre_stop_and_no_more_than_25() {
-    let story = |pre_stop| rollout(gated(LoadBalancerKind::Alb), 6, 50.0, pre_stop, 60.0);
-    check(&[
-        row("S12", "ALB, preStop 5 s: 504s", 1.0, mean_of(&story(5.0), "traffic.failed.http_504"), Allowed::AtLeast),
-        row(
-            "S12",
-            "ALB, preStop 25 s: failed requests",
-            0.0,
-            mean_of(&story(25.0), "traffic.failed"),
-            Allowed::Exactly,
-        ),
-    ]);
+    for (case, front) in [
+        ("ALB with a readiness gate (the source has none)", gated(LoadBalancerKind::Alb)),
+        ("ALB", balancer(LoadBalancerKind::Alb)),
+    ] {
+        let failed = |pre_stop, name| mean_of(&rollout(front.clone(), 6, 50.0, pre_stop, 60.0), name);
+        check(&[
+            PRE_STOP.row(
+                format!("{case}, preStop 5 s: 504s"),
+                "some",
+                failed(5.0, "traffic.failed.http_504"),
+                Allowed::Between(40.0, 160.0),
+            ),
+            PRE_STOP.row(
+                format!("{case}, preStop 25 s: failed requests"),
+                0.0,
+                failed(25.0, "traffic.failed"),
+                Allowed::Exactly,
+            ),
+        ]);
+    }
 }
 
 /// Source: kubernetes-sigs/aws-load-balancer-controller issue 2106.
@@ -90,22 +98,25 @@ fn s13_instance_targets_need_a_pre_stop_and_no_deregistration_delay() {
     let (all, bad_gateway) = ("traffic.failed", "traffic.failed.http_502");
     let without = failed(0.0, 300.0, bad_gateway);
     check(&[
-        row("S13", "instance targets, no preStop: 502s", 1.0, without, Allowed::AtLeast),
-        row(
-            "S13",
+        INSTANCE_TARGETS.row("instance targets, no preStop: 502s", "some", without, Allowed::Between(2.0, 15.0)),
+        INSTANCE_TARGETS.row(
             "instance targets, no preStop: more 502s with a delay of 5 s",
             0.0,
             failed(0.0, 5.0, bad_gateway) - without,
             Allowed::Exactly,
         ),
-        row(
-            "S13",
-            "instance targets, preStop 40 s: failed requests (\"very rare\")",
-            1.0,
+        INSTANCE_TARGETS.row(
+            "instance targets, preStop 40 s: failed requests",
+            "very rare",
             failed(40.0, 300.0, all),
-            Allowed::Differs,
+            Allowed::Miss(0.0, 0.0),
         ),
-        row("S13", "instance targets, preStop 70 s: failed requests", 0.0, failed(70.0, 300.0, all), Allowed::Exactly),
+        INSTANCE_TARGETS.row(
+            "instance targets, preStop 70 s: failed requests",
+            0.0,
+            failed(70.0, 300.0, all),
+            Allowed::Exactly,
+        ),
     ]);
 }
 
@@ -119,12 +130,11 @@ fn s15_a_readiness_gate_does_not_protect_the_old_pods_behind_an_nlb() {
     let of = |name| mean(records.iter().map(|record| measure(record, name)));
     assert!(records.iter().flat_map(|record| &record.failed_requests).all(|failed| failed.first > at_minute(1)));
     assert!(of("traffic.failed.timeout") > 0.9 * of("traffic.failed") && of("traffic.worst_minute") > 0.1);
-    check(&[row(
-        "S15",
-        "NLB with a readiness gate: some connections time out for, s",
+    check(&[NLB_ROLLOUT.row(
+        "NLB with a readiness gate: some connections time out for, s (three pods, replaced together, are assumed)",
         60.0,
         of("traffic.error_burst"),
-        Allowed::Differs,
+        Allowed::Miss(145.0, 185.0),
     )]);
 }
 
@@ -134,16 +144,14 @@ fn s15_a_readiness_gate_does_not_protect_the_old_pods_behind_an_nlb() {
 fn s20_an_unprepared_update_breaks_an_alb_for_seconds_and_an_nlb_for_minutes() {
     let burst = |kind| mean_of(&rollout(balancer(kind), 1, 20.0, 0.0, 30.0).minutes(6), "traffic.error_burst");
     check(&[
-        row(
-            "S20",
-            "one pod updated behind an ALB: errors for, s",
+        UNPREPARED.row(
+            "update behind an ALB: errors for, s (one pod without preStop is assumed)",
             10.0,
             burst(LoadBalancerKind::Alb),
             Allowed::Share(0.5),
         ),
-        row(
-            "S20",
-            "one pod updated behind an NLB: errors for, s",
+        UNPREPARED.row(
+            "update behind an NLB: errors for, s (one pod without preStop is assumed)",
             150.0,
             burst(LoadBalancerKind::Nlb),
             Allowed::Share(0.5),

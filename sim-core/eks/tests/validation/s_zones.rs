@@ -1,9 +1,13 @@
 //! S4 and S5: how traffic divides between zones.
 
 use crate::service::{at, balancer, last_failure, layout, share, start, total};
-use crate::table::{Allowed, check, row};
+use crate::sources;
+use crate::table::{Allowed, Evidence, check, rule};
 use sim_eks::plan::traffic::{LoadBalancer, LoadBalancerKind};
 use sim_traffic::{Change, Counts, Distribution, Endpoint, Moment, PodId, Traffic, ZoneId};
+
+const BALANCER: Evidence = rule("S4", sources::HOW_ELB_WORKS);
+const PREFER_CLOSE: Evidence = rule("S5", sources::VIRTUAL_IPS);
 
 /// The requests that a pod has accepted, and those that were sent.
 fn part(traffic: &mut Traffic, seconds: f64, pod: u32) -> (u64, u64) {
@@ -25,7 +29,7 @@ fn s4_without_cross_zone_each_zone_gets_the_same_share() {
         check(&[(0, 2, shares[0]), (2, 8, shares[1])].map(|(pod, targets, published)| {
             let (count, of) = part(&mut traffic, 100.0, pod);
             share(
-                "S4",
+                BALANCER,
                 format!("cross-zone {setting}: share of a target in the zone with {targets} of 10"),
                 published,
                 count,
@@ -45,10 +49,9 @@ fn s4_half_of_the_clients_fail_until_a_dark_zone_has_left_dns_and_caches() {
     let early: Counts = traffic.at(at(200.0)).flows()[0].windows[..5].iter().sum();
     let lingers = last_failure(&total(&mut traffic, 200.0)) - left.as_secs_f64();
     check(&[
-        share("S4", "one of two zones dark: share that fails at first", 0.5, early.failed(), early.sent),
-        row(
-            "S4",
-            "one of two zones dark: last failure after it left DNS, s",
+        share(BALANCER, "one of two zones down: share that fails at first", 0.5, early.failed(), early.sent),
+        BALANCER.row(
+            "one of two zones down: last failure after it left DNS, s",
             60.0,
             lingers,
             Allowed::Between(57.0, 60.0),
@@ -78,9 +81,15 @@ fn s5_prefer_close_keeps_traffic_in_its_zone_while_that_has_a_pod() {
         traffic.change(at(0.0), Change::Settled);
         for ((pod, zone), published) in [(0, 'a'), (1, 'b'), (3, 'c')].into_iter().zip(shares) {
             let (count, of) = part(&mut traffic, 100.0, pod);
-            check(&[share("S5", format!("1, 2 and 3 pods, {case}: share of a pod in {zone}"), published, count, of)]);
+            check(&[share(
+                PREFER_CLOSE,
+                format!("1, 2 and 3 pods, {case}: share of a pod in {zone}"),
+                published,
+                count,
+                of,
+            )]);
         }
         let (all, what) = (total(&mut traffic, 100.0), format!("1, 2 and 3 pods, {case}: share across zones"));
-        check(&[share("S5", what, across, all.bytes_across_zones_cluster, all.bytes)]);
+        check(&[share(PREFER_CLOSE, what, across, all.bytes_across_zones_cluster, all.bytes)]);
     }
 }

@@ -1,7 +1,7 @@
 //! The set-up of S1 to S20: one service with the default parameters, in a whole cluster or with scripted pods.
 
 use crate::story::{Story, story};
-use crate::table::{Allowed, Row, row};
+use crate::table::{Allowed, Evidence, Row};
 use sim_eks::plan::traffic::{ClientPolicy, Demand, LoadBalancer, LoadBalancerKind, Reuse, Server, Source};
 use sim_kernel::{RunKey, SimDuration, SimTime};
 use sim_traffic::{Change, Counts, Endpoint, Layout, Node, NodeId, PodId, Process, ServiceId, Traffic, ZoneId};
@@ -90,7 +90,7 @@ pub fn mean(values: impl IntoIterator<Item = f64>) -> f64 {
 }
 
 /// A share of independent trials, held to three standard errors.
-pub fn share(result: &'static str, what: impl Into<String>, published: f64, count: u64, of: u64) -> Row {
+pub fn share(evidence: Evidence, what: impl Into<String>, published: f64, count: u64, of: u64) -> Row {
     let error = (published * (1.0 - published) / of as f64).sqrt();
-    row(result, what, published, count as f64 / of as f64, Allowed::Off(3.0 * error))
+    evidence.row(what, published, count as f64 / of as f64, Allowed::Off(3.0 * error))
 }

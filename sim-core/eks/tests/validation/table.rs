@@ -1,59 +1,96 @@
-//! A comparison with a published figure: what was published, what the model gives, how far off it is, what is allowed.
+//! The rows of `docs/validation-results.md`: a reference figure, the model's figure, and the tolerance between them.
 
+use crate::sources::Source;
 use std::io::Write;
 
-/// One line of the table.
-pub struct Row {
-    /// The published result: `C3 (a)`.
-    pub result: &'static str,
-    /// What was measured or documented, with its unit.
-    pub what: String,
-    /// The published figure.
-    pub published: f64,
-    /// The model's figure.
-    pub found: f64,
-    /// How far the two may lie apart.
-    pub allowed: Allowed,
+/// What a row shows about the model, and where its reference comes from.
+#[derive(Clone, Copy)]
+pub struct Evidence {
+    /// The group in the page's key, such as `C3 (a)`.
+    group: &'static str,
+    kind: &'static str,
+    source: Source,
 }
 
-/// How far a figure may lie from the published one.
+/// The reference is a formula, a documented rule or arithmetic on documented values. Nobody measured it.
+pub const fn rule(group: &'static str, source: Source) -> Evidence {
+    Evidence { group, kind: "rule", source }
+}
+
+/// The reference is a measurement, and a default or test input that decides the model's figure was chosen to fit it.
+pub const fn calibration(group: &'static str, source: Source) -> Evidence {
+    Evidence { group, kind: "calibration", source }
+}
+
+/// The reference is a measurement, and nothing that decides the model's figure was taken from its source.
+pub const fn prediction(group: &'static str, source: Source) -> Evidence {
+    Evidence { group, kind: "prediction", source }
+}
+
+/// What the source says.
+pub enum Reference {
+    Figure(f64),
+    /// A range or a qualitative statement. It needs [`Allowed::Between`] or [`Allowed::Miss`].
+    Words(String),
+}
+
+impl From<f64> for Reference {
+    fn from(figure: f64) -> Self {
+        Self::Figure(figure)
+    }
+}
+
+impl From<&str> for Reference {
+    fn from(words: &str) -> Self {
+        Self::Words(words.to_owned())
+    }
+}
+
+/// The values that the model's figure may have. Every tolerance is bounded on both sides.
 #[derive(Clone, Copy)]
 pub enum Allowed {
-    /// The same figure.
+    /// The reference figure.
     Exactly,
-    /// Off by at most this share of the published figure, either way.
+    /// Within this fraction of the reference figure.
     Share(f64),
-    /// Off by at most this much, in the figure's unit, either way.
+    /// Within this distance of the reference figure, in its unit.
     Off(f64),
-    /// At least the published figure, and at most this many times it.
+    /// From the reference figure to this multiple of it.
     UpTo(f64),
-    /// At most the published figure.
-    AtMost,
-    /// At least the published figure.
-    AtLeast,
     /// Within this range.
     Between(f64, f64),
-    /// The model differs from the published figure, and `docs/validation.md` says why.
-    Differs,
+    /// A known miss, which `docs/validation.md` explains. The model stays within this range, which excludes the reference.
+    Miss(f64, f64),
 }
 
-/// A line of the table.
-pub fn row(result: &'static str, what: impl Into<String>, published: f64, found: f64, allowed: Allowed) -> Row {
-    Row { result, what: what.into(), published, found, allowed }
+/// One comparison.
+pub struct Row {
+    evidence: Evidence,
+    what: String,
+    reference: Reference,
+    found: f64,
+    allowed: Allowed,
+}
+
+impl Evidence {
+    /// Compares the model's figure `found` with `reference`. `what` names the quantity and its unit.
+    pub fn row(self, what: impl Into<String>, reference: impl Into<Reference>, found: f64, allowed: Allowed) -> Row {
+        // Adding zero turns -0 into 0.
+        Row { evidence: self, what: what.into(), reference: reference.into(), found: found + 0.0, allowed }
+    }
 }
 
 impl Row {
     fn holds(&self) -> bool {
-        let off = self.found - self.published;
-        match self.allowed {
-            Allowed::Exactly => off == 0.0,
-            Allowed::Share(share) => off.abs() <= share * self.published.abs(),
-            Allowed::Off(most) => off.abs() <= most,
-            Allowed::UpTo(times) => off >= 0.0 && self.found <= times * self.published,
-            Allowed::AtMost => off <= 0.0,
-            Allowed::AtLeast => off >= 0.0,
-            Allowed::Between(low, high) => (low..=high).contains(&self.found),
-            Allowed::Differs => off != 0.0,
+        let found = self.found;
+        match (self.allowed, &self.reference) {
+            (Allowed::Miss(low, high), Reference::Figure(figure)) if (low..=high).contains(figure) => false,
+            (Allowed::Between(low, high) | Allowed::Miss(low, high), _) => (low..=high).contains(&found),
+            (_, Reference::Words(_)) => false,
+            (Allowed::Exactly, &Reference::Figure(figure)) => found == figure,
+            (Allowed::Share(share), &Reference::Figure(figure)) => (found - figure).abs() <= share * figure.abs(),
+            (Allowed::Off(most), &Reference::Figure(figure)) => (found - figure).abs() <= most,
+            (Allowed::UpTo(times), &Reference::Figure(figure)) => (figure..=times * figure).contains(&found),
         }
     }
 
@@ -63,18 +100,18 @@ impl Row {
             Allowed::Share(share) => format!("±{} %", share * 100.0),
             Allowed::Off(most) => format!("±{}", short(most)),
             Allowed::UpTo(times) => format!("1 to {times} times"),
-            Allowed::AtMost => "at most".to_owned(),
-            Allowed::AtLeast => "at least".to_owned(),
             Allowed::Between(low, high) => format!("{low} to {high}"),
-            Allowed::Differs => "**does not hold**".to_owned(),
+            Allowed::Miss(low, high) if low == high => format!("**miss**, stays at {low}"),
+            Allowed::Miss(low, high) => format!("**miss**, stays at {low} to {high}"),
         };
-        let off = if self.published == 0.0 {
-            format!("{:+.3}", self.found)
-        } else {
-            format!("{:+.1} %", 100.0 * (self.found / self.published - 1.0))
+        let (reference, error) = match &self.reference {
+            Reference::Words(words) => (words.clone(), "–".to_owned()),
+            &Reference::Figure(figure) if figure == 0.0 => (short(figure), format!("{:+.3}", self.found)),
+            &Reference::Figure(figure) => (short(figure), format!("{:+.1} %", 100.0 * (self.found / figure - 1.0))),
         };
-        let (what, published, found) = (&self.what, short(self.published), short(self.found));
-        format!("| {} | {what} | {published} | {found} | {off} | {allowed} |", self.result)
+        let Evidence { group, kind, source } = self.evidence;
+        let (what, found, source) = (&self.what, short(self.found), source.citation());
+        format!("| {group} | {kind} | {what} | {reference} | {found} | {error} | {allowed} | {source} |")
     }
 }
 
@@ -93,14 +130,24 @@ fn short(value: f64) -> String {
     format!("{value:.*}", digits.clamp(0, 6) as usize)
 }
 
-/// Prints the rows, keeps them for the table of the documents where asked to, and holds each to what is allowed.
+/// Prints the rows, appends them and their links to the file that `EKSSIM_VALIDATION` names, and asserts each tolerance.
 pub fn check(rows: &[Row]) {
-    let text: String = rows.iter().map(|row| row.line() + "\n").collect();
+    let mut text: String = rows.iter().map(|row| row.line() + "\n").collect();
     eprint!("{text}");
     if let Some(path) = std::env::var_os("EKSSIM_VALIDATION") {
+        text.extend(rows.iter().filter_map(|row| row.evidence.source.link_definition()));
         let mut file = std::fs::OpenOptions::new().create(true).append(true).open(path).expect("the table's file");
         file.write_all(text.as_bytes()).expect("the table is written");
     }
     let broken: Vec<String> = rows.iter().filter(|row| !row.holds()).map(Row::line).collect();
     assert!(broken.is_empty(), "not within what is allowed:\n{}", broken.join("\n"));
+}
+
+#[test]
+fn known_miss_fails_if_the_model_moves_or_the_range_covers_the_reference() {
+    let holds = |found, allowed| rule("S1", crate::sources::FORMULA).row("wait, s", 60.0, found, allowed).holds();
+    assert!(holds(165.0, Allowed::Miss(150.0, 180.0)));
+    assert!(!holds(61.0, Allowed::Miss(150.0, 180.0)));
+    assert!(!holds(500.0, Allowed::Miss(150.0, 180.0)));
+    assert!(!holds(165.0, Allowed::Miss(50.0, 180.0)));
 }

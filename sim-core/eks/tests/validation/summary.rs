@@ -1,0 +1,73 @@
+//! The figures in the summary of `docs/validation.md` follow from the rows of `docs/validation-results.md`.
+//! `.ci/run` checks that those rows are the ones that the other tests write.
+
+use std::path::Path;
+
+fn page(name: &str) -> String {
+    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs").join(name)).expect("the page")
+}
+
+/// The cells of a row that the summary uses.
+struct Cells<'a> {
+    /// The group without its letter in parentheses.
+    group: &'a str,
+    kind: &'a str,
+    /// The absolute error in percent, if the reference is a figure other than zero.
+    error: Option<f64>,
+    is_miss: bool,
+}
+
+fn rows(results: &str) -> Vec<Cells<'_>> {
+    let rows = results.lines().filter_map(|line| match line.split(" | ").collect::<Vec<_>>()[..] {
+        [group, kind @ ("rule" | "calibration" | "prediction"), _, _, _, error, allowed, _] => Some(Cells {
+            group: group.split(' ').nth(1)?,
+            kind,
+            error: error.strip_suffix(" %").map(|percent| percent.parse::<f64>().expect("a number").abs()),
+            is_miss: allowed.contains("miss"),
+        }),
+        _ => None,
+    });
+    rows.collect()
+}
+
+/// The summary's words for the errors of the rows of one kind in these groups, known misses included.
+fn errors(rows: &[Cells], kind: &str, groups: &[&str]) -> String {
+    let selected = rows.iter().filter(|row| row.kind == kind && groups.contains(&row.group));
+    let mut errors: Vec<f64> = selected.filter_map(|row| row.error).collect();
+    assert!(!errors.is_empty(), "no {kind} of {groups:?} has an error in percent");
+    errors.sort_by(f64::total_cmp);
+    let (median, worst) = ((errors[(errors.len() - 1) / 2] + errors[errors.len() / 2]) / 2.0, errors[errors.len() - 1]);
+    let figures =
+        if errors.len() == 1 { format!("{worst:.0} %") } else { format!("{median:.0} %, worst {worst:.0} %") };
+    format!("{kind} ({}): {figures}", groups.join(", "))
+}
+
+#[test]
+fn summary_figures_follow_from_the_rows() {
+    let (summary, results) = (page("validation.md"), page("validation-results.md"));
+    let rows = rows(&results);
+    let selections: [(&str, &[&str]); 14] = [
+        ("rule", &["C5"]),
+        ("prediction", &["S15", "S20"]),
+        ("calibration", &["S14", "S16"]),
+        ("prediction", &["D2"]),
+        ("prediction", &["S18"]),
+        ("calibration", &["M1", "M2", "M3"]),
+        ("calibration", &["C1"]),
+        ("prediction", &["C2"]),
+        ("rule", &["S1", "S2", "S3"]),
+        ("calibration", &["C4"]),
+        ("prediction", &["C4"]),
+        ("calibration", &["C6", "D1", "D2"]),
+        ("calibration", &["D7"]),
+        ("rule", &["D4", "D5", "D6", "D10"]),
+    ];
+    let mut expected: Vec<String> = selections.iter().map(|(kind, groups)| errors(&rows, kind, groups)).collect();
+    for kind in ["rule", "calibration", "prediction"] {
+        let of_kind = || rows.iter().filter(|row| row.kind == kind);
+        expected.push(format!("| {kind} | {} | {} |", of_kind().count(), of_kind().filter(|row| row.is_miss).count()));
+    }
+    expected.extend(rows.iter().filter(|row| row.is_miss).map(|row| format!("\n| {}: ", row.group)));
+    expected.retain(|text| !summary.contains(text.as_str()));
+    assert!(expected.is_empty(), "docs/validation.md should contain {expected:#?}");
+}
