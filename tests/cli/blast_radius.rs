@@ -244,19 +244,16 @@ fn rare_loss_of_one_zone_does_not_get_the_verdict_of_another() {
     place.write("s.toml", scenario);
     for seed in [1, 2] {
         let (_, out, errors) = place.run(&format!("run s.toml --seed {seed} --replications 18 --sensitivity off"));
+        let out = out.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(out.contains("OPEN: ") && out.contains("if eu-west-1b fails"), "{out}{errors}");
     }
 }
 
 #[test]
 fn first_sentence_gives_the_larger_loss_of_another_zone() {
-    let steps = format!("{EVERY_ZONE}[objectives]\n\"workload.cart.downtime\" = \"<= 20m\"\n");
-    let mut report =
-        run_once(&steps.replace("\"2m\"", "\"2m\"\nlasts = \"1m\""), &[deployment("cart", "cart", 1, "b")]);
-    assert!(report.headline()[0].told().ends_with("in every zone"), "{}", headline(&report));
-    let larger = 1.2 * mean(&report, "workload.cart.downtime");
-    let other = &mut report.document.follow_up.other_zones[0];
-    other.figures.iter_mut().for_each(|figure| figure.estimate.mean = Some(larger));
-    let end = format!(" if {} fails)", other.name);
-    assert!(report.headline()[0].told().ends_with(&end), "{}", headline(&report));
+    let steps = format!("{EVERY_ZONE}lasts = '1m'\n[objectives]\n'workload.cart.downtime' = '<= 20m'\n");
+    let report = run_once(&steps, &[deployment("cart", "cart", 1, "b")]);
+    let first = report.headline()[0].told();
+    assert!(first.contains("cart: 0 s") && first.contains(" in every zone ("), "{first}");
+    assert!(first.ends_with(" s if eu-west-1b fails)"), "{first}");
 }

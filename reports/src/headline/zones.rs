@@ -5,11 +5,13 @@ use crate::numbers::number_of_runs;
 use crate::{Document, Judged, Judgement, Report, Sentence, Tried, Verdict, warnings};
 use sim_eks::Plan;
 use sim_eks::plan::ZoneId;
-use sim_study::Unit;
+use sim_study::{Objective, Unit};
 
 /// The first sentence names another zone whose loss is larger by this fraction, and by this fraction of the allowed loss.
 const NOTABLE: f64 = 0.1;
 const NOTABLE_OF_ALLOWED: f64 = 0.01;
+/// Zones are not alike if their losses differ by more than this fraction of the larger one, however noisy they are.
+const ALIKE: f64 = 0.25;
 
 /// A sentence with an outcome for each zone in which the verdict is worse, and one without for all other zones.
 pub(super) fn sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
@@ -33,8 +35,7 @@ pub(super) fn scope(report: &Report, first: &Judgement) -> String {
 /// The figure of the zone with the largest loss, if that is notably larger than the one that the sentence gives.
 fn larger_loss(here: &Judgement, others: &[Tried]) -> Option<String> {
     let (objective, own) = (&here.objective, here.estimate.as_ref()?);
-    let best = if !objective.is_upper() && own.unit == Unit::Share { 1.0 } else { 0.0 };
-    let loss = |value: f64| if objective.is_upper() { value } else { best - value };
+    let loss = |value: f64| loss_of(objective, own.unit, value);
     let with_loss = |other| {
         let estimate = &Tried::figure(other, &objective.measure)?.estimate;
         Some((other, estimate, loss(estimate.mean?)))
@@ -44,6 +45,12 @@ fn larger_loss(here: &Judgement, others: &[Tried]) -> Option<String> {
     let least = (NOTABLE * own_loss.abs()).max(NOTABLE_OF_ALLOWED * loss(objective.threshold).abs());
     let is_notable = objective.share_of_runs.is_none() && largest - own_loss > least;
     is_notable.then(|| format!(" ({} if {} fails)", figure(estimate), other.name))
+}
+
+/// A value on a scale on which less is better. The loss of an availability is what it lacks of 100 %.
+fn loss_of(objective: &Objective, unit: Unit, value: f64) -> f64 {
+    let best = if unit == Unit::Share { 1.0 } else { 0.0 };
+    if objective.is_upper() { value } else { best - value }
 }
 
 impl Report {
@@ -69,7 +76,9 @@ fn is_alike(here: &Judgement, other: &Tried) -> bool {
     let there = other.figure(&here.objective.measure).map(|there| &there.estimate);
     let (Some(own), Some(there)) = (&here.estimate, there) else { return false };
     let (Some(first), Some(second)) = (own.mean, there.mean) else { return false };
+    let loss = |value: f64| loss_of(&here.objective, own.unit, value).abs();
     let noise = own.half_width.unwrap_or(0.0) + there.half_width.unwrap_or(0.0);
+    let noise = noise.min(ALIKE * loss(first).max(loss(second)));
     let is_near = (first - second).abs() <= noise.max(0.01 * (first - here.objective.threshold).abs());
     is_near && here.objective.keeps(first) == here.objective.keeps(second)
 }

@@ -31,6 +31,8 @@ const REFERENCES: [&str; 17] = [
 /// How well-known kinds of token begin: AWS, GitHub, GitLab, Slack, Stripe and JWTs.
 const TOKEN_PREFIXES: [&str; 10] =
     ["AKIA", "ASIA", "ghp_", "gho_", "github_pat_", "glpat-", "xoxb-", "xoxp-", "sk_live_", "eyJ"];
+/// How the URLs of chat webhooks begin. The rest of such a URL is its secret.
+const WEBHOOK_PREFIXES: [&str; 3] = ["hooks.slack.com/", "discord.com/api/webhooks/", "webhook.office.com/"];
 /// Fields that hold labels, which must stay for selectors to match, or the name of one.
 const LABEL_FIELDS: [&str; 7] =
     ["labels", "matchLabels", "nodeSelector", "selector", "topologyKey", "matchLabelKeys", "key"];
@@ -57,11 +59,12 @@ pub(super) fn redact(value: &mut Value) -> usize {
             // An environment variable or an HTTP header.
             let is_secret_pair = entries.iter().any(|(key, name)| key == "name" && is_secret_name(name.text()));
             let fields = entries.iter_mut().filter(|(key, _)| !LABEL_FIELDS.contains(&key.as_str()));
-            let redact_field =
-                |(key, value): &mut (String, Value)| match is_secret_name(key) || is_secret_pair && key == "value" {
-                    true => hide(value),
-                    false => redact(value),
-                };
+            let redact_field = |(key, value): &mut (String, Value)| match value {
+                // Such as a key store, whose content cannot be inspected.
+                Value::Map(files) if key == "binaryData" => files.iter_mut().map(|(_, file)| hide(file)).sum::<usize>(),
+                _ if is_secret_name(key) || is_secret_pair && key == "value" => hide(value),
+                _ => redact(value),
+            };
             fields.map(redact_field).sum()
         }
     }
@@ -131,8 +134,16 @@ fn secret_at(before: &str, rest: &str) -> Option<(usize, usize)> {
     let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || "_-.".contains(letter);
     let length = |text: &str, ends: &str| text.find(|letter| ends.contains(letter)).unwrap_or(text.len());
     if let Some(authority) = rest.strip_prefix("://") {
-        let (user, password) = authority[..length(authority, " \n\"'")].rsplit_once('@')?.0.split_once(':')?;
+        let credentials = authority[..length(authority, " \n\"'")].rsplit_once('@')?.0;
+        let Some((user, password)) = credentials.split_once(':') else {
+            // A token in place of the user, as in a Sentry DSN.
+            let is_token = before.ends_with("https") && !credentials.contains('/') && !is_harmless(credentials);
+            return is_token.then_some((3, credentials.len()));
+        };
         return (!user.contains('/') && !is_harmless(password)).then_some((user.len() + 4, password.len()));
+    }
+    if let Some(prefix) = WEBHOOK_PREFIXES.into_iter().find(|prefix| rest.starts_with(prefix)) {
+        return Some((prefix.len(), length(&rest[prefix.len()..], " \n\"'")));
     }
     if !before.ends_with(is_in_name) && TOKEN_PREFIXES.iter().any(|prefix| rest.starts_with(prefix)) {
         let token = rest.find(|letter| !is_in_name(letter)).unwrap_or(rest.len());
@@ -159,6 +170,14 @@ fn secret_at(before: &str, rest: &str) -> Option<(usize, usize)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::patch::value::map;
+
+    #[test]
+    fn binary_data_is_replaced() {
+        let config_map = |content: &str| map([("binaryData", map([("store.jks", content.into())]))]);
+        let mut object = config_map("AAEC");
+        assert_eq!((redact(&mut object), object), (1, config_map(REDACTED)));
+    }
 
     #[test]
     fn secrets_in_text_are_replaced_and_addresses_stay() {
@@ -171,6 +190,8 @@ mod tests {
             ("user: a\npassword: two words\nhost: db", "user: a\npassword: REDACTED\nhost: db"),
             ("{\"apiKey\":\"x y\",\"é\":1}", "{\"apiKey\":\"REDACTED\",\"é\":1}"),
             ("id AKIAIOSFODNN7EXAMPLE.", "id REDACTED"),
+            ("https://abc@o1.ingest.sentry.io/1", "https://REDACTED@o1.ingest.sentry.io/1"),
+            ("https://hooks.slack.com/services/T0/B0/x y", "https://hooks.slack.com/REDACTED y"),
         ] {
             assert_eq!(redacted_text(text), redacted);
         }

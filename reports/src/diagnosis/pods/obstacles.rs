@@ -282,7 +282,7 @@ pub(super) fn taint_in_force(run: &Run<'_>, window: Window) -> Option<Part> {
     let taint = so_far([EventKind::TaintSet, EventKind::DiskPressure]).filter(|taint| !has_ended(taint)).last()?;
     let cause = if taint.is(EventKind::DiskPressure) { Cause::DiskPressure } else { Cause::NoSpareCapacity };
     Some(
-        of_cluster(cause, format!("{}, and no other node has room", taint.text))
+        of_cluster(cause, format!("{}, and no other node has free capacity", taint.text))
             .resting_on(run.chain_ids(Some(taint.id))),
     )
 }

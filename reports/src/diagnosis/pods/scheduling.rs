@@ -95,7 +95,7 @@ fn constraint(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure) -> Op
     let effect = match (failure.rejects_empty_nodes, has_failed_zone) {
         (true, true) => "allows no further pod on the nodes outside the failed zone",
         (true, false) => "allows no further pod on any node",
-        (false, _) => "keeps its pods off the nodes that have room",
+        (false, _) => "keeps its pods off the nodes with free capacity",
     };
     let (cause, text) = match failure.filter {
         DecidingFilter::TopologySpread => {
@@ -138,8 +138,8 @@ fn lacking(filter: DecidingFilter) -> &'static str {
         DecidingFilter::Memory => "no node has enough unrequested memory",
         DecidingFilter::Gpus => "no node has a free GPU",
         DecidingFilter::PodSlots => "no node has a free pod slot (maxPods)",
-        DecidingFilter::NoNodes | DecidingFilter::OtherResource => "no node has room",
-        _ => "no eligible node has room",
+        DecidingFilter::NoNodes | DecidingFilter::OtherResource => "no node has free capacity",
+        _ => "no eligible node has free capacity",
     }
 }
 

@@ -67,7 +67,7 @@ pub(super) const CAPACITY_BUFFER: Kind = Kind {
     title: "a capacity buffer for",
     causes: &[Cause::NodeLaunchTime, Cause::InstanceCapacity, Cause::AutoscalerUnavailable],
     effort: Effort::Capacity,
-    drawback: "Karpenter keeps the spare room all the time, and needs its CapacityBuffer feature",
+    drawback: "Karpenter keeps the headroom all the time, and needs its CapacityBuffer feature",
     edits: capacity_buffer,
 };
 

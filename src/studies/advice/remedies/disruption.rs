@@ -63,7 +63,7 @@ pub(super) const SURGE_FIRST: Kind = Kind {
     title: "a rolling update with maxUnavailable 0 for",
     causes: &[Cause::RolloutStrategy],
     effort: Effort::Setting,
-    drawback: "Two versions run at the same time, and the update needs room for extra pods",
+    drawback: "Two versions run at the same time, and the update needs capacity for extra pods",
     edits: |target| target.each_workload(surge_first),
 };
 
@@ -71,7 +71,7 @@ pub(super) const FASTER_ROLLOUT: Kind = Kind {
     title: "a rolling update with maxSurge 50 % for",
     causes: &[Cause::RolloutStrategy],
     effort: Effort::Capacity,
-    drawback: "The update needs room for half as many pods again, and a bad version spreads faster",
+    drawback: "The update needs capacity for half as many pods again, and a bad version spreads faster",
     edits: |target| target.each_workload(faster_rollout),
 };
 

@@ -37,7 +37,7 @@ pub(super) const API_RULE: Kind = Kind {
     title: "an inbound rule for port 443 in the control plane's security group for",
     causes: &[Cause::SecurityGroup],
     effort: Effort::Setting,
-    drawback: "Whoever has that address can reach the API server, though they must still authenticate",
+    drawback: "Anyone with that address can reach the API server, though they must still authenticate",
     edits: |target| Vec::from_iter(api_rule(target)),
 };
 
@@ -61,7 +61,7 @@ pub(super) const BOTH_ENDPOINTS: Kind = Kind {
     title: "public and private access",
     causes: &[Cause::EndpointAccess, Cause::SingleNatGateway],
     effort: Effort::Workaround,
-    drawback: "The API endpoint can be reached in one more way, which needs its own restrictions",
+    drawback: "The API endpoint gets another network path, which needs its own restrictions",
     edits: |target| {
         let both = |it: &EndpointAccess| {
             (it.public != it.private).then(|| ("access=public-and-private".to_owned(), String::new()))
@@ -74,7 +74,7 @@ pub(super) const ZONAL_AUTOSHIFT: Kind = Kind {
     title: "zonal autoshift",
     causes: &[Cause::ZoneInDns, Cause::StaleEndpoints, Cause::Fault],
     effort: Effort::Setting,
-    drawback: "AWS also shifts away from a zone in weekly practice runs, so the other zones need spare room",
+    drawback: "AWS also shifts away from a zone in weekly practice runs, so the other zones need spare capacity",
     edits: |target| {
         let model = target.model;
         let is_impaired = happens(model, |it| matches!(it, Change::ZoneImpairment { .. } | Change::ZoneCut { .. }));
@@ -105,7 +105,7 @@ pub(super) const COREDNS_REPLICAS: Kind = Kind {
     title: "more replicas, kept apart, of",
     causes: &[Cause::ClusterDns],
     effort: Effort::Setting,
-    drawback: "Each replica takes room on a node and watches the API server",
+    drawback: "Each replica takes up capacity on a node and watches the API server",
     edits: |target| Vec::from_iter(coredns_replicas(target)),
 };
 

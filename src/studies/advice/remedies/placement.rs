@@ -11,7 +11,7 @@ pub(super) const ZONE_SPREAD: Kind = Kind {
     title: "a spread over zones for",
     causes: &[Cause::ReplicasInOneZone, Cause::ReplicasOnOneNode],
     effort: Effort::Setting,
-    drawback: "A pod stays Pending if the zone that it must go to has no room",
+    drawback: "A pod stays Pending if the zone that it must go to is full",
     edits: |target| spread(target, ZONE_LABEL),
 };
 
@@ -19,7 +19,7 @@ pub(super) const NODE_SPREAD: Kind = Kind {
     title: "a spread over nodes for",
     causes: &[Cause::ReplicasOnOneNode],
     effort: Effort::Setting,
-    drawback: "A pod stays Pending if the node that it must go to has no room, and an autoscaler keeps more nodes",
+    drawback: "A pod stays Pending if the node that it must go to is full, and an autoscaler keeps more nodes",
     edits: |target| spread(target, HOSTNAME_LABEL),
 };
 
@@ -59,7 +59,7 @@ pub(super) const TOLERATE_TAINTS: Kind = Kind {
     title: "a toleration of the nodes' taints for",
     causes: &[Cause::NodeSelector],
     effort: Effort::Rework,
-    drawback: "The pods can take room on nodes that were set aside for others",
+    drawback: "The pods can take up capacity on nodes that were set aside for others",
     edits: |target| target.each_workload(tolerate_taints),
 };
 

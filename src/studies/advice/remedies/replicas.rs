@@ -49,7 +49,7 @@ pub(super) const MORE_REPLICAS: Kind = Kind {
     title: "more replicas of",
     causes: &[Cause::TooFewReplicas, Cause::HpaDelay, Cause::HpaMaximum],
     effort: Effort::Capacity,
-    drawback: "The extra pods take room on the nodes even when the load is low",
+    drawback: "The extra pods take up capacity on the nodes even when the load is low",
     edits: |target| {
         target.each_workload(|workload| more_replicas(target, workload).filter(|_| can_use_more(target, workload)))
     },
