@@ -118,5 +118,5 @@ fn copy_keeps_the_fields_that_an_import_drops_and_one_definition_of_each_object(
     let web = deployment("web", "", "", "");
     let patches = of_text(&[config, &web, &web].join("\n"), &[]);
     let copy = file(&patches, COPY);
-    assert!(copy.contains("binaryData:\n  png: iVBO\n") && copy.matches("kind: Deployment").count() == 1, "{copy}");
+    assert!(copy.contains("binaryData:\n  png: REDACTED\n") && copy.matches("kind: Deployment").count() == 1, "{copy}");
 }
