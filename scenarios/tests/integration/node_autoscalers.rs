@@ -275,3 +275,11 @@ fn karpenter_keeps_its_own_namespace_and_constraints() {
     let selected = model.label_index().select(&spread[0].selector);
     assert_eq!(selected.first().copied(), model.autoscaler.as_ref().and_then(|karpenter| karpenter.deployment));
 }
+
+#[test]
+fn consolidation_keeps_the_room_of_a_capacity_buffer() {
+    // A node holds 3 of these pods, so the pods and the buffer fill three nodes, and no cheaper type exists.
+    let scenario = "duration = '10m'\ncapacity_buffers = [{ name = 'spare', deployment = 'web', percentage = 50 }]";
+    let record = run(scenario, &with_pool(ONE_TYPE, "", &deployment("web", 6, "1", "", ON_POOL)));
+    assert_eq!((first(&record, "karpenter/"), metric(&record, "nodes.peak")), (None, 5.0));
+}

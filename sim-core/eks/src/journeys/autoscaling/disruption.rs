@@ -333,7 +333,10 @@ impl World {
             if homeless.is_empty() && spare.is_empty() {
                 return Some(Vec::new());
             }
-            let is_cheaper = |offering| below.is_infinite() || world.price_of(offering) < below;
+            // Buffer pods that find no node veto nothing, so the price must not hide the node that they would get.
+            // Source: kubernetes-sigs/karpenter pkg/controllers/disruption/helpers.go, SimulateScheduling.
+            let is_any_price = below.is_infinite() || !spare.is_empty();
+            let is_cheaper = |offering| is_any_price || world.price_of(offering) < below;
             let is_open = |offering| is_cheaper(offering) && world.may_be_had(now, offering);
             let mut pools = world.cluster.node_pools(&plan, is_open);
             if pools.iter().all(|pool| pool.candidates.is_empty()) && !homeless.is_empty() {
