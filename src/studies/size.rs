@@ -7,6 +7,7 @@ mod bound;
 mod causes;
 mod changes;
 mod fargate;
+mod fargate_result;
 mod groups;
 mod ladder;
 mod limit;
@@ -86,6 +87,7 @@ impl Size {
             title: self.title.clone(),
             choices: self.candidates.iter().zip(models).map(choice).collect(),
             notes: self.notes.clone(),
+            held_back: Vec::new(),
             keeps_services_up: false,
             fargate: None,
             missing_requests: None,

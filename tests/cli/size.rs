@@ -2,7 +2,10 @@
 
 use crate::studies::json;
 use crate::support::Place;
+use ekssim::studies::{Candidate, Combination, Inquiry, Size};
+use ekssim::{Runs, Study};
 use serde_json::Value;
+use std::sync::Arc;
 
 /// A short zone outage. An m5.large has 1,780m for pods, and an m5.xlarge 3,770m. CoreDNS adds two pods of 100m.
 const OUTAGE: &str = "
@@ -41,9 +44,13 @@ struct Sized {
 }
 
 fn size(groups: &[&str], workloads: &str, options: &str) -> Sized {
+    size_cluster(&eksctl(groups), workloads, options)
+}
+
+fn size_cluster(cluster: &str, workloads: &str, options: &str) -> Sized {
     let place = Place::new();
     place.write("outage.toml", OUTAGE);
-    place.write("cluster.yaml", &eksctl(groups));
+    place.write("cluster.yaml", cluster);
     place.write("apps.toml", workloads);
     let line =
         format!("size outage.toml -f cluster.yaml -f apps.toml --still --replications 2 --format json {options}");
@@ -53,6 +60,10 @@ fn size(groups: &[&str], workloads: &str, options: &str) -> Sized {
 }
 
 impl Sized {
+    fn line(&self, index: usize) -> &str {
+        self.answer["answer"][index]["text"].as_str().unwrap_or_default()
+    }
+
     #[track_caller]
     fn says(&self, text: &str) -> &Sized {
         let sentences = &self.answer["answer"];
@@ -127,7 +138,7 @@ fn node_pool_gets_a_limit_that_holds_its_pods() {
 fn node_pool_gets_a_buffer_if_nothing_can_be_launched() {
     let group = "name: system, instanceType: m5.large, desiredCapacity: 3, taints: [{key: CriticalAddonsOnly, effect: NoSchedule}]";
     let pool = "autoscaler = { kind = 'karpenter', cpu = '100m' }
-        node_pools = [{ name = 'apps', consolidation = 'when-empty', requirements = ['node.kubernetes.io/instance-type in m5.large'] }]";
+        node_pools = [{ name = 'apps', requirements = ['node.kubernetes.io/instance-type in m5.large'] }]";
     size(&[group], &format!("{pool}\ndeployments = [{}]", web(6, "1", "")), &format!("--group apps {NO_CAPACITY}"))
         .has("/best/groups/1/nodes_before", 9)
         .says("add a CapacityBuffer with percentage: 50 for default/web");
@@ -155,7 +166,8 @@ fn outage_at_every_size_buys_no_nodes() {
     size(&[THREE_LARGE], &format!("deployments = [{}]", web(2, "250m", together)), "--nodes 2..5")
         .has("/best/nodes", 2)
         .says("the fault takes default/web down completely")
-        .says("The largest size has such outages too, so `ekssim advise`");
+        .says("meets every objective, but the fault can take default/web down completely")
+        .says("The largest size has such outages too, so run `ekssim advise` with --objective");
 }
 
 #[test]
@@ -190,7 +202,7 @@ fn missing_requests_prevent_a_shrink() {
         format!("deployments = [{}, {{ name = 'db', replicas = 2, cpu = '0', memory = '0' }}]", web(2, "100m", ""));
     let sized = size(&[THREE_LARGE], &workloads, "");
     sized.has("/best/nodes", 3).says("too many requests are missing");
-    let second = sized.answer["answer"][1]["text"].as_str().unwrap_or_default();
+    let second = sized.line(1);
     assert!(second.starts_with("check: 2 of 6 pods (33 %) lack a CPU or memory request: default/db"), "{second}");
     size(&[THREE_LARGE], &workloads, "--nodes 2").says("is not shown to be safe");
 }
@@ -212,4 +224,74 @@ fn groups_of_a_dump_are_resized_by_name() {
     Sized { code, answer: json(&out) }
         .has("/best/nodes", 3)
         .says("node group general of the running cluster: desired 6 → 3");
+}
+
+/// An eksctl file with something else in the place of node groups.
+fn without_groups(compute: &str) -> String {
+    eksctl(&[]).replace("managedNodeGroups:", compute)
+}
+
+#[test]
+fn first_line_names_fargate_only_if_it_is_cheaper() {
+    let small = size(&[THREE_LARGE], &format!("deployments = [{}]", web(2, "250m", "")), "");
+    assert!(small.line(0).contains("Fargate is cheaper, and meets every objective for "), "{}", small.line(0));
+    assert!(small.line(1).starts_with("Fargate: It needs a profile"), "{}", small.line(1));
+    small.has("/best/nodes", 2).has("/fargate/is_cheapest", true);
+    // Fargate rounds each of these pods up to a quarter of a vCPU.
+    let many = size(&[THREE_LARGE], &format!("deployments = [{}]", web(30, "10m", "")), "");
+    assert!(!many.line(0).contains("Fargate"), "{}", many.line(0));
+    many.has("/fargate/is_cheapest", false);
+}
+
+#[test]
+fn lack_of_addresses_is_named_and_fargate_is_the_only_way_out() {
+    // The nodes are in the public subnets, and Fargate uses the private ones.
+    let free = ["a", "b", "c"].map(|zone| format!("public-eu-west-1{zone} = 16")).join(", ");
+    let workloads = format!("deployments = [{}]\nnetwork = {{ free_addresses = {{ {free} }} }}", web(40, "10m", ""));
+    let sized = size(&[THREE_LARGE], &workloads, "--objective workload.recovery<=15m");
+    assert!(sized.line(0).contains("meets every objective. Fargate meets every objective for "), "{}", sized.line(0));
+    sized.has("/best", Value::Null).says("misses: IP addresses").says("more nodes do not add addresses");
+    assert_eq!(sized.code, 99);
+}
+
+#[test]
+fn auto_mode_with_one_node_is_no_answer_to_a_zone_outage() {
+    let cluster = without_groups("autoModeConfig: {enabled: true}");
+    let workloads = format!("deployments = [{}]", web(3, "250m", ""));
+    let sized = size_cluster(&cluster, &workloads, "");
+    sized.has("/best", Value::Null).says("all pods run on 1 node in one zone").says("spread the replicas over zones");
+    assert_eq!(sized.code, 99);
+    size_cluster(&cluster, &workloads, "--allow-downtime").has("/best/nodes_before", 1).says("but the fault can take");
+}
+
+#[test]
+fn fargate_only_cluster_has_no_nodes_to_size() {
+    let profile = "fargateProfiles: [{name: all, selectors: [{namespace: default}, {namespace: kube-system}]}]";
+    size_cluster(&without_groups(profile), &format!("deployments = [{}]", web(3, "250m", "")), "")
+        .says("it has no nodes to size, and meets every objective");
+}
+
+#[test]
+fn growth_beyond_the_maximum_of_an_hpa_follows_the_first_line() {
+    let workload = web(3, "250m", ", load = '300m', hpa_min = 3, hpa_max = 4");
+    let sized = size(&[THREE_LARGE], &format!("deployments = [{workload}]"), "--nodes 3 --traffic-grows 3x");
+    assert!(sized.line(1).starts_with("check: the HorizontalPodAutoscaler of web allows fewer"), "{}", sized.line(1));
+}
+
+#[test]
+fn library_chooses_among_ready_candidates() {
+    let place = crate::studies::by_hand();
+    let scenario = place.path().join("hand.toml");
+    let candidate = |nodes: u32| {
+        let sets = vec![format!("nodes={nodes}")];
+        let request =
+            scenarios::Request { scenario: &scenario.to_string_lossy(), cluster: None, sets: &sets, still: true };
+        let plan = Arc::new(scenarios::load(&request).expect("a valid scenario"));
+        let settings = vec![("nodes".to_owned(), nodes.to_string())];
+        let combination = Combination { name: format!("{nodes} nodes"), settings, plan };
+        Candidate { combination, nodes, instance_type: "m5.large".to_owned(), sets, changes: Vec::new() }
+    };
+    let size = Size { title: "By hand".to_owned(), candidates: [10, 8, 9].map(candidate).into(), notes: Vec::new() };
+    let answer = size.answer(&Study { runs: Runs::Exactly(2), ..Study::default() }).expect("an answer");
+    assert_eq!(answer.named["best"]["nodes"], 9);
 }

@@ -2,6 +2,7 @@
 
 use super::bound::Demand;
 use super::causes::{self, Miss};
+use super::fargate_result::FargateResult;
 use super::ladder::loses_a_zone;
 use super::limit::{Limit, listed};
 use super::requests::MissingRequests;
@@ -16,6 +17,8 @@ use std::collections::BTreeMap;
 
 /// Open candidates that are named.
 const NAMED: usize = 5;
+/// Without such an objective, `advise` has no reason to keep a service up.
+const ADVISE_ON_OUTAGES: &str = "`ekssim advise` with --objective 'workload.replicated_downtime<=1m'";
 
 /// The size that the answer is about.
 struct Chosen<'c> {
@@ -26,7 +29,7 @@ struct Chosen<'c> {
     running: Option<Running<'c>>,
 }
 
-pub(super) fn answer(searcher: &Searcher<'_>, comparisons: &Comparisons, empty: Answer) -> Answer {
+pub(super) fn answer(searcher: &Searcher<'_>, comparisons: &Comparisons<'_>, empty: Answer) -> Answer {
     let (search, entries) = (searcher.search, &searcher.entries);
     let chosen = searcher.chosen.as_ref().map(|(at, trial)| Chosen {
         searcher,
@@ -38,7 +41,7 @@ pub(super) fn answer(searcher: &Searcher<'_>, comparisons: &Comparisons, empty: 
     let mut sentences = chosen.as_ref().map_or_else(|| none_meets(searcher), |chosen| chosen.sentences(comparisons));
     let is_met = searcher.is_met();
     sentences.extend(too_close(&entries[..chosen.as_ref().filter(|_| is_met).map_or(entries.len(), |it| it.at)]));
-    sentences.extend(fargate(search, comparisons, chosen.as_ref().and_then(|chosen| chosen.entry.usd_a_month)));
+    add_fargate(&mut sentences, search, comparisons);
 
     let objectives = entries.first().map_or(&[][..], |entry| &entry.choice.model.objectives);
     let mut columns = reports::columns(objectives, &[]);
@@ -50,6 +53,7 @@ pub(super) fn answer(searcher: &Searcher<'_>, comparisons: &Comparisons, empty: 
     let rows = rows(searcher, comparisons);
     let mut named = BTreeMap::from([("best".to_owned(), Value::Null)]);
     named.extend(chosen.map(|chosen| (if is_met { "best" } else { "capacity" }.to_owned(), chosen.json())));
+    named.extend(comparisons.fargate.iter().map(|fargate| ("fargate".to_owned(), fargate.json())));
     named.extend(search.missing_requests.iter().map(|missing| {
         let fields = json!({ "pods": missing.pods, "of": missing.all_pods, "workloads": missing.workloads });
         ("missing_requests".to_owned(), fields)
@@ -63,7 +67,7 @@ pub(super) fn answer(searcher: &Searcher<'_>, comparisons: &Comparisons, empty: 
         columns,
         pictures: reports::frontiers(objectives, &rows),
         rows,
-        notes: search.notes.iter().cloned().chain([effort(entries)]).collect(),
+        notes: search.notes.iter().cloned().chain((entries.len() > 1).then(|| effort(entries))).collect(),
         ..empty
     }
 }
@@ -93,7 +97,7 @@ pub(super) fn rejected_row(search: &Search, choice: &Choice, limit: &Limit) -> R
     }
 }
 
-fn rows(searcher: &Searcher<'_>, comparisons: &Comparisons) -> Vec<Row> {
+fn rows(searcher: &Searcher<'_>, comparisons: &Comparisons<'_>) -> Vec<Row> {
     let (search, entries) = (searcher.search, &searcher.entries);
     let of_entry = |(at, entry): (usize, &Entry<'_>)| {
         let is_chosen = searcher.chosen.as_ref().is_some_and(|(chosen, _)| *chosen == at);
@@ -103,9 +107,7 @@ fn rows(searcher: &Searcher<'_>, comparisons: &Comparisons) -> Vec<Row> {
         Some(Row { is_chosen, is_minor: !is_chosen && !is_at_an_edge(entries, at), ..row })
     };
     let mut rows: Vec<Row> = entries.iter().enumerate().filter_map(of_entry).collect();
-    if let (Some(Fargate::Candidate(choice)), Some(trial)) = (&search.fargate, &comparisons.fargate) {
-        rows.push(row(search, choice, trial, None));
-    }
+    rows.extend(comparisons.fargate.iter().map(|fargate| row(search, fargate.choice, &fargate.trial, None)));
     rows
 }
 
@@ -131,29 +133,30 @@ fn effort(entries: &[Entry<'_>]) -> String {
     )
 }
 
-fn labelled(label: &'static str, text: String) -> Sentence {
+pub(super) fn labelled(label: &'static str, text: String) -> Sentence {
     Sentence { label: Some(label), text, outcome: None }
 }
 
-fn usd(amount: Option<f64>) -> String {
+pub(super) fn usd(amount: Option<f64>) -> String {
     Cell::usd(amount.unwrap_or(0.0)).text
 }
 
 impl Chosen<'_> {
-    fn sentences(&self, comparisons: &Comparisons) -> Vec<Sentence> {
+    fn sentences(&self, comparisons: &Comparisons<'_>) -> Vec<Sentence> {
         let mut sentences = vec![self.headline()];
         let search = self.searcher.search;
         let is_decisive = search.missing_requests.as_ref().is_some_and(MissingRequests::is_decisive);
         sentences.extend(missing_requests(search).filter(|_| is_decisive));
+        sentences.extend(held_back(search));
         sentences.extend(self.beyond_size());
         sentences.extend(self.smaller());
+        sentences.extend(self.outages());
         sentences.extend(
             self.running
                 .iter()
                 .flat_map(|running| [self.nodes(running, comparisons), self.headroom(running)])
                 .flatten(),
         );
-        sentences.extend(self.outages());
         sentences.extend(missing_requests(search).filter(|_| !is_decisive));
         match &self.entry.choice.changes.lines[..] {
             [] => sentences.push(Sentence::change("none; the cluster has this size")),
@@ -180,7 +183,7 @@ impl Chosen<'_> {
         };
         let is_unsure = search.missing_requests.as_ref().is_some_and(MissingRequests::is_decisive);
         let claim = match (self.searcher.is_met(), is_unsure) {
-            (true, false) => format!("the cheapest of {} that meets every objective", self.searcher.entries.len()),
+            (true, false) => self.claim_of_met(),
             (true, true) => {
                 "it meets every objective, but too many requests are missing to size this cluster".to_owned()
             }
@@ -192,6 +195,22 @@ impl Chosen<'_> {
         let credits = if surplus_credits(&self.trial.findings) > 0.0 { " with surplus CPU credits" } else { "" };
         let price = usd(self.entry.usd_a_month);
         Sentence::answer(self.entry.outcome(), format!("{name}, {price} a month{credits}: {claim}"))
+    }
+
+    /// That it meets every objective, and what goes down all the same.
+    fn claim_of_met(&self) -> String {
+        let claim = match self.searcher.entries.len() {
+            1 if self.trial.model.cluster.node_groups.is_empty() => {
+                "it has no nodes to size, and meets every objective".to_owned()
+            }
+            1 => "it meets every objective".to_owned(),
+            sizes => format!("the cheapest of {sizes} that meets every objective"),
+        };
+        match &causes::down(self.trial, true)[..] {
+            [] => claim,
+            [service] => format!("{claim}, but the fault can take {} down completely", service.name),
+            services => format!("{claim}, but the fault can take {} replicated services down", services.len()),
+        }
     }
 
     /// The size that was compared with this one to see what no size fixes.
@@ -236,7 +255,7 @@ impl Chosen<'_> {
         }
     }
 
-    fn nodes(&self, running: &Running<'_>, comparisons: &Comparisons) -> Option<Sentence> {
+    fn nodes(&self, running: &Running<'_>, comparisons: &Comparisons<'_>) -> Option<Sentence> {
         let today =
             comparisons.today.as_ref().and_then(|trial| Some((Running::of(trial)?.nodes(), price(&trial.findings))));
         let today = today.filter(|_| !self.entry.choice.changes.lines.is_empty());
@@ -285,8 +304,8 @@ impl Chosen<'_> {
         let replicated = causes::down(self.trial, true);
         if !replicated.is_empty() {
             let advice = match self.searcher.search.keeps_services_up {
-                true => "The largest size has such outages too, so `ekssim advise` will help more than nodes",
-                false => "This size was not required to keep replicated services up",
+                true => format!("The largest size has such outages too, so run {ADVISE_ON_OUTAGES}"),
+                false => "This size was not required to keep replicated services up".to_owned(),
             };
             texts.push(format!("the fault takes {}. {advice}", causes::outages(&replicated)));
         }
@@ -329,22 +348,42 @@ fn missing_requests(search: &Search) -> Option<Sentence> {
     Some(labelled("check", format!("{}. {consequence}", missing.text())))
 }
 
+fn held_back(search: &Search) -> Option<Sentence> {
+    let text = format!(
+        "the HorizontalPodAutoscaler of {} allows fewer pods than the growth calls for. The size is for its maxReplicas, \
+         so raise that and run this again if you need them",
+        listed(&search.held_back)
+    );
+    (!search.held_back.is_empty()).then(|| labelled("check", text))
+}
+
 fn none_meets(searcher: &Searcher<'_>) -> Vec<Sentence> {
     let entries = &searcher.entries;
-    let all = counted(entries.len(), "candidate");
+    let none = match entries.len() {
+        1 => "no candidate".to_owned(),
+        all => format!("none of {all} candidates"),
+    };
+    let limit = entries.last().and_then(|entry| entry.limit.as_ref()).map(|limit| limit.key);
     let first = match entries.iter().all(|entry| entry.outcome() == Some(Judged::Missed)) {
-        true => Sentence::answer(Some(Judged::Missed), format!("none of {all} meets every objective")),
-        false => Sentence::answer(Some(Judged::Open), format!("none of {all} is shown to meet every objective")),
-    };
-    let next = match entries.last() {
-        Some(Entry { limit: Some(Limit { key: "zones", .. }), .. }) => {
-            "next: widen --nodes, or accept the outage with --allow-downtime"
+        true if limit == Some("zones") => {
+            Sentence::answer(Some(Judged::Missed), format!("{none} keeps the services up"))
         }
-        Some(entry) if entry.choice.nodes == 0 => "next: ask `ekssim advise` what else would help",
-        _ => "next: widen --nodes or --types, or ask `ekssim advise` what else would help",
+        true => Sentence::answer(Some(Judged::Missed), format!("{none} meets every objective")),
+        false => Sentence::answer(Some(Judged::Open), format!("{none} is shown to meet every objective")),
     };
-    let why = entries.last().and_then(misses).into_iter().flat_map(|why| [why, Sentence::answer(None, next)]);
-    std::iter::once(first).chain(missing_requests(searcher.search)).chain(why).collect()
+    let follows_pods = entries.last().is_some_and(|entry| entry.choice.nodes == 0);
+    let next = match (limit, follows_pods) {
+        (Some("zones"), true) => format!(
+            "NodePools follow the pods, so spread the replicas over zones. For the change, run {ADVISE_ON_OUTAGES}"
+        ),
+        (Some("zones"), false) => "widen --nodes, or accept the outage with --allow-downtime".to_owned(),
+        (Some("ip-addresses"), _) => "more nodes do not add addresses, so ask `ekssim advise` what does".to_owned(),
+        (_, true) => "ask `ekssim advise` what else would help".to_owned(),
+        (_, false) => "widen --nodes or --types, or ask `ekssim advise` what else would help".to_owned(),
+    };
+    let why = entries.last().and_then(misses).map(|why| [why, Sentence::answer(None, format!("next: {next}"))]);
+    let checks = missing_requests(searcher.search).into_iter().chain(held_back(searcher.search));
+    std::iter::once(first).chain(checks).chain(why.into_iter().flatten()).collect()
 }
 
 fn misses(entry: &Entry<'_>) -> Option<Sentence> {
@@ -360,30 +399,16 @@ fn too_close(cheaper: &[Entry<'_>]) -> Option<Sentence> {
     Some(Sentence::answer(Some(Judged::Open), text))
 }
 
-/// Fargate is an alternative and never the answer: the move needs more than another number in a file.
-fn fargate(search: &Search, comparisons: &Comparisons, usd_of_nodes: Option<f64>) -> Option<Sentence> {
-    let choice = match search.fargate.as_ref()? {
-        Fargate::Impossible(reason) => return Some(labelled("Fargate", format!("not a candidate, because {reason}"))),
-        Fargate::Candidate(choice) => choice,
-    };
-    let trial = comparisons.fargate.as_ref()?;
-    let cost = price(&trial.findings);
-    let text = match causes::misses(trial).next() {
-        Some(miss) => format!("{} a month, but it misses: {}", usd(cost), miss.limit(choice).text),
-        None if !causes::down(trial, true).is_empty() => {
-            format!("{} a month, but the fault takes {}", usd(cost), causes::outages(&causes::down(trial, true)))
+/// Adds what became of Fargate: at the top if it beats every size, or else at the end.
+fn add_fargate(sentences: &mut Vec<Sentence>, search: &Search, comparisons: &Comparisons<'_>) {
+    match (&search.fargate, &comparisons.fargate) {
+        (Some(Fargate::Impossible(reason)), _) => {
+            sentences.push(labelled("Fargate", format!("not a candidate, because {reason}")));
         }
-        None => {
-            let runs = counted(trial.findings.replications as usize, "run");
-            let is_attractive = usd_of_nodes.is_none_or(|nodes| cost < Some(nodes));
-            let how =
-                ". It needs a profile for all namespaces, IP targets on load balancers, and no privileged containers";
-            format!(
-                "{} a month, and it misses no objective in {runs}{}",
-                usd(cost),
-                if is_attractive { how } else { "" }
-            )
+        (_, Some(fargate)) if fargate.wins() => {
+            sentences[0].text.push_str(&format!(". {}", fargate.headline()));
+            sentences.insert(1, fargate.sentence());
         }
-    };
-    Some(labelled("Fargate", text))
+        (_, fargate) => sentences.extend(fargate.iter().map(FargateResult::sentence)),
+    }
 }

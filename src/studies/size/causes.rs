@@ -234,6 +234,16 @@ pub(super) fn outgrown_limit(choice: &Choice, trial: &Trial) -> Option<Limit> {
     })
 }
 
+/// Says that the nodes that run are all in one zone, as those of a NodePool may be, although the pods could use several.
+pub(super) fn one_zone_limit(trial: &Trial) -> Option<Limit> {
+    let (running, lost) = (Running::of(trial)?, down(trial, true));
+    let nodes = counted(running.nodes() as usize, "node");
+    let is_exposed = running.only_zone().is_some() && loses_a_zone(&trial.model) && !lost.is_empty();
+    (is_exposed && Demand::of(&trial.model).has_pods_for_several_zones()).then(|| {
+        Limit::new("zones", format!("all pods run on {nodes} in one zone, whose loss takes {}", outages(&lost)))
+    })
+}
+
 /// The services that the scenario takes down completely and not just briefly: those with several replicas, or with one.
 pub(super) fn down(trial: &Trial, replicated: bool) -> Vec<&DownService> {
     let shortest = if loses_a_zone(&trial.model) { RECONNECT_S } else { BlastRadius::BRIEF_S };
@@ -261,9 +271,15 @@ pub(super) fn outage_limit(trial: &Trial, largest: &Trial) -> Option<Limit> {
     let mut new = own.clone();
     new.retain(|service| unavoidable.iter().all(|other| other.name != service.name));
     let has_new_victim = new.iter().any(|service| per_run(trial, &[service]) > margin);
-    let blamed = if new.is_empty() { &own } else { &new };
-    (has_new_victim || per_run(trial, &own) > allowed)
-        .then(|| Limit::new("downtime", format!("the fault takes {}", outages(blamed))))
+    let (rate, rate_of_largest) = (per_run(trial, &own), per_run(largest, &unavoidable));
+    let text = match new.is_empty() {
+        true => format!(
+            "replicated services go down more often than with the largest size ({rate:.2} outages in an average run, \
+             against {rate_of_largest:.2})"
+        ),
+        false => format!("the fault takes {}", outages(&new)),
+    };
+    (has_new_victim || rate > allowed).then(|| Limit::new("downtime", text))
 }
 
 /// Services that go down, as the end of a sentence.

@@ -11,6 +11,7 @@ use super::answer;
 use super::bound::Demand;
 use super::causes::{self, Miss};
 use super::changes::Changes;
+use super::fargate_result::FargateResult;
 use super::ladder::loses_a_zone;
 use super::limit::Limit;
 use super::requests::MissingRequests;
@@ -61,6 +62,8 @@ pub(super) struct Search {
     pub title: String,
     pub choices: Vec<Choice>,
     pub notes: Vec<String>,
+    /// The workloads that the maximum of their HorizontalPodAutoscaler keeps from growing as asked.
+    pub held_back: Vec<String>,
     /// Whether a size must keep replicated services up as well as the largest size does.
     pub keeps_services_up: bool,
     pub fargate: Option<Fargate>,
@@ -106,9 +109,9 @@ pub(super) struct Searcher<'s> {
 }
 
 /// What is shown beside the chosen size.
-pub(super) struct Comparisons {
+pub(super) struct Comparisons<'s> {
     pub today: Option<Trial>,
-    pub fargate: Option<Trial>,
+    pub fargate: Option<FargateResult<'s>>,
     /// The chosen size with the fault in each zone.
     pub zones: Vec<Row>,
 }
@@ -214,7 +217,7 @@ impl Entry<'_> {
     }
 }
 
-impl Searcher<'_> {
+impl<'s> Searcher<'s> {
     /// Whether the chosen size meets every objective.
     pub fn is_met(&self) -> bool {
         self.chosen.as_ref().is_some_and(|(at, _)| self.entries[*at].outcome() == Some(Judged::Met))
@@ -324,7 +327,8 @@ impl Searcher<'_> {
     /// What the objectives do not show: pods without a node, long waits and outages that the largest size does not have.
     fn fault_of_size(&self, at: usize, trial: &Trial) -> Option<Limit> {
         let choice = self.entries[at].choice;
-        if let Some(limit) = causes::outgrown_limit(choice, trial) {
+        let one_zone = || causes::one_zone_limit(trial).filter(|_| self.search.keeps_services_up);
+        if let Some(limit) = causes::outgrown_limit(choice, trial).or_else(one_zone) {
             return Some(limit);
         }
         let family = self.families.get(&choice.family)?;
@@ -359,13 +363,23 @@ impl Searcher<'_> {
         Ok(())
     }
 
-    fn comparisons(&self) -> Result<Comparisons, StudyError> {
+    /// Takes a first look at Fargate, and runs it to a verdict only if it could beat every size.
+    fn ask_fargate(&self) -> Result<Option<FargateResult<'s>>, StudyError> {
+        let Some(Fargate::Candidate(choice)) = &self.search.fargate else { return Ok(None) };
+        let best = self.chosen.as_ref().filter(|_| self.is_met());
+        let usd_of_nodes = best.and_then(|(at, _)| self.entries[*at].usd_a_month);
+        let task = Task { among: Among::ALONE, ..self.search.task(choice, self.runner.study) };
+        let mut result = FargateResult { choice, trial: self.runner.one(&task.clone().briefly())?, usd_of_nodes };
+        if result.could_win() && !result.wins() && task.last_look() > task.first_look() {
+            result.trial = self.runner.one(&task)?;
+        }
+        Ok(Some(result))
+    }
+
+    fn comparisons(&self) -> Result<Comparisons<'s>, StudyError> {
         let runner = self.runner;
         let first_look = |model: &Arc<Model>| runner.one(&Task::new(model, runner.study).screened().briefly());
-        let fargate = match &self.search.fargate {
-            Some(Fargate::Candidate(choice)) => Some(first_look(&choice.model)?),
-            _ => None,
-        };
+        let fargate = self.ask_fargate()?;
         let today = self.search.today.as_ref().map(|model| runner.one(&pricing(model, runner))).transpose()?;
         let Some((at, trial)) = &self.chosen else { return Ok(Comparisons { today, fargate, zones: Vec::new() }) };
         let model = &self.entries[*at].choice.model;

@@ -12,8 +12,8 @@ use super::search::{Choice, Fargate, Found, Search};
 use crate::studies::{Answer, AssumptionCheck, Baseline, Depth, Growth, GrowthError, Inquiry, Source};
 use crate::{Study, Work};
 use scenarios::{InputErrors, Written};
-use sim_eks::Model;
 use sim_eks::quantity::counted;
+use sim_eks::{Model, Plan};
 use sim_study::{Bound, Objective, StudyError};
 use std::sync::Arc;
 
@@ -120,12 +120,14 @@ impl<'a> Sizing<'a> {
             keeps_services_up: !options.allows_downtime && !base.objectives.iter().any(bounds_downtime),
             may_shrink: !lacks_requests || !options.nodes.is_empty(),
         };
-        let notes = maker.notes()?;
+        let mut grown = base.plan.clone();
+        let held_back = options.growth.apply(&mut grown)?;
         let is_whole_cluster = !is_narrowed && options.groups.is_empty() && !maker.chosen.is_empty();
         let search = Search {
             title: base.title.clone(),
             choices: maker.choices()?,
-            notes,
+            notes: maker.notes(&grown),
+            held_back,
             keeps_services_up: maker.keeps_services_up,
             fargate: is_whole_cluster.then(|| maker.fargate(lacks_requests)),
             missing_requests,
@@ -393,24 +395,22 @@ impl Maker<'_> {
         Ok(model)
     }
 
-    fn notes(&self) -> Result<Vec<String>, SizingError> {
-        let mut grown = self.base.plan.clone();
-        let held_back = self.options.growth.apply(&mut grown)?.join(", ");
+    fn notes(&self, grown: &Plan) -> Vec<String> {
         let [today, then] =
-            [&self.base.plan, &grown].map(|plan| plan.deployments.iter().map(|of| u64::from(of.replicas)).sum::<u64>());
+            [&self.base.plan, grown].map(|plan| plan.deployments.iter().map(|of| u64::from(of.replicas)).sum::<u64>());
         let groups = &self.base.cluster.node_groups;
         let names: Vec<&str> = self.chosen.iter().map(|index| &*groups[*index].name).collect();
         let verb = if names.len() == 1 { "is" } else { "are" };
         let notes = [
             (today != then).then(|| format!("The workloads grow from {today} to {then} pods.")),
-            (!held_back.is_empty())
-                .then(|| format!("Held back by the maximum of their HorizontalPodAutoscaler: {held_back}.")),
+            (self.options.growth != Growth::default())
+                .then(|| "With growth, the assumptions behind the verdict are not tested.".to_owned()),
             (names.len() < groups.len())
                 .then(|| format!("Only {} {verb} sized; prices are of the whole cluster.", listed(&names))),
             self.cpu_objective.as_ref().map(|added| {
                 format!("A size must also keep {} {}; an objective on cpu.* replaces that.", added.measure, added.text)
             }),
         ];
-        Ok(notes.into_iter().flatten().collect())
+        notes.into_iter().flatten().collect()
     }
 }

@@ -1,0 +1,71 @@
+//! How Fargate compares with the nodes. It is never `best`, since the move needs more than another number in a file.
+
+use super::answer::{labelled, usd};
+use super::causes;
+use super::search::{Choice, price};
+use crate::trial::Trial;
+use reports::Sentence;
+use serde_json::{Value, json};
+use sim_eks::quantity::counted;
+use sim_study::Judged;
+
+const REQUIREMENTS: &str =
+    "It needs a profile for all namespaces, IP targets on load balancers, and no DaemonSets or privileged containers";
+
+/// The runs of all workloads on Fargate.
+pub(super) struct FargateResult<'s> {
+    pub choice: &'s Choice,
+    pub trial: Trial,
+    /// The monthly price of the cheapest size that meets every objective, if one does.
+    pub usd_of_nodes: Option<f64>,
+}
+
+impl FargateResult<'_> {
+    /// Whether it has missed nothing so far, and no size does as well for less.
+    pub fn could_win(&self) -> bool {
+        self.failure().is_none() && self.usd_of_nodes.is_none_or(|nodes| self.price() < Some(nodes))
+    }
+
+    /// Whether it is shown to meet every objective, and no size does so for less.
+    pub fn wins(&self) -> bool {
+        self.could_win() && self.trial.outcome == Some(Judged::Met)
+    }
+
+    /// What the first line of the answer adds if it wins.
+    pub fn headline(&self) -> String {
+        let claim = if self.usd_of_nodes.is_some() { "Fargate is cheaper, and" } else { "Fargate" };
+        format!("{claim} meets every objective for {} a month", usd(self.price()))
+    }
+
+    pub fn sentence(&self) -> Sentence {
+        let (cost, runs) = (usd(self.price()), counted(self.trial.findings.replications as usize, "run"));
+        let text = match self.failure() {
+            Some(failure) => format!("{cost} a month, but {failure}"),
+            None if self.wins() => format!("{REQUIREMENTS}. The lines below are about nodes"),
+            None if self.could_win() => format!("{cost} a month, but too close to call in {runs}. {REQUIREMENTS}"),
+            None => format!("{cost} a month, and it misses no objective in {runs}"),
+        };
+        labelled("Fargate", text)
+    }
+
+    pub fn json(&self) -> Value {
+        json!({
+            "usd_a_month": self.price().map(|usd| (usd * 100.0).round() / 100.0),
+            "is_cheapest": self.wins(),
+            "set": self.choice.changes.sets,
+        })
+    }
+
+    fn price(&self) -> Option<f64> {
+        price(&self.trial.findings)
+    }
+
+    /// Why it is not enough, as a clause.
+    fn failure(&self) -> Option<String> {
+        let down = causes::down(&self.trial, true);
+        match causes::misses(&self.trial).next() {
+            Some(miss) => Some(format!("it misses: {}", miss.limit(self.choice).text)),
+            None => (!down.is_empty()).then(|| format!("the fault takes {}", causes::outages(&down))),
+        }
+    }
+}
