@@ -21,6 +21,7 @@ mod service;
 pub(crate) mod target_group;
 mod traffic;
 mod volume;
+pub(crate) mod wait_resolution;
 mod webhook;
 
 pub use calls::*;

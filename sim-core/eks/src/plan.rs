@@ -8,6 +8,7 @@ pub mod creation;
 mod disturbance;
 mod fargate;
 mod max_pods;
+pub(crate) mod metric_names;
 mod network;
 mod node_pool;
 mod offering;

@@ -17,7 +17,9 @@ mod ways;
 
 pub use crate::balance::Balance;
 use crate::measures::{self, names, rows_of};
+use crate::plan::metric_names::{listed_workloads, served_workloads, workload_names};
 use crate::plan::{Client, Deployment, Plan, WorkloadClient};
+pub use crate::stations::control_plane::placement::DecidingFilter;
 pub use calls::CallRecord;
 pub use cpu::{CpuRecord, CpuUser, NodeLoad, PodLoad, WorkloadLoad, cpu_measures};
 pub use creation::{CreationRecord, DaemonSetLine, Listing, NodeLine, PhaseRecord, PodLine, ServiceLine, TaskRecord};
@@ -34,7 +36,7 @@ pub use outage::{
     ServiceOutage, service_measures_of, service_metric,
 };
 pub use paths::{Flow, NodesAt, Path};
-pub use pod_waits::{DecidingFilter, PodWait, SchedulingFailure, Shortage, WaitPhase, WaitStep, WorkloadWaits};
+pub use pod_waits::{PodWait, SchedulingFailure, Shortage, WaitPhase, WaitStep, WorkloadWaits};
 pub use requests::{
     ApiFailures, ApiUser, Blockage, BusyWindow, FailureEpisode, FlowRecord, PodExit, RequestDetails, RunPhase,
     ServerLoad, ServerState,
@@ -91,22 +93,6 @@ pub const WORKLOADS_TOLD: usize = 50;
 /// The [`EventDetails::reason`] of a launch that EC2 refuses because the subnet has no free IP address: its error code.
 pub const SUBNET_IS_FULL: &str = "InsufficientFreeAddressesInSubnet";
 
-/// Whether a workload serves: a Job does not.
-fn is_served(deployment: &&Deployment) -> bool {
-    deployment.control.job.is_none()
-}
-
-/// The names of the workloads that serve, as their measures have them: with the namespace where another one has the same.
-fn workload_names(deployments: &[Deployment]) -> impl Iterator<Item = String> {
-    let mut times: BTreeMap<&str, u32> = BTreeMap::new();
-    deployments.iter().filter(is_served).for_each(|deployment| *times.entry(&deployment.name).or_default() += 1);
-    let names = deployments.iter().filter(is_served);
-    names.map(move |Deployment { namespace, name, .. }| match times[name.as_str()] {
-        1 => name.clone(),
-        _ => format!("{namespace}/{name}"),
-    })
-}
-
 /// The names of the measures of a workload.
 pub(crate) fn workload_measures_of(name: &str) -> [String; 4] {
     WORKLOAD_MEASURES.map(|measure| format!("workload.{name}.{measure}"))
@@ -115,17 +101,6 @@ pub(crate) fn workload_measures_of(name: &str) -> [String; 4] {
 /// The names of the measures of a plan's Deployments and StatefulSets, which objectives may bound.
 pub fn workload_measures(deployments: &[Deployment]) -> Vec<String> {
     workload_names(deployments).flat_map(|name| workload_measures_of(&name)).collect()
-}
-
-/// The Deployments and StatefulSets of a plan, by their indices and their names in metrics.
-pub(crate) fn served_workloads(plan: &Plan) -> impl Iterator<Item = (usize, String)> {
-    let listed = listed_workloads(plan);
-    (0..listed.len()).filter(|index| is_served(&&listed[*index])).zip(workload_names(listed))
-}
-
-/// The workloads without the shapes of a trace's pods.
-fn listed_workloads(plan: &Plan) -> &[Deployment] {
-    &plan.deployments[..plan.pod_trace.as_ref().map_or(plan.deployments.len(), |trace| trace.first_shape as usize)]
 }
 
 /// The workloads of which a run of a plan tells by themselves, by their indices and names.

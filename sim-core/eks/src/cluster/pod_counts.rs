@@ -3,7 +3,8 @@
 use crate::ids::DeploymentId;
 use crate::measures::count;
 use crate::plan::Plan;
-use crate::record::{replica_measures_of, served_workloads};
+use crate::plan::metric_names::served_workloads;
+use crate::record::replica_measures_of;
 use crate::stations::services::deployment::Deployment;
 use sim_study::Measure;
 use std::collections::BTreeMap;

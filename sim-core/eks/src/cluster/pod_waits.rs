@@ -3,6 +3,7 @@
 //! A wait passes from a deleted pod to the next pod that its workload creates. In between it is a vacancy.
 
 use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::objects::wait_resolution::{BINDING, SHORTEST_STEP};
 use crate::plan::{Plan, ZoneId};
 use crate::record::{PodWait, SchedulingFailure, Shortage, WaitPhase, WaitStep, WorkloadWaits};
 use sim_kernel::{SimDuration, SimTime};
@@ -12,10 +13,6 @@ use std::collections::{BTreeMap, VecDeque};
 const KEPT: usize = 24;
 /// A wait with this many phases, such as one whose pods are evicted over and over, stays in the last.
 const STEPS_MAX: usize = 32;
-/// A phase that is shorter than this counts as part of the next one.
-const SHORTEST_STEP: SimDuration = SimDuration::from_millis(500);
-/// A pod that is bound later than this after its node opened has waited for something other than that node.
-const BINDING: SimDuration = SimDuration::from_secs(60);
 
 /// A pod that does not serve, as it is now.
 #[derive(Clone, Copy, Debug)]

@@ -2,7 +2,7 @@
 
 use super::Model;
 use crate::objects::MonitoredService;
-use crate::record::served_workloads;
+use crate::plan::metric_names::served_workloads;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Model {

@@ -1,6 +1,7 @@
 //! What each missing replica waited for, from the loss of a pod until it or its replacement served.
 
 use crate::plan::ZoneId;
+use crate::stations::control_plane::placement::DecidingFilter;
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimTime;
 
@@ -148,35 +149,6 @@ pub struct SchedulingFailure {
     /// One of those, if each is a node group at its maximum size or a NodePool with limits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub limited_group: Option<usize>,
-}
-
-/// The scheduler's filter that keeps a pod off the nodes that come closest to taking it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
-pub enum DecidingFilter {
-    /// No node is Ready and uncordoned.
-    NoNodes,
-    /// Node selectors, node affinity and taints.
-    Labels,
-    /// No node is available in the zone of its volume.
-    VolumeZone,
-    /// A `DoNotSchedule` topology spread constraint.
-    TopologySpread,
-    /// Required pod affinity or anti-affinity.
-    PodAffinity,
-    /// Its CPU request.
-    Cpu,
-    /// Its memory request.
-    Memory,
-    /// Its GPU request.
-    Gpus,
-    /// The nodes' `maxPods`.
-    PodSlots,
-    /// Host ports, volume attachments and extended resources. Also the filters of later versions.
-    #[default]
-    #[serde(other)]
-    OtherResource,
 }
 
 impl WaitStep {

@@ -4,6 +4,7 @@ use crate::cause::{Cause, FactId};
 use crate::cluster::WaitingPod;
 use crate::ids::{DeploymentId, GroupId, NodeId, PodId};
 use crate::objects::UpdateStrategy;
+use crate::objects::wait_resolution::REJECTION_AGE;
 use crate::plan::ZoneId;
 use crate::record::{SchedulingFailure, WaitPhase, WorkloadWaits};
 use crate::stations::compute::node::Ready;
@@ -11,10 +12,7 @@ use crate::stations::compute::node_autoscaler::Scaler;
 use crate::stations::control_plane::placement::PodKey;
 use crate::stations::services::pod::{Containers, Object, Pod};
 use crate::world::World;
-use sim_kernel::{SimDuration, SimTime};
-
-/// How long the result of running the filters on all nodes stands for the other pods of a workload.
-const REJECTION_AGE: SimDuration = SimDuration::from_secs(60);
+use sim_kernel::SimTime;
 
 impl World {
     /// Reports the pods and the wanted replicas with which the run begins.

@@ -22,6 +22,8 @@ mod search;
 mod taints;
 mod templates;
 
+pub use deciding_filter::DecidingFilter;
+
 use super::preemption::Amounts;
 use super::scheduler::Reasons;
 use crate::balance::Balance;
