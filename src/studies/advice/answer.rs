@@ -23,8 +23,7 @@ const SINGLETON: &str =
 pub(super) fn answer(advice: &Advice) -> Answer {
     let before = report(&advice.before);
     let mut answer = Answer { study: "advise".to_owned(), pictures: Vec::new(), ..before.choices(&[]) };
-    // The sentences give the reasons.
-    (answer.rows[0].name, answer.rows[0].why) = ("as it is".to_owned(), None);
+    "as it is".clone_into(&mut answer.rows[0].name);
     answer.rows.extend(advice.after.as_ref().map(|after| row_after(advice, after, &answer.rows[0])));
     answer.sentences = vec![Sentence::answer(advice.verdict(), first_sentence(advice))];
     answer.sentences.extend(advice.changes.iter().map(change));
@@ -247,7 +246,7 @@ fn row_after(advice: &Advice, after: &Assessment, before: &Row) -> Row {
         [only] => only.name.clone(),
         changes => format!("with the {} changes", changes.len()),
     };
-    Row { name, is_chosen: true, why: None, ..row }
+    Row { name, is_chosen: true, ..row }
 }
 
 fn notes(advice: &Advice) -> Vec<String> {
