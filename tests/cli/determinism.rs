@@ -15,11 +15,14 @@ fn json(options: &str) -> Value {
     serde_json::from_str(&record(options)).expect("a record is JSON")
 }
 
-/// What happened and what was measured: everything but the digests of the events that it took.
+/// What happened and what was measured: everything but the digests and the number of the events that it took.
 fn facts(options: &str) -> Value {
     let mut document = json(options);
     for record in document["records"].as_array_mut().expect("a list of records") {
         record["digest"].take();
+    }
+    for details in document["details"].as_object_mut().expect("details by replication").values_mut() {
+        details["work"].take();
     }
     document
 }

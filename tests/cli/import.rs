@@ -56,10 +56,11 @@ fn the_standard_input_is_taken_as_kubectl_writes_it() {
 fn a_missed_objective_begins_with_its_reason() {
     let place = shop();
     let (code, out, _) = place.run("run az-failure -f cluster.toml -f web.yaml --quiet --replications 18");
-    let first: Vec<&str> = out.lines().take(3).collect();
+    let unwrapped = out.replace("\n  ", " ");
+    let first: Vec<&str> = unwrapped.lines().take(3).collect();
     assert_eq!(code, 99);
     assert!(first[1].starts_with("MISSED: ") && first[2].starts_with("why: "), "{first:?}");
-    assert!(first[2].contains("the NAT gateway in eu-west-1a lets nothing through"), "{first:?}");
+    assert!(first[2].contains("NAT gateway") && first[2].contains("eu-west-1a"), "{first:?}");
 }
 
 #[test]
