@@ -85,6 +85,7 @@ rollout-by-preStop variants failed requests a second
 rollout-behind-nginx variants failed requests a second
 zone-loss-behind-alb variants failed requests a second
 zone-loss-with-database variants failed requests a second
+steady-state pods Number of pods
 noisy-neighbour variants failed requests a second
 node-update-with-traffic variants failed requests a second
 retry-storm variants failed requests a second
