@@ -17,7 +17,8 @@ fn json(options: &str) -> Value {
 
 /// What happened and what was measured: everything but the digests and the number of the events that it took.
 fn facts(options: &str) -> Value {
-    let mut document = json(options);
+    // The test of assumptions has a budget of events, so its reruns differ with their number.
+    let mut document = json(&format!("{options} --sensitivity off"));
     for record in document["records"].as_array_mut().expect("a list of records") {
         record["digest"].take();
     }
