@@ -295,3 +295,14 @@ fn library_chooses_among_ready_candidates() {
     let answer = size.answer(&Study { runs: Runs::Exactly(2), ..Study::default() }).expect("an answer");
     assert_eq!(answer.named["best"]["nodes"], 9);
 }
+
+#[test]
+fn outages_in_one_zone_do_not_reject_the_largest_size() {
+    // The API objective takes more runs in zone a alone, and only there does the service go down.
+    let place = Place::new();
+    let prefers_a = ", preferred_nodes = ['100: topology.kubernetes.io/zone in eu-west-1a']";
+    place.write("web.toml", &format!("deployments = [{}]", web(2, "100m", prefers_a)));
+    let (code, out, errors) = place.run("size az-failure -f web.toml --nodes 6..6 --quiet");
+    assert!(code == 0 && out.starts_with("6 × m5.large"), "{out}{errors}");
+    assert!(out.contains("default/web down completely"), "{out}");
+}

@@ -13,7 +13,7 @@ use crate::{Document, Report, Runs, Study};
 use reports::{Figure, Fix, Judged, Tried, judge_all};
 use sim_eks::record::SERVICES_DOWN;
 use sim_eks::{Model, Run};
-use sim_study::{Objective, StudyError, Subject};
+use sim_study::{Estimate, Objective, StudyError, Subject};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -145,12 +145,16 @@ fn fix(
     let moved: Vec<&Goal> = search.goals.iter().filter(|goal| goal.is_failing && goal.depends_on(&sets)).collect();
     let gain: f64 = moved.iter().map(|goal| gap(goal, &report.findings) - gap(goal, &with.findings)).sum();
     let is_met = !moved.is_empty() && moved.iter().all(|goal| gap(goal, &with.findings) == 0.0);
-    let keeps_up = changes.iter().any(|change| !change.serves_objectives)
-        && services_down(&with.blast_radius).count() < evidence.down.len();
+    let still_down = services_down(&with.blast_radius).count();
+    let keeps_up = changes.iter().any(|change| !change.serves_objectives) && still_down < evidence.down.len();
     let improves = is_met || gain >= NOTICEABLE;
     change.figures.retain(|figure| improves && moved.iter().any(|goal| goal.objective.measure == figure.estimate.name));
     let down = with.findings.total.iter().find(|estimate| keeps_up && estimate.name == SERVICES_DOWN);
-    change.figures.extend(down.map(|estimate| Figure { outcome: Judged::Unknown, estimate: estimate.clone() }));
+    // The count is over all zones, as in the `down` line. The findings are those of one zone.
+    let count = still_down as f64;
+    let down =
+        down.map(|it| Estimate { mean: Some(count), half_width: Some(0.0), range: Some([count; 2]), ..it.clone() });
+    change.figures.extend(down.map(|estimate| Figure { outcome: Judged::Unknown, estimate }));
     let holds = improves || keeps_up;
     Ok(if holds { Some(Fix::Found { change, sets, usd_a_month: search.usd_a_month }) } else { not_found })
 }

@@ -279,7 +279,10 @@ pub(super) fn outage_limit(trial: &Trial, largest: &Trial) -> Option<Limit> {
         ),
         false => format!("the fault takes {}", outages(&new)),
     };
-    (has_new_victim || rate > allowed).then(|| Limit::new("downtime", text))
+    // Rates compare only while every zone has as many runs. A trial that has gone on in some zones has passed this at its first look.
+    let is_even = zones(trial).all(|(findings, _)| findings.replications == trial.findings.replications);
+    let is_more_frequent = rate > allowed && (is_even || unavoidable.is_empty());
+    (has_new_victim || is_more_frequent).then(|| Limit::new("downtime", text))
 }
 
 /// Services that go down, as the end of a sentence.
