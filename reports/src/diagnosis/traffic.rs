@@ -44,7 +44,7 @@ pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str, value:
         ["error_burst"] => scaled_to(value, weighted(&context, &episodes, time_in_longest_burst(model, &episodes))),
         ["worst_minute"] => weighted(&context, &episodes, failures_in_worst_minute(&episodes)),
         ["failed", kind] if phase.is_none() => {
-            episodes.retain(|episode| metric_of(episode.failed.symptom) == kind);
+            episodes.retain(|episode| sim_eks::record::symptom_in_metrics(episode.failed.symptom) == kind);
             by_count(&context, &episodes)
         }
         _ => by_count(&context, &episodes),
@@ -128,19 +128,6 @@ fn failures_in_worst_minute(episodes: &[Episode<'_>]) -> Vec<f64> {
     };
     let sum = |counts: &Vec<f64>| counts.iter().sum::<f64>();
     episodes.iter().map(from).max_by(|one, other| sum(one).total_cmp(&sum(other))).unwrap_or_default()
-}
-
-/// The last word of the metric that counts a symptom.
-fn metric_of(symptom: Symptom) -> &'static str {
-    match symptom {
-        Symptom::Http500 => "http_500",
-        Symptom::Http502 => "http_502",
-        Symptom::Http503 => "http_503",
-        Symptom::Http504 => "http_504",
-        Symptom::Refused | Symptom::Reset => "connection",
-        Symptom::ConnectTimeout | Symptom::Timeout => "timeout",
-        Symptom::NameNotResolved => "dns",
-    }
 }
 
 fn in_words(symptom: Symptom) -> &'static str {

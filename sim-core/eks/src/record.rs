@@ -48,7 +48,7 @@ use sim_study::{Case, Measure, Outcome, Series};
 use std::collections::BTreeMap;
 pub use traffic::{
     FailedRequests, FailureCause, Symptom, failure_in_words, is_about_requests, request_measures, senders,
-    traffic_measures,
+    symptom_in_metrics, traffic_measures,
 };
 pub use ways::{ClosedWay, InterfaceRecord, NetworkMoment, NetworkRecord, PlacedClient, WayRecord};
 

@@ -6,13 +6,11 @@ use super::part::Part;
 use super::pod::Origin;
 use super::selectors::{Labels, requirements, shown};
 use super::start::seconds;
+use sim_eks::objects::LOST_NODE_TAINTS;
 use sim_eks::plan::{NodeRequirement, Operator};
 
 /// The key of a requirement on a node's name.
 const NODE_NAME: &str = "metadata.name";
-
-/// The taints of a node that is lost.
-const LOST_NODE: [&str; 2] = ["node.kubernetes.io/unreachable", "node.kubernetes.io/not-ready"];
 
 /// How long a pod tolerates them by default, in seconds. Source: the admission plugin DefaultTolerationSeconds.
 const TOLERATION_S: u64 = 300;
@@ -230,7 +228,7 @@ impl Toleration {
 
     /// Whether it is for one of the taints of a lost node, which have no value.
     fn is_of_lost_node(&self) -> bool {
-        self.key.as_deref().is_some_and(|key| LOST_NODE.contains(&key))
+        self.key.as_deref().is_some_and(|key| LOST_NODE_TAINTS.contains(&key))
             && self.value.as_ref().is_none_or(String::is_empty)
     }
 

@@ -4,6 +4,7 @@ use super::POD_SPEC;
 use crate::patch::editor::{Edit, Editor, Target, Unpatched, text_of};
 use crate::patch::value::{Value, map};
 use crate::scenario::tree::Item;
+use sim_eks::objects::LOST_NODE_TAINTS;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL};
 
 /// The keys of a workload that are edited here.
@@ -25,7 +26,6 @@ pub(super) const KEYS: [&str; 15] = [
     "pod_affinity_terms",
 ];
 
-const LOST_NODE_TAINTS: [&str; 2] = ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"];
 const SPREAD: &str = "topologySpreadConstraints";
 const REQUIRED: &str = "requiredDuringSchedulingIgnoredDuringExecution";
 const PREFERRED: &str = "preferredDuringSchedulingIgnoredDuringExecution";

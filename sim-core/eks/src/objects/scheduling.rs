@@ -6,6 +6,9 @@ use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
 use std::collections::BTreeMap;
 
+/// The taints of a node that is NotReady or unreachable.
+pub const LOST_NODE_TAINTS: [&str; 2] = ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"];
+
 /// The node label that holds the zone.
 pub const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
 /// The node label that holds the node's name.

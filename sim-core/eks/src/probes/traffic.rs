@@ -11,7 +11,7 @@ use crate::plan::Plan;
 use crate::record::{FailedRequests, RequestDetails, RunPhase, request_measures, senders};
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::{Measure, Series, Unit};
-use sim_traffic::{Counts, Flow, Symptom, Traffic};
+use sim_traffic::{Counts, Flow, Traffic};
 use std::ops::Range;
 
 /// What a record tells of traffic.
@@ -245,21 +245,10 @@ fn value_of(counts: &Counts, what: &str) -> Option<f64> {
         "latency.p99" => latency(0.99),
         _ => {
             let kind = what.strip_prefix("failed.").expect("every other row counts a kind of failure");
-            let own = counts.losses.iter().filter(|loss| kind_of(loss.failure.symptom) == kind);
+            let own =
+                counts.losses.iter().filter(|loss| crate::record::symptom_in_metrics(loss.failure.symptom) == kind);
             Some(own.map(|loss| loss.count).sum::<u64>() as f64)
         }
-    }
-}
-
-fn kind_of(symptom: Symptom) -> &'static str {
-    match symptom {
-        Symptom::Http500 => "http_500",
-        Symptom::Http502 => "http_502",
-        Symptom::Http503 => "http_503",
-        Symptom::Http504 => "http_504",
-        Symptom::Refused | Symptom::Reset => "connection",
-        Symptom::ConnectTimeout | Symptom::Timeout => "timeout",
-        Symptom::NameNotResolved => "dns",
     }
 }
 

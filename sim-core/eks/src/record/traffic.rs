@@ -81,3 +81,16 @@ pub fn traffic_measures(traffic: &Traffic) -> Vec<String> {
     let of_requests = whose.flat_map(|whose| request_measures().map(move |what| format!("{whose}.{what}")));
     of_requests.chain(of_pods).chain(of_proxies).collect()
 }
+
+/// The last word of the metric that counts a symptom.
+pub fn symptom_in_metrics(symptom: Symptom) -> &'static str {
+    match symptom {
+        Symptom::Http500 => "http_500",
+        Symptom::Http502 => "http_502",
+        Symptom::Http503 => "http_503",
+        Symptom::Http504 => "http_504",
+        Symptom::Refused | Symptom::Reset => "connection",
+        Symptom::ConnectTimeout | Symptom::Timeout => "timeout",
+        Symptom::NameNotResolved => "dns",
+    }
+}

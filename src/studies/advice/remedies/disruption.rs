@@ -2,14 +2,13 @@
 
 use super::target::Workload;
 use super::{Cause, Edit, Effort, Kind, Target};
+use sim_eks::objects::LOST_NODE_TAINTS;
 use sim_eks::objects::{PodDisruptionBudget, PodSelector, UpdateStrategy};
 use sim_eks::plan::{AutoscalerKind, DisruptionBudget, NoteKind, WorkloadKind};
 use sim_eks::stations::services::disruption_budget::disruptions_allowed;
 
 /// The shorter toleration, in seconds.
 const TOLERATION_S: f64 = 30.0;
-/// The taints that the node lifecycle controller gives a lost node.
-const LOST_NODE_TAINTS: [&str; 2] = ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"];
 /// The default of `terminationGracePeriodSeconds`.
 pub(super) const GRACE_S: f64 = 30.0;
 
