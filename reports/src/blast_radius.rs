@@ -98,7 +98,7 @@ impl DownService {
 }
 
 impl BlastRadius {
-    /// Outages below so many seconds are brief. Assumed: it covers the restart of a pod, and a living node that is
+    /// Outages below so many seconds are brief. Assumed: it covers the restart of a pod, and a healthy node that is
     /// NotReady until its kubelet has reconnected.
     pub const BRIEF_S: f64 = 30.0;
 

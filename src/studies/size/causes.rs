@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 
 /// A cause with a smaller fraction of a loss, or of the runs, does not limit a size.
 const NOTABLE: f64 = 0.1;
-/// When a zone is lost, shorter outages than this are those of living nodes that are NotReady until their kubelets have
+/// When a zone is lost, shorter outages than this are those of healthy nodes that are NotReady until their kubelets have
 /// reconnected, which no size prevents. Assumed: no pod of the lost zone is replaced so soon.
 const RECONNECT_S: f64 = 60.0;
 /// Where the largest size has outages too, placement is a matter of chance. A smaller one may then have this multiple of
