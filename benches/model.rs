@@ -56,7 +56,6 @@ fn main() {
 }
 
 /// The trace on which other simulators of Kubernetes were measured: 20 pods a second, of six sizes, for 500 s on average.
-/// Every request and heartbeat is simulated.
 fn pod_trace() {
     const PODS: usize = 100_000;
     const MILLI_CPU: [u64; 6] = [250, 500, 1_000, 2_000, 4_000, 8_000];

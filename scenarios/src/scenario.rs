@@ -527,6 +527,7 @@ fn resolve(
     let mut model = Model::from(plan);
     (model.objects.nodes, model.objects.node_autoscaling.second) = (nodes, second);
     model.objects.every_zone = every_zone;
+    model.objects.exact = file.flag("exact").is_some_and(|exact| *exact);
     if asked.cluster.is_none() {
         model.objects.kubelet_versions = cluster::kubelet_versions(file, &model.cluster, errors);
     }

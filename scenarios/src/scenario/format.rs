@@ -160,6 +160,12 @@ const SCENARIO_KEYS: &[Key] = &[
         "The number of independent replications before the objectives are first evaluated.",
     ),
     key(
+        "exact",
+        Flag,
+        Default("false"),
+        "Simulate every request step by step, without the fast paths for steady state. This takes longer.",
+    ),
+    key(
         "cluster",
         Kind::PathOrTable(&CLUSTER),
         Then("the cluster given with --cluster"),

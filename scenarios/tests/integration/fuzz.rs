@@ -32,7 +32,7 @@ fn add_step(text: &mut String, draw: &mut Draw, names: &mut Vec<String>) {
     }
 }
 
-fn scenario(draw: &mut Draw) -> String {
+pub fn scenario(draw: &mut Draw) -> String {
     let mut text = format!(
         "duration = \"10m\"\nwarm_up = \"{}s\"\n\n[cluster]\nregion = \"{}\"\nversion = \"1.3{}\"\nzones = [\"a\", \"b\", \"c\"]\n\n\
          [[cluster.node_groups]]\nname = \"general\"\nmin = 0\ndesired = {}\nmax = 12\n\n\
@@ -57,7 +57,7 @@ fn scenario(draw: &mut Draw) -> String {
 }
 
 /// Up to four parameters at an end of their range, or at nothing.
-fn settings(draw: &mut Draw) -> Vec<String> {
+pub fn settings(draw: &mut Draw) -> Vec<String> {
     let mut sets = Vec::new();
     for _ in 0..draw.below(5) {
         let declared = &DECLARATIONS[draw.below(DECLARATIONS.len() as u64) as usize];
@@ -72,7 +72,7 @@ fn settings(draw: &mut Draw) -> Vec<String> {
 }
 
 /// What happens often in ten minutes even at an end of its range; more would only take long.
-fn is_busy(sets: &[String]) -> bool {
+pub fn is_busy(sets: &[String]) -> bool {
     sets.iter().any(|set| ["admin.interval=", "ci.interval="].iter().any(|path| set.starts_with(path)))
 }
 

@@ -6,6 +6,7 @@ mod controllers;
 mod dependencies;
 mod eksctl;
 mod entries;
+mod fast_path;
 mod faults;
 mod fuzz;
 mod image_pulls;

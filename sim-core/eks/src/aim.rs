@@ -240,6 +240,7 @@ impl ClientClass {
 
 impl Aim {
     /// What it is called in reports: verb and resource. The index orders the table.
+    #[inline]
     pub fn verb(self) -> (usize, &'static str) {
         match self {
             Aim::RenewLease(_) => (0, "renew node lease"),
@@ -309,6 +310,7 @@ impl Aim {
     pub const VERBS: usize = 53;
 
     /// The class of clients that sends it.
+    #[inline]
     pub fn class(self) -> ClientClass {
         match self {
             Aim::ListWatched(_) | Aim::BeginWatches(_) => return ClientClass::Kubelet,
@@ -358,6 +360,7 @@ impl Aim {
     }
 
     /// What it costs.
+    #[inline]
     pub fn work(self) -> Work {
         match self {
             Aim::ReadLeadership(..) | Aim::Get(_) | Aim::Workload(Call::Get, _) => Work::QuorumRead,

@@ -166,6 +166,8 @@ pub enum Event {
     Dependency(u32),
     /// Something is due for the CPU of nodes.
     Cpu(CpuStep),
+    /// An API request on the fast path has been served.
+    Resampled(RequestRef),
 }
 
 /// What is due for the CPU of nodes.

@@ -19,6 +19,7 @@ mod rollout;
 mod scheduling;
 mod selector;
 mod service;
+pub(crate) mod steady_state;
 pub(crate) mod target_group;
 mod traffic;
 mod volume;
@@ -112,6 +113,9 @@ pub struct Objects {
     /// What was measured in the real cluster.
     #[serde(skip_serializing_if = "is_default")]
     pub measured: Measurements,
+    /// Simulate every request by itself, also where steady state could be advanced in aggregate: `--exact`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub exact: bool,
 }
 
 impl Objects {

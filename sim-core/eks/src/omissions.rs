@@ -295,6 +295,11 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         concern: Concern::Everything,
+        what: "Unless you use `--exact`: the single steps of most routine API requests while the control plane is healthy and lightly loaded. They take the times of a sample of requests.",
+        effect: "High percentiles of API and etcd latency may be up to 15 % too low, and the slowest request is the slowest of the sample.",
+    },
+    Omission {
+        concern: Concern::Everything,
         what: "Port exhaustion and passive health checks of the load balancer, and the load that its health checks cause.",
         effect: "Connections to one target do not fail above 55,000.",
     },

@@ -25,7 +25,6 @@ use crate::world::World;
 use baseline::{PodCensus, baseline_time};
 use sim_kernel::{Digest, Purpose, RunKey, SimDuration, SimTime, Simulation, Stuck};
 use sim_study::{Case, Measure, Series, Subject, Unit};
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -224,6 +223,7 @@ impl Run {
         let open_waits = world.count_open_waits(now, &mut measures);
         let mut last_pods = world.last_pods(now);
         measures.extend(traffic.measures);
+        world.cpu.iter_mut().for_each(|cpu| cpu.wake_all());
         let (cpu, cpu_measures) = world.cpu_results();
         measures.extend(cpu_measures);
         series.extend(traffic.series);
@@ -381,15 +381,15 @@ impl World {
             add(Resource::EtcdCpu, total, cores);
         }
         add(Resource::Scheduler, self.cluster.scheduler.busy_time().as_secs_f64(), 1.0);
-        let rates = [Component::Scheduler, Component::ControllerManager].map(|of| self.rates_of_leader(of));
+        let others = [Component::Scheduler, Component::ControllerManager].map(|of| self.other_rates_of_leader(of));
         for controller in Controller::ALL {
             let resource = match controller {
                 Controller::Scheduler => Resource::SchedulerClient,
                 Controller::Drain => continue,
                 _ => Resource::ControllerClients,
             };
-            let parameters = &rates[usize::from(controller != Controller::Scheduler)];
-            let (rate, _) = client_rate(parameters, controller);
+            let parameters = others[usize::from(controller != Controller::Scheduler)].as_deref();
+            let (rate, _) = client_rate(parameters.unwrap_or(&self.plan.parameters), controller);
             add(resource, self.cluster.clients[controller.index()].wanted() as f64, rate);
         }
         let cache = self.cache_memory();
@@ -398,14 +398,11 @@ impl World {
         self.probes.limits.look(now, &wanted, &used, &mut self.probes.timeline);
     }
 
-    /// The parameters that hold the client rates of a component's leader: the plan's own unless its tier is another one,
-    /// since no other difference between instances changes a rate.
-    fn rates_of_leader(&self, component: Component) -> Cow<'_, Parameters> {
+    /// The parameters that hold the client rates of a component's leader, if its tier is not the plan's. No other
+    /// difference between instances changes a rate. They are boxed because moving them takes microseconds.
+    fn other_rates_of_leader(&self, component: Component) -> Option<Box<Parameters>> {
         let kind = self.kind_of_leader(component);
-        match kind.tier == self.plan.parameters.control_plane.tier {
-            true => Cow::Borrowed(&self.plan.parameters),
-            false => Cow::Owned(self.parameters_of(kind)),
-        }
+        (kind.tier != self.plan.parameters.control_plane.tier).then(|| Box::new(self.parameters_of(kind)))
     }
 
     /// What became of the requests of applications. They are no events, so the digest gets their counts.

@@ -7,6 +7,7 @@ mod dependencies;
 mod etcd;
 mod faults;
 mod network;
+mod steady_state;
 
 pub(crate) use api::{ComponentClient, Start};
 
@@ -35,6 +36,8 @@ pub(crate) use faults::{ActiveFault, Faults};
 use network::Network;
 use sim_kernel::{Calendar, Law, Purpose, RunKey, SimTime};
 use std::sync::Arc;
+use steady_state::SteadyState;
+pub(crate) use steady_state::{EtcdLayout, Resampled};
 
 const SEATS_PHASE: Purpose = Purpose::new("api-server/seats-phase");
 
@@ -55,6 +58,8 @@ pub struct World {
     pub(crate) connections: Connections,
     /// Requests in flight.
     pub(crate) requests: Requests,
+    /// The fast path of routine requests.
+    pub(crate) steady_state: SteadyState,
     /// The API servers, and what stands before and beside them.
     pub(crate) api: Api,
     /// The etcd cluster.
@@ -98,6 +103,7 @@ impl World {
             network: Network::new(&plan, &vpc, &placement.api_servers, addresses, &externals, key),
             connections: Connections::default(),
             requests: Requests::default(),
+            steady_state: SteadyState::default(),
             api,
             etcd: EtcdCluster::new(&plan, placement, runaways, key),
             clients: Clients::new(&plan, externals, future),
@@ -121,6 +127,7 @@ impl World {
 
     /// Everything that goes on by itself begins, somewhere in its rounds.
     fn begin(&mut self, future: &mut Future) {
+        self.steady_state_begins();
         for component in Component::ALL {
             let loopbacks = self.server_ids().map(|server| self.open_loopback(component, server)).collect();
             self.api.loopbacks.push(loopbacks);
@@ -182,6 +189,7 @@ impl World {
     }
 
     /// The entity and ordinal of the draws of a caller's next request.
+    #[inline]
     pub(crate) fn identity(&mut self, caller: Caller) -> (u64, u64) {
         let (entity, count) = match caller {
             Caller::Churn(turn) => return (5 << 32 | u64::from(turn), 0),
@@ -243,6 +251,7 @@ impl World {
     }
 
     /// Keeps the longest time in which one living client had nothing but failures.
+    #[inline]
     pub(crate) fn note_outage(&mut self, now: SimTime, begun: SimTime, caller: Caller, aim: Aim, outcome: Outcome) {
         let kind = self.kind_of(caller);
         if let Some(kind) = kind {
@@ -276,6 +285,7 @@ impl World {
     }
 
     /// Which of the plan's kinds of clients a caller is, if it is one.
+    #[inline]
     pub(crate) fn kind_of(&self, caller: Caller) -> Option<usize> {
         match caller {
             Caller::External(client) => Some(self.vpc.kind_of(self.clients.externals[client as usize].origin.site)),
@@ -341,8 +351,10 @@ impl World {
             self.look_for_limits(now);
             self.look_at_ways(now);
         }
+        self.steady_state_sees(now, &event);
         match event {
             Event::Request(request, step) => self.api_request(now, request, step, future),
+            Event::Resampled(request) => self.resampled_request_is_served(now, request, future),
             Event::RequestDeadline(request) => self.request_deadline(now, request, future),
             Event::ServerDeadline(request) => self.server_deadline(now, request, future),
             Event::OutOfMemory(server, life) => self.out_of_memory(now, server, life, future),

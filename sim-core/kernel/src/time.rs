@@ -36,11 +36,13 @@ impl SimTime {
     pub const MAX: SimTime = SimTime(u64::MAX);
 
     /// The point `nanos` nanoseconds after the beginning of the run.
+    #[inline]
     pub const fn from_nanos(nanos: u64) -> SimTime {
         SimTime(nanos)
     }
 
     /// Nanoseconds since the run began.
+    #[inline]
     pub const fn as_nanos(self) -> u64 {
         self.0
     }
@@ -51,11 +53,13 @@ impl SimTime {
     }
 
     /// The span from the beginning of the run.
+    #[inline]
     pub const fn since_start(self) -> SimDuration {
         SimDuration(self.0)
     }
 
     /// The span from `earlier` to here, or zero if `earlier` is in fact later.
+    #[inline]
     pub const fn saturating_since(self, earlier: SimTime) -> SimDuration {
         SimDuration(self.0.saturating_sub(earlier.0))
     }
@@ -68,6 +72,7 @@ impl SimDuration {
     pub const MAX: SimDuration = SimDuration(u64::MAX);
 
     /// A span of whole nanoseconds.
+    #[inline]
     pub const fn from_nanos(nanos: u64) -> SimDuration {
         SimDuration(nanos)
     }
@@ -125,6 +130,7 @@ impl SimDuration {
     }
 
     /// The span in nanoseconds.
+    #[inline]
     pub const fn as_nanos(self) -> u64 {
         self.0
     }

@@ -64,6 +64,7 @@ impl Caller {
 
 impl Aim {
     /// What it does.
+    #[inline]
     pub fn verb_kind(self) -> Verb {
         match self {
             Aim::ReadLeadership(..) | Aim::Get(_) | Aim::Exec(_) => Verb::Get,
@@ -123,6 +124,7 @@ impl Aim {
     }
 
     /// What it is about.
+    #[inline]
     pub fn resource(self) -> Resource {
         match self {
             Aim::RenewLease(_) | Aim::RenewLeadership(..) | Aim::ReadLeadership(..) | Aim::AcquireLeadership(..) => {
@@ -156,6 +158,7 @@ impl Aim {
     }
 
     /// Bytes of one of the objects that it is about, as etcd holds it and as JSON alike.
+    #[inline]
     pub fn object_bytes(self, parameters: &Parameters) -> u64 {
         let bytes = &parameters.object_bytes;
         match self.resource() {

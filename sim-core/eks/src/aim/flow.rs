@@ -133,6 +133,7 @@ impl FlowSchema {
     }
 
     /// The level that it leads to.
+    #[inline]
     pub fn level(self) -> Level {
         match self {
             FlowSchema::Exempt => Level::Exempt,
@@ -183,6 +184,7 @@ impl Caller {
 
 impl Aim {
     /// The flow schema of a request. Streams run long, and are no matter of priority and fairness.
+    #[inline]
     pub fn flow_schema(self, caller: Caller) -> FlowSchema {
         if let Aim::Exec(_) = self {
             return FlowSchema::Exempt;

@@ -5,6 +5,8 @@
 //! each second: what requests used -> the node's accounts -> a new plan -> probes
 //! each metrics period: what pods get -> metrics-server -> the HorizontalPodAutoscaler
 //! ```
+//!
+//! A node on which every second is the same rests: its seconds are booked together before it changes. `--exact` turns that off.
 
 mod probes;
 mod tenants;
@@ -14,10 +16,11 @@ use crate::ids::{NodeId, PodId};
 use crate::plan::Change;
 use crate::record::{EventKind, Weight};
 use crate::stations::compute::cpu::Cpu;
-use crate::stations::compute::cpu::node::NodeCpu;
+use crate::stations::compute::cpu::node::{NodeCpu, Syncs};
 use crate::stations::compute::cpu::profile::Profile;
-use crate::stations::compute::cpu::tenant::Grant;
+use crate::stations::compute::cpu::tenant::{Grant, Tenant};
 use crate::stations::compute::cpu::usage::WINDOW;
+use crate::stations::services::load::Load;
 use crate::world::World;
 use sim_kernel::{Purpose, SimDuration, SimTime};
 use sim_traffic::Traffic;
@@ -42,8 +45,9 @@ impl World {
             }
         }
         let profiles = has_load.into_iter().enumerate().map(|(index, has)| Profile::of(plan, index, has)).collect();
-        self.cpu = Some(Box::new(Cpu { profiles, ..Cpu::default() }));
         let (now, parameters) = (SimTime::ZERO, &plan.parameters);
+        let syncs = Syncs { latest: now, period: parameters.server.sync_period, counted_from: now + plan.warm_up };
+        self.cpu = Some(Box::new(Cpu { profiles, syncs, ..Cpu::default() }));
         // With traffic, its own sync calls `cpu_syncs`.
         if !plan.has_traffic() {
             let first = self.key.draw(SYNC_PHASE, 0, 0).part_of(parameters.server.sync_period);
@@ -83,11 +87,17 @@ impl World {
     pub(crate) fn cpu_syncs(&mut self, now: SimTime, future: &mut Future) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
         let reader = self.serving.as_deref_mut().map(|serving| serving.stream.at(now));
-        let mut newly_saturated = Vec::new();
+        let (mut newly_saturated, mut all_rest) = (Vec::new(), cpu.are_loads_spread);
         for (id, node) in &mut cpu.nodes {
+            let lives = self.cluster.nodes[id.index()].lives();
+            if node.is_resting && lives {
+                continue;
+            }
+            node.wake(cpu.syncs, &cpu.profiles);
             let (since, was_saturated_for) = (node.accounted, node.usage.saturated_for);
-            if since == now || !self.cluster.nodes[id.index()].lives() {
+            if since == now || !lives {
                 node.accounted = now;
+                all_rest &= !node.is_outdated && node.tenants.is_empty();
                 continue;
             }
             for tenant in &mut node.tenants {
@@ -101,7 +111,14 @@ impl World {
             if was_saturated_for < WINDOW && node.usage.saturated_for >= WINDOW {
                 newly_saturated.push((*id, node.capacity < node.machine.cores));
             }
+            node.is_resting = !self.plan.objects.exact && node.is_steady();
+            all_rest = false;
         }
+        cpu.syncs.latest = now;
+        if all_rest {
+            return;
+        }
+        cpu.are_samples_current = false;
         for (node, is_out_of_credits) in newly_saturated {
             self.note_saturation(now, node, is_out_of_credits);
         }
@@ -120,28 +137,32 @@ impl World {
     }
 
     /// Divides each workload's `load` among its ready pods, and plans the nodes on which anything has changed.
-    pub(crate) fn spread_loads(&mut self, now: SimTime) {
+    fn spread_loads(&mut self, now: SimTime) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
-        let mut ready = vec![0_u32; cpu.profiles.len()];
-        cpu.tenants().for_each(|tenant| ready[tenant.workload.index()] += u32::from(tenant.takes_load));
+        if !std::mem::replace(&mut cpu.are_loads_spread, true) {
+            divide_loads(cpu, &self.cluster.loads);
+        }
         let mut stream = self.serving.as_deref_mut().map(|serving| &mut serving.stream);
-        for (id, node) in &mut cpu.nodes {
-            for tenant in &mut node.tenants {
-                let (index, mut load) = (tenant.workload.index(), 0.0);
-                if tenant.takes_load {
-                    let of_requests = cpu.profiles[index].server.map_or(0, |server| server.load_of_requests);
-                    let rest = self.cluster.loads[index].current().saturating_sub(of_requests);
-                    load = rest as f64 / f64::from(ready[index]);
-                }
-                node.is_outdated |= std::mem::replace(&mut tenant.load, load) != load;
-            }
+        for (id, node) in cpu.nodes.iter_mut().filter(|(_, node)| node.is_outdated) {
+            cpu.are_samples_current = false;
             plan_node(now, *id, node, &cpu.profiles, stream.as_deref_mut());
         }
+    }
+
+    /// The `load` of a workload has changed.
+    pub(crate) fn cpu_follows_load(&mut self, now: SimTime) {
+        if let Some(cpu) = self.cpu.as_deref_mut() {
+            cpu.are_loads_spread = false;
+        }
+        self.spread_loads(now);
     }
 
     fn take_cpu_samples(&mut self, now: SimTime) {
         self.spread_loads(now);
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
+        if std::mem::replace(&mut cpu.are_samples_current, true) && !self.plan.objects.exact {
+            return cpu.samples.values_mut().for_each(|sample| sample.at = now);
+        }
         let tenants = cpu.nodes.values_mut().flat_map(|node| &mut node.tenants);
         let samples = tenants.map(|tenant| (tenant.entity, tenant.sample(&cpu.profiles[tenant.workload.index()], now)));
         cpu.samples = samples.filter_map(|(entity, sample)| Some((entity, sample?))).collect();
@@ -151,6 +172,7 @@ impl World {
     pub(crate) fn runtime_takes_cpu(&mut self, node: NodeId, work: SimDuration) -> f64 {
         let Some(cpu) = self.cpu.as_deref_mut() else { return f64::INFINITY };
         let Some(state) = cpu.nodes.get_mut(&node) else { return f64::INFINITY };
+        state.wake(cpu.syncs, &cpu.profiles);
         state.runtime_work += 1000.0 * work.as_secs_f64();
         state.is_outdated = true;
         state.runtime_share(&cpu.profiles)
@@ -160,6 +182,27 @@ impl World {
     pub(crate) fn startup_delay(&self, now: SimTime, pod: PodId) -> Option<(SimTime, SimDuration)> {
         let tenant = self.cpu.as_ref()?.tenant(pod, self.cluster.pods[pod.index()].node?)?;
         tenant.startup.map(|startup| (startup.began, startup.delay(now)))
+    }
+}
+
+/// Divides each workload's `load` among its ready pods.
+fn divide_loads(cpu: &mut Cpu, loads: &[Load]) {
+    let mut ready = vec![0_u32; cpu.profiles.len()];
+    cpu.tenants().for_each(|tenant| ready[tenant.workload.index()] += u32::from(tenant.takes_load));
+    let load_of = |tenant: &Tenant| {
+        let index = tenant.workload.index();
+        if !tenant.takes_load {
+            return 0.0;
+        }
+        let of_requests = cpu.profiles[index].server.map_or(0, |server| server.load_of_requests);
+        loads[index].current().saturating_sub(of_requests) as f64 / f64::from(ready[index])
+    };
+    for node in cpu.nodes.values_mut() {
+        if node.tenants.iter().any(|tenant| tenant.load != load_of(tenant)) {
+            node.wake(cpu.syncs, &cpu.profiles);
+            node.tenants.iter_mut().for_each(|tenant| tenant.load = load_of(tenant));
+            node.is_outdated = true;
+        }
     }
 }
 

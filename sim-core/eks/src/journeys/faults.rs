@@ -45,6 +45,7 @@ impl World {
             self.no_target(now, step, selection::NO_TRAFFIC);
         }
         if let Some(until) = until {
+            self.expect_step(until, step);
             future.schedule(until, Event::StepEnds);
         }
         if planned.lasts() {

@@ -23,7 +23,9 @@ impl World {
     /// Each step schedules the next, so that those of one instant keep their order.
     fn await_step(&mut self, position: u32, future: &mut Future) {
         if let Some(index) = self.faults.due_at_position(position) {
-            future.schedule(self.faults.step(index).start, Event::Step(position));
+            let start = self.faults.step(index).start;
+            self.expect_step(start, index);
+            future.schedule(start, Event::Step(position));
         }
     }
 
@@ -39,6 +41,8 @@ impl World {
     /// Makes a change that the model does not have, as if it were planned for now.
     pub(crate) fn make_change_now(&mut self, now: SimTime, change: &Change, future: &mut Future) {
         let index = self.faults.add_step(Step::of_change(&self.plan, now, change));
+        self.steady_state.note_change(now);
+        self.expect_step(now, index);
         self.try_step(now, index, future);
     }
 

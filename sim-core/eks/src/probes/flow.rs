@@ -36,6 +36,7 @@ impl FlowProbe {
     }
 
     /// A request gets its seats after `waited`.
+    #[inline]
     pub fn seated(&mut self, now: SimTime, level: Level, waited: SimDuration) {
         if self.off || now < self.counted_from {
             return;

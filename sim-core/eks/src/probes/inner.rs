@@ -22,6 +22,7 @@ impl InnerProbe {
     }
 
     /// An API server has etcd's answer to a request that reached its member at `asked`.
+    #[inline]
     pub fn etcd_answers(&mut self, now: SimTime, asked: SimTime, is_write: bool) {
         if !self.off && asked >= self.counted_from {
             let latencies = if is_write { &mut self.writes } else { &mut self.reads };

@@ -34,11 +34,41 @@ struct ClassCount {
     open: u64,
     succeeded: u64,
     failed: u64,
-    window_latency: Histogram,
+    window_latency: WindowLatency,
     availability: Vec<Option<f64>>,
     p50: Vec<Option<f64>>,
     p99: Vec<Option<f64>>,
     longest_outage: SimDuration,
+}
+
+/// The latencies of one window. Most windows have a few, and sorting those is quicker than clearing a histogram.
+#[derive(Clone, Debug, Default)]
+struct WindowLatency {
+    few: Vec<SimDuration>,
+    many: Histogram,
+}
+
+impl WindowLatency {
+    const FEW: usize = 48;
+
+    #[inline]
+    fn record(&mut self, latency: SimDuration) {
+        if self.few.len() < Self::FEW { self.few.push(latency) } else { self.many.record(latency) }
+    }
+
+    /// Returns the median and the 99th percentile in seconds, and forgets the values.
+    fn take_quantiles(&mut self) -> [Option<f64>; 2] {
+        let quantiles = if self.many.count() == 0 {
+            self.few.sort_unstable();
+            [0.5, 0.99].map(|share| Histogram::quantile_of_sorted(&self.few, share))
+        } else {
+            self.few.iter().for_each(|latency| self.many.record(*latency));
+            [0.5, 0.99].map(|share| self.many.quantile(share))
+        };
+        self.few.clear();
+        self.many.clear();
+        quantiles.map(|quantile| quantile.map(SimDuration::as_secs_f64))
+    }
 }
 
 impl ClassCount {
@@ -47,12 +77,10 @@ impl ClassCount {
         while self.open < window {
             let ended = self.succeeded + self.failed;
             self.availability.push((ended > 0).then(|| self.succeeded as f64 / ended as f64));
-            self.p50.push(self.window_latency.quantile(0.5).map(SimDuration::as_secs_f64));
-            self.p99.push(self.window_latency.quantile(0.99).map(SimDuration::as_secs_f64));
+            let [p50, p99] = self.window_latency.take_quantiles();
+            self.p50.push(p50);
+            self.p99.push(p99);
             (self.succeeded, self.failed) = (0, 0);
-            if self.window_latency.count() > 0 {
-                self.window_latency.clear();
-            }
             self.open += 1;
         }
     }
@@ -72,6 +100,7 @@ impl RequestProbe {
     }
 
     /// A client begins a request.
+    #[inline]
     pub fn begins(&mut self, now: SimTime, aim: Aim) {
         if self.off {
             return;
@@ -85,12 +114,25 @@ impl RequestProbe {
 
     /// A request ends for its client.
     pub fn ends(&mut self, now: SimTime, begun: SimTime, aim: Aim, outcome: Outcome) {
+        self.ends_after(now, (begun, now.saturating_since(begun)), aim, outcome);
+    }
+
+    /// Counts a request with this start and latency in the window of `now`.
+    #[inline]
+    pub(crate) fn ends_after(
+        &mut self,
+        now: SimTime,
+        (begun, latency): (SimTime, SimDuration),
+        aim: Aim,
+        outcome: Outcome,
+    ) {
         if self.off {
             return;
         }
         let class = &mut self.classes[aim.class() as usize];
-        class.close_until(now.as_nanos() / self.window.as_nanos());
-        let latency = now.saturating_since(begun);
+        if now.as_nanos() >= (class.open + 1) * self.window.as_nanos() {
+            class.close_until(now.as_nanos() / self.window.as_nanos());
+        }
         match outcome {
             Outcome::Succeeded => {
                 class.succeeded += 1;

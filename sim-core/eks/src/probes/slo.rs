@@ -45,11 +45,15 @@ impl SloProbe {
     }
 
     /// An API server answers a call that arrived at `arrived`. Watches and streams do not count.
+    #[inline]
     pub fn answered(&mut self, now: SimTime, arrived: SimTime, aim: Aim) {
         if self.off || arrived < self.counted_from || aim.verb_kind() == Verb::Watch || aim.work() == Work::Stream {
             return;
         }
-        self.close_until(now.saturating_since(self.counted_from).as_nanos() / Plan::SLO_WINDOW.as_nanos());
+        let window = now.saturating_since(self.counted_from).as_nanos() / Plan::SLO_WINDOW.as_nanos();
+        if self.open < window {
+            self.close_until(window);
+        }
         let calls = &mut self.verbs[aim.verb().0];
         calls.scope = Some(match aim.work() {
             Work::Write => Scope::Mutating,
@@ -60,15 +64,13 @@ impl SloProbe {
     }
 
     /// Closes every window before `window`.
+    #[cold]
     fn close_until(&mut self, window: u64) {
-        if self.open >= window {
-            return;
-        }
         self.open = window;
         for calls in &mut self.verbs {
             if let Some(p99) = calls.latency.quantile(0.99) {
                 calls.p99.push(p99);
-                calls.latency = Histogram::default();
+                calls.latency.clear();
             }
         }
     }

@@ -30,6 +30,7 @@ impl StruckZone {
     }
 
     /// A request of a kubelet in a zone succeeds.
+    #[inline]
     pub fn succeeds(&mut self, now: SimTime, begun: SimTime, zone: ZoneId) {
         if !self.off && begun >= self.counted_from {
             let inside = usize::from(self.struck.get(zone.index()) == Some(&true));

@@ -149,7 +149,7 @@ impl World {
     }
 
     /// The API servers that new flows to an address may be sent to.
-    fn targets_of(&self, address: Address) -> Vec<ApiServerId> {
+    pub(crate) fn targets_of(&self, address: Address) -> Vec<ApiServerId> {
         match address.of() {
             Addressed::Balancer(zone) => self.api.nlb.choices(zone).collect(),
             Addressed::Interface(_) if self.plan.parameters.endpoint.behind_balancer => self.api.nlb.choices_anywhere(),

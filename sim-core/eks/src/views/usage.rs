@@ -41,6 +41,7 @@ impl World {
             usage.insert(workload, self.usage_of_requests(&counts));
         }
         let seconds = now.saturating_since(SimTime::ZERO + self.plan.warm_up).as_secs_f64();
+        self.cpu.iter_mut().for_each(|cpu| cpu.wake_all());
         for (workload, pods) in self.cpu.as_deref().map(pods_by_workload).unwrap_or_default() {
             let own = usage.entry(workload.index()).or_default();
             let pod_seconds: f64 = pods.iter().map(|pod| pod.seconds).sum();

@@ -9,7 +9,8 @@ use crate::stations::external_client::External;
 use crate::stations::network::{Addresses, Distances, Dns, DnsView, Ec2Api, Interfaces, SiteId, Vpc};
 use crate::stations::services::coredns::CoreDns;
 use crate::stations::services::registry::Registries;
-use sim_kernel::RunKey;
+use sim_kernel::{Law, RunKey};
+use std::sync::LazyLock;
 
 /// The network beside its zones and the VPC.
 #[derive(Clone)]
@@ -64,7 +65,9 @@ impl Network {
 /// The distances between the plan's zones: those that were measured, unless the user says otherwise.
 pub(super) fn distances(plan: &Plan, key: RunKey) -> Distances {
     let network = &plan.parameters.network;
-    let is_set = network.rtt_between_zones != Parameters::default().network.rtt_between_zones;
+    // Parsing all defaults takes a fiftieth of a small run.
+    static DEFAULT: LazyLock<Law> = LazyLock::new(|| Parameters::default().network.rtt_between_zones);
+    let is_set = network.rtt_between_zones != *DEFAULT;
     match network.regional_distances && !is_set {
         true => Distances::of(&plan.cluster.region, plan.cluster.zones.len(), key),
         false => Distances::unknown(),

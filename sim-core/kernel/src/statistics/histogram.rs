@@ -144,8 +144,19 @@ impl Histogram {
                 below += count;
                 below >= rank
             })?;
-        let middle = low_of(index).midpoint(low_of(index + 1) - 1);
-        Some(SimDuration::from_nanos(middle).clamp(self.min, self.max))
+        Some(middle_of(index).clamp(self.min, self.max))
+    }
+
+    /// What [`Histogram::quantile`] gives for these values, which are in ascending order. For a few values this is much
+    /// quicker than filling a histogram.
+    #[must_use]
+    pub fn quantile_of_sorted(values: &[SimDuration], q: f64) -> Option<SimDuration> {
+        let (min, max) = (*values.first()?, *values.last()?);
+        if q >= 1.0 {
+            return Some(max);
+        }
+        let rank = ((q * values.len() as f64).ceil() as usize).clamp(1, values.len());
+        Some(middle_of(index_of(values[rank - 1].as_nanos())).clamp(min, max))
     }
 
     /// The share of values at or below `limit`, to the width of its bucket; none without a value.
@@ -175,6 +186,10 @@ fn index_of(nanos: u64) -> usize {
     let doubling = (63 - (units | 1).leading_zeros()).saturating_sub(CUT_BITS);
     let index = ((doubling as usize) << CUT_BITS) + (units >> doubling) as usize;
     index.min(BUCKETS - 1)
+}
+
+fn middle_of(index: usize) -> SimDuration {
+    SimDuration::from_nanos(low_of(index).midpoint(low_of(index + 1) - 1))
 }
 
 /// The least value of a bucket, in nanoseconds.
@@ -258,6 +273,18 @@ impl TryFrom<Sparse> for Histogram {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_quantiles_of_sorted_values_are_those_of_their_histogram() {
+        let values: Vec<SimDuration> = (1..40).map(|step: u64| SimDuration::from_nanos(step.pow(5))).collect();
+        for count in 0..values.len() {
+            let mut histogram = Histogram::default();
+            values[..count].iter().for_each(|value| histogram.record(*value));
+            for q in [0.0, 0.5, 0.99, 1.0] {
+                assert_eq!(Histogram::quantile_of_sorted(&values[..count], q), histogram.quantile(q), "{count} {q}");
+            }
+        }
+    }
 
     fn of(values: impl IntoIterator<Item = u64>) -> Histogram {
         let mut histogram = Histogram::default();

@@ -66,6 +66,12 @@ impl World {
         }
     }
 
+    /// Whether a webhook reviews a request.
+    #[inline]
+    pub(super) fn has_webhook_for(&self, aim: Aim) -> bool {
+        (0..self.plan.webhooks.len()).any(|webhook| self.webhook_matches(webhook, aim))
+    }
+
     fn webhook_matches(&self, webhook: usize, aim: Aim) -> bool {
         // On a new cluster, a webhook is installed after its pods. Otherwise it would block the pods that nodes need.
         if self.plan.creation.is_some() && self.api.webhooks.awaits_first_pod(webhook) {

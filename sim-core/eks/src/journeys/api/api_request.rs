@@ -15,7 +15,7 @@ use crate::events::{Event, Future};
 use crate::ids::{ApiServerId, RequestRef};
 use crate::probes::timeline::{Involved, Message};
 use crate::record::{EventKind, Weight};
-use crate::stations::control_plane::{Passage, Standing};
+use crate::stations::control_plane::{Passage, Request, Standing};
 use crate::stations::network::connections::NONE;
 use crate::stations::network::{Address, Addressed, ConnectionState, Legs, Origin, Owner, Place};
 use crate::world::World;
@@ -31,6 +31,18 @@ impl World {
     pub(crate) fn call(&mut self, now: SimTime, caller: Caller, aim: Aim, cause: Cause, future: &mut Future) {
         let connection = self.connection_of(caller);
         let identity = self.identity(caller);
+        self.call_on(now, (caller, aim, cause), connection, identity, future);
+    }
+
+    /// The same for a request that has its connection and the identity of its draws.
+    pub(super) fn call_on(
+        &mut self,
+        now: SimTime,
+        (caller, aim, cause): (Caller, Aim, Cause),
+        connection: u32,
+        identity: (u64, u64),
+        future: &mut Future,
+    ) {
         let slot = self.requests.add(caller, aim, identity, connection, now);
         let body_bytes = self.bytes_written(caller, aim);
         let request = self.requests.at_mut(slot);
@@ -39,6 +51,14 @@ impl World {
         if !self.runs_away(caller) {
             self.probes.requests.begins(now, aim);
         }
+        if !self.resample(now, slot, future) {
+            self.take_plain_path(now, slot, future);
+        }
+    }
+
+    /// Sends a request step by step through the network, an API server and etcd.
+    pub(super) fn take_plain_path(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+        let Request { caller, aim, connection, .. } = *self.requests.at(slot);
         let patience = self.clients.lanes.patience(caller, aim);
         if patience.is_clients {
             future.schedule_in_lane(patience.lane, Event::RequestDeadline(self.requests.life(slot)));
@@ -213,6 +233,14 @@ impl World {
         future.schedule(now + way, self.at_step(slot, RequestStep::Answered));
     }
 
+    /// How long the response to a request takes to its client; `None` unless that waits on an open connection.
+    pub(super) fn way_back(&self, slot: u32) -> Option<SimDuration> {
+        let Request { caller, server, connection, .. } = *Some(self.requests.at(slot)).filter(|it| it.is_awaited())?;
+        let connection = self.connections.at(connection);
+        let ConnectionState::Open { through, silent: None, .. } = connection.state else { return None };
+        Some(self.way(caller, connection.origin, through, server, &mut self.draw_for(slot, WAY_BACK)))
+    }
+
     /// An answer goes into a silence: TCP repeats it until it gets through or the connection is given up.
     fn hold_answer(&mut self, now: SimTime, slot: u32) {
         let request = self.requests.at_mut(slot);
@@ -236,7 +264,7 @@ impl World {
         future.schedule(at + way, self.at_step(slot, RequestStep::Answered));
     }
 
-    fn answer_arrives(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    pub(super) fn answer_arrives(&mut self, now: SimTime, slot: u32, future: &mut Future) {
         let request = self.requests.at(slot);
         let answer = request.answer;
         let connection = self.connections.at_mut(request.connection);
@@ -248,12 +276,17 @@ impl World {
             return self.hold_answer(now, slot); // lost on the way
         }
         connection.last_read = now;
-        let (of, chance) = (request.connection, self.plan.parameters.connection.goaway_chance);
-        let goes_away = chance > 0.0 && self.draw_for(slot, GOAWAY).chance(chance);
+        let (of, goes_away) = (request.connection, self.server_goes_away(slot));
         self.finish(now, slot, answer, future);
         if goes_away {
             self.goes_away(now, of, future);
         }
+    }
+
+    /// Whether the API server sends a GOAWAY with its response.
+    pub(super) fn server_goes_away(&self, slot: u32) -> bool {
+        let chance = self.plan.parameters.connection.goaway_chance;
+        chance > 0.0 && self.draw_for(slot, GOAWAY).chance(chance)
     }
 
     /// A client's patience with a request ends. The server, which was told of it, gives it up too.
@@ -282,6 +315,9 @@ impl World {
         let (trouble, place) = (request.trouble.or(of.cause).or(cause), of.origin.place);
         if outcome.is_error() {
             self.count_api_failure(now, slot, outcome, trouble);
+            if self.steady_state.is_sampled(self.requests.life(slot)) {
+                self.distrust_samples(now);
+            }
         }
         self.requests.free_if_over(slot);
         if matches!(caller, Caller::External(_)) || self.connections.is_over(connection) {

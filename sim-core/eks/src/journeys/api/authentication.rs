@@ -15,7 +15,7 @@ use crate::aim::{Caller, Outcome};
 use crate::event::RequestStep;
 use crate::events::Future;
 use crate::fault::{Effect, Target};
-use crate::ids::NodeId;
+use crate::ids::{ApiServerId, NodeId};
 use crate::stations::network::ConnectionState;
 use crate::stations::services::identity::Trouble;
 use crate::world::World;
@@ -29,13 +29,7 @@ impl World {
     /// A request is at its API server, which wants to know whose it is.
     pub(crate) fn authenticate(&mut self, now: SimTime, slot: u32, future: &mut Future) {
         let request = self.requests.at(slot);
-        let known = match request.caller {
-            Caller::Component(..) => true,                                         // by its signature
-            Caller::Workload(_) | Caller::Submitter(_) | Caller::Churn(_) => true, // a service account, by its signature
-            caller @ Caller::External(_) => !self.runs_away(caller) && self.logs_in_by_oidc(caller),
-            Caller::Kubelet(node) => self.api.token_caches[request.server.index()].knows(node, now),
-        };
-        if known {
+        if self.is_known(now, request.caller, request.server) {
             return self.request_arrives(now, slot, future);
         }
         let parameters = &self.plan.parameters.authentication;
@@ -49,6 +43,39 @@ impl World {
         future.schedule(now + verdict.after, self.at_step(slot, step));
     }
 
+    /// Whether an API server knows a caller without asking STS.
+    #[inline]
+    fn is_known(&self, now: SimTime, caller: Caller, server: ApiServerId) -> bool {
+        match caller {
+            Caller::Component(..) => true,                                         // by its signature
+            Caller::Workload(_) | Caller::Submitter(_) | Caller::Churn(_) => true, // a service account, by its signature
+            Caller::External(_) => !self.runs_away(caller) && self.logs_in_by_oidc(caller),
+            Caller::Kubelet(node) => self.api.token_caches[server.index()].knows(node, now),
+        }
+    }
+
+    /// Authenticates a request of the fast path, while STS is healthy. Returns how long that takes after it `arrives`;
+    /// `None`, and nothing has happened, if that is longer than `limit`.
+    #[inline]
+    pub(super) fn authenticate_within(
+        &mut self,
+        limit: SimDuration,
+        arrives: SimTime,
+        (caller, server): (Caller, ApiServerId),
+        (entity, ordinal): (u64, u64),
+    ) -> Option<SimDuration> {
+        if self.is_known(arrives, caller, server) {
+            return Some(SimDuration::ZERO);
+        }
+        let latency =
+            self.plan.parameters.authentication.sts_latency.duration(&mut self.key.draw(STS, entity, ordinal));
+        if latency > limit {
+            return None;
+        }
+        self.remember_caller(arrives + latency, caller, server);
+        Some(latency)
+    }
+
     /// Whether the signature of a client's token is enough.
     fn logs_in_by_oidc(&self, caller: Caller) -> bool {
         self.kind_of(caller).is_some_and(|kind| self.plan.clients.get(kind).is_some_and(|client| client.oidc))
@@ -57,12 +84,16 @@ impl World {
     /// STS has vouched for a caller.
     pub(crate) fn authenticated(&mut self, now: SimTime, slot: u32, future: &mut Future) {
         let request = self.requests.at(slot);
-        if let Caller::Kubelet(node) = request.caller {
+        self.remember_caller(now, request.caller, request.server);
+        self.request_arrives(now, slot, future);
+    }
+
+    fn remember_caller(&mut self, now: SimTime, caller: Caller, server: ApiServerId) {
+        if let Caller::Kubelet(node) = caller {
             let forgotten = now + self.plan.parameters.authentication.cache_ttl;
             let renewed = self.token_renewed(node, now);
-            self.api.token_caches[request.server.index()].learns(node, renewed, forgotten);
+            self.api.token_caches[server.index()].learns(node, renewed, forgotten);
         }
-        self.request_arrives(now, slot, future);
     }
 
     /// Nobody vouches for a caller.

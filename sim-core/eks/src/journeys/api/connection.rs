@@ -37,6 +37,7 @@ const HANDSHAKE_PART: u64 = 126;
 
 impl World {
     /// The connection that a caller's next request goes on; an external client opens one for each.
+    #[inline]
     pub(crate) fn connection_of(&mut self, caller: Caller) -> u32 {
         match caller {
             Caller::Kubelet(node) => self.clients.kubelets[node.index()].connection,
@@ -97,6 +98,14 @@ impl World {
         self.connections.at_mut(slot).dials += 1;
         let lookup = self.lookup(now, slot);
         future.schedule(now + lookup, Event::Connection(life, ConnectionStep::Resolved));
+    }
+
+    /// The addresses that a dial would find if it began now. The resolver is asked as by that dial.
+    pub(super) fn resolve_ahead(&mut self, now: SimTime, slot: u32) -> Addresses {
+        self.connections.at_mut(slot).dials += 1;
+        let lookup = self.lookup(now, slot);
+        self.connections.at_mut(slot).dials -= 1;
+        self.resolve(now + lookup, slot)
     }
 
     /// Time of a look-up. Where a zone's resolver must ask beyond an impaired border, a lost question is repeated.
@@ -416,9 +425,14 @@ impl World {
         }
         let life = self.connections.life(slot);
         let parameters = &self.plan.parameters.connection;
-        let cpu = parameters.tls_cpu.duration(&mut self.dial_draw(slot, HANDSHAKE_PART));
+        let cpu = self.handshake_cpu(slot);
         future.schedule(now + parameters.tls_timeout, Event::Connection(life, ConnectionStep::HandshakeSilent));
         self.run_job(now, server, Job::Handshake(life), cpu, future);
+    }
+
+    /// The API server's CPU time for the TLS handshake of a connection's latest dial.
+    pub(super) fn handshake_cpu(&self, slot: u32) -> SimDuration {
+        self.plan.parameters.connection.tls_cpu.duration(&mut self.dial_draw(slot, HANDSHAKE_PART))
     }
 
     /// The server's cores are done with a handshake; one that its client has given up was in vain.

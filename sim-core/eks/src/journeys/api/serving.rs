@@ -6,9 +6,9 @@
 //!               '------- its client gives up, or the server's own deadline passes: it is cancelled
 //! ```
 
-use crate::aim::{Aim, Call, Level, Outcome, Resource, Verb, Work};
+use crate::aim::{Aim, Call, Caller, Level, Outcome, Resource, Verb, Work};
 use crate::events::{Event, Future};
-use crate::ids::{ApiServerId, Component, RequestRef};
+use crate::ids::{ApiServerId, Component, NodeId, RequestRef};
 use crate::record::{EventKind, Weight};
 use crate::stations::control_plane::flow_control::FlowControl;
 use crate::stations::control_plane::{Admission, Job, Listed, Request, Seat, Standing, Width};
@@ -26,11 +26,7 @@ impl World {
         }
         let life = self.requests.life(slot);
         let Request { caller, aim, server, .. } = *self.requests.at(slot);
-        let level = match aim.flow_schema(caller).level() {
-            level if self.plan.parameters.flow_control.enabled || level == Level::Exempt => level,
-            _ if aim.work() == Work::Write => FlowControl::WRITES,
-            _ => FlowControl::READS,
-        };
+        let level = self.level_of(caller, aim);
         let (flow, width) = (self.flow_of(slot), self.width_of(slot, level));
         let patience = self.clients.lanes.patience(caller, aim);
         if !patience.is_clients {
@@ -45,6 +41,16 @@ impl World {
             Admission::Rejected => self.reject(now, slot, level, future),
         }
         self.seats_change(now, server, future);
+    }
+
+    /// The priority level of a request.
+    #[inline]
+    pub(super) fn level_of(&self, caller: Caller, aim: Aim) -> Level {
+        match aim.flow_schema(caller).level() {
+            level if self.plan.parameters.flow_control.enabled || level == Level::Exempt => level,
+            _ if aim.work() == Work::Write => FlowControl::WRITES,
+            _ => FlowControl::READS,
+        }
     }
 
     /// The flow of a request: its flow schema, and who sends it or what namespace it is about.
@@ -300,6 +306,13 @@ impl World {
         }
     }
 
+    /// The CPU time of [`World::fan_out`] on one API server for the write of a lease.
+    pub(super) fn lease_fan_out(&self, server: ApiServerId) -> SimDuration {
+        let (parameters, any) = (&self.plan.parameters, Aim::RenewLease(NodeId(0)));
+        let watchers = self.audience(Resource::Leases, server);
+        any.caching_cpu(any.object_bytes(parameters), parameters) + parameters.api_server.watch_event_cpu * watchers
+    }
+
     /// The API server that sends a change to the kubelet whose node or pod it is, besides those that flow control counts.
     fn tells_kubelet(&self, aim: Aim) -> Option<ApiServerId> {
         let node = match aim {
@@ -433,7 +446,7 @@ impl World {
         }
     }
 
-    fn cpu_time(&self, slot: u32) -> SimDuration {
+    pub(super) fn cpu_time(&self, slot: u32) -> SimDuration {
         let Request { aim, caller, server, .. } = *self.requests.at(slot);
         let (objects, parameters) = (self.answer_objects(caller, aim), &self.plan.parameters);
         let bytes = if self.runs_away(caller) { self.body_bytes(slot) } else { aim.object_bytes(parameters) };
@@ -473,6 +486,9 @@ impl World {
         let server = request.server;
         let standing = std::mem::replace(&mut request.standing, Standing::Outside);
         if let Standing::OnCores(seat) | Standing::InEtcd(seat) = standing {
+            if answer == Outcome::Succeeded && self.steady_state.is_sampled(self.requests.life(slot)) {
+                self.take_sample(now, slot, seat);
+            }
             self.leave_seats(now, slot, seat, future);
             self.seats_change(now, server, future);
         }

@@ -5,7 +5,7 @@
 //! standby: looks every 2 to 4.4 s -> sees no change for 15 s -> acquires -> makes its first lists -> Synced: it acts
 //! ```
 //!
-//! Every renewal and every look is a real request over the loopback of the instance.
+//! Every renewal and every look is a request over the loopback of the instance.
 
 use crate::aim::{Aim, Caller, Outcome};
 use crate::cause::Cause;
@@ -58,7 +58,6 @@ impl World {
     }
 
     /// Handles a step of a candidate; one of an earlier life does nothing.
-    #[cold]
     pub(crate) fn candidate(
         &mut self,
         now: SimTime,
@@ -82,10 +81,10 @@ impl World {
         let caller = Caller::Component(component, server);
         match (step, lease.state(server)) {
             (CandidateStep::Tries, CandidateState::Holder { .. }) => {
-                self.call(now, caller, Aim::RenewLeadership(component, server), None, future);
+                self.renew_leader_lease(now, component, server, future);
             }
             (CandidateStep::Tries, CandidateState::Standby { .. }) => {
-                self.call(now, caller, Aim::ReadLeadership(component, server), None, future);
+                self.read_leader_lease(now, component, server, future);
             }
             (CandidateStep::GivesUp, CandidateState::Holder { .. }) => self.gives_up(now, component, server, future),
             (CandidateStep::Restarted, CandidateState::Down) => {

@@ -92,6 +92,7 @@ impl World {
         }
         self.interfaces_turn(now, noted.or(cause), future);
         let delay = self.plan.parameters.control_plane.shutdown_delay;
+        self.steady_state.expect_change(now + delay);
         future.schedule(now + delay, Event::Server(server, life, ServerStep::DelayOver));
     }
 

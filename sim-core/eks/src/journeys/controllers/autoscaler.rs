@@ -40,7 +40,7 @@ impl World {
         let load = &mut self.cluster.loads[deployment.index()];
         load.changes(now, milli_cpu);
         load.story = cause;
-        self.spread_loads(now);
+        self.cpu_follows_load(now);
     }
 
     /// A worker takes an autoscaler: it asks for metrics first.

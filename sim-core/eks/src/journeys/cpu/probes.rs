@@ -34,7 +34,8 @@ impl World {
     pub(super) fn kubelets_probe_loaded_pods(&mut self, now: SimTime, future: &mut Future) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
         let (mut unready, mut to_report, mut dead) = (Vec::new(), Vec::new(), Vec::new());
-        for tenant in cpu.nodes.values_mut().flat_map(|node| &mut node.tenants).filter(|each| each.probers.is_some()) {
+        let awake = cpu.nodes.values_mut().filter(|node| !node.is_resting);
+        for tenant in awake.flat_map(|node| &mut node.tenants).filter(|each| each.probers.is_some()) {
             let (profile, wait) = (&cpu.profiles[tenant.workload.index()], Some(tenant.probe_wait()));
             let Some([readiness, liveness]) = &mut tenant.probers else { continue };
             let turns = readiness.run(now, profile.readiness_probe, || wait);

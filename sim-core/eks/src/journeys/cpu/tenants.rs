@@ -19,9 +19,28 @@ impl World {
     pub(crate) fn cpu_follows_pod(&mut self, now: SimTime, pod: PodId) {
         if self.cpu.is_some()
             && let Some(node) = self.cluster.pods[pod.index()].node
+            && !self.follow_idle_pod(pod, node)
         {
             self.update_tenants(now, node);
         }
+    }
+
+    /// A pod that uses no CPU changes only a weight, and weights do not matter while every demand is met. Returns whether
+    /// that is so, and the node needs no new plan.
+    fn follow_idle_pod(&mut self, pod: PodId, id: NodeId) -> bool {
+        let Some(cpu) = self.cpu.as_deref().filter(|_| !self.plan.objects.exact) else { return false };
+        if self.uses_cpu(cpu, pod) || self.cpu_stress_on(id) > 0.0 {
+            return false;
+        }
+        let Some(node) = cpu.nodes.get(&id) else { return true };
+        if node.stress > 0.0 || !node.keeps_its_plan() || node.tenants.iter().any(|tenant| tenant.pod == pod) {
+            return false;
+        }
+        let requests = self.burstable_requests(cpu, id);
+        if let Some(node) = self.cpu.as_deref_mut().and_then(|cpu| cpu.nodes.get_mut(&id)) {
+            node.burstable_requests = requests;
+        }
+        true
     }
 
     pub(super) fn update_tenants(&mut self, now: SimTime, id: NodeId) {
@@ -32,6 +51,8 @@ impl World {
         let known = cpu.nodes.remove(&id);
         if known.is_some() || !pods.is_empty() || stress > 0.0 {
             let mut node = known.unwrap_or_else(|| NodeCpu::new(now, self.machine(now, id, pods.first().copied())));
+            node.wake(cpu.syncs, &cpu.profiles);
+            (cpu.are_loads_spread, cpu.are_samples_current) = (false, false);
             let is_current = |tenant: &Tenant| {
                 pods.contains(&tenant.pod) && self.cluster.pods[tenant.pod.index()].entity() == tenant.entity
             };

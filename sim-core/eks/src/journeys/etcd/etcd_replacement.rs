@@ -113,6 +113,7 @@ impl World {
         self.etcd.replacements[member.index()] = Some(MemberReplacement::Elsewhere(home));
         let launch = &self.plan.parameters.etcd.launch_time;
         let ready = launch.duration(&mut self.key.draw(LAUNCH, u64::from(member.0), u64::from(life)));
+        self.steady_state.expect_change(now + ready);
         future.schedule(now + ready, Event::Member(member, life, MemberStep::Launched));
     }
 

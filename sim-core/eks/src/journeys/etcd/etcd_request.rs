@@ -164,6 +164,7 @@ impl World {
     fn propose(&mut self, now: SimTime, slot: u32, future: &mut Future) {
         let request = self.requests.at(slot);
         let (member, leader, write) = (request.member, request.leader, (request.entity, request.ordinal));
+        self.etcd.raft.append_unlogged(leader, std::mem::take(&mut self.steady_state.unlogged_writes));
         let pace = self.etcd_pace(slot);
         let object = ObjectTimes::of(self.body_bytes(slot), &self.plan.parameters.etcd);
         let arrives = if member == leader { object.network } else { object.network * 2 };
@@ -307,13 +308,14 @@ impl World {
 
     /// The request is done; one that has read the object that it deletes goes on.
     fn done_in_etcd(&mut self, now: SimTime, slot: u32, future: &mut Future) {
-        let request = self.requests.at_mut(slot);
+        let request = self.requests.at(slot);
         self.probes.inner.etcd_answers(now, request.at_member, request.asks == Work::Write);
         let wants = request.aim.work();
         if request.asks == wants {
             return self.leave_server(now, slot, Outcome::Succeeded, future);
         }
-        request.asks = wants;
+        self.sample_first_read(now, slot);
+        self.requests.at_mut(slot).asks = wants;
         self.goes_to_etcd(now, slot, future);
     }
 }

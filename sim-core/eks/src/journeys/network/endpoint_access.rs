@@ -47,6 +47,7 @@ impl World {
         let update = self.vpc.begin_update(wanted.clone(), now, cause);
         self.dials_hear(now, future);
         future.schedule(now + first.scaled(share), Event::Access(update, AccessStep::Named));
+        self.steady_state.expect_change(now + first);
         future.schedule(now + first, Event::Access(update, AccessStep::Closed));
         future.schedule(now + lasts, Event::Access(update, AccessStep::Ended));
     }

@@ -40,6 +40,7 @@ impl World {
     pub(crate) fn nat_follows(&mut self, now: SimTime, zone: ZoneId, future: &mut Future) {
         let Some(nat) = self.vpc.nat_sets_out(zone) else { return };
         let time = self.plan.parameters.nat.expansion_time.duration(&mut self.key.draw(EXPANSION, u64::from(nat), 0));
+        self.steady_state.expect_change(now + time);
         future.schedule(now + time, Event::Nat(nat, NatStep::Arrives));
         let (here, there) = (self.zone_name(zone), self.zone_name(self.vpc.zone_of_nat(self.vpc.serving_nat(nat))));
         self.probes.timeline.record(now, Weight::Turn, None, EventKind::NatSetsOut, u64::from(nat), || {
@@ -59,6 +60,7 @@ impl World {
             if self.wanted_nat(nat) != self.vpc.serving_nat(nat) {
                 let mut draw = self.key.draw(REROUTE, u64::from(nat), now.as_nanos());
                 let time = self.plan.parameters.nat.reroute_time.duration(&mut draw);
+                self.steady_state.expect_change(now + time);
                 future.schedule(now + time, Event::Nat(nat, NatStep::Reroutes));
             }
         }

@@ -183,7 +183,7 @@ impl World {
         }
         let caller = Caller::Kubelet(node);
         match clock {
-            KubeletClock::RenewLease => self.call(now, caller, Aim::RenewLease(node), None, future),
+            KubeletClock::RenewLease => self.renew_node_lease(now, node, future),
             KubeletClock::Register => self.call(now, caller, Aim::RegisterNode(node), None, future),
             KubeletClock::ReportStatus => {
                 let next = now + self.plan.parameters.kubelet.status_report_interval;

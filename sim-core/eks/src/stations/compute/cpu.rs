@@ -12,7 +12,7 @@ pub(crate) mod tenant;
 pub(crate) mod usage;
 
 use crate::ids::{NodeId, PodId};
-use node::NodeCpu;
+use node::{NodeCpu, Syncs};
 use profile::Profile;
 use std::collections::BTreeMap;
 use tenant::{Sample, Tenant};
@@ -28,6 +28,11 @@ pub(crate) struct Cpu {
     pub samples: BTreeMap<u64, Sample>,
     /// The totals of the containers that have ended, by the entity of their pod.
     pub ended: BTreeMap<u64, PodUsage>,
+    pub syncs: Syncs,
+    /// Whether no pod and no `load` has changed since the loads were divided.
+    pub are_loads_spread: bool,
+    /// Whether nothing has changed since the last scrape.
+    pub are_samples_current: bool,
 }
 
 impl Cpu {
@@ -37,6 +42,11 @@ impl Cpu {
 
     pub fn tenants(&self) -> impl Iterator<Item = &Tenant> {
         self.nodes.values().flat_map(|node| &node.tenants)
+    }
+
+    /// Brings the totals of all nodes up to the latest sync.
+    pub fn wake_all(&mut self) {
+        self.nodes.values_mut().for_each(|node| node.wake(self.syncs, &self.profiles));
     }
 
     /// Keeps the totals of a container that has ended.

@@ -118,9 +118,24 @@ impl Cores {
 
     /// A request comes that makes threads wake up and look for work, which takes `cpu` time on idle cores: it delays nobody,
     /// and there is the less of it the more cores are busy.
+    #[inline]
     pub fn wakes(&mut self, cpu: SimDuration) {
-        let idle = f64::from(self.idle.count_ones()) / self.cores.len() as f64;
-        self.busy_time += cpu.scaled(idle);
+        self.busy_time += match self.idle == u128::MAX >> (Self::MOST - self.cores.len() as u64) {
+            true => cpu,
+            false => cpu.scaled(f64::from(self.idle.count_ones()) / self.cores.len() as f64),
+        };
+    }
+
+    /// Whether a job would get a core at once.
+    pub(crate) fn has_idle_core(&self) -> bool {
+        self.idle != 0
+    }
+
+    /// Counts a job that ran on an idle core and delayed no other.
+    pub(crate) fn book(&mut self, cpu: SimDuration) {
+        self.arrived += 1;
+        self.left += 1;
+        self.busy_time += cpu;
     }
 
     /// A job wants `cpu` time. What is to be asked later is in [`Cores::next_ring`].

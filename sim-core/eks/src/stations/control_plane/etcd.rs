@@ -202,6 +202,21 @@ impl Etcd {
         self.raft.breaks()
     }
 
+    /// Whether a quorum hears a leader, no change of membership is open, and all that is in flight is done `by` a time.
+    pub(crate) fn is_settled(&self, by: SimTime) -> bool {
+        self.vacant.is_none() && self.raft.is_settled(by)
+    }
+
+    /// Whether a member leads, or gets the leader's entries as they are proposed.
+    pub(crate) fn is_in_step(&self, member: MemberId) -> bool {
+        self.raft.is_in_step(member)
+    }
+
+    /// Adds entries to a leader's log that are replicated with the one that it is about to propose.
+    pub(crate) fn append_unlogged(&mut self, leader: MemberId, count: u64) {
+        self.raft.append_unlogged(leader, count);
+    }
+
     /// A write is at a leader, and its entry is `ready` for log and network, at `now` or later.
     pub fn replicate<G: Ground>(&mut self, now: SimTime, ready: SimTime, leader: MemberId, ground: &G) -> Proposed {
         self.raft.propose(now, ready, leader, ground)

@@ -59,6 +59,8 @@ pub struct FlowControl {
     alarm: bool,
     top_of_ladder: u64,
     seated: VecDeque<(RequestRef, Seat)>,
+    /// What the seats were last shared out by. Under light load that never changes.
+    claims: Option<[Claim; Level::COUNT]>,
 }
 
 impl FlowControl {
@@ -76,6 +78,7 @@ impl FlowControl {
             alarm: false,
             top_of_ladder: if parameters.enabled { parameters.retry_after_max.as_secs_f64() as u64 } else { 1 },
             seated: VecDeque::new(),
+            claims: None,
         };
         flow.resize(parameters.seats);
         flow
@@ -88,7 +91,7 @@ impl FlowControl {
 
     /// The server has so many seats in all from now on.
     pub fn resize(&mut self, total: u64) {
-        self.total = total;
+        (self.total, self.claims) = (total, None);
         let shares: u64 = self.levels.iter().map(|level| level.config.shares).sum();
         for level in &mut self.levels {
             level.nominal = (total * level.config.shares).div_ceil(shares.max(1));
@@ -119,6 +122,20 @@ impl FlowControl {
     /// Most seats that one request takes of a level.
     pub fn widest(&self, level: Level) -> u64 {
         self.levels[level.index()].widest()
+    }
+
+    /// Whether no request of a level waits, and this many of its seats are free.
+    pub(crate) fn has_free_seats(&self, level: Level, seats: u64) -> bool {
+        let state = &self.levels[level.index()];
+        level == Level::Exempt || state.waiting() == 0 && state.seats_used() + seats <= state.current
+    }
+
+    /// Counts a request that held a free seat for a time, and delayed no other.
+    pub(crate) fn book(&mut self, level: Level, held: SimDuration) {
+        let state = &mut self.levels[level.index()];
+        state.counts.arrived += 1;
+        state.counts.left += 1;
+        state.demand.book(held.as_secs_f64());
     }
 
     /// A request of a flow arrives at its level.
@@ -236,6 +253,9 @@ impl FlowControl {
             let (most, smoothed) = wanted(level);
             let least = (level.nominal - level.lendable()).max(level.nominal.min(most)) as f64;
             *claim = Claim { least, most: self.total.max(level.nominal) as f64, target: smoothed.max(least) };
+        }
+        if self.claims.replace(claims) == Some(claims) {
+            return;
         }
         let all = self.levels.iter().map(|level| level.nominal).sum::<u64>();
         if let Some(shares) = share_out(all as f64, &claims) {

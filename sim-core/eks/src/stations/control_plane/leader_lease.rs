@@ -134,6 +134,11 @@ impl LeaderLease {
         (candidate.tries, candidate.tried)
     }
 
+    /// Whether no standby could take the lease if it read it at this time.
+    pub(crate) fn is_held_at(&self, server: ApiServerId, at: SimTime) -> bool {
+        !self.released && matches!(self.state(server), CandidateState::Standby { free, .. } if at < free)
+    }
+
     /// A standby has read the lease; whether it may take it now.
     pub fn look(&mut self, server: ApiServerId, now: SimTime) -> bool {
         let (version, lasts) = (self.version, self.lease_duration);

@@ -199,6 +199,19 @@ impl Prober {
         before != self.fails(probe)
     }
 
+    /// Whether the last probe passed.
+    pub fn has_passed(&self) -> bool {
+        self.failures == 0
+    }
+
+    /// All probes that are due by `now` pass.
+    pub fn pass_until(&mut self, now: SimTime, probe: Option<Probe>) {
+        if let Some(rule) = probe.filter(|_| self.due <= now) {
+            let periods = (now - self.due).as_nanos().checked_div(rule.period.as_nanos()).unwrap_or(0);
+            self.due += rule.period * (periods + 1);
+        }
+    }
+
     /// Whether the probe has reached its failure threshold.
     pub fn fails(&self, probe: Option<Probe>) -> bool {
         probe.is_some_and(|probe| self.failures >= probe.failures)

@@ -12,8 +12,8 @@ use super::instance::Credits;
 use super::profile::{Profile, Qos};
 use super::sharing::{Hierarchy, cgroup_weight};
 use super::tenant::{Grant, Parts, Tenant};
-use super::usage::{Interval, NodeUsage, SATURATED};
-use sim_kernel::SimTime;
+use super::usage::{Interval, NodeUsage, SATURATED, WINDOW};
+use sim_kernel::{SimDuration, SimTime};
 
 /// The `cpu.weight` of system.slice, 100, as the CPU request that gives a pod the same.
 const RUNTIME_WEIGHT: f64 = 2560.0;
@@ -54,12 +54,30 @@ pub struct NodeCpu {
     pub accounted: SimTime,
     /// Whether something has changed since the last plan.
     pub is_outdated: bool,
+    /// Whether every sync would book the same, so that [`NodeCpu::wake`] books them together.
+    pub is_resting: bool,
     is_contended: bool,
     is_quiet: bool,
     /// The millicores that all requests share: as the stream has been told, and as the plan says.
     pub told_pool: Option<u64>,
     pub pool: Option<u64>,
     pub usage: NodeUsage,
+}
+
+/// The times at which nodes are accounted.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Syncs {
+    pub latest: SimTime,
+    pub period: SimDuration,
+    /// The end of the warm-up.
+    pub counted_from: SimTime,
+}
+
+impl Syncs {
+    /// The shortest whole number of periods that lasts at least `time`.
+    fn covering(&self, time: SimDuration) -> SimDuration {
+        self.period * time.as_nanos().div_ceil(self.period.as_nanos())
+    }
 }
 
 /// A node's cgroups, with the indices of their leaves.
@@ -91,6 +109,7 @@ impl NodeCpu {
             overdraft: 0.0,
             accounted: now,
             is_outdated: true,
+            is_resting: false,
             is_contended: false,
             is_quiet: true,
             told_pool: None,
@@ -252,6 +271,48 @@ impl NodeCpu {
             credits.spend(used, seconds);
             let capacity = self.machine.cores.min(credits.ceiling(seconds.max(1.0)));
             self.is_outdated |= std::mem::replace(&mut self.capacity, capacity) != capacity;
+        }
+    }
+
+    /// Whether a new plan would be the present one, whatever the weights of the cgroups.
+    pub fn keeps_its_plan(&self) -> bool {
+        let is_constant = |tenant: &Tenant| tenant.requests.is_none() && tenant.startup.is_none();
+        !self.is_outdated && !self.is_contended && self.tenants.iter().all(is_constant)
+    }
+
+    /// Whether the next account would book the same as the one that has just ended, unless something changes the node.
+    pub fn is_steady(&self) -> bool {
+        !self.is_outdated
+            && self.usage.saturated_for == 0.0
+            && self.overdraft == 0.0
+            && self.machine.credits.as_ref().is_none_or(|credits| credits.is_unlimited)
+            && self.tenants.iter().all(Tenant::is_steady)
+    }
+
+    /// Books the syncs that a resting node has left out. This must precede every change of it.
+    pub fn wake(&mut self, syncs: Syncs, profiles: &[Profile]) {
+        if !std::mem::take(&mut self.is_resting) {
+            return;
+        }
+        let book = |node: &mut NodeCpu, time: SimDuration| {
+            let counts = node.accounted >= syncs.counted_from;
+            node.account((node.accounted + time).min(syncs.latest), profiles, counts);
+        };
+        // In pieces, so that the warm-up and the windows of peaks end at the same syncs as without the rest.
+        let warm_up = syncs.covering(syncs.counted_from.saturating_since(self.accounted));
+        book(self, warm_up);
+        let open_window = syncs.covering(SimDuration::from_secs_f64(self.usage.left_of_window()));
+        book(self, open_window);
+        let window = syncs.covering(SimDuration::from_secs_f64(WINDOW));
+        let windows = syncs.latest.saturating_since(self.accounted).as_nanos() / window.as_nanos();
+        book(self, window * windows);
+        book(self, window);
+        for tenant in &mut self.tenants {
+            let profile = &profiles[tenant.workload.index()];
+            if let Some([readiness, liveness]) = &mut tenant.probers {
+                readiness.pass_until(syncs.latest, profile.readiness_probe);
+                liveness.pass_until(syncs.latest, profile.liveness_probe);
+            }
         }
     }
 

@@ -41,21 +41,35 @@ pub(crate) struct Hierarchy {
 struct Group {
     weight: f64,
     demand: f64,
-    children: Vec<usize>,
+    /// Its first and last child.
+    children: Option<(usize, usize)>,
+    next_sibling: Option<usize>,
 }
 
 impl Hierarchy {
     pub const ROOT: usize = 0;
+    /// Of a node with seven pods that use CPU.
+    const USUAL_GROUPS: usize = 48;
 
     pub fn new() -> Self {
-        Hierarchy { groups: vec![Group::default()] }
+        let mut groups = Vec::with_capacity(Self::USUAL_GROUPS);
+        groups.push(Group::default());
+        Hierarchy { groups }
+    }
+
+    fn children(&self, group: &Group) -> impl Iterator<Item = usize> {
+        std::iter::successors(group.children.map(|(first, _)| first), |child| self.groups[*child].next_sibling)
     }
 
     /// Adds a cgroup, and returns its index. One that gets children has their demand, not its own.
     pub fn add(&mut self, parent: usize, weight: f64, demand: f64) -> usize {
         let index = self.groups.len();
-        self.groups[parent].children.push(index);
-        self.groups.push(Group { weight, demand, children: Vec::new() });
+        let before = self.groups[parent].children;
+        self.groups[parent].children = Some((before.map_or(index, |(first, _)| first), index));
+        if let Some((_, last)) = before {
+            self.groups[last].next_sibling = Some(index);
+        }
+        self.groups.push(Group { weight, demand, children: None, next_sibling: None });
         index
     }
 
@@ -67,19 +81,19 @@ impl Hierarchy {
     /// What each cgroup gets, by its index.
     pub fn shares(&self, capacity: f64) -> Vec<f64> {
         let mut amounts: Vec<f64> = self.groups.iter().map(|group| group.demand).collect();
-        for (index, group) in self.groups.iter().enumerate().rev().filter(|(_, group)| !group.children.is_empty()) {
-            amounts[index] = group.children.iter().map(|child| amounts[*child]).sum();
+        for (index, group) in self.groups.iter().enumerate().rev().filter(|(_, group)| group.children.is_some()) {
+            amounts[index] = self.children(group).map(|child| amounts[child]).sum();
         }
         if amounts[Self::ROOT] <= capacity {
             return amounts;
         }
         amounts[Self::ROOT] = capacity;
         let mut claims = Vec::new();
-        for (index, group) in self.groups.iter().enumerate().filter(|(_, group)| !group.children.is_empty()) {
+        for (index, group) in self.groups.iter().enumerate().filter(|(_, group)| group.children.is_some()) {
             claims.clear();
-            claims.extend(group.children.iter().map(|child| (self.groups[*child].weight, amounts[*child])));
-            for (child, share) in group.children.iter().zip(fair_shares(amounts[index], &claims)) {
-                amounts[*child] = share;
+            claims.extend(self.children(group).map(|child| (self.groups[child].weight, amounts[child])));
+            for (child, share) in self.children(group).zip(fair_shares(amounts[index], &claims)) {
+                amounts[child] = share;
             }
         }
         amounts

@@ -119,6 +119,14 @@ impl Tenant {
         self.load_backlog != before
     }
 
+    /// Whether it wants the same in every second, and its probes pass.
+    pub fn is_steady(&self) -> bool {
+        self.requests.is_none()
+            && self.startup.is_none()
+            && self.load_backlog == 0.0
+            && self.probers.is_none_or(|probers| probers.iter().all(Prober::has_passed))
+    }
+
     /// How long a probe waits behind the backlog of `load`.
     pub fn probe_wait(&self) -> SimDuration {
         SimDuration::from_secs_f64(self.load_backlog / self.gets.program.max(1.0))

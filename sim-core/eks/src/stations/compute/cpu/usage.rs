@@ -99,6 +99,11 @@ impl NodeUsage {
         self.add_user(interval, None, interval.stress);
     }
 
+    /// The seconds after which the open window ends.
+    pub fn left_of_window(&self) -> f64 {
+        (WINDOW - 1e-6 - self.window.seconds).max(0.0)
+    }
+
     fn add_user(&mut self, interval: &Interval, user: Option<DeploymentId>, used: f64) {
         if used > 0.0 {
             let [all, while_saturated] = self.users.entry(user).or_default();

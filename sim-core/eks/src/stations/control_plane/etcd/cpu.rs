@@ -264,6 +264,27 @@ impl EtcdMachines {
         Some(Done { decided, answered: self.caught_up(leader, decided) })
     }
 
+    /// The CPU time that a write or a linearizable read takes of the member that is asked, and of the leader.
+    pub(crate) fn cpu_of(
+        &self,
+        member: MemberId,
+        leader: MemberId,
+        pace: Pace,
+        is_write: bool,
+    ) -> [(MemberId, SimDuration); 2] {
+        match is_write {
+            true => [(member, pace.of(self.request)), (leader, pace.of(self.proposal) + pace.copying)],
+            false => [(member, pace.of(self.request) + pace.copying), (leader, SimDuration::ZERO)],
+        }
+    }
+
+    /// Counts work that ran on an idle core of a member and delayed no other.
+    pub(crate) fn book(&mut self, member: MemberId, cpu: SimDuration) {
+        let machine = &mut self.machines[member.index()];
+        machine.cores.busy += cpu;
+        machine.cpu_time += cpu;
+    }
+
     /// By member: CPU seconds that its requests have wanted, and its cores for them.
     pub fn wanted(&self) -> impl Iterator<Item = (f64, f64)> {
         self.machines.iter().map(|machine| (machine.cores.busy.as_secs_f64(), machine.cores.free_at.len() as f64))

@@ -126,6 +126,11 @@ impl Database {
         self.alarm.is_none() && self.file(member) + bytes < self.quota
     }
 
+    /// Whether the alarm is on, or a file has reached nine tenths of the quota.
+    pub(crate) fn is_nearly_full(&self) -> bool {
+        self.alarm.is_some() || self.largest_file() >= self.quota / 10 * 9
+    }
+
     /// A put has found no room: the alarm is on. Returns whether it was off before.
     pub fn raise(&mut self, now: SimTime) -> bool {
         let new = self.alarm.is_none();

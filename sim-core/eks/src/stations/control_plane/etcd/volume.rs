@@ -48,6 +48,11 @@ impl LogVolumes {
         volume.law.duration(draw) * u64::from(volume.times) + volume.stalled_until.saturating_since(now)
     }
 
+    /// The distribution of a member's fsync time, without slowdowns and stalls.
+    pub(crate) fn law(&self, member: MemberId) -> &Law {
+        &self.volumes[member.index()].law
+    }
+
     /// The time that half of a member's fsyncs take at least.
     pub fn median(&self, member: MemberId) -> SimDuration {
         self.volumes[member.index()].median()

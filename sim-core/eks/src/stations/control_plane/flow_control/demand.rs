@@ -37,6 +37,13 @@ impl Demand {
         self.since = now;
     }
 
+    /// Adds the seconds for which one further seat was in use.
+    pub(super) fn book(&mut self, seconds: f64) {
+        self.sum += seconds;
+        self.squares += seconds;
+        self.total += seconds;
+    }
+
     /// Seat-seconds that were wanted up to the last change.
     pub fn total(&self) -> f64 {
         self.total

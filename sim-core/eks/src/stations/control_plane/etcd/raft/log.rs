@@ -62,6 +62,11 @@ impl Log {
         index
     }
 
+    /// Appends entries of one term.
+    pub(super) fn append_many(&mut self, term: Term, count: u64) {
+        self.put(term, self.last() + count);
+    }
+
     fn put(&mut self, term: Term, last: Index) {
         match self.runs.last_mut() {
             Some(run) if run.term == term => run.last = last,

@@ -72,6 +72,41 @@ impl Raft {
         Proposed { term, index, commit: (commit < SimTime::MAX).then_some(commit), hangs }
     }
 
+    /// Adds entries to a leader's log that are replicated with the one that it is about to propose.
+    pub(crate) fn append_unlogged(&mut self, leader: MemberId, count: u64) {
+        let state = self.at_mut(leader);
+        if count > 0 {
+            state.log.append_many(state.lead.as_ref().expect("only a leader proposes").term, count);
+        }
+    }
+
+    /// Whether a quorum hears a leader, no change of membership is open, and all that is in flight is done `by` a time.
+    pub(crate) fn is_settled(&self, by: SimTime) -> bool {
+        let Some(lead) = self.leader_of_a_quorum().and_then(|leader| self.at(leader).lead.as_deref()) else {
+            return false;
+        };
+        let is_prompt = |progress: &Progress| match progress.state {
+            Contact::None => true,
+            Contact::Probing => false,
+            Contact::Streaming => progress.flights.back().is_none_or(|flight| flight.acked <= by),
+        };
+        self.under_way.is_none()
+            && lead.hangs_until.is_none()
+            && lead.first_commit <= by
+            && lead.window.back().is_none_or(|entry| entry.commit <= by)
+            && lead.progress.iter().all(is_prompt)
+    }
+
+    /// Whether a member leads, or gets the leader's entries as they are proposed.
+    pub(crate) fn is_in_step(&self, member: MemberId) -> bool {
+        let Some(leader) = self.leader() else { return false };
+        let streams = |lead: &Lead| lead.progress[member.index()].state == Contact::Streaming;
+        member == leader
+            || self.hears(member, leader)
+                && self.is_linked(member, leader)
+                && self.at(leader).lead.as_deref().is_some_and(streams)
+    }
+
     /// A leader asks who hears it, for a linearizable read: when a quorum has answered. `None` while it has none, or none of
     /// its own entries is committed.
     pub fn confirm<G: Ground>(&self, asked: SimTime, leader: MemberId, ground: &G) -> Option<SimTime> {

@@ -1,0 +1,241 @@
+//! The fast paths for steady state, against the plain path that `exact = true` selects.
+//!
+//! `EKSSIM_ALL_SCENARIOS=1` compares all built-in scenarios and 200 random ones, which takes minutes.
+
+use crate::fuzz;
+use scenarios::{Extras, Request, library, load_model};
+use sim_eks::record::DetailedRecord;
+use sim_eks::{Model, Run};
+use sim_kernel::statistics::Summary;
+use sim_kernel::{Purpose, RunKey};
+use sim_study::{Outcome, Subject};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+const SCENARIO: Purpose = Purpose::new("fast-path/scenario");
+
+const REPLICATIONS: u32 = 4;
+/// Student's t for a 95 % interval of that many replications.
+const T: f64 = 3.18;
+/// How far the metrics that are estimated from samples may be off beyond their intervals.
+const SAMPLING_ERROR: f64 = 0.1;
+const SAMPLED: [&str; 6] = ["api.latency.", "etcd.write.", "etcd.read.", "slo.", "limit.", "scheduler.latency."];
+
+/// 150 nodes and two clients.
+const CLUSTER: &str = r#"
+duration = "15m"
+warm_up = "65s"
+clients = [{ class = "admin" }, { class = "ci" }]
+deployments = [{ name = "web", replicas = 300 }]
+
+[cluster]
+region = "eu-west-1"
+version = "1.34"
+zones = ["a", "b", "c"]
+node_groups = [{ name = "general", instance_type = "m5.large", desired = 150, max = 200 }]
+"#;
+
+/// Pods that use CPU, with probes. Their load rises until nodes are saturated and falls again, and nodes are lost.
+const LOADED: &str = r#"
+duration = "20m"
+warm_up = "65s"
+changes = [
+    { kind = "workload.load", deployment = "web", cpu = "40", at = "304s" },
+    { kind = "workload.load", deployment = "web", cpu = "3", at = "487s" },
+]
+faults = [{ kind = "zone.power_loss", zone = "a", at = "700s", duration = "2m" }]
+
+[cluster]
+region = "eu-west-1"
+version = "1.34"
+zones = ["a", "b", "c"]
+node_groups = [{ name = "general", instance_type = "m5.large", desired = 6, max = 9 }]
+
+[[deployments]]
+name = "web"
+replicas = 9
+cpu = "300m"
+load = "2"
+hpa_max = 15
+readiness_probe = { period = "7s" }
+liveness_probe = { period = "13s" }
+
+[[deployments]]
+name = "idle"
+replicas = 12
+"#;
+
+fn is_wide() -> bool {
+    std::env::var_os("EKSSIM_ALL_SCENARIOS").is_some()
+}
+
+/// Saves a scenario, and returns its path.
+fn saved(name: &str, text: &str) -> String {
+    let path = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("fast-path-{name}.toml"));
+    std::fs::write(&path, text).expect("a scenario is written");
+    path.to_str().expect("a path in UTF-8").to_owned()
+}
+
+/// The model with the fast paths, and the exact one. `None` if the scenario is refused.
+fn models(scenario: &str, sets: &[&str]) -> Option<[Arc<Model>; 2]> {
+    let [fast, exact] = ["exact=false", "exact=true"].map(|exact| {
+        let sets: Vec<String> = sets.iter().copied().chain([exact]).map(str::to_owned).collect();
+        load_model(&Request { scenario, cluster: None, sets: &sets, still: false }, Extras::default()).ok()
+    });
+    Some([Arc::new(fast?), Arc::new(exact?)])
+}
+
+/// The record of a replication, and its number of events.
+fn run(model: &Arc<Model>, replication: u32) -> (DetailedRecord, u64) {
+    let mut run = Run::of_model(model, 1, replication);
+    run.run_until(model.end()).expect("time goes on");
+    let events = run.costs().events;
+    let record = run.finish_detailed();
+    assert_eq!(record.contradiction(), None);
+    (record, events)
+}
+
+/// The first replication on the fast paths and on the plain path.
+fn pair(name: &str, text: &str, sets: &[&str]) -> [(DetailedRecord, u64); 2] {
+    models(&saved(name, text), sets).expect("a valid scenario").map(|model| run(&model, 0))
+}
+
+fn value(record: &DetailedRecord, metric: &str) -> Option<f64> {
+    record.measures.iter().find(|measure| measure.name == metric)?.value
+}
+
+#[track_caller]
+fn assert_near(what: &str, fast: f64, exact: f64, share: f64) {
+    assert!((fast - exact).abs() <= share * exact.abs(), "{what}: {fast} on the fast path, {exact} on the plain path");
+}
+
+/// The metrics whose 95 % intervals on the two paths do not overlap.
+fn disagreements(name: &str, models: &[Arc<Model>; 2]) -> Vec<String> {
+    let records = models.each_ref().map(|model| (0..REPLICATIONS).map(|at| run(model, at).0).collect::<Vec<_>>());
+    let disagreement = |metric: &str| {
+        let [fast, exact] = records.each_ref().map(|records| {
+            let mut summary = Summary::default();
+            records.iter().filter_map(|record| value(record, metric)).for_each(|value| summary.record(value));
+            summary
+        });
+        if fast.count().abs_diff(exact.count()) > u64::from(REPLICATIONS / 2) {
+            return Some(format!("{name}: {metric} has {} values, and {} when exact", fast.count(), exact.count()));
+        }
+        let (means, errors) = ([fast.mean()?, exact.mean()?], fast.standard_error()? + exact.standard_error()?);
+        let share = if SAMPLED.iter().any(|prefix| metric.starts_with(prefix)) { SAMPLING_ERROR } else { 1e-3 };
+        let is_apart = (means[0] - means[1]).abs() > T * errors + share * means[1].abs();
+        is_apart.then(|| format!("{name}: {metric} is {}, and {} when exact", means[0], means[1]))
+    };
+    records[1][0].measures.iter().filter_map(|measure| disagreement(&measure.name)).collect()
+}
+
+#[test]
+fn built_in_scenarios_agree_within_their_intervals() {
+    let usual = ["az-failure", "etcd-leader-loss", "sts-outage", "private-endpoint-lockout"];
+    let names = library().iter().map(|scenario| scenario.name).filter(|name| is_wide() || usual.contains(name));
+    let found: Vec<Vec<String>> = names.map(|name| disagreements(name, &models(name, &[]).expect(name))).collect();
+    assert!(found.len() >= usual.len());
+    assert_eq!(found.concat(), Vec::<String>::new());
+}
+
+#[test]
+fn random_scenarios_agree_within_their_intervals() {
+    let draws = (0..).map(|number| (number, RunKey::new(1, 0).draw(SCENARIO, number, 0)));
+    let accepted = draws.filter_map(|(number, mut draw)| {
+        let (text, sets) = (fuzz::scenario(&mut draw), fuzz::settings(&mut draw));
+        let path = saved(&number.to_string(), &text);
+        let words: Vec<&str> = sets.iter().map(String::as_str).collect();
+        Some((format!("{path} {sets:?}"), models(&path, &words).filter(|_| !fuzz::is_busy(&sets))?))
+    });
+    let compared = accepted.take(if is_wide() { 200 } else { 12 });
+    let found: Vec<String> = compared.flat_map(|(name, models)| disagreements(&name, &models)).collect();
+    assert_eq!(found, Vec::<String>::new());
+}
+
+#[test]
+fn steady_state_takes_a_third_of_the_events_and_has_the_same_counts_costs_and_latencies() {
+    let [(fast, fast_events), (exact, exact_events)] = pair("steady", CLUSTER, &[]);
+    assert!(3 * fast_events < exact_events, "{fast_events} of {exact_events} events");
+    for (fast, exact) in fast.clients.iter().zip(&exact.clients).flat_map(|(a, b)| a.verbs.iter().zip(&b.verbs)) {
+        assert!(fast.succeeded.abs_diff(exact.succeeded) <= 3 && fast.failed.is_empty(), "{fast:?} {exact:?}");
+        let [fast, exact] = [fast, exact].map(|verb| (&verb.verb, verb.latency_s.expect("requests succeed")[0]));
+        assert_near(fast.0, fast.1, exact.1, 0.1);
+    }
+    let metrics = [
+        ("etcd.database_gb", 0.001),
+        ("api.latency.p50.kubelet", 0.03),
+        ("api.latency.p99.kubelet", 0.03),
+        ("api.latency.p50.controllers", 0.03),
+        ("etcd.write.p50", 0.03),
+        ("limit.api_server.cpu", 0.1),
+        ("limit.etcd.cpu", 0.1),
+    ];
+    for (metric, share) in metrics {
+        assert_near(metric, value(&fast, metric).expect(metric), value(&exact, metric).expect(metric), share);
+    }
+    for (fast, exact) in fast.series.iter().zip(&exact.series) {
+        let [windows, exact_windows] = [fast, exact].map(|series| series.values.iter().flatten().count());
+        assert!(windows.abs_diff(exact_windows) <= 1, "{}: {windows} and {exact_windows} windows", fast.name);
+    }
+}
+
+/// A request that is in flight when its API server dies fails too: that is most of what a zone outage costs an admin.
+#[test]
+fn a_fault_is_detected_at_the_same_times_and_fails_the_same_commands() {
+    let sets = ["faults+=zone.power_loss,zone=a,at=10m", "placement.api_server_zones=a,b", "admin.interval=20ms"];
+    let [(fast, _), (exact, _)] = pair("fault", CLUSTER, &sets);
+    for kind in ["connection/given-up", "node/not-ready", "dns/withdrawn"] {
+        let first =
+            |record: &DetailedRecord| record.timeline.iter().find(|event| event.kind == kind).expect(kind).first;
+        assert!((first(&fast).as_secs_f64() - first(&exact).as_secs_f64()).abs() < 0.1, "{kind}");
+    }
+    let lost = |record: &DetailedRecord| -> u64 {
+        let admin = record.clients.iter().filter(|client| client.class == "admin").flat_map(|client| &client.verbs);
+        let lost = sim_eks::aim::Outcome::ConnectionLost.name();
+        admin.flat_map(|verb| &verb.failed).filter(|(error, _)| error == lost).map(|(_, count)| count).sum()
+    };
+    assert!(lost(&exact) > 0);
+    assert_eq!(lost(&fast), lost(&exact));
+}
+
+#[test]
+fn requests_that_may_fail_or_wait_all_take_the_plain_path() {
+    let settings = [
+        "etcd.volumes=gp2",
+        "kubelet.heartbeat_timeout=100ms",
+        "api_server.update_cpu=lognormal(median 1ms, p95 30ms)",
+        "flow_control.seats=6",
+        "faults+=sts.outage,at=1s",
+        "faults+=etcd.slow_disk,member=leader,at=1s",
+    ];
+    for setting in settings {
+        let [(fast, _), (exact, _)] = pair("plain", CLUSTER, &["duration=4m", setting]);
+        assert_eq!((fast.digest, &fast.measures), (exact.digest, &exact.measures), "{setting}");
+    }
+}
+
+/// gp2 volumes keep API requests on the plain path, so that only the accounts of the CPU differ.
+#[test]
+fn nodes_that_rest_have_the_same_cpu_usage_and_probes() {
+    let [loaded, with_starts] = [saved("loaded", LOADED).as_str(), "zonal-shift-drill"]
+        .map(|scenario| models(scenario, &["etcd.volumes=gp2"]).expect(scenario).map(|model| run(&model, 0).0));
+    assert!(value(&loaded[1], "cpu.saturated") > Some(10.0));
+    assert!(loaded[1].timeline.iter().any(|event| event.kind.starts_with("cpu/") && event.text.contains("probe")));
+    for [fast, exact] in [loaded, with_starts] {
+        assert_eq!(fast.timeline, exact.timeline);
+        for (fast, exact) in fast.measures.iter().zip(&exact.measures) {
+            assert_near(&exact.name, fast.value.unwrap_or(-1.0), exact.value.unwrap_or(-1.0), 1e-9);
+        }
+    }
+}
+
+#[test]
+fn exact_is_part_of_the_hash_and_a_clone_goes_on_as_its_original() {
+    let [fast, exact] = models(&saved("clone", CLUSTER), &["duration=4m"]).expect("a valid scenario");
+    assert_ne!(fast.hash(), exact.hash());
+    let mut original = Run::of_model(&fast, 1, 0);
+    original.run_until(fast.end() - fast.warm_up).expect("time goes on");
+    let mut clone = original.clone();
+    clone.run_until(fast.end()).expect("time goes on");
+    assert_eq!(clone.finish_detailed().record, run(&fast, 0).0.record);
+}

@@ -1,0 +1,131 @@
+//! Recent API requests that took the plain path: how long their steps took and what they cost.
+
+use crate::ids::{ApiServerId, MemberId};
+use crate::objects::steady_state::{SAMPLED_SHARES, SAMPLES_MAX, SAMPLES_MIN};
+use sim_kernel::{Draw, SimDuration};
+
+/// One successful request, without its authentication.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RequestSample {
+    pub server: ApiServerId,
+    /// From its start to its arrival at the API server, including a dial.
+    pub outbound: SimDuration,
+    /// How long it held its seat.
+    pub service: SimDuration,
+    /// The part of `service` from its arrival at an etcd member.
+    pub in_etcd: SimDuration,
+    /// From the API server back to its client.
+    pub inbound: SimDuration,
+    /// The API server's CPU time for the request, and for the TLS handshake if it opened a connection.
+    pub cpu: SimDuration,
+    pub handshake_cpu: Option<SimDuration>,
+    /// The CPU time of the etcd member that was asked, and of the leader.
+    pub etcd_cpu: [(MemberId, SimDuration); 2],
+    /// Of a DELETE, which reads its object before it writes.
+    pub first_read: Option<EtcdRead>,
+}
+
+/// A linearizable read in etcd.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct EtcdRead {
+    pub member: MemberId,
+    pub cpu: SimDuration,
+    pub in_etcd: SimDuration,
+}
+
+impl RequestSample {
+    pub fn latency(&self) -> SimDuration {
+        self.outbound + self.service + self.inbound
+    }
+}
+
+/// The samples of one API server or one external client, by verb.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct RequestSamples {
+    verbs: Vec<Ring>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Ring {
+    samples: Vec<RequestSample>,
+    added: usize,
+}
+
+impl RequestSamples {
+    /// Adds a sample. In a full ring it replaces the oldest.
+    pub fn add(&mut self, verb: usize, sample: RequestSample) {
+        if self.verbs.len() <= verb {
+            self.verbs.resize_with(verb + 1, Ring::default);
+        }
+        let ring = &mut self.verbs[verb];
+        match ring.samples.get_mut(ring.added % SAMPLES_MAX) {
+            Some(oldest) => *oldest = sample,
+            None => ring.samples.push(sample),
+        }
+        ring.added += 1;
+    }
+
+    /// One of a verb's samples at random; `None` if the request should become a sample: there are too few, or the
+    /// slice of time is sampled, which its `rank` between 0 and 1 decides.
+    #[inline]
+    pub fn pick(&self, verb: usize, rank: f64, draw: &mut Draw) -> Option<&RequestSample> {
+        let samples = &self.verbs.get(verb)?.samples;
+        let is_sampled = rank < SAMPLED_SHARES[usize::from(samples.len() == SAMPLES_MAX)];
+        (samples.len() >= SAMPLES_MIN && !is_sampled).then(|| &samples[draw.below(samples.len() as u64) as usize])
+    }
+
+    /// Forgets the samples of one verb.
+    pub fn forget(&mut self, verb: usize) {
+        if let Some(ring) = self.verbs.get_mut(verb) {
+            *ring = Ring::default();
+        }
+    }
+
+    /// Forgets all samples.
+    pub fn clear(&mut self) {
+        self.verbs.clear();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sim_kernel::{Purpose, RunKey};
+    use std::collections::BTreeSet;
+
+    fn sample(service: SimDuration) -> RequestSample {
+        let [outbound, in_etcd, inbound, cpu] = [SimDuration::ZERO; 4];
+        let (server, etcd_cpu) = (ApiServerId(0), [(MemberId(0), cpu); 2]);
+        RequestSample {
+            server,
+            outbound,
+            service,
+            in_etcd,
+            inbound,
+            cpu,
+            handshake_cpu: None,
+            etcd_cpu,
+            first_read: None,
+        }
+    }
+
+    fn picked(samples: &RequestSamples, verb: usize) -> BTreeSet<u64> {
+        let draws = (0..5000).map(|ordinal| RunKey::new(1, 0).draw(Purpose::new("test"), 0, ordinal));
+        draws.filter_map(|mut draw| Some(samples.pick(verb, 0.5, &mut draw)?.service.as_nanos())).collect()
+    }
+
+    #[test]
+    fn picks_come_from_the_newest_samples_of_the_verb_once_there_are_enough() {
+        let mut samples = RequestSamples::default();
+        for number in 0..200 {
+            if number == SAMPLES_MIN as u64 - 1 {
+                assert_eq!(picked(&samples, 3), BTreeSet::new());
+            }
+            samples.add(3, sample(SimDuration::from_nanos(number)));
+        }
+        assert_eq!(picked(&samples, 3), (200 - SAMPLES_MAX as u64..200).collect());
+        assert_eq!(picked(&samples, 2), BTreeSet::new());
+        samples.forget(3);
+        assert_eq!(picked(&samples, 3), BTreeSet::new());
+    }
+}
