@@ -10,7 +10,7 @@ mod studies;
 
 pub use asked::{Asked, Format, Merged};
 pub use diff::Diff;
-pub use inputs::{Given, Inputs, Question};
+pub use inputs::{EXACT, Given, Inputs, Question};
 pub use printing::Printing;
 pub use snapshot::{Snapshot, aws_name};
 pub use studies::{Availability, Benchmark, Calibrate, Merge, Size, Sweep};
@@ -378,6 +378,10 @@ pub struct Create {
     /// Use the median of every distribution and disable jitter, so that you can check times by hand
     #[arg(long = "no-jitter", visible_alias = "still")]
     pub still: bool,
+
+    /// Simulate every request step by step, without the fast paths for steady state. This takes longer
+    #[arg(long)]
+    pub exact: bool,
 
     /// Random seed
     #[arg(long, value_name = "N", default_value_t = 1, allow_negative_numbers = true, value_parser = seed)]

@@ -89,7 +89,15 @@ pub struct Inputs {
     #[arg(long = "no-jitter", visible_alias = "still")]
     #[arg(help_heading = help::SCENARIO)]
     pub still: bool,
+
+    /// Simulate every request step by step, without the fast paths for steady state. This takes longer
+    #[arg(long)]
+    #[arg(help_heading = help::SCENARIO)]
+    pub exact: bool,
 }
+
+/// `--exact`, as `--set` has it.
+pub const EXACT: &str = "exact=true";
 
 impl Inputs {
     /// Everything that the flags set, as `--set` has it.
@@ -97,12 +105,13 @@ impl Inputs {
         [self.sets_of_flags(), self.additions.sets(), self.sets.clone()].concat()
     }
 
-    /// What the flags for prices and traffic set, as `--set` has them.
+    /// What `--exact` and the flags for prices and traffic set, as `--set` has them.
     pub fn sets_of_flags(&self) -> Vec<String> {
         let discount = self.price_discount.iter().map(|percent| format!("cost.discount={percent}"));
         let plans =
             (!self.savings_plans.is_empty()).then(|| format!("cost.savings_plans={}", self.savings_plans.join(", ")));
-        discount.chain(plans).chain(self.traffic.iter().cloned()).collect()
+        let exact = self.exact.then(|| EXACT.to_owned());
+        discount.chain(plans).chain(self.traffic.iter().cloned()).chain(exact).collect()
     }
 }
 

@@ -1,6 +1,6 @@
 //! `ekssim create --cluster FILE`: plan, one run for each replication until eksctl ends, timeline.
 
-use crate::arguments::{Create, PathsFormat, variables};
+use crate::arguments::{Create, EXACT, PathsFormat, variables};
 use crate::exit::{Ended, Failure};
 use crate::signals::Signals;
 use crate::terminal;
@@ -24,7 +24,8 @@ pub fn create(arguments: &Create) -> Result<Ended, Failure> {
     let variables = variables(arguments.env);
     let imported = arguments.given.read(variables)?;
     let faults = arguments.faults.iter().map(|fault| format!("faults+={fault}"));
-    let sets: Vec<String> = faults.chain(arguments.sets.iter().cloned()).collect();
+    let exact = arguments.exact.then(|| EXACT.to_owned());
+    let sets: Vec<String> = faults.chain(exact).chain(arguments.sets.iter().cloned()).collect();
     let request =
         Request { scenario: "create", cluster: arguments.cluster.as_deref(), sets: &sets, still: arguments.still };
     let extras = Extras { variables, imported: imported.as_ref(), ..Extras::default() };

@@ -89,3 +89,21 @@ fn a_read_idle_timer_on_a_healthy_path_changes_nothing() {
 fn what_is_printed_with_a_run_does_not_change_it() {
     assert!(record("--stats --format json") == record(""));
 }
+
+#[test]
+fn exact_is_stored_with_the_record_and_every_command_that_simulates_takes_it() {
+    let place = Place::new();
+    let [fast, exact] = ["", "--exact"].map(|flag| {
+        let options = "--set duration=8m --replications 1 --sensitivity off --quiet --out out";
+        let (code, _, err) = place.run(&format!("run steady-state {options} {flag}"));
+        assert!(code == 0 || code == 99, "{err}");
+        serde_json::from_str::<Value>(&place.read("out/record.json")).expect("a record is JSON")
+    });
+    assert_eq!((&fast["objects"]["exact"], &exact["objects"]["exact"]), (&Value::Null, &Value::Bool(true)));
+    assert_ne!(fast["plan_hash"], exact["plan_hash"]);
+    assert_ne!(fast["records"][0]["digest"], exact["records"][0]["digest"]);
+    assert!(exact["command"].as_str().expect("a command").contains("exact=true"));
+    for command in ["advise", "size", "sweep", "benchmark", "availability", "calibrate", "create"] {
+        assert!(place.run(&format!("{command} --help")).1.contains("--exact"), "{command}");
+    }
+}
