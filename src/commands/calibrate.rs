@@ -15,7 +15,9 @@ use std::sync::Arc;
 pub fn calibrate(arguments: &Calibrate) -> Result<Ended, Failure> {
     let Calibrate { scenario, measured: typed, asked } = arguments;
     asked.refuse_verdict_options("calibrate")?;
-    let question = asked.of(scenario);
+    let mut question = asked.of(scenario);
+    // A sampling error must not be taken for a wrong parameter.
+    question.inputs.exact = true;
     let asker = Asker::new(&question)?;
     let model = asker.variation(&[])?;
     let (measure, value) = typed.split_once('=').unwrap_or(("workload.recovery", typed));

@@ -205,6 +205,7 @@ fn requests_that_may_fail_or_wait_all_take_the_plain_path() {
         "kubelet.heartbeat_timeout=100ms",
         "api_server.update_cpu=lognormal(median 1ms, p95 30ms)",
         "flow_control.seats=6",
+        "objectives.slo.mutating=<= 1s",
         "faults+=sts.outage,at=1s",
         "faults+=etcd.slow_disk,member=leader,at=1s",
     ];

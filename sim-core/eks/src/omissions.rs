@@ -295,7 +295,7 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         concern: Concern::Everything,
-        what: "Unless you use `--exact`: the single steps of most routine API requests while the control plane is healthy and lightly loaded. They take the times of a sample of requests.",
+        what: "Unless you use `--exact`, or an objective is about their latency or load: the single steps of most routine API requests while the control plane is healthy and lightly loaded. They take the times of a sample of requests.",
         effect: "High percentiles of API and etcd latency may be up to 15 % too low, and the slowest request is the slowest of the sample.",
     },
     Omission {

@@ -20,12 +20,14 @@ use sim_kernel::{Law, SimTime};
 
 impl World {
     /// The run begins on the plain path, until its load is known. It stays there with `--exact`, with `--no-jitter`, whose
-    /// times are to be checked by hand, and with parameters under which a request may fail by chance.
+    /// times are to be checked by hand, with an objective that samples could meet falsely, and with parameters under which a
+    /// request may fail by chance.
     pub(crate) fn steady_state_begins(&mut self) {
         let parameters = &self.plan.parameters;
         let has_fast_disks = self.etcd.raft.ids().all(|member| is_short(self.etcd.volumes.law(member)));
         let can_only_succeed = has_fast_disks && has_short_steps(parameters) && has_long_timeouts(parameters);
-        let is_exact = self.plan.objects.exact || parameters.network.jitter == 0.0;
+        let is_judged = self.plan.objectives.iter().any(|objective| is_estimated_from_samples(&objective.measure));
+        let is_exact = self.plan.objects.exact || is_judged || parameters.network.jitter == 0.0;
         match !is_exact && can_only_succeed && !self.has_journal() {
             true => self.steady_state.close(SimTime::ZERO),
             false => self.steady_state.close_forever(),
@@ -225,6 +227,14 @@ fn spares_requests(target: &Target, effect: &Effect) -> bool {
         | (Target::Launches(_) | Target::VcpuQuota { .. } | Target::Registries | Target::Ebs(_), _) => true,
         _ => false,
     }
+}
+
+/// Whether the fast path estimates a metric, and so may understate it.
+fn is_estimated_from_samples(metric: &str) -> bool {
+    let latencies =
+        ["api.latency.", "api.queue_wait.", "api.watch_lag.", "etcd.write.", "etcd.read.", "scheduler.latency."];
+    latencies.into_iter().chain(["slo.", "limit."]).any(|prefix| metric.starts_with(prefix))
+        || metric.starts_with("client.") && metric.ends_with(".latency.p99")
 }
 
 fn only_changes_pods(change: &Change) -> bool {
