@@ -13,11 +13,12 @@ impl Traffic {
     /// The flows once every request and call that is open at `now` has been answered or has failed. Pods, nodes and
     /// the network stay as they are, and no source sends a new request. This traffic itself stays at `now`.
     pub fn drained_flows(&mut self, now: SimTime) -> Vec<Flow> {
-        if self.at(now).in_flight() == 0 {
+        if self.at(now).in_flight() == 0 && self.paused_at().is_none() {
             return self.flows.clone();
         }
         let mut rest = self.clone();
-        rest.is_draining = true;
+        rest.stop_aggregating(now);
+        (rest.is_draining, rest.aggregator.next_second) = (true, None);
         for arrivals in &mut rest.arrivals {
             arrivals.set_rate(now, arrivals.curve, 0.0);
         }

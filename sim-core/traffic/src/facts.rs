@@ -1,5 +1,7 @@
 //! Request outcomes, as integer counts.
 
+use std::ops::Range;
+
 use serde::{Deserialize, Serialize};
 use sim_kernel::{SimDuration, SimTime};
 
@@ -35,6 +37,15 @@ impl Flow {
         let counts = &mut self.windows[window];
         counts.sent += 1;
         (window as u32, counts)
+    }
+
+    /// The window of a time that is not in the future.
+    pub(crate) fn window_at(&mut self, time: SimTime, length: SimDuration) -> &mut Counts {
+        let window = (time.as_nanos() / length.as_nanos()) as usize;
+        if self.windows.len() <= window {
+            self.open_windows(time, length);
+        }
+        &mut self.windows[window]
     }
 
     #[cold]
@@ -107,6 +118,78 @@ impl Counts {
         self.bytes += other.bytes;
         self.bytes_across_zones_balancer += other.bytes_across_zones_balancer;
         self.bytes_across_zones_cluster += other.bytes_across_zones_cluster;
+    }
+
+    /// The sums that grow in proportion to the requests.
+    fn sums(&mut self) -> [&mut u64; 9] {
+        [
+            &mut self.retries,
+            &mut self.retries_denied,
+            &mut self.queued,
+            &mut self.queued_us,
+            &mut self.throttled,
+            &mut self.connections,
+            &mut self.bytes,
+            &mut self.bytes_across_zones_balancer,
+            &mut self.bytes_across_zones_cluster,
+        ]
+    }
+
+    /// Their values.
+    fn sum_values(&self) -> [u64; 9] {
+        Counts { latencies: Latencies::default(), losses: Vec::new(), ..*self }.sums().map(|sum| *sum)
+    }
+
+    /// What has been added since these counts were `before`.
+    pub(crate) fn since(mut self, before: &Counts) -> Counts {
+        self.sent -= before.sent;
+        self.sums().into_iter().zip(before.sum_values()).for_each(|(sum, before)| *sum = sum.saturating_sub(before));
+        self.latencies = self.latencies.since(&before.latencies);
+        for loss in &mut self.losses {
+            loss.count -=
+                before.losses.iter().find(|known| known.failure == loss.failure).map_or(0, |known| known.count);
+        }
+        self.losses.retain(|loss| loss.count > 0);
+        self
+    }
+
+    /// Adds `count` requests that were sent within `span` and have ended, in the proportions of a sample in which some have.
+    /// A uniform random value decides all rounding, so that no mean is biased. The failed ones are also added to `all`.
+    pub(crate) fn add_like(
+        &mut self,
+        sample: &Counts,
+        count: u64,
+        span: Range<SimTime>,
+        uniform: f64,
+        all: &mut Counts,
+    ) {
+        let scaled = |part: u64, whole: u64| (part as f64 * count as f64 / whole.max(1) as f64 + uniform) as u64;
+        self.sent += count;
+        for (sum, sampled) in self.sums().into_iter().zip(sample.sum_values()).filter(|(_, sampled)| *sampled > 0) {
+            *sum = sum.saturating_add(scaled(sampled, sample.sent));
+        }
+        let (ended, mut sampled, mut failed) = (sample.answered() + sample.failed(), 0, 0);
+        for loss in &sample.losses {
+            sampled += loss.count;
+            let added = scaled(sampled, ended).min(count) - failed;
+            failed += added;
+            if added > 0 {
+                let margin = (span.end - span.start) / (added + 1);
+                let loss = Loss { count: added, first: span.start + margin, last: span.end - margin, ..*loss };
+                self.lose(loss);
+                all.lose(loss);
+            }
+        }
+        self.latencies.add_like(&sample.latencies, count - failed, uniform);
+    }
+
+    /// Removes one failed request of the most frequent kind, without changing the number sent.
+    pub(crate) fn take_failure(&mut self) -> Option<Failure> {
+        let loss = self.losses.iter_mut().max_by_key(|loss| loss.count)?;
+        loss.count -= 1;
+        let failure = loss.failure;
+        self.losses.retain(|loss| loss.count > 0);
+        Some(failure)
     }
 
     /// Counts the bytes of a try by the zones of its start, its target and its pod.

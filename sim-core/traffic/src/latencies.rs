@@ -43,6 +43,44 @@ impl Latencies {
         self.sum_ns += other.sum_ns;
     }
 
+    /// The values that have been added since this distribution was `before`. Its extremes are the ends of their buckets.
+    pub(crate) fn since(mut self, before: &Self) -> Self {
+        if before.count == 0 {
+            return self;
+        }
+        for (mine, theirs) in self.counts[before.first - self.first..].iter_mut().zip(&before.counts) {
+            *mine -= theirs;
+        }
+        let mut added = Self::default();
+        let (Some((min, ..)), Some((_, max, _))) = (self.buckets().next(), self.buckets().last()) else { return added };
+        added.cover(min, max);
+        let counts = &self.counts[added.first - self.first..];
+        added.counts.iter_mut().zip(counts).for_each(|(added, count)| *added = *count);
+        Self { count: self.count - before.count, sum_ns: self.sum_ns - before.sum_ns, ..added }
+    }
+
+    /// Adds `count` values by systematic sampling from a distribution that has some, starting at a uniform random value.
+    pub(crate) fn add_like(&mut self, sample: &Self, count: u64, uniform: f64) {
+        if count == 0 {
+            return;
+        }
+        if self.count == 0 || sample.min < self.min || sample.max > self.max {
+            self.cover(sample.min, sample.max);
+        }
+        let ratio = count as f64 / sample.count as f64;
+        let (mut sampled, mut added) = (0, 0);
+        for (mine, &theirs) in self.counts[sample.first - self.first..].iter_mut().zip(&sample.counts) {
+            if theirs > 0 {
+                sampled += theirs;
+                let due = ((sampled as i64 as f64 * ratio + uniform) as i64 as u64).min(count);
+                let due = if sampled == sample.count { count } else { due };
+                *mine += due - std::mem::replace(&mut added, due);
+            }
+        }
+        self.count += count;
+        self.sum_ns += (sample.sum_ns as f64 * ratio) as u128;
+    }
+
     /// The number of values.
     pub fn count(&self) -> u64 {
         self.count

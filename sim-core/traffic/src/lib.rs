@@ -11,6 +11,8 @@
 //! [`Traffic::at`]. Both methods first advance the requests to the current time. Requests are therefore not events in
 //! the caller's calendar, and reading does not change any result.
 //!
+//! [`Traffic::aggregating`] counts steady traffic from a sample instead of simulating each request.
+//!
 //! For a complete example, see `tests/traffic/rig.rs`, which builds a layout and a cluster for it.
 //!
 //! # What is not modeled
@@ -30,6 +32,7 @@
 //!   proxy pod share one round-robin position, and the per-attempt timeout includes connecting. gRPC reconnects to a
 //!   pod without backoff.
 
+mod aggregation;
 mod balancing;
 mod call_options;
 mod change;
@@ -49,6 +52,7 @@ mod topology;
 mod traffic;
 mod wheel;
 
+pub use aggregation::Aggregation;
 pub use balancing::*;
 pub use call_options::{Alternative, ClassCost};
 pub use change::{Change, Endpoint, Impairment, Node, Process};

@@ -34,6 +34,9 @@ impl Traffic {
     pub fn set_node_cpu(&mut self, now: SimTime, node: NodeId, milli: u64) {
         self.at(now);
         assert!(self.fabric.node(node).is_some(), "a node is announced before its CPU");
+        if !self.cores.get(node.index()).is_some_and(|cores| cores.as_ref().is_some_and(|cores| cores.has(milli))) {
+            self.restart_settling(now);
+        }
         if self.cores.len() <= node.index() {
             self.cores.resize_with(node.index() + 1, || None);
         }
@@ -44,9 +47,12 @@ impl Traffic {
     /// A pod without a share, or on a node without [`Traffic::set_node_cpu`], has as many cores as workers.
     pub fn set_cpu_share(&mut self, now: SimTime, pod: PodId, milli: u64, borrows: bool) {
         self.at(now);
-        let Some(server) = self.pods.get(&pod).map(|server| &mut self.servers[server.index()]) else { return };
-        if self.cores.get(server.node.index()).is_some_and(Option::is_some) {
-            server.share.get_or_insert_with(Share::default).resize(milli, borrows);
+        let Some(index) = self.pods.get(&pod).map(|server| server.index()) else { return };
+        let server = &self.servers[index];
+        let is_known = server.share.as_ref().is_some_and(|share| share.has(milli, borrows));
+        if !is_known && self.cores.get(server.node.index()).is_some_and(Option::is_some) {
+            self.restart_settling(now);
+            self.servers[index].share.get_or_insert_with(Share::default).resize(milli, borrows);
         }
     }
 
@@ -76,7 +82,7 @@ impl Reader<'_> {
         let (server, now) = (&self.0.servers[self.0.pods.get(&pod)?.index()], self.0.now);
         Some(PodCpu {
             requests: server.accepted,
-            used: server.cpu_used(now),
+            used: server.cpu_used(self.0.request_time()),
             limit_wait: SimDuration::from_nanos(server.limit_wait_ns),
             node_wait: SimDuration::from_nanos(server.node_wait_ns),
             limit_backlog: server.limit_backlog(now),

@@ -1,10 +1,12 @@
 //! Read access to the results, once the traffic simulation has reached the current time.
 
-use sim_kernel::SimDuration;
+use sim_kernel::{SimDuration, SimTime};
 
-use crate::facts::{Flow, PodLoad};
+use crate::change::Process;
+use crate::facts::{Failure, Flow, PodLoad};
 use crate::ids::{BalancerId, GroupId, PodId, ServiceId, ZoneId};
 use crate::layout::{Connections, TargetType};
+use crate::stations::server::Server;
 use crate::stations::target_group::{Backend, Health};
 use crate::stations::tries::Phase;
 use crate::traffic::Traffic;
@@ -19,6 +21,19 @@ impl Traffic {
         let targets = self.groups[group.index()].registered.values().map(|id| &self.targets[id.index()]);
         targets.map(|target| (target.zone, target.health == Health::Healthy))
     }
+
+    /// The time that the requests in flight have reached.
+    pub(crate) fn request_time(&self) -> SimTime {
+        self.paused_at().unwrap_or(self.now)
+    }
+
+    /// How long an HTTP probe of a pod would wait now. Requests are skipped only while none waits long.
+    pub(crate) fn probe(&self, server: &Server) -> Option<SimDuration> {
+        match self.paused_at() {
+            Some(_) => (server.process == Process::Serving).then_some(SimDuration::ZERO),
+            None => server.probe(self.now),
+        }
+    }
 }
 
 /// The traffic at one instant; see [`Traffic::at`].
@@ -29,6 +44,11 @@ impl<'a> Reader<'a> {
     /// The counts of each source, then those of each Service's calls, in the order of the layout.
     pub fn flows(self) -> &'a [Flow] {
         &self.0.flows
+    }
+
+    /// How many requests of a flow have failed in each way, in all its windows. `flow` is an index into [`Reader::flows`].
+    pub fn failures(self, flow: usize) -> impl Iterator<Item = (Failure, u64)> + Clone + use<'a> {
+        self.0.losses.get(flow).into_iter().flat_map(|all| &all.losses).map(|loss| (loss.failure, loss.count))
     }
 
     /// The names that clients in the cluster have looked up so far: one for each attempt to connect.
@@ -43,9 +63,9 @@ impl<'a> Reader<'a> {
 
     /// A pod's load; `None` if it was never added.
     pub fn pod(self, pod: PodId) -> Option<PodLoad> {
-        let (server, now) = (&self.0.servers[self.0.pods.get(&pod)?.index()], self.0.now);
+        let (server, now) = (&self.0.servers[self.0.pods.get(&pod)?.index()], self.0.request_time());
         let (accepted, in_flight) = (server.accepted, server.in_flight);
-        Some(PodLoad { accepted, cpu: server.cpu_used(now), in_flight, probe: server.probe(now) })
+        Some(PodLoad { accepted, cpu: server.cpu_used(now), in_flight, probe: self.0.probe(server) })
     }
 
     /// The CPU time that all past and present pods of a Service have spent on requests.
@@ -53,7 +73,7 @@ impl<'a> Reader<'a> {
         let servers =
             self.0.servers.iter().filter(|server| self.0.services[server.service.index()].listed_in.contains(&service));
         SimDuration::from_nanos(
-            servers.map(|server| server.cpu_used(self.0.now).as_nanos()).fold(0, u64::saturating_add),
+            servers.map(|server| server.cpu_used(self.0.request_time()).as_nanos()).fold(0, u64::saturating_add),
         )
     }
 
@@ -83,12 +103,12 @@ impl<'a> Reader<'a> {
 
     /// The clients' connections to a load balancer, busy or idle.
     pub fn open_connections(self, balancer: BalancerId) -> u64 {
-        let traffic = self.0;
+        let (traffic, now) = (self.0, self.0.request_time());
         let of_flow = traffic.senders.iter().enumerate().filter_map(|(flow, sender)| {
             let front = sender.front.filter(|front| front.balancer == balancer)?;
             let pools = &traffic.pools[sender.first_pool as usize..][..traffic.layout.sources[flow].clients as usize];
             let idle = |most: u32, timeout: SimDuration| -> usize {
-                let open = pools.iter().map(|pool| pool.iter().filter(|one| traffic.now - one.idle_since < timeout));
+                let open = pools.iter().map(|pool| pool.iter().filter(|one| now - one.idle_since < timeout));
                 open.map(|open| open.take(most as usize).count()).sum()
             };
             let tries = traffic.tries.iter().filter(|(_, one)| one.request.flow.index() == flow);

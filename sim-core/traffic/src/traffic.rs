@@ -10,8 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sim_kernel::{Calendar, RunKey, SimDuration, SimTime};
 
+use crate::aggregation::Aggregator;
 use crate::change::{Change, Impairment};
-use crate::facts::{Caller, Flow, Moment};
+use crate::facts::{Caller, Counts, Flow, Moment};
 use crate::ids::{FlowId, PodId, ServerId, ServiceId, SourceId, TryId, ZoneId};
 use crate::journeys::{CUT_NOTICE, Control, Reconciler, Sidecar, Step, Suspended, TICK, Timers};
 use crate::layout::{Layout, LayoutError};
@@ -66,6 +67,7 @@ pub struct Traffic {
     pub(crate) suspended: Suspended,
     /// Whether the run is over, so that users send no further requests.
     pub(crate) is_draining: bool,
+    pub(crate) aggregator: Aggregator,
 
     pub(crate) fabric: Fabric,
     /// The last change. A try sent since then still has the path that it was sent on.
@@ -98,6 +100,8 @@ pub struct Traffic {
     pub(crate) shift: Option<ZoneId>,
 
     pub(crate) flows: Vec<Flow>,
+    /// By flow: the losses of all its windows, and no other counts.
+    pub(crate) losses: Vec<Counts>,
     pub(crate) moments: Vec<(SimTime, Moment)>,
 }
 
@@ -137,6 +141,7 @@ impl Traffic {
             timers: Timers::default(),
             suspended: Suspended::default(),
             is_draining: false,
+            aggregator: Aggregator::default(),
             fabric: Fabric::new(&layout),
             changed: SimTime::ZERO,
             dns_loss: 0.0,
@@ -160,6 +165,7 @@ impl Traffic {
             reconciler: Reconciler::new(&layout.controller),
             shift: None,
             flows: Vec::new(),
+            losses: Vec::new(),
             moments: Vec::new(),
             layout,
         };
@@ -185,6 +191,9 @@ impl Traffic {
     /// If the change names a zone, Service, balancer or source that the layout lacks, or a pod's node is unknown.
     pub fn change(&mut self, now: SimTime, change: Change) {
         self.catch_up(now);
+        if self.aggregator.next_second.is_some() && self.is_visible(&change) {
+            self.restart_settling(now);
+        }
         self.changed = now;
         self.apply(now, change);
         self.resume_pods(now);
@@ -204,7 +213,7 @@ impl Traffic {
 
     /// Uses another key for all draws from `now` on, as a branch of a run does.
     pub fn rekey(&mut self, now: SimTime, run: RunKey) {
-        self.catch_up(now);
+        self.stop_aggregating(now);
         self.run = run;
     }
 
@@ -236,6 +245,7 @@ impl Traffic {
             self.flows.push(Flow { caller, service: sender.service, balancer, windows: Vec::new() });
             self.notable_delay = self.notable_delay.min(sender.timeout.0 / 8);
             self.senders.push(sender);
+            self.losses.push(Counts::default());
         }
         self.handlers = handlers;
     }
@@ -255,12 +265,20 @@ impl Traffic {
         }
     }
 
-    /// At one instant, controls come first, then steps, then arrivals.
     pub(crate) fn catch_up(&mut self, now: SimTime) {
         assert!(now >= self.now, "time never runs backwards: {now} is before {}", self.now);
-        if now == self.now {
-            return;
+        while let Some(second) = self.aggregator.next_second.filter(|second| *second <= now) {
+            self.advance(second);
+            self.end_second(second);
         }
+        if now > self.now {
+            self.advance(now);
+            self.charge_skipped_requests();
+        }
+    }
+
+    /// At one instant, controls come first, then steps, then arrivals.
+    fn advance(&mut self, now: SimTime) {
         while let Some(service) = self.unpublished.pop_first() {
             self.services[service.index()].endpoints.publish(self.now, self.proxy_delay_max);
             self.announce_endpoints(self.now, service, false);
@@ -279,7 +297,7 @@ impl Traffic {
 
     /// Runs the steps and arrivals before `end`.
     fn run_requests(&mut self, end: SimTime, horizon: SimTime) {
-        if std::mem::replace(&mut self.now, end) == end {
+        if std::mem::replace(&mut self.now, end) == end || self.skip_arrivals(end) {
             return;
         }
         self.horizon = horizon;

@@ -8,6 +8,8 @@ use std::collections::BinaryHeap;
 
 use sim_kernel::SimTime;
 
+use crate::aggregation::Shift;
+
 /// A slot spans 2^16 ns.
 const SLOT_BITS: u32 = 16;
 const SLOTS: usize = 64 * 64;
@@ -64,6 +66,13 @@ impl<E: Copy + Ord> Wheel<E> {
             self.open_next_slot();
         }
         self.open.pop_if(|(time, _)| *time <= limit)
+    }
+
+    pub fn shift(&mut self, shift: Shift) {
+        let mut before = std::mem::replace(self, Self::new());
+        while let Some((at, event)) = before.pop_until(SimTime::MAX) {
+            self.schedule(shift.of(at), event);
+        }
     }
 
     fn open_next_slot(&mut self) {

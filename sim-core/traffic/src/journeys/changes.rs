@@ -69,6 +69,7 @@ impl Traffic {
             }
             Change::ChecksFail(balancer, share) => self.balancers[balancer.index()].false_failures = share,
             Change::Rate(source, factor) => {
+                self.follow_rate(now, source, self.arrivals[source.index()].curve * factor);
                 let arrivals = &mut self.arrivals[source.index()];
                 arrivals.set_rate(now, arrivals.curve, factor);
             }

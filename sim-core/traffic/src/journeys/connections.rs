@@ -39,8 +39,7 @@ impl Traffic {
     fn share_connection(&mut self, now: SimTime, id: TryId, dead_after: SimDuration) -> Option<Connection> {
         let stored = self.client_pool(id).take(now, 1)?;
         let (kept, sender) = (Connection::new(now, stored.opened, stored.route()), self.sender_of(id));
-        let is_silent = (sender.front.is_some() && self.fabric.path_to_balancer(kept.route().from).is_err())
-            || (!sender.is_proxied() && self.path_of(kept.route()).is_err());
+        let is_silent = self.is_silent(sender, kept.route());
         if !self.seems_open(now, id, &kept) || (is_silent && now - stored.idle_since >= dead_after) {
             return None;
         }
@@ -50,6 +49,13 @@ impl Traffic {
             self.client_pool(id).put(if is_silent { stored } else { kept });
         }
         Some(kept)
+    }
+
+    /// Whether packets vanish between a client and the other end of its connection.
+    #[inline(always)]
+    pub(crate) fn is_silent(&self, sender: &Sender, route: Route) -> bool {
+        (sender.front.is_some() && self.fabric.path_to_balancer(route.from).is_err())
+            || (!sender.is_proxied() && self.path_of(route).is_err())
     }
 
     #[inline(always)]

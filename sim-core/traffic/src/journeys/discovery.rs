@@ -20,7 +20,7 @@ impl Traffic {
     /// Stops or resumes the updates of a pod's watched lists of endpoints, as when its control plane is down or out of
     /// reach. A list that is resumed catches up after its lag. Unknown pods are ignored.
     pub fn freeze_endpoints(&mut self, now: SimTime, pod: PodId, frozen: bool) {
-        self.catch_up(now);
+        self.stop_aggregating(now);
         let Some(&caller) = self.pods.get(&pod) else { return };
         for flow in self.flows_of(caller) {
             let sender = &mut self.senders[flow];

@@ -89,7 +89,7 @@ impl Traffic {
         if now >= self.servers[server.index()].fails_checks_from {
             return Err(Unconnected::Refused(Cause::Application));
         }
-        let wait = self.servers[server.index()].probe(now).ok_or(Unconnected::Dropped(Cause::PodFrozen))?;
+        let wait = self.probe(&self.servers[server.index()]).ok_or(Unconnected::Dropped(Cause::PodFrozen))?;
         Ok(path.round_trip * 2 + wait)
     }
 
@@ -152,6 +152,7 @@ impl Traffic {
 
     /// Applies the present state of a group's targets to routing and DNS.
     pub(super) fn rebuild(&mut self, now: SimTime, id: GroupId) {
+        self.restart_settling(now);
         let (group, state) = (&self.layout.groups[id.index()], &mut self.groups[id.index()]);
         let (before, kind) = (state.health, self.layout.balancers[group.balancer.index()].kind);
         state.rebuild(&self.targets, group.cross_zone, kind.fails_open(), self.shift.filter(|_| kind.can_shift()));

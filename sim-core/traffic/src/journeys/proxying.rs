@@ -9,7 +9,7 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 use super::request::BACKOFF;
 use super::{Step, TICK};
 use crate::balancing::{Proxy, RetryOn};
-use crate::facts::{Cause, Failure, Loss, Symptom};
+use crate::facts::{Cause, Failure, Symptom};
 use crate::ids::TryId;
 use crate::stations::host_list::HostList;
 use crate::stations::tries::{Phase, Request, Try, derived};
@@ -193,7 +193,7 @@ impl Traffic {
 
     fn fail_call(&mut self, now: SimTime, id: TryId, failure: Failure) {
         let request = self.tries[id].request;
-        self.counts(id).lose(Loss { failure, count: 1, first: request.sent, last: request.sent });
+        self.count_failed(id, failure);
         if self.upstream(request.flow).is_route && self.senders[request.flow.index()].required {
             // The first error stands, so the proxy answers with this status instead of an application's 500.
             self.tries[request.parent].error.get_or_insert(failure);

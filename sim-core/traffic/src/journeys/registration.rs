@@ -188,6 +188,11 @@ impl Traffic {
 
     pub(super) fn cut(&mut self, now: SimTime, id: TargetId) {
         self.cuts.remove(&now);
+        // A layer 7 balancer has closed its idle connections to the target by now.
+        let is_in_use = self.tries.iter().any(|(_, this)| this.route.target == id && this.is_open());
+        if is_in_use || !self.balancer_of(id).kind.routes_requests() {
+            self.restart_settling(now);
+        }
         self.targets[id.index()].cut = now;
         self.reset(now, Cause::ConnectionCut, |traffic, this| {
             this.route.target == id && traffic.fabric.path_to_balancer(this.route.from).is_ok()

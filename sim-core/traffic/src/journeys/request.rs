@@ -180,6 +180,7 @@ impl Traffic {
     }
 
     pub(super) fn fail(&mut self, now: SimTime, id: TryId) {
+        self.aggregator.failures += 1;
         let Try { key, request, failure, .. } = self.tries[id];
         if matches!(failure.symptom, Symptom::Http500 | Symptom::Http502 | Symptom::Http503 | Symptom::Http504) {
             self.keep_client_connection(now, id);
@@ -197,8 +198,16 @@ impl Traffic {
             let retry = self.tries.add(derived(key, 1), Request { attempt: request.attempt + 1, ..request });
             return self.steps.schedule(now + pause.max(TICK), Step::Send(retry));
         }
-        self.counts(id).lose(Loss { failure, count: 1, first: request.sent, last: request.sent });
+        self.count_failed(id, failure);
         self.conclude(now, id, Some(failure));
+    }
+
+    /// A request has failed with its last try.
+    pub(super) fn count_failed(&mut self, id: TryId, failure: Failure) {
+        let Request { sent, flow, .. } = self.tries[id].request;
+        let loss = Loss { failure, count: 1, first: sent, last: sent };
+        self.counts(id).lose(loss);
+        self.losses[flow.index()].lose(loss);
     }
 
     fn may_retry(&mut self, id: TryId) -> bool {

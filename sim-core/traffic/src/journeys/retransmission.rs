@@ -14,6 +14,7 @@ use sim_kernel::{SimDuration, SimTime};
 
 use super::routing::Miss;
 use super::{Step, TICK};
+use crate::aggregation::Shift;
 use crate::change::Process;
 use crate::facts::{Cause, Failure, Symptom};
 use crate::ids::{ServerId, TryId};
@@ -76,6 +77,21 @@ enum Timer {
 /// The timers of stalled attempts, by time and by the attempt's key. An attempt may have ended before its timer.
 #[derive(Clone, Debug, Default)]
 pub struct Timers(BTreeMap<(SimTime, u64), (TryId, Timer)>);
+
+impl Timers {
+    pub fn shift(&mut self, shift: Shift) {
+        self.0 = std::mem::take(&mut self.0).into_iter().map(|((at, key), due)| ((shift.of(at), key), due)).collect();
+        for (_, timer) in self.0.values_mut() {
+            let Timer::Retransmit(Stall { segment, since, .. }) = timer else { continue };
+            shift.apply([since]);
+            match segment {
+                Segment::RequestToBalancer(Some(kept)) | Segment::AtBalancer(Some(kept)) => kept.shift(shift),
+                Segment::RequestToPod { expires, .. } => shift.apply([expires]),
+                _ => {}
+            }
+        }
+    }
+}
 
 impl Traffic {
     /// A segment of an attempt is lost for the first time.

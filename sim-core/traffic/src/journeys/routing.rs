@@ -102,7 +102,7 @@ impl Traffic {
 
     /// The zone and node of a client in the cluster. Each client of a source is on a node of its own, without pods.
     #[inline(always)]
-    pub(super) fn place_of(&self, flow: FlowId, client: u32) -> (ZoneId, NodeId) {
+    pub(crate) fn place_of(&self, flow: FlowId, client: u32) -> (ZoneId, NodeId) {
         if self.senders[flow.index()].is_call {
             let caller = &self.servers[client as usize];
             return (caller.zone, caller.node);
@@ -225,7 +225,7 @@ impl Traffic {
     }
 
     /// A Service's endpoints as a node's kube-proxy knows them.
-    pub(super) fn view(&self, now: SimTime, service: ServiceId, node: NodeId) -> &Arc<View> {
+    pub(crate) fn view(&self, now: SimTime, service: ServiceId, node: NodeId) -> &Arc<View> {
         self.services[service.index()].endpoints.view(node, |written| {
             // The writes of one second share a delay, or a burst of them would arrive with the least of many draws.
             let mut draw = self.run.draw(PROXY, node.0.into(), written.as_nanos() / 1_000_000_000);
@@ -281,7 +281,7 @@ impl Traffic {
 
     /// The path from a route's start to its pod, or why packets vanish on it.
     #[inline(always)]
-    pub(super) fn path_of(&self, route: Route) -> Result<Path, Cause> {
+    pub(crate) fn path_of(&self, route: Route) -> Result<Path, Cause> {
         let server = &self.servers[route.server.index()];
         let path = match self.targets.get(route.target.index()).map(|target| (target.backend, target.zone)) {
             Some((Backend::Node(node), zone)) if node != server.node => {

@@ -3,7 +3,6 @@
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
 use super::{Control, Step, TICK};
-use crate::exponential::exponential;
 use crate::ids::{FlowId, SourceId, TryId};
 use crate::layout::Load;
 use crate::stations::arrivals::{Arrivals, step_of};
@@ -12,7 +11,6 @@ use crate::stations::tries::{Request, derived};
 use crate::traffic::Traffic;
 
 const START: Purpose = Purpose::new("traffic/start");
-const ARRIVAL: Purpose = Purpose::new("traffic/arrival");
 const THINK: Purpose = Purpose::new("traffic/think");
 
 impl Traffic {
@@ -33,6 +31,7 @@ impl Traffic {
     pub(super) fn follow_curve(&mut self, now: SimTime, id: SourceId) {
         let Load::Open { rates, period, .. } = &self.layout.sources[id.index()].load else { return };
         let (rate, lasts) = step_of(rates, *period, now);
+        self.follow_rate(now, id, rate * self.arrivals[id.index()].factor);
         let arrivals = &mut self.arrivals[id.index()];
         arrivals.set_rate(now, rate, arrivals.factor);
         if let Some(lasts) = lasts {
@@ -43,12 +42,7 @@ impl Traffic {
     #[inline(never)]
     pub(crate) fn arrive(&mut self, now: SimTime, id: SourceId) {
         let (source, arrivals) = (&self.layout.sources[id.index()], &mut self.arrivals[id.index()]);
-        arrivals.count += 1;
-        let mut draw = self.run.draw(ARRIVAL, id.0.into(), arrivals.count);
-        // `Draw::below` without its loop, which is slow here and corrects a bias of less than 1 in 10^13.
-        let client = ((u128::from(draw.next_u64()) * u128::from(source.clients)) >> 64) as u32;
-        let is_poisson = matches!(source.load, Load::Open { poisson: true, .. });
-        arrivals.wait(now, if is_poisson { exponential(draw.next_u64()) } else { 1.0 });
+        let client = arrivals.take(now, &self.run, id, source);
         let key = key_of(id, arrivals.count);
         self.send_first::<false>(now, key, self.request_of(FlowId(id.0), client, now));
     }

@@ -35,6 +35,7 @@ impl Traffic {
 
     pub(super) fn zone_noticed(&mut self, now: SimTime, id: BalancerId, zone: ZoneId, failed: bool) {
         if self.fabric.path_to_balancer(zone).is_err() == failed {
+            self.restart_settling(now);
             self.balancers[id.index()].failed.set(zone, failed);
             self.publish_addresses(now, id);
         }

@@ -1,7 +1,13 @@
 //! Open-loop arrivals: a process of rate 1, stretched by the rate of the moment. Variants with other rates therefore
 //! get the same requests in the same order.
 
-use sim_kernel::{SimDuration, SimTime};
+use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
+
+use crate::exponential::exponential;
+use crate::ids::SourceId;
+use crate::layout::{Load, Source};
+
+const ARRIVAL: Purpose = Purpose::new("traffic/arrival");
 
 /// A slope of a rate curve is followed in steps of a hundredth of its length, within these bounds.
 const SLOPE_STEP: (SimDuration, SimDuration) = (SimDuration::from_millis(10), SimDuration::from_secs(1));
@@ -26,6 +32,23 @@ impl Arrivals {
     pub fn new(gap: f64) -> Self {
         let (next, since) = (SimTime::MAX, SimTime::ZERO);
         Self { next, count: 0, curve: 0.0, factor: 1.0, gap, since, mean_gap_ns: f64::INFINITY }
+    }
+
+    /// Requests a second.
+    pub fn rate(&self) -> f64 {
+        (self.curve * self.factor).min(1e7)
+    }
+
+    /// Counts the arrival that is due, begins the next gap, and returns the client that sends.
+    #[inline(always)]
+    pub fn take(&mut self, now: SimTime, run: &RunKey, id: SourceId, source: &Source) -> u32 {
+        self.count += 1;
+        let mut draw = run.draw(ARRIVAL, id.0.into(), self.count);
+        // `Draw::below` without its loop, which is slow here and corrects a bias of less than 1 in 10^13.
+        let client = ((u128::from(draw.next_u64()) * u128::from(source.clients)) >> 64) as u32;
+        let is_poisson = matches!(source.load, Load::Open { poisson: true, .. });
+        self.wait(now, if is_poisson { exponential(draw.next_u64()) } else { 1.0 });
+        client
     }
 
     /// Begins a gap of `gap` mean gaps, above zero.

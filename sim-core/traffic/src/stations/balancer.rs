@@ -45,6 +45,11 @@ impl BalancerState {
         before
     }
 
+    /// When the addresses last changed, if they have.
+    pub fn last_published(&self) -> Option<SimTime> {
+        self.records[1..].last().map(|&(since, _)| since)
+    }
+
     /// Lets every cache expire.
     pub fn settle(&mut self) {
         self.records.drain(..self.records.len() - 1);

@@ -12,6 +12,8 @@ use std::collections::VecDeque;
 
 use sim_kernel::{SimDuration, SimTime};
 
+use crate::aggregation::Shift;
+
 /// Assumed: a shorter wait is below the granularity of the kernel's scheduler, and delays no request.
 const GRANULARITY: SimDuration = SimDuration::from_millis(1);
 /// Reservations reach no further than a century into the run.
@@ -51,6 +53,7 @@ pub struct Cores {
     /// When each is free. Those beyond `count` keep their reservations, in case they come back.
     free_at: Vec<SimTime>,
     count: usize,
+    milli: u64,
     /// The last core may be a part of one, which takes so many times as long.
     last_stretch: f64,
     /// What preempting requests have gained and others not yet lost: the sum of CPU time times delay, in ns².
@@ -60,9 +63,22 @@ pub struct Cores {
 impl Cores {
     pub fn resize(&mut self, milli: u64) {
         let milli = milli.clamp(1, CORES_MAX * 1000);
-        self.count = milli.div_ceil(1000) as usize;
+        (self.milli, self.count) = (milli, milli.div_ceil(1000) as usize);
         self.last_stretch = 1000.0 / ((milli - 1) % 1000 + 1) as f64;
         self.free_at.resize(self.free_at.len().max(self.count), SimTime::ZERO);
+    }
+
+    pub fn has(&self, milli: u64) -> bool {
+        self.milli == milli.clamp(1, CORES_MAX * 1000)
+    }
+
+    /// In cores.
+    pub fn size(&self) -> f64 {
+        self.milli as f64 / 1000.0
+    }
+
+    pub fn shift(&mut self, shift: Shift) {
+        shift.apply(&mut self.free_at);
     }
 
     /// The core on which some work would end first.
@@ -98,6 +114,10 @@ impl Allowance {
     pub fn resize(&mut self, milli: u64) {
         self.per_period_ns = milli.saturating_mul(Self::PERIOD.as_nanos() / 1000).min(u32::MAX.into()) as u32;
         self.left_ns = self.left_ns.min(self.per_period_ns);
+    }
+
+    pub fn shift(&mut self, shift: Shift) {
+        shift.apply([&mut self.renewed_at]);
     }
 
     /// What is left after some work that begins at `start`, if it covers that.
@@ -155,6 +175,20 @@ pub struct Share {
 impl Share {
     pub fn resize(&mut self, milli: u64, borrows: bool) {
         (self.stretch, self.borrows) = (1000.0 / milli.max(1) as f64, borrows);
+    }
+
+    pub fn has(&self, milli: u64, borrows: bool) -> bool {
+        (self.stretch, self.borrows) == (1000.0 / milli.max(1) as f64, borrows)
+    }
+
+    /// Its size in cores, if it cannot borrow.
+    pub fn limit(&self) -> Option<f64> {
+        (!self.borrows).then_some(1.0 / self.stretch)
+    }
+
+    pub fn shift(&mut self, shift: Shift) {
+        shift.apply([&mut self.free_at, &mut self.last_start]);
+        shift.apply(self.running.iter_mut().flat_map(|(span, _)| [&mut span.from, &mut span.until]));
     }
 
     #[inline(always)]

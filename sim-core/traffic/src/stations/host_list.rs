@@ -13,7 +13,7 @@ use super::pool::Pool;
 use super::rotation::{Host, Rotation};
 use super::tries::derived;
 use crate::balancing::{Balancing, Discovery, OutlierDetection};
-use crate::ids::ZoneId;
+use crate::ids::{ServerId, ZoneId};
 
 /// The delay after `failures` resolutions in a row have failed or found nothing. Follows grpc-go's `dnsResolver.watcher`
 /// and `backoff.DefaultConfig`, without their jitter.
@@ -146,6 +146,14 @@ impl HostList {
         before.into_values().for_each(|host| drop_host(host, peers, pools));
         // Real lists are in no order of zones, so the pod after a failed one is as good as any.
         self.hosts.sort_by_key(|host| derived(self.salt, host.server.0.into()));
+    }
+
+    /// All pods that the next attempts can pick; `None` if they might find none, or a change is pending.
+    pub fn steady_servers(&self, now: SimTime) -> Option<impl Iterator<Item = ServerId>> {
+        let newest = self.updates.back().map_or(&self.known, |(_, view)| view);
+        let is_pending = now < self.valid_until && self.valid_until < SimTime::MAX;
+        let servers = self.hosts.iter().map(|host| host.server).chain(newest.ready().iter().map(|one| one.server));
+        (!is_pending && !self.resolution_failed && !newest.ready().is_empty()).then_some(servers)
     }
 
     /// Ejects a host, unless too many would then be ejected (Envoy's `DetectorImpl::ejectHost`).

@@ -2,6 +2,7 @@
 
 use sim_kernel::SimTime;
 
+use crate::aggregation::Shift;
 use crate::ids::{ServerId, TargetId, ZoneId};
 
 /// Sorting a connection in past more others than this costs more than an event.
@@ -51,6 +52,10 @@ impl Connection {
     pub fn route(&self) -> Route {
         let (target, server) = ((self.route >> 30) as u32 & NONE, self.route as u32 & NONE);
         Route { from: ZoneId((self.route >> 60) as u8), target: TargetId(target), server: ServerId(server) }
+    }
+
+    pub fn shift(&mut self, shift: Shift) {
+        shift.apply([&mut self.idle_since, &mut self.opened]);
     }
 }
 
@@ -110,7 +115,15 @@ impl Pool {
         length - rest.len() < CROWD
     }
 
+    pub fn shift(&mut self, shift: Shift) {
+        self.iter_mut().for_each(|connection| connection.shift(shift));
+    }
+
     pub fn iter(&self) -> impl Iterator<Item = &Connection> {
         self.0.iter()
+    }
+
+    pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut Connection> {
+        self.0.iter_mut()
     }
 }

@@ -5,6 +5,8 @@
 
 use sim_kernel::{SimDuration, SimTime};
 
+use crate::aggregation::Shift;
+
 /// The kubelet's `cpuCFSQuotaPeriod`.
 const PERIOD_NS: u64 = 100_000_000;
 /// Reservations reach no further than this period, a century into the run.
@@ -106,6 +108,18 @@ impl Quota {
         SimDuration::from_nanos(
             whole.map_or(0, |whole| whole.saturating_mul(self.per_period_ns).saturating_add(self.used_ns)),
         )
+    }
+
+    /// The limit in cores.
+    pub(crate) fn cores(&self) -> f64 {
+        self.per_period_ns as f64 / PERIOD_NS as f64
+    }
+
+    /// Moves by whole periods, which keeps their phase.
+    pub(crate) fn shift(&mut self, shift: Shift) {
+        let periods = shift.by.as_nanos() / PERIOD_NS;
+        self.period = (self.period + periods).min(PERIOD_MAX);
+        self.resumes = Shift { by: SimDuration::from_nanos(periods * PERIOD_NS), ..shift }.of(self.resumes);
     }
 
     pub(crate) fn clear(&mut self) {

@@ -9,6 +9,7 @@ use super::fabric::Path;
 use super::quota::{Quota, RunWindow};
 use super::service::{Handler, Work};
 use super::workers::Workers;
+use crate::aggregation::Shift;
 use crate::change::{Impairment, Process};
 use crate::ids::{NodeId, PodId, ServiceId, TryId, ZoneId};
 
@@ -215,6 +216,15 @@ impl Server {
     pub fn limit_cpu(&mut self, now: SimTime, milli: Option<u64>) {
         let before = self.quota;
         self.quota = milli.map(|milli| before.map_or(Quota::new(milli), |before| before.resized(now, milli)));
+    }
+
+    pub fn shift(&mut self, shift: Shift) {
+        shift.apply(self.queue.iter_mut().map(|(since, _)| since).chain([&mut self.wake]));
+        shift.apply(self.booked.iter_mut().flat_map(|(since, start)| [since, start]));
+        self.workers.shift(shift);
+        self.allowance.shift(shift);
+        self.quota.iter_mut().for_each(|quota| quota.shift(shift));
+        self.share.iter_mut().for_each(|share| share.shift(shift));
     }
 
     /// Ends the process, and returns its queue.

@@ -113,6 +113,16 @@ impl Handler {
         }
     }
 
+    /// A quantile of the service time and of the CPU time in seconds, for the most expensive kind of request.
+    pub fn work_quantile(&self, p: f64) -> (f64, f64) {
+        let costs = self.cost_by_source.iter().chain(self.cost_by_operation.iter().flatten()).chain([&self.cost]);
+        let independent = 1e-9 * self.relative_cpu.as_ref().unwrap_or(&Law::exponential(1.0)).quantile(p);
+        costs.fold((0.0, 0.0), |(time, cpu), cost| {
+            let own = cost.service_time.quantile(p);
+            (own.max(time), (own * cost.cpu_share + independent * cost.independent_cpu_ns).max(cpu))
+        })
+    }
+
     /// Whether both treat a request alike. Calls never do, as each caller has flows of its own.
     pub fn can_stand_in_for(&self, other: &Self) -> bool {
         (self.calls, other.calls) == (0, 0)

@@ -137,6 +137,11 @@ impl GroupState {
         };
     }
 
+    /// The targets among which the balancer's node in `zone` chooses.
+    pub fn candidates(&self, zone: ZoneId) -> &[TargetId] {
+        &self.rotations[zone.index()].0
+    }
+
     /// The choice of the balancer's node in `zone`, and its place in the rotation.
     #[inline(always)]
     pub fn choose(

@@ -6,6 +6,7 @@ use sim_kernel::{SimDuration, SimTime};
 
 use super::operations::Named;
 use super::pool::Route;
+use crate::aggregation::Shift;
 use crate::facts::{Cause, Failure, Symptom};
 use crate::ids::{FlowId, ServiceId, SourceId, TryId, ZoneId};
 
@@ -151,6 +152,12 @@ impl Tries {
     #[inline(always)]
     pub fn is_waiting(&self, id: TryId, key: u64) -> bool {
         self[id].key == key && self[id].phase == Phase::Waiting
+    }
+
+    pub fn shift(&mut self, shift: Shift) {
+        for Try { request, deadline, opened, opened_behind, calls_end, .. } in &mut self.slots {
+            shift.apply([&mut request.sent, deadline, opened, opened_behind, calls_end]);
+        }
     }
 
     /// All slots, the free ones too: those have ended.

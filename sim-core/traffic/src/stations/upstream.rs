@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use sim_kernel::{SimDuration, SimTime};
 
 use super::host_list::HostList;
+use crate::aggregation::Shift;
 use crate::balancing::{Balancing, Discovery, Proxy, ProxyRole};
 use crate::facts::Failure;
 use crate::ids::ServerId;
@@ -101,6 +102,16 @@ impl Upstream {
     pub fn round_timeout(&self) -> Option<SimDuration> {
         let of_application = self.application().map(|application| application.timeout);
         self.proxy.as_ref()?.timeout.into_iter().chain(of_application).min()
+    }
+
+    pub fn detects_outliers(&self) -> bool {
+        self.balancing.as_ref().is_some_and(|balancing| balancing.outlier_detection.is_some())
+    }
+
+    pub fn shift(&mut self, shift: Shift) {
+        for History { round_began, failure, .. } in self.histories.values_mut() {
+            shift.apply(failure.iter_mut().map(|(_, at)| at).chain([round_began]));
+        }
     }
 
     pub fn resolves_by_dns(&self) -> bool {

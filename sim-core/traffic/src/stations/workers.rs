@@ -5,6 +5,8 @@ use std::collections::BinaryHeap;
 
 use sim_kernel::SimTime;
 
+use crate::aggregation::Shift;
+
 /// So many of the earliest ends are kept in order, without a branch that the processor could mispredict.
 const NEAR: usize = 4;
 
@@ -71,6 +73,17 @@ impl Workers {
     /// The first known end; [`SimTime::MAX`] if there is none.
     pub fn first_end(&self) -> SimTime {
         self.near[0]
+    }
+
+    /// How many work at `now`, or wait for their calls.
+    pub fn busy(&self, now: SimTime) -> u64 {
+        let ends = self.near.iter().chain(self.far.iter().map(|Reverse(end)| end));
+        u64::from(self.count - self.idle) - ends.filter(|end| **end < now).count() as u64
+    }
+
+    pub fn shift(&mut self, shift: Shift) {
+        shift.apply(&mut self.near);
+        self.far = self.far.drain().map(|Reverse(end)| Reverse(shift.of(end))).collect();
     }
 
     #[inline(always)]

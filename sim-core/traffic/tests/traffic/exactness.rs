@@ -1,5 +1,6 @@
 //! For any layout and any changes: the shortcuts and extra readings change no fact, and no request goes missing.
 
+mod aggregation;
 mod call_graphs;
 mod upstreams;
 
@@ -152,6 +153,9 @@ fn facts(traffic: &mut Traffic, now: SimTime) -> impl PartialEq + std::fmt::Debu
     let reader = traffic.at(now);
     let totals = reader.flows().iter().map(Flow::total);
     assert_eq!(totals.map(|all| all.sent - all.answered() - all.failed()).sum::<u64>(), reader.in_flight());
+    for (index, flow) in reader.flows().iter().enumerate() {
+        assert!(reader.failures(index).eq(flow.total().losses.iter().map(|loss| (loss.failure, loss.count))));
+    }
     let pods: Vec<_> = (0..PODS * SERVICES).map(|pod| (reader.pod(PodId(pod)), reader.pod_cpu(PodId(pod)))).collect();
     (moments, pods, reader.look_ups(), reader.open_connections(BalancerId(0)), reader.flows().to_vec())
 }

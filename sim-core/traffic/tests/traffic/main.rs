@@ -1,6 +1,7 @@
 //! The traffic on its own, driven by scripted changes. Published results are compared in `sim-eks`, which has the
 //! defaults.
 
+mod aggregation;
 mod balancers;
 mod client_side;
 mod clients;

@@ -1,0 +1,212 @@
+//! Steady traffic, counted in aggregate from a sample of individual requests.
+//!
+//! ```text
+//! settling -> sampling -> (wide margins?) -> skipping -> the sample is used up -> sampling
+//!    ^           |                              |
+//!    \-----------+---- anything changes --------/
+//! ```
+//!
+//! While requests are skipped, those in flight are paused with their queues, workers and connections. They continue at the
+//! instant of the next change, so a change needs no notice. Health checks and controllers are never skipped.
+//!
+//! A sample cannot show that a rare failure does not occur. So none may be possible by the state of routes and connections
+//! (`routes`) or within reach of the load (`margins`), unless failures are so frequent that the sample measures them.
+//! All decisions are made on whole seconds, so they do not depend on when the traffic is read.
+
+mod margins;
+mod resumption;
+mod routes;
+mod sample;
+mod skip;
+mod timing;
+
+pub(crate) use resumption::Shift;
+
+use sim_kernel::{SimDuration, SimTime};
+
+use crate::change::Change;
+use crate::ids::SourceId;
+use crate::layout::Load;
+use crate::reader::Reader;
+use crate::traffic::Traffic;
+use sample::Sample;
+use skip::Skip;
+use timing::Timing;
+
+const SECOND: SimDuration = SimDuration::from_secs(1);
+/// The time from a failure or a backlog to the next sample.
+const RESTART_DELAY: SimDuration = SimDuration::from_secs(5);
+/// A rate that moves by more than this fraction has changed.
+const RATE_TOLERANCE: f64 = 0.02;
+/// Fewer requests a second are cheap enough to simulate.
+const RATE_MIN: f64 = 10.0;
+
+/// The settings of [`Traffic::aggregating`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Aggregation {
+    /// The flows whose own results matter, as indices into [`Reader::flows`]. A sample must be large for each of them, and
+    /// not just for all sources together.
+    pub watched_flows: Vec<usize>,
+    /// Whether every request is simulated while any fail, so that the number of failures varies from minute to minute.
+    pub simulates_failures: bool,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Aggregator {
+    settings: Aggregation,
+    timing: Timing,
+    /// The next whole second; `None` if every request is simulated.
+    pub next_second: Option<SimTime>,
+    state: State,
+    /// The last change that requests can see, and the rate of each source since then.
+    changed: SimTime,
+    rates: Vec<f64>,
+    /// No sample starts earlier.
+    not_before: SimTime,
+    /// The samples that were rejected since that change. Each makes the next larger, or a lucky one would pass in the end.
+    rejections: u32,
+    /// The attempts that have failed so far.
+    pub failures: u64,
+    /// The requests and calls that were not simulated.
+    skipped: u64,
+}
+
+#[derive(Clone, Debug, Default)]
+enum State {
+    #[default]
+    Settling,
+    Sampling(Box<Sample>),
+    Skipping(Box<Skip>),
+}
+
+/// What becomes of a sample after another second.
+enum Verdict {
+    Continue,
+    /// It holds the aftermath of a change.
+    Restart,
+    Reject,
+    Accept,
+}
+
+impl Traffic {
+    /// Counts steady traffic in aggregate from now on, which makes its cost nearly independent of its rate.
+    ///
+    /// Results are the same as without it until the first sample is complete, which usually takes a minute. After that they
+    /// agree within sampling error. This has no effect with a closed-loop source, a load balancer of limited capacity, or
+    /// windows that are not whole seconds.
+    #[must_use]
+    pub fn aggregating(mut self, settings: Aggregation) -> Self {
+        let is_supported = self.layout.window.as_nanos().is_multiple_of(SECOND.as_nanos())
+            && self.layout.sources.iter().all(|source| matches!(source.load, Load::Open { .. }))
+            && self.layout.balancers.iter().all(|balancer| balancer.capacity.is_none());
+        if is_supported {
+            self.stop_aggregating(self.now);
+            let next_second = Some(SimTime::ZERO + SECOND * (self.now.as_nanos() / SECOND.as_nanos() + 1));
+            self.aggregator = Aggregator { settings, timing: Timing::of(&self), next_second, ..self.aggregator };
+            self.restart_settling(self.now);
+        }
+        self
+    }
+
+    /// Returns to individual requests until a new sample is complete, as a change does.
+    pub fn stop_aggregating(&mut self, now: SimTime) {
+        self.catch_up(now);
+        self.restart_settling(now);
+    }
+
+    /// Something that requests can see is about to change.
+    pub(crate) fn restart_settling(&mut self, now: SimTime) {
+        if self.aggregator.next_second.is_none() {
+            return;
+        }
+        if let State::Skipping(skip) = std::mem::take(&mut self.aggregator.state) {
+            self.resume(now, *skip);
+        }
+        let aggregator = &mut self.aggregator;
+        (aggregator.changed, aggregator.not_before, aggregator.rejections) = (now, now + aggregator.timing.settling, 0);
+        aggregator.rates.clear();
+        aggregator.rates.extend(self.arrivals.iter().map(|arrivals| arrivals.rate()));
+    }
+
+    /// The rate of a source is about to become `rate`.
+    pub(crate) fn follow_rate(&mut self, now: SimTime, source: SourceId, rate: f64) {
+        let Some(&steady) = self.aggregator.rates.get(source.index()) else { return };
+        if (rate - steady).abs() > RATE_TOLERANCE * steady {
+            self.restart_settling(now);
+            self.aggregator.rates[source.index()] = rate;
+        }
+    }
+
+    /// Whether requests can see a change by itself. What a controller makes of it is a change of its own.
+    pub(crate) fn is_visible(&self, change: &Change) -> bool {
+        match change {
+            Change::Controller { .. } | Change::Rate(..) => false,
+            Change::Node(id, node) => self.fabric.node(*id).is_some_and(|before| {
+                (before.zone, before.reachable, before.watching) != (node.zone, node.reachable, node.watching)
+                    && self.carries_requests(*id)
+            }),
+            _ => true,
+        }
+    }
+
+    /// When the requests in flight were paused, if they are.
+    pub(crate) fn paused_at(&self) -> Option<SimTime> {
+        match &self.aggregator.state {
+            State::Skipping(skip) => Some(skip.since),
+            _ => None,
+        }
+    }
+
+    /// The traffic has reached a whole second.
+    pub(crate) fn end_second(&mut self, now: SimTime) {
+        self.aggregator.next_second = Some(now + SECOND);
+        match std::mem::take(&mut self.aggregator.state) {
+            State::Settling => self.try_to_sample(now),
+            State::Sampling(sample) if now + SECOND > sample.valid_until => self.restart_settling(now),
+            State::Sampling(sample) => self.continue_sample(now, sample),
+            State::Skipping(skip) => self.continue_skip(now, skip),
+        }
+    }
+
+    fn try_to_sample(&mut self, now: SimTime) {
+        let is_worthwhile = self.aggregator.rates.iter().sum::<f64>() >= RATE_MIN;
+        if !is_worthwhile || now < self.aggregator.not_before || now < self.pools_settle() {
+            return;
+        }
+        match self.has_backlog(now) {
+            true => self.aggregator.not_before = now + RESTART_DELAY,
+            false => self.aggregator.state = State::Sampling(Box::new(Sample::start(self, now))),
+        }
+    }
+
+    fn continue_sample(&mut self, now: SimTime, mut sample: Box<Sample>) {
+        sample.add_second(self, now);
+        match self.judge(now, &sample) {
+            Verdict::Continue => self.aggregator.state = State::Sampling(sample),
+            Verdict::Restart => self.aggregator.not_before = now + RESTART_DELAY,
+            Verdict::Reject => self.aggregator.rejections += 1,
+            Verdict::Accept => self.aggregator.state = State::Skipping(Box::new(Skip::start(self, now, *sample))),
+        }
+    }
+
+    fn continue_skip(&mut self, now: SimTime, mut skip: Box<Skip>) {
+        skip.count_requests(self, now);
+        if now + SECOND > skip.valid_until {
+            self.resume(now, *skip);
+            self.restart_settling(now);
+        } else if now >= skip.until {
+            self.resume(now, *skip);
+        } else {
+            skip.choose_second(self.run, now);
+            self.aggregator.state = State::Skipping(skip);
+        }
+    }
+}
+
+impl Reader<'_> {
+    /// The requests and calls in [`Reader::flows`] that were counted in aggregate; see [`Traffic::aggregating`].
+    pub fn aggregated(self) -> u64 {
+        self.0.aggregator.skipped
+    }
+}

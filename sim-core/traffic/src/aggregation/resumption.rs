@@ -1,0 +1,89 @@
+//! Continues the requests that were paused, as if they had just been sent.
+
+use sim_kernel::{Purpose, SimDuration, SimTime};
+
+use super::SECOND;
+use super::skip::Skip;
+use crate::facts::Loss;
+use crate::ids::TryId;
+use crate::traffic::Traffic;
+
+const AGE: Purpose = Purpose::new("traffic/aggregate/connection-age");
+
+/// Moves the times of the steady state by the length of a pause. Earlier times stay, so that whatever is left from before
+/// the last change ages as it would have: an idle connection, or one whose peer has been silent since.
+#[derive(Clone, Copy, Debug)]
+pub struct Shift {
+    pub from: SimTime,
+    pub by: SimDuration,
+}
+
+impl Shift {
+    /// [`SimTime::MAX`] stays.
+    pub fn of(self, time: SimTime) -> SimTime {
+        if time < self.from { time } else { SimTime::from_nanos(time.as_nanos().saturating_add(self.by.as_nanos())) }
+    }
+
+    pub fn apply<'a>(self, times: impl IntoIterator<Item = &'a mut SimTime>) {
+        times.into_iter().for_each(|time| *time = self.of(*time));
+    }
+}
+
+impl Traffic {
+    pub(super) fn resume(&mut self, now: SimTime, mut skip: Skip) {
+        skip.count_requests(self, now);
+        let shift = Shift { from: self.aggregator.changed, by: now - skip.since };
+        let open: Vec<TryId> = self.tries.iter().filter(|(_, one)| one.is_open()).map(|(id, _)| id).collect();
+        open.into_iter().for_each(|id| self.move_to_window(id, skip.since, shift));
+        self.tries.shift(shift);
+        self.steps.shift(shift);
+        self.timers.shift(shift);
+        self.pools.iter_mut().for_each(|pool| pool.shift(shift));
+        self.targets.iter_mut().for_each(|target| target.pool.shift(shift));
+        self.servers.iter_mut().for_each(|server| server.shift(shift));
+        self.cores.iter_mut().flatten().for_each(|cores| cores.shift(shift));
+        for upstream in self.senders.iter_mut().filter_map(|sender| sender.upstream.as_deref_mut()) {
+            upstream.shift(shift);
+        }
+        (0..self.arrivals.len()).for_each(|source| self.age_connections(now, source, shift));
+    }
+
+    /// Gives the connections of each client of a source a random age, if they would have been replaced during the pause. At the
+    /// start of a run all clients connect at once, and that wave spreads out only as they replace their connections.
+    fn age_connections(&mut self, now: SimTime, source: usize, shift: Shift) {
+        let (sender, clients) = (&self.senders[source], self.layout.sources[source].clients);
+        let limit = sender.age_limit;
+        if shift.by < limit || limit == SimDuration::ZERO {
+            return;
+        }
+        let mut draw = self.run.draw(AGE, source as u64, now.as_nanos());
+        for pool in &mut self.pools[sender.first_pool as usize..][..clients as usize] {
+            let older = draw.part_of(limit);
+            for kept in pool.iter_mut().filter(|kept| kept.opened >= shift.from && now - kept.opened < limit) {
+                let age = (now - kept.opened + older).as_nanos() % limit.as_nanos();
+                kept.opened = (now - SimDuration::from_nanos(age)).min(kept.idle_since);
+            }
+        }
+    }
+
+    /// Counts an open request in the window of its new time. One that is stalled changes places with a request of that window
+    /// that was counted as failed, because many seconds' worth of them would otherwise make one window look worse than it was.
+    fn move_to_window(&mut self, id: TryId, paused_at: SimTime, shift: Shift) {
+        let request = &mut self.tries[id].request;
+        let (sent, later) = (request.sent, shift.of(request.sent));
+        let window = (later.as_nanos() / self.layout.window.as_nanos()) as u32;
+        let earlier = std::mem::replace(&mut request.window, window);
+        if earlier == window {
+            return;
+        }
+        let flow = &mut self.flows[request.flow.index()];
+        let counts = flow.window_at(later, self.layout.window);
+        match (paused_at - sent > SECOND).then(|| counts.take_failure()).flatten() {
+            Some(failure) => flow.windows[earlier as usize].lose(Loss { failure, count: 1, first: sent, last: sent }),
+            None => {
+                counts.sent += 1;
+                flow.windows[earlier as usize].sent -= 1;
+            }
+        }
+    }
+}

@@ -1,0 +1,229 @@
+//! Whether any request could fail on its route, however rarely it takes that route.
+//!
+//! This follows every choice that routing has, from the sources through all calls: addresses, targets, endpoints, the lists
+//! of callers, and idle connections. Where it is in doubt, a request could fail.
+
+use sim_kernel::{SimDuration, SimTime};
+
+use crate::change::Process;
+use crate::facts::Caller;
+use crate::ids::{FlowId, NodeId, ServerId, ServiceId, TargetId, ZoneId};
+use crate::layout::{BalancerKind, Connections, Distribution, TargetType};
+use crate::stations::pool::{Connection, Pool, Route};
+use crate::stations::sender::{Front, Sender};
+use crate::stations::target_group::Backend;
+use crate::traffic::Traffic;
+
+const MANY_CONNECTIONS: f64 = 30.0;
+
+/// A search of all routes. Its methods return `None` at the first on which a request could fail.
+struct Search<'a> {
+    traffic: &'a Traffic,
+    now: SimTime,
+    /// By server: whether a route leads to it.
+    is_reached: Vec<bool>,
+    /// The reached servers whose calls are still to follow.
+    callers: Vec<ServerId>,
+}
+
+fn require(condition: bool) -> Option<()> {
+    condition.then_some(())
+}
+
+impl Traffic {
+    pub(super) fn has_only_sound_routes(&self, now: SimTime) -> bool {
+        Search { traffic: self, now, is_reached: vec![false; self.servers.len()], callers: Vec::new() }.run().is_some()
+    }
+
+    /// Whether a node has a pod, or can be a target itself.
+    pub(super) fn carries_requests(&self, node: NodeId) -> bool {
+        self.layout.groups.iter().any(|group| group.target_type != TargetType::Ip)
+            || self.servers.iter().any(|server| server.node == node && server.process != Process::Gone)
+    }
+
+    /// When a client next replaces a multiplexed connection whose peer is silent.
+    pub(super) fn next_dead_connection(&self, now: SimTime) -> SimTime {
+        let mut next = SimTime::MAX;
+        for (flow, sender) in self.senders.iter().enumerate() {
+            let Connections::Multiplexed { dead_after } = sender.client.connections else { continue };
+            let age = self.connection_age(sender).unwrap_or(SimDuration::MAX);
+            let connections = self.pools_of(flow).into_iter().flat_map(Pool::iter);
+            for kept in connections.filter(|kept| self.is_silent(sender, kept.route())) {
+                let ends = [(kept.idle_since, dead_after), (kept.opened, age)];
+                let end = ends.map(|(from, span)| SimTime::from_nanos(from.as_nanos().saturating_add(span.as_nanos())));
+                next = next.min(Some(end[0].min(end[1])).filter(|end| *end > now).unwrap_or(SimTime::MAX));
+            }
+        }
+        next
+    }
+
+    /// Whether a few connections that are replaced now and then decide which pods get the requests of a flow. With a faulty
+    /// pod, one sample would then have all failures or none.
+    pub(super) fn has_few_rotating_connections(&self, sample: SimDuration) -> bool {
+        let mut pinning = self.senders.iter().enumerate().filter(|(_, sender)| self.connections_pin_load(sender));
+        pinning.any(|(flow, sender)| {
+            let sampled = || self.pools_of(flow).len() as f64 * sample.as_secs_f64();
+            self.connection_age(sender).is_some_and(|age| sampled() < MANY_CONNECTIONS * age.as_secs_f64())
+        })
+    }
+
+    /// The pools of a flow's clients, without those of pairs of pods.
+    fn pools_of(&self, flow: usize) -> Vec<&Pool> {
+        match self.flows[flow].caller {
+            Caller::Source(source) => {
+                let clients = self.layout.sources[source.index()].clients as usize;
+                self.pools[self.senders[flow].first_pool as usize..][..clients].iter().collect()
+            }
+            Caller::Service(service) => {
+                let call = flow - self.handlers[service.index()].first_flow.index();
+                let callers = self.running_servers().filter(|(_, server)| server.service == service);
+                callers.map(|(_, server)| &self.pools[server.first_pool as usize + call]).collect()
+            }
+        }
+    }
+
+    /// Whether the server or an NLB can close an idle connection that the client would still use.
+    fn closes_idle_connections(&self, sender: &Sender) -> bool {
+        let idle = match (sender.front, sender.client.connections) {
+            (Some(front), _) if sender.is_proxied() => front.idle_timeout,
+            (Some(front), Connections::Pooled { idle_timeout, .. })
+                if front.kind == BalancerKind::Network && front.idle_timeout < idle_timeout =>
+            {
+                return true;
+            }
+            (_, Connections::Pooled { .. }) => sender.idle_limit,
+            _ => return false,
+        };
+        let margin = self.fabric.usual_round_trip.as_nanos().saturating_mul(2);
+        let latest = SimDuration::from_nanos(idle.as_nanos().saturating_add(margin));
+        self.members_of(sender.service).any(|member| self.handlers[member].keep_alive < latest)
+    }
+}
+
+impl Search<'_> {
+    fn run(&mut self) -> Option<()> {
+        let traffic = self.traffic;
+        let has_sound_dns = traffic.dns_loss <= 0.0 && traffic.dns_errors <= 0.0;
+        for sender in &traffic.senders {
+            require(!traffic.closes_idle_connections(sender) && (has_sound_dns || sender.front.is_some()))?;
+        }
+        for (flow, sender) in traffic.senders.iter().enumerate().take(traffic.arrivals.len()) {
+            match sender.front {
+                Some(front) => self.through_balancer(flow, front)?,
+                None => self.inside_cluster(flow)?,
+            }
+        }
+        while let Some(caller) = self.callers.pop() {
+            self.calls_of(caller)?;
+        }
+        Some(())
+    }
+
+    fn reach(&mut self, route: Route) -> Option<()> {
+        let (traffic, server) = (self.traffic, &self.traffic.servers[route.server.index()]);
+        let errors = server.impairment.errors + traffic.services[server.service.index()].impairment.errors;
+        require(server.process == Process::Serving && errors <= 0.0 && traffic.path_of(route).ok()?.loss <= 0.0)?;
+        if !std::mem::replace(&mut self.is_reached[route.server.index()], true) {
+            self.callers.push(route.server);
+        }
+        Some(())
+    }
+
+    /// An open connection to a pod, unless its client would discard it for the reasons that all clients have.
+    fn reuse(&mut self, kept: &Connection, route: Route, idle_limit: SimDuration) -> Option<()> {
+        let is_closed = kept.opened < self.traffic.servers[route.server.index()].closed;
+        if is_closed || self.now.saturating_since(kept.idle_since) >= idle_limit {
+            return Some(());
+        }
+        require(self.traffic.targets.get(route.target.index()).is_none_or(|target| kept.opened >= target.cut))?;
+        self.reach(route)
+    }
+
+    fn client_connections(&mut self, sender: &Sender, pool: &Pool) -> Option<()> {
+        let (now, idle_limit) = (self.now, idle_limit_of(sender));
+        let mut young = pool.iter().filter(|kept| now.saturating_since(kept.opened) < sender.age_limit);
+        young.try_for_each(|kept| self.reuse(kept, kept.route(), idle_limit))
+    }
+
+    /// New connections that the kube-proxy of a node routes.
+    fn through_kube_proxy(&mut self, service: ServiceId, (zone, node): (ZoneId, NodeId), route: Route) -> Option<()> {
+        let traffic = self.traffic;
+        let distribution = traffic.layout.services[service.index()].distribution;
+        let endpoints = traffic.view(self.now, service, node).cluster(distribution, zone, node);
+        require(!endpoints.is_empty())?;
+        endpoints.iter().try_for_each(|listed| self.reach(Route { server: listed.server, ..route }))
+    }
+
+    fn inside_cluster(&mut self, flow: usize) -> Option<()> {
+        let (traffic, sender) = (self.traffic, &self.traffic.senders[flow]);
+        // The places of clients repeat after that many.
+        let distinct = u32::from(traffic.layout.zones).pow(2).min(traffic.layout.sources[flow].clients);
+        for place in (0..distinct).map(|client| traffic.place_of(FlowId(flow as u16), client)) {
+            self.through_kube_proxy(sender.service, place, Route::entering(place.0))?;
+        }
+        traffic.pools_of(flow).into_iter().try_for_each(|pool| self.client_connections(sender, pool))
+    }
+
+    fn through_balancer(&mut self, flow: usize, front: Front) -> Option<()> {
+        let (traffic, sender, now) = (self.traffic, &self.traffic.senders[flow], self.now);
+        let mut addresses = traffic.balancers[front.balancer.index()].addresses_at(SimTime::MAX);
+        for pool in traffic.pools_of(flow) {
+            let is_open = |kept: &&Connection| {
+                now.saturating_since(kept.idle_since) < idle_limit_of(sender)
+                    && now.saturating_since(kept.opened) < sender.age_limit
+            };
+            pool.iter().filter(is_open).for_each(|kept| addresses.set(kept.route().from, true));
+            if !sender.is_proxied() {
+                self.client_connections(sender, pool)?;
+            }
+        }
+        for from in addresses.iter() {
+            let targets = traffic.groups[front.group.index()].candidates(from);
+            require(!targets.is_empty() && traffic.fabric.path_to_balancer(from).ok()?.loss <= 0.0)?;
+            targets.iter().try_for_each(|&target| self.behind_target(front, from, target))?;
+        }
+        Some(())
+    }
+
+    fn behind_target(&mut self, front: Front, from: ZoneId, id: TargetId) -> Option<()> {
+        let (traffic, target) = (self.traffic, &self.traffic.targets[id.index()]);
+        let route = Route { target: id, ..Route::entering(from) };
+        let node = match target.backend {
+            Backend::Pod(server) => return self.reach(Route { server, ..route }),
+            Backend::Node(node) => node,
+        };
+        for kept in target.pool.iter() {
+            self.reuse(kept, Route { server: kept.route().server, ..route }, front.idle_timeout)?;
+        }
+        let group = &traffic.layout.groups[front.group.index()];
+        let view = traffic.view(self.now, group.service, node);
+        if group.target_type != TargetType::InstanceLocal
+            || view.cluster(Distribution::Any, target.zone, node).is_empty()
+        {
+            return self.through_kube_proxy(group.service, (target.zone, node), route);
+        }
+        require(!view.local(target.zone, node).is_empty())?;
+        view.local(target.zone, node).iter().try_for_each(|listed| self.reach(Route { server: listed.server, ..route }))
+    }
+
+    fn calls_of(&mut self, caller: ServerId) -> Option<()> {
+        let (traffic, server) = (self.traffic, &self.traffic.servers[caller.index()]);
+        let (handler, route) = (&traffic.handlers[server.service.index()], Route::entering(server.zone));
+        for call in 0..usize::from(handler.calls) {
+            let sender = &traffic.senders[handler.first_flow.index() + call];
+            if let Some(upstream) = sender.upstream.as_deref().filter(|upstream| upstream.balancing.is_some()) {
+                let list = upstream.lists.get(caller.index())?.as_deref()?;
+                list.steady_servers(self.now)?.try_for_each(|server| self.reach(Route { server, ..route }))?;
+            } else {
+                self.through_kube_proxy(sender.service, (server.zone, server.node), route)?;
+                self.client_connections(sender, &traffic.pools[server.first_pool as usize + call])?;
+            }
+        }
+        Some(())
+    }
+}
+
+/// How long a client uses an idle connection. A multiplexed one is never idle.
+fn idle_limit_of(sender: &Sender) -> SimDuration {
+    if sender.is_pooled() { sender.idle_limit } else { SimDuration::MAX }
+}

@@ -1,0 +1,224 @@
+//! What the requests of some seconds did, and whether that can stand for the time after them.
+
+use sim_kernel::{SimDuration, SimTime};
+
+use super::Verdict;
+use crate::change::Process;
+use crate::facts::Counts;
+use crate::stations::server::Server;
+use crate::stations::tries::Try;
+use crate::traffic::Traffic;
+
+/// The least number of requests in a sample: of all sources, of each watched flow, and of any source that sends.
+const REQUESTS_MIN: u64 = 10_000;
+const WATCHED_MIN: u64 = 2_000;
+const SOURCE_MIN: u64 = 20;
+/// Failures are frequent if this fraction of attempts fails. A sample of them has at least `FAILURES_MIN`.
+const FREQUENT: f64 = 0.01;
+const FAILURES_MIN: u64 = 1_000;
+/// The seconds and requests that suffice if every request fails, as there is then no latency or rate of failure to measure.
+const OUTAGE_MIN: (u64, u64) = (10, 3_000);
+/// A sample with more seconds, or more entries for pods, is dropped.
+const SECONDS_MAX: usize = 3_600;
+const ENTRIES_MAX: usize = 1 << 20;
+/// A backlog this soon after a change is taken for its aftermath.
+const AFTERMATH: SimDuration = SimDuration::from_secs(60);
+/// The seconds between two examinations of a complete sample that has to wait.
+const EXAMINATION_PERIOD: usize = 5;
+
+#[derive(Clone, Debug)]
+pub struct Sample {
+    pub start: SimTime,
+    /// When a timer that no event stands for changes what requests meet.
+    pub valid_until: SimTime,
+    /// The first window with an open request at the start, and each flow's counts from that window on.
+    first_window: usize,
+    before: Vec<Counts>,
+    /// The counters of sources and of the whole traffic at the start, and the lookups at the end of the last second.
+    arrivals_before: Vec<u64>,
+    failures_before: u64,
+    look_ups: u64,
+    pub pods: Vec<SampledPod>,
+    pub seconds: Vec<Second>,
+    entries: usize,
+}
+
+/// A pod that can accept requests.
+#[derive(Clone, Debug)]
+pub struct SampledPod {
+    pub server: usize,
+    pub first: Usage,
+    pub last: Usage,
+    /// Of the readings at the end of each second: the sum of its busy workers, and the most requests at or before a worker.
+    pub busy_sum: u64,
+    pub peak: u64,
+}
+
+/// A pod's counters, or their growth.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Usage {
+    pub accepted: u64,
+    pub cpu_ns: u64,
+    pub limit_wait_ns: u64,
+    pub node_wait_ns: u64,
+}
+
+#[derive(Clone, Debug)]
+pub struct Second {
+    /// By server, for those that did anything.
+    pub usage: Vec<(usize, Usage)>,
+    pub look_ups: u64,
+    /// The attempts that have failed since the start of the sample.
+    failures: u64,
+}
+
+impl Usage {
+    fn of(server: &Server, now: SimTime) -> Self {
+        let Server { accepted, limit_wait_ns, node_wait_ns, .. } = *server;
+        Self { accepted, cpu_ns: server.cpu_used(now).as_nanos(), limit_wait_ns, node_wait_ns }
+    }
+
+    pub fn since(self, before: Self) -> Self {
+        Self {
+            accepted: self.accepted - before.accepted,
+            cpu_ns: self.cpu_ns.saturating_sub(before.cpu_ns),
+            limit_wait_ns: self.limit_wait_ns - before.limit_wait_ns,
+            node_wait_ns: self.node_wait_ns - before.node_wait_ns,
+        }
+    }
+}
+
+impl Sample {
+    pub fn start(traffic: &Traffic, now: SimTime) -> Self {
+        let open = traffic.tries.iter().filter(|(_, one)| one.is_open()).map(|(_, one)| one.request.window as usize);
+        let first_window = open.fold((now.as_nanos() / traffic.layout.window.as_nanos()) as usize, usize::min);
+        let pods = traffic.running_servers().map(|(server, state)| {
+            let usage = Usage::of(state, now);
+            SampledPod { server, first: usage, last: usage, busy_sum: 0, peak: 0 }
+        });
+        Self {
+            start: now,
+            valid_until: traffic.next_dead_connection(now),
+            first_window,
+            before: traffic.flows.iter().map(|flow| flow.windows.iter().skip(first_window).sum()).collect(),
+            arrivals_before: traffic.arrivals.iter().map(|arrivals| arrivals.count).collect(),
+            failures_before: traffic.aggregator.failures,
+            look_ups: traffic.look_ups,
+            pods: pods.collect(),
+            seconds: Vec::new(),
+            entries: 0,
+        }
+    }
+
+    pub fn add_second(&mut self, traffic: &Traffic, now: SimTime) {
+        let mut usage = Vec::new();
+        for pod in &mut self.pods {
+            let server = &traffic.servers[pod.server];
+            let (before, busy) = (std::mem::replace(&mut pod.last, Usage::of(server, now)), server.workers.busy(now));
+            usage.extend((pod.last != before).then(|| (pod.server, pod.last.since(before))));
+            pod.busy_sum += busy;
+            pod.peak = pod.peak.max(busy + server.queue.len() as u64);
+        }
+        self.entries += usage.len();
+        let look_ups = traffic.look_ups - std::mem::replace(&mut self.look_ups, traffic.look_ups);
+        self.seconds.push(Second { usage, look_ups, failures: traffic.aggregator.failures - self.failures_before });
+    }
+
+    /// The requests that all sources have sent.
+    pub fn requests(&self, traffic: &Traffic) -> u64 {
+        traffic.arrivals.iter().zip(&self.arrivals_before).map(|(arrivals, before)| arrivals.count - before).sum()
+    }
+
+    /// By flow: the requests that were sent during the sample, and the outcomes of those that ended during it.
+    pub fn counts(&self, traffic: &Traffic) -> Vec<Counts> {
+        let totals = traffic.flows.iter().map(|flow| flow.windows.iter().skip(self.first_window).sum::<Counts>());
+        totals.zip(&self.before).map(|(total, before)| total.since(before)).collect()
+    }
+
+    fn failures(&self) -> u64 {
+        self.seconds.last().map_or(0, |second| second.failures)
+    }
+
+    /// Whether both halves have the same number of failures, within four standard deviations and a hundredth.
+    fn has_steady_failures(&self) -> bool {
+        let half = self.seconds.len() / 2;
+        let first = self.seconds[half - 1].failures as f64;
+        let second = self.seconds[2 * half - 1].failures as f64 - first;
+        (first - second).abs() <= 4.0 * (first + second).sqrt() + 0.01 * (first + second)
+    }
+}
+
+impl Traffic {
+    /// The pods whose process exists on a node that can be reached.
+    pub(super) fn running_servers(&self) -> impl Iterator<Item = (usize, &Server)> {
+        self.servers.iter().enumerate().filter(|(_, server)| {
+            !matches!(server.process, Process::Down | Process::Gone)
+                && self.fabric.path_to_node(server.zone, server.node).is_ok()
+        })
+    }
+
+    pub(super) fn judge(&self, now: SimTime, sample: &Sample) -> Verdict {
+        let (aggregator, requests, failures) = (&self.aggregator, sample.requests(self), sample.failures());
+        if failures > 0 && (!self.can_sample_failures(sample) || (failures as f64) < FREQUENT * requests as f64) {
+            return Verdict::Restart;
+        }
+        if self.has_backlog(now) {
+            return if sample.start < aggregator.changed + AFTERMATH { Verdict::Restart } else { Verdict::Reject };
+        }
+        if sample.seconds.len() > SECONDS_MAX || sample.entries > ENTRIES_MAX {
+            return Verdict::Reject;
+        }
+        let growth = 1 << aggregator.rejections.min(20);
+        let is_complete = now - sample.start >= aggregator.timing.sample * growth && requests >= REQUESTS_MIN * growth;
+        let may_be_outage = sample.seconds.len() as u64 >= OUTAGE_MIN.0 * growth
+            && requests >= OUTAGE_MIN.1 * growth
+            && failures >= requests / 2;
+        let is_due = sample.seconds.len().is_multiple_of(EXAMINATION_PERIOD) && now >= self.addresses_settle().1;
+        if !is_due || !(is_complete || may_be_outage) {
+            return Verdict::Continue;
+        }
+        let counts = sample.counts(self);
+        match is_complete || counts[..self.arrivals.len()].iter().all(|counts| counts.answered() == 0) {
+            true => self.examine(now, sample, &counts),
+            false => Verdict::Continue,
+        }
+    }
+
+    /// The state of outlier detection and of gRPC's resolver changes with failures, over minutes.
+    fn can_sample_failures(&self, sample: &Sample) -> bool {
+        let mut upstreams = self.senders.iter().filter_map(|sender| sender.upstream.as_deref());
+        !self.aggregator.settings.simulates_failures
+            && sample.start >= self.failures_settle()
+            && !upstreams.any(|upstream| upstream.detects_outliers() || upstream.resolves_by_dns())
+    }
+
+    fn examine(&self, now: SimTime, sample: &Sample, counts: &[Counts]) -> Verdict {
+        let fails = sample.failures() > 0;
+        let is_older = |one: &Try| one.is_open() && one.request.sent < self.aggregator.changed;
+        if self.tries.iter().any(|(_, one)| is_older(one)) {
+            return Verdict::Restart;
+        }
+        let is_representative = || {
+            if fails { !self.has_few_rotating_connections(now - sample.start) } else { self.has_only_sound_routes(now) }
+        };
+        if !self.is_large_enough(now, sample, counts) || !is_representative() {
+            return Verdict::Continue;
+        }
+        let tails = self.tails();
+        let outcomes_hold = if fails { sample.has_steady_failures() } else { self.timeouts_are_remote(counts, &tails) };
+        if outcomes_hold && self.overload_is_remote(sample, counts, &tails) { Verdict::Accept } else { Verdict::Reject }
+    }
+
+    fn is_large_enough(&self, now: SimTime, sample: &Sample, counts: &[Counts]) -> bool {
+        let (sources, ended) = (&counts[..self.arrivals.len()], |counts: &Counts| counts.answered() + counts.failed());
+        let watched = || self.aggregator.settings.watched_flows.iter().filter_map(|&flow| counts.get(flow));
+        let has_failures = sources.iter().map(Counts::failed).sum::<u64>() >= FAILURES_MIN
+            && watched().all(|counts| counts.failed() >= FAILURES_MIN);
+        // Requests that overlap are not independent.
+        let slowest = counts.iter().filter_map(|counts| counts.latencies.mean()).max().unwrap_or_default();
+        (sample.failures() == 0 || has_failures)
+            && slowest <= (now - sample.start) / 50
+            && watched().all(|counts| ended(counts) >= WATCHED_MIN)
+            && sources.iter().zip(&self.arrivals).all(|(counts, own)| own.rate() <= 0.0 || ended(counts) >= SOURCE_MIN)
+    }
+}

@@ -1,0 +1,103 @@
+//! How long the effects of a change last, by the layout's own timers.
+
+use sim_kernel::{SimDuration, SimTime};
+
+use crate::balancing::Discovery;
+use crate::ids::ServiceId;
+use crate::layout::{Connections, TargetType};
+use crate::stations::sender::Sender;
+use crate::traffic::Traffic;
+
+const SETTLING_MIN: SimDuration = SimDuration::from_secs(5);
+/// A sample lasts at least this long, and up to the maximum if that takes in a renewal of every connection.
+const SAMPLE_MIN: SimDuration = SimDuration::from_secs(60);
+const SAMPLE_MAX: SimDuration = SimDuration::from_secs(300);
+/// No run lasts longer, so neither need a wait.
+const WAIT_MAX: SimDuration = SimDuration::from_secs(365 * 86_400);
+
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Timing {
+    /// From a change to the start of a sample.
+    pub settling: SimDuration,
+    /// The least length of a sample.
+    pub sample: SimDuration,
+    /// The longest time that a request can take with all its retries.
+    request: SimDuration,
+}
+
+impl Timing {
+    pub fn of(traffic: &Traffic) -> Self {
+        let (layout, seconds) = (&traffic.layout, |seconds: f64| SimDuration::from_secs_f64(seconds).min(WAIT_MAX));
+        let ages = || traffic.senders.iter().filter_map(|sender| Some((sender, traffic.connection_age(sender)?)));
+        let sample = ages().map(|(_, age)| age).filter(|age| *age <= SAMPLE_MAX).fold(SAMPLE_MIN, SimDuration::max);
+        let pinning = ages().filter(|(sender, _)| traffic.connections_pin_load(sender));
+        let renewals = pinning.map(|(_, age)| age.max(sample) - sample);
+        let lists = traffic.senders.iter().filter_map(|sender| sender.upstream.as_ref()?.balancing.as_ref());
+        let lags = lists.map(|balancing| match balancing.discovery {
+            Discovery::Watch => seconds(balancing.lag.quantile(0.9999)),
+            Discovery::Dns { min_interval } => seconds(balancing.lag.quantile(0.9999)) + min_interval.min(WAIT_MAX),
+        });
+        let work = traffic.handlers.iter().map(|handler| seconds(2.0 * handler.work_quantile(0.999).0));
+        let slow_starts = layout.groups.iter().map(|group| group.slow_start);
+        let delays = renewals.chain(lags).chain(work).chain(slow_starts).chain([traffic.proxy_delay_max]);
+        let requests = layout.sources.iter().map(|source| source.client).map(|client| {
+            let [timeout, backoff] = [client.timeout, client.backoff_max].map(SimDuration::as_secs_f64);
+            seconds(timeout + f64::from(client.retries) * (timeout + backoff))
+        });
+        let settling = delays.fold(SETTLING_MIN, SimDuration::max).min(WAIT_MAX);
+        Self { settling, sample, request: requests.max().unwrap_or_default() }
+    }
+}
+
+impl Traffic {
+    /// The age at which the client or the server of a flow replaces a connection.
+    pub(super) fn connection_age(&self, sender: &Sender) -> Option<SimDuration> {
+        let of_servers = self.members_of(sender.service).map(|member| self.handlers[member].connection_age_max);
+        let age = of_servers.fold(sender.age_limit, SimDuration::min);
+        (age < SimDuration::MAX && self.reuses_connections(sender)).then_some(age.min(WAIT_MAX))
+    }
+
+    /// The Services whose pods answer the requests to a Service.
+    pub(super) fn members_of(&self, service: ServiceId) -> impl Iterator<Item = usize> {
+        (0..self.services.len()).filter(move |&member| self.services[member].listed_in.contains(&service))
+    }
+
+    fn reuses_connections(&self, sender: &Sender) -> bool {
+        sender.is_proxied() || sender.client.connections != Connections::PerRequest
+    }
+
+    /// Whether the open connections of a flow decide how its load is spread over the pods.
+    pub(super) fn connections_pin_load(&self, sender: &Sender) -> bool {
+        if let Some(front) = sender.front.filter(|_| sender.is_proxied()) {
+            let group = &self.layout.groups[front.group.index()];
+            return !group.cross_zone || group.target_type != TargetType::Ip;
+        }
+        self.reuses_connections(sender) && sender.upstream.as_ref().is_none_or(|upstream| upstream.balancing.is_none())
+    }
+
+    /// When the last client has learned the present addresses of its load balancer, and when it has connected to them.
+    pub(super) fn addresses_settle(&self) -> (SimTime, SimTime) {
+        let of_sources = self.layout.sources.iter().zip(&self.senders).filter_map(|(source, sender)| {
+            let balancer = sender.front?.balancer.index();
+            let lifetime = self.layout.balancers[balancer].dns_ttl.min(WAIT_MAX) + source.dns_cache.min(WAIT_MAX);
+            let learned = self.balancers[balancer].last_published()? + lifetime;
+            Some((learned, learned + self.connection_age(sender).unwrap_or_default()))
+        });
+        of_sources.fold((SimTime::ZERO, SimTime::ZERO), |latest, one| (latest.0.max(one.0), latest.1.max(one.1)))
+    }
+
+    /// When clients that send less than one request a second open connections at a steady rate: after two generations.
+    pub(super) fn pools_settle(&self) -> SimTime {
+        let sources = self.layout.sources.iter().zip(&self.senders).zip(&self.aggregator.rates);
+        let slow = sources.filter(|((source, _), rate)| **rate < f64::from(source.clients));
+        let pooled =
+            slow.map(|((_, sender), _)| sender).filter(|sender| sender.client.connections != Connections::PerRequest);
+        let lifetimes = pooled.map(|sender| sender.age_limit.min(sender.idle_limit).min(SAMPLE_MAX));
+        self.aggregator.changed + lifetimes.max().unwrap_or_default() * 2
+    }
+
+    /// From when on failures belong to the present state, and not to an earlier one.
+    pub(super) fn failures_settle(&self) -> SimTime {
+        self.aggregator.changed.max(self.addresses_settle().0) + self.aggregator.timing.request
+    }
+}

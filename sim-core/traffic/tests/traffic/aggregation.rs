@@ -1,0 +1,330 @@
+//! Traffic that is counted in aggregate, against the same traffic with every request simulated.
+
+use sim_kernel::{Law, SimDuration};
+use sim_traffic::*;
+
+use crate::rig::*;
+
+const PODS: u32 = 6;
+
+/// Two tiers behind an ALB, lightly loaded at 200 requests a second.
+fn shop(rate: f64) -> Layout {
+    let mut layout = alb();
+    layout.window = secs(10);
+    (layout.services[0].service_time, layout.services[0].queue) = (Law::lognormal(0.01, 0.04), 500);
+    layout.sources[0].load = steady(rate, true);
+    layout.sources[0].client = Client { timeout: secs(30), connections: POOLED, ..CLIENT };
+    layout.sources[0].client.connection_age_max = Some(secs(60));
+    add_tier(&mut layout, Client { timeout: secs(10), connections: POOLED, ..CLIENT });
+    layout
+}
+
+/// The same traffic twice.
+struct Pair {
+    fast: Traffic,
+    plain: Traffic,
+}
+
+impl Pair {
+    fn new(topology: impl Into<Topology>, pods: u32) -> Self {
+        let plain = start_topology(topology.into(), pods);
+        Self { fast: plain.clone().aggregating(Aggregation::default()), plain }
+    }
+
+    fn tell(&mut self, second: u64, changes: impl IntoIterator<Item = Change> + Clone) {
+        tell(&mut self.fast, second, changes.clone());
+        tell(&mut self.plain, second, changes);
+    }
+
+    /// The fraction of all requests and calls up to a second that were not simulated.
+    fn skipped(&mut self, second: u64) -> f64 {
+        let reader = self.fast.at(at(second));
+        reader.aggregated() as f64 / reader.flows().iter().map(|flow| flow.total().sent).sum::<u64>() as f64
+    }
+
+    #[track_caller]
+    fn assert_close(&mut self, second: u64, tolerance: f64, value: impl Fn(Reader<'_>) -> f64) {
+        let [fast, plain] = [&mut self.fast, &mut self.plain].map(|one| value(one.at(at(second))));
+        assert!(plain > 0.0 && (fast / plain - 1.0).abs() <= tolerance, "{fast} differs from {plain}");
+    }
+
+    /// Every request was simulated, and some have failed.
+    #[track_caller]
+    fn assert_same_failures(&mut self, second: u64) {
+        assert!(self.fast.at(at(second)).flows() == self.plain.at(at(second)).flows());
+        assert!(total(&mut self.fast, second).failed() > 0);
+    }
+}
+
+fn quantile(reader: Reader<'_>, q: f64) -> f64 {
+    reader.flows()[0].total().latencies.quantile(q).unwrap().as_secs_f64()
+}
+
+fn failed(reader: Reader<'_>) -> f64 {
+    reader.flows()[0].total().failed() as f64
+}
+
+/// The first and the last window with a failure.
+fn failing_windows(traffic: &mut Traffic, second: u64) -> [Option<usize>; 2] {
+    let (windows, fails) = (&traffic.at(at(second)).flows()[0].windows, |counts: &Counts| counts.failed() > 0);
+    [windows.iter().position(fails), windows.iter().rposition(fails)]
+}
+
+#[test]
+fn steady_traffic_keeps_its_counts_latencies_bytes_and_cpu() {
+    let mut pair = Pair::new(shop(200.0), PODS);
+    assert_within(pair.skipped(1200), 0.93..=0.96);
+    pair.assert_close(1200, 0.0, |reader| reader.flows()[0].total().sent as f64);
+    pair.assert_close(1200, 0.002, |reader| reader.flows()[1].total().answered() as f64);
+    pair.assert_close(1200, 0.02, |reader| quantile(reader, 0.5));
+    pair.assert_close(1200, 0.06, |reader| quantile(reader, 0.99));
+    pair.assert_close(1200, 0.02, |reader| reader.flows()[0].total().latencies.mean().unwrap().as_secs_f64());
+    pair.assert_close(1200, 0.02, |reader| reader.flows()[0].total().bytes_across_zones_balancer as f64);
+    pair.assert_close(1200, 0.03, |reader| reader.service_cpu(ServiceId(1)).as_secs_f64());
+    pair.assert_close(1200, 0.03, |reader| reader.pod(PodId(0)).unwrap().accepted as f64);
+    assert_eq!(total(&mut pair.fast, 1200).failed(), 0);
+}
+
+#[test]
+fn many_clients_open_as_many_connections() {
+    let mut layout = shop(200.0);
+    layout.sources[0].clients = 5000;
+    let mut pair = Pair::new(layout, PODS);
+    assert!(pair.skipped(900) > 0.7);
+    pair.assert_close(900, 0.05, |reader| reader.flows()[0].total().connections as f64);
+}
+
+#[test]
+fn clients_do_not_replace_their_connections_all_at_once_after_a_pause() {
+    let mut layout = shop(200.0);
+    layout.sources[0].clients = 200;
+    let mut traffic = start(layout, PODS).aggregating(Aggregation::default());
+    traffic.stop_aggregating(at(630));
+    traffic.at(at(690)).flows()[0].windows[63..69]
+        .iter()
+        .for_each(|counts| assert_within(counts.connections, 20..=100));
+}
+
+#[test]
+fn a_sample_that_is_used_up_is_replaced() {
+    let mut traffic = start(shop(200.0), PODS).aggregating(Aggregation::default());
+    let sent = total(&mut traffic, 6000).sent as f64;
+    assert_within(6000.0 * (1.0 - traffic.at(at(6000)).aggregated() as f64 / (2.0 * sent)), 180.0..=200.0);
+}
+
+#[test]
+fn a_steady_hour_simulates_about_a_minute_at_any_rate() {
+    let mut layout = shop(3000.0);
+    layout.services.iter_mut().for_each(|service| service.workers = 100);
+    let mut traffic = start(layout, PODS).aggregating(Aggregation::default());
+    let sent = total(&mut traffic, 3600).sent as f64;
+    assert_within(sent / (3600.0 * 3000.0), 0.999..=1.001);
+    assert_within(3600.0 * (1.0 - traffic.at(at(3600)).aggregated() as f64 / (2.0 * sent)), 60.0..=70.0);
+}
+
+#[test]
+fn cpu_use_varies_from_second_to_second_without_a_step_at_either_end_of_a_pause() {
+    let mut traffic = start(shop(200.0), PODS).aggregating(Aggregation::default());
+    let mut used = vec![0.0];
+    for second in 0..400 {
+        let now = at(second) + ms(900);
+        used.push(traffic.at(now).service_cpu(ServiceId(0)).as_secs_f64());
+        if second == 300 {
+            traffic.stop_aggregating(now + ms(50));
+        }
+    }
+    let cores: Vec<f64> = used.windows(2).map(|pair| pair[1] - pair[0]).collect();
+    cores.iter().for_each(|cores| assert_within(*cores, 1.8..=4.0));
+    assert!(cores[100..300].iter().any(|cores| *cores < 2.6) && cores[100..300].iter().any(|cores| *cores > 3.1));
+}
+
+#[test]
+fn a_zone_outage_fails_as_many_requests_in_the_same_windows() {
+    let mut pair = Pair::new(shop(200.0), PODS);
+    let zone = |dark| [Change::Zone { zone: ZoneId(0), dark }];
+    pair.tell(605, zone(true));
+    pair.tell(650, (0..2 * PODS).step_by(3).map(|pod| Change::Endpoint(PodId(pod), Endpoint::Absent)));
+    pair.tell(1500, zone(false));
+    assert_within(pair.skipped(2000), 0.7..=0.9);
+    pair.assert_close(2000, 0.03, failed);
+    assert_eq!(failing_windows(&mut pair.fast, 2000), failing_windows(&mut pair.plain, 2000));
+}
+
+#[test]
+fn a_rollout_fails_as_many_requests() {
+    let mut pair = Pair::new(shop(200.0), PODS);
+    for (old, second) in (0..PODS).zip((400..).step_by(20)) {
+        pair.tell(second, new_pod(100 + old, 0, None));
+        pair.tell(second + 1, [Change::Endpoint(PodId(old), Endpoint::Absent)]);
+        pair.tell(second + 1, [Change::Process(PodId(old), Process::Closing)]);
+        pair.tell(second + 3, [Change::Process(PodId(old), Process::Gone)]);
+    }
+    assert_within(pair.skipped(1200), 0.7..=0.9);
+    pair.assert_close(1200, 0.02, failed);
+}
+
+#[test]
+fn a_change_without_notice_meets_requests_in_flight_and_open_connections() {
+    let mut layout = shop(200.0);
+    (layout.services[0].service_time, layout.services[0].workers) = (Law::constant(1.0), 100);
+    let mut pair = Pair::new(layout, PODS);
+    assert!(pair.skipped(500) > 0.8);
+    let look_ups = pair.fast.at(at(500)).look_ups();
+    assert_within(pair.fast.at(at(500)).open_connections(BalancerId(0)), 200..=600);
+    pair.fast.stop_aggregating(at(500));
+    assert_within(pair.fast.at(at(501)).look_ups() - look_ups, 0..=3);
+    assert!(pair.skipped(905) > 0.8);
+    pair.tell(905, (0..PODS).map(|pod| Change::Process(PodId(pod), Process::Down)));
+    let [fast, plain] = [&mut pair.fast, &mut pair.plain].map(|one| {
+        let windows = &one.at(at(906)).flows()[0].windows;
+        *windows[90].losses.iter().find(|loss| loss.failure.cause == Cause::PodKilled).unwrap()
+    });
+    assert_within(fast.count as f64 / plain.count as f64, 0.75..=1.25);
+    assert_within(fast.first, at(903)..=at(905));
+}
+
+#[test]
+fn a_ramp_into_overload_fails_as_many_requests() {
+    let mut layout = shop(200.0);
+    (layout.services[0].workers, layout.services[0].queue) = (2, 200);
+    layout.sources[0].load =
+        Load::Open { rates: vec![(secs(300), 200.0), (secs(600), 1000.0)], period: None, poisson: true };
+    let mut pair = Pair::new(layout, PODS);
+    assert_within(pair.skipped(650), 0.1..=0.25);
+    pair.assert_close(650, 0.04, failed);
+}
+
+#[test]
+fn a_slow_drift_is_sampled_again_and_again() {
+    let mut layout = shop(200.0);
+    layout.sources[0].load =
+        Load::Open { rates: vec![(secs(0), 200.0), (secs(10_000), 300.0)], period: None, poisson: true };
+    let mut pair = Pair::new(layout, PODS);
+    assert_within(pair.skipped(2000), 0.7..=0.9);
+    pair.assert_close(2000, 0.02, |reader| reader.service_cpu(ServiceId(0)).as_secs_f64());
+}
+
+#[test]
+fn traffic_near_saturation_is_simulated() {
+    let mut layout = shop(200.0);
+    (layout.services[0].workers, layout.services[0].service_time) = (1, Law::constant(0.024));
+    assert_eq!(Pair::new(layout, PODS).skipped(600), 0.0);
+
+    let mut pair = Pair::new(shop(200.0), PODS);
+    pair.tell(0, (0..PODS).map(|pod| Change::PodCpu(PodId(pod), Some(590))));
+    assert_eq!(pair.skipped(600), 0.0);
+}
+
+/// In each case most samples have no failure.
+#[test]
+fn rare_failures_are_simulated() {
+    let rare = |change: fn(&mut Layout), errors: f64| {
+        let mut layout = shop(200.0);
+        change(&mut layout);
+        let mut pair = Pair::new(layout, PODS);
+        pair.tell(0, [Change::ServiceImpaired(ServiceId(1), Impairment { slowdown: 1.0, errors })]);
+        pair
+    };
+    rare(|_| {}, 2e-5).assert_same_failures(1200);
+    rare(|layout| layout.services[0].calls[0].client.timeout = ms(300), 0.0).assert_same_failures(1200);
+    rare(|layout| (layout.services[0].workers, layout.services[0].queue) = (3, 2), 0.0).assert_same_failures(1200);
+    assert_eq!(rare(|layout| layout.services[0].keep_alive = Some(secs(5)), 0.0).skipped(300), 0.0);
+}
+
+#[test]
+fn failures_that_retries_hide_are_simulated() {
+    let mut layout = shop(200.0);
+    layout.sources[0].client.retries = 2;
+    let mut pair = Pair::new(layout, PODS);
+    pair.tell(0, [Change::ServiceImpaired(ServiceId(1), Impairment { slowdown: 1.0, errors: 0.04 })]);
+    pair.assert_same_failures(900);
+}
+
+#[test]
+fn a_retry_storm_outlasts_its_trigger_as_it_does_without_aggregation() {
+    let mut layout = shop(200.0);
+    layout.services.truncate(1);
+    layout.services[0] =
+        Service { workers: 1, service_time: Law::constant(0.015), calls: Vec::new(), ..layout.services[0].clone() };
+    (layout.sources[0].client.timeout, layout.sources[0].client.retries) = (secs(1), 3);
+    // HTTP checks would take pods out of rotation, which can end the storm by chance.
+    layout.groups[0].check.http = false;
+    let mut pair = Pair::new(layout, PODS);
+    pair.tell(300, [Change::Rate(SourceId(0), 4.0)]);
+    pair.tell(320, [Change::Rate(SourceId(0), 1.0)]);
+    let skipped = pair.fast.at(at(320)).aggregated();
+    assert!(skipped > 40_000 && pair.fast.at(at(600)).aggregated() == skipped);
+    assert!(failed(pair.fast.at(at(600))) > 50_000.0);
+    pair.assert_close(600, 0.01, failed);
+}
+
+#[test]
+fn a_steady_partial_failure_keeps_its_rate_in_every_window() {
+    let mut layout = shop(200.0);
+    layout.services[0].calls[0].client.connections = Connections::PerRequest;
+    let mut pair = Pair::new(layout, PODS);
+    let link = |loss| [PODS, PODS + 1].map(|pod| Change::PodLink { pod: PodId(pod), delay: SimDuration::ZERO, loss });
+    pair.tell(100, link(1.0));
+    pair.tell(1003, link(0.0));
+    assert_within(pair.skipped(1100), 0.7..=0.9);
+    pair.assert_close(1100, 0.04, failed);
+    for counts in &pair.fast.at(at(1100)).flows()[0].windows[10..99] {
+        assert_eq!(counts.sent, counts.answered() + counts.failed());
+        assert_within(counts.failed() as f64 / counts.sent as f64, 0.29..=0.38);
+    }
+}
+
+#[test]
+fn failures_that_depend_on_a_single_connection_are_simulated() {
+    let mut layout = shop(200.0);
+    let client = &mut layout.services[0].calls[0].client;
+    client.connections = Connections::Multiplexed { dead_after: secs(900) };
+    client.connection_age_max = Some(secs(120));
+    let mut pair = Pair::new(layout, 1);
+    pair.tell(0, new_pod(2, 1, None));
+    pair.tell(0, [Change::PodImpaired(PodId(2), Impairment { slowdown: 1.0, errors: 1.0 })]);
+    pair.assert_same_failures(900);
+}
+
+#[test]
+fn failures_are_simulated_on_demand() {
+    let mut settings = Aggregation::default();
+    settings.simulates_failures = true;
+    let mut pair = Pair::new(shop(200.0), PODS);
+    pair.fast = pair.fast.aggregating(settings);
+    pair.tell(0, [Change::ServiceImpaired(ServiceId(1), Impairment { slowdown: 1.0, errors: 0.3 })]);
+    pair.assert_same_failures(300);
+}
+
+#[test]
+fn a_dead_multiplexed_connection_is_replaced_at_the_same_time() {
+    let mut layout = shop(200.0);
+    layout.services[0].calls[0].client.connections = Connections::Multiplexed { dead_after: secs(900) };
+    let mut pair = Pair::new(layout, 1);
+    pair.tell(200, [Change::Node(NodeId(1), Node { reachable: false, ..node(1) })]);
+    pair.tell(210, new_pod(2, 1, None));
+    pair.tell(210, [Change::Endpoint(PodId(1), Endpoint::Absent)]);
+    assert_within(pair.skipped(1500), 0.8..=0.9);
+    pair.assert_close(1500, 0.002, failed);
+    assert_within(last_failure(&total(&mut pair.fast, 1500)), 1099.0..=1101.0);
+}
+
+#[test]
+fn a_watched_flow_is_sampled_until_it_has_enough_requests() {
+    let mut layout = shop(200.0);
+    layout.services[0].calls[0].fan_out = 0.05;
+    let mut settings = Aggregation::default();
+    settings.watched_flows.push(1);
+    let mut traffic = start(layout, PODS).aggregating(settings);
+    assert_eq!(traffic.at(at(180)).aggregated(), 0);
+    assert!(traffic.at(at(240)).aggregated() > 0);
+}
+
+#[test]
+fn requests_that_are_paused_at_the_end_of_a_run_are_drained() {
+    let mut traffic = start(shop(200.0), PODS).aggregating(Aggregation::default());
+    let end = at(300) + ms(500);
+    let sent = start(shop(200.0), PODS).at(end).flows()[0].total().sent;
+    let all = traffic.drained_flows(end)[0].total();
+    assert_eq!((all.sent, all.answered()), (sent, sent));
+}

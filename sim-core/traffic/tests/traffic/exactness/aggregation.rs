@@ -1,0 +1,68 @@
+//! For any layout and any changes: aggregation hides no failure, loses no request, and does not depend on readings.
+
+use sim_kernel::{Law, Purpose, RunKey, SimTime};
+use sim_traffic::*;
+
+use super::{Dice, PODS, facts};
+use crate::rig::*;
+
+const CASES: u64 = 16;
+/// The seconds between two sets of changes.
+const STEP: u64 = 200;
+
+/// The random layouts are meant to fail all the time. This leaves each only some of its faults.
+fn relaxed(dice: &mut Dice) -> Topology {
+    let mut layout = dice.layout();
+    for service in &mut layout.services {
+        (service.workers, service.queue) = (dice.pick(&[10, 50, 100]), dice.pick(&[100, 500, 500]));
+        service.service_time = dice.pick(&[Law::constant(0.01), Law::exponential(0.01), Law::lognormal(0.01, 0.04)]);
+        service.keep_alive = dice.pick(&[None, None, None, Some(secs(100))]);
+        for call in &mut service.calls {
+            (call.client.timeout, call.fan_out) = (secs(dice.pick(&[5, 10])), call.fan_out.min(0.5));
+        }
+    }
+    for source in &mut layout.sources {
+        (source.load, source.client.timeout) = (steady(80.0, dice.flip()), secs(10));
+    }
+    (layout.balancers[0].capacity, layout.balancers[0].idle_timeout) = (None, secs(dice.pick(&[60, 350, 350])));
+    layout.window = secs(10);
+    let mut topology = Topology::from(layout);
+    dice.vary_call_graph(&mut topology);
+    topology
+}
+
+fn failed_since(traffic: &mut Traffic, now: SimTime, window: u64) -> f64 {
+    let windows = traffic.at(now).flows()[..2].iter().flat_map(|flow| flow.windows.iter().skip(window as usize));
+    windows.map(Counts::failed).sum::<u64>() as f64
+}
+
+#[test]
+fn aggregation_hides_no_failure_however_often_it_is_read() {
+    let (mut sound_steps, mut failing_steps) = (0, 0);
+    for seed in 0..CASES {
+        let mut dice = Dice(RunKey::new(seed, 0).draw(Purpose::new("test"), 0, 0));
+        let mut fast = start_topology(relaxed(&mut dice), PODS).aggregating(Aggregation::default());
+        let mut watched = fast.clone();
+        for start in [0, STEP, 2 * STEP] {
+            // From the moment of a pause, a copy that never pauses again shows what the pause stands for.
+            let paused = (start..start + STEP).find(|second| {
+                watched.at(at(*second) + dice.0.part_of(secs(1)));
+                fast.at(at(*second)).aggregated() < fast.at(at(second + 1)).aggregated()
+            });
+            let end = at(start + STEP);
+            if let Some(second) = paused.filter(|second| second + 40 < start + STEP) {
+                let mut plain = fast.clone();
+                (second + 1..start + STEP).for_each(|second| plain.stop_aggregating(at(second)));
+                let [found, expected] = [&mut fast, &mut plain].map(|one| failed_since(one, end, second / 10 + 1));
+                assert!((found - expected).abs() <= 0.2 * expected, "{seed}: {found} failures for {expected}");
+                *(if expected == 0.0 { &mut sound_steps } else { &mut failing_steps }) += 1;
+            }
+            assert!(facts(&mut fast, end) == facts(&mut watched, end), "{seed}: reading changed something");
+            let errors = Change::ServiceImpaired(ServiceId(0), Impairment { slowdown: 1.0, errors: 0.3 });
+            for change in dice.changes().into_iter().chain(dice.changes()).chain((seed % 4 == 0).then_some(errors)) {
+                [&mut fast, &mut watched].into_iter().for_each(|one| one.change(end, change.clone()));
+            }
+        }
+    }
+    assert!(sound_steps >= CASES && failing_steps >= 2, "only {sound_steps} and {failing_steps} were aggregated");
+}
