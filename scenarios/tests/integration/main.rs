@@ -1,5 +1,6 @@
 //! The integration tests of `scenarios`. They share one binary, so that they are compiled and linked once.
 
+mod aggregated_traffic;
 mod aliases;
 mod clusters;
 mod controllers;

@@ -6,6 +6,7 @@
 //! ```
 
 mod addresses;
+mod aggregation;
 mod credentials;
 mod dependencies;
 mod disturbances;
@@ -39,7 +40,10 @@ impl World {
         let mut topology = self.plan.traffic_topology();
         topology.layout.network.round_trip_in_zone = self.zones.mean(ZoneId(0), ZoneId(0)) * 2;
         topology.layout.network.round_trip_across_zones = self.zones.mean(ZoneId(0), ZoneId(1)) * 2;
-        let stream = Traffic::of_topology(topology, self.key).expect("a plan's traffic has been checked");
+        let mut stream = Traffic::of_topology(topology, self.key).expect("a plan's traffic has been checked");
+        if let Some(settings) = aggregation::aggregation_of(&self.plan) {
+            stream = stream.aggregating(settings);
+        }
         let mut draw = self.key.draw(PHASE, 0, 0);
         future.schedule(now + draw.part_of(parameters.server.sync_period), Event::Traffic(TrafficStep::Sync));
         self.serving = Some(Box::new(Serving::new(&self.plan, stream, self.plan.service_members())));

@@ -2,7 +2,7 @@
 
 use crate::cause::Cause;
 use sim_kernel::{SimDuration, SimTime};
-use sim_traffic::{Flow, ServiceId};
+use sim_traffic::{Failure, ServiceId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Why requests fail, and at which service.
@@ -29,16 +29,15 @@ impl Bursts {
         !self.present.is_empty()
     }
 
-    /// The kinds of failure since the last look that are new to the present burst.
-    pub fn new_failures(&mut self, now: SimTime, flow: &Flow) -> Vec<Kind> {
-        let losses = || flow.windows.iter().flat_map(|window| &window.losses);
-        let failed = losses().map(|loss| loss.count).sum();
+    /// The kinds of failure since the last call that are new to the present burst, given all failures so far.
+    pub fn new_failures(&mut self, now: SimTime, all: impl Iterator<Item = (Failure, u64)> + Clone) -> Vec<Kind> {
+        let failed = all.clone().map(|(_, count)| count).sum();
         if std::mem::replace(&mut self.failed, failed) == failed {
             return Vec::new();
         }
         self.latest = now;
         let before = std::mem::take(&mut self.counts);
-        losses().for_each(|loss| *self.counts.entry((loss.failure.cause, loss.failure.at)).or_default() += loss.count);
+        all.for_each(|(failure, count)| *self.counts.entry((failure.cause, failure.at)).or_default() += count);
         let grown = self.counts.iter().filter(|(kind, count)| before.get(kind) != Some(count));
         grown.map(|(kind, _)| *kind).filter(|kind| self.present.insert(*kind)).collect()
     }

@@ -62,6 +62,8 @@ impl World {
 
     fn pods_with_more_requests(&mut self, now: SimTime, workload: usize, than: u64) -> Vec<PodId> {
         let Some(serving) = self.serving.as_deref_mut() else { return Vec::new() };
+        // The limit is met by a peak, which a sample may not have.
+        serving.stream.stop_aggregating(now);
         let reader = serving.stream.at(now);
         let runs = |pod: &PodId| {
             let state = &self.cluster.pods[pod.index()];

@@ -85,7 +85,7 @@ impl World {
             let Some(serving) = &mut self.serving else { return };
             let burst = &mut self.probes.bursts[index];
             let mut weight = if burst.lasts() { Weight::Step } else { Weight::Turn };
-            for (failed, service) in burst.new_failures(now, &serving.stream.at(now).flows()[index]) {
+            for (failed, service) in burst.new_failures(now, serving.stream.at(now).failures(index)) {
                 let of_zone =
                     matches!(failed, Failed::ZoneDark | Failed::Network | Failed::BalancerUnreachable | Failed::Dns);
                 let (cause, why) = match plan.dependency_of_server(service.index()) {

@@ -1,0 +1,48 @@
+//! Which traffic may be counted in aggregate, given what the objectives and stop conditions read of it.
+
+use crate::model::Model;
+use crate::plan::StopMetric;
+use crate::plan::traffic::{Demand, Traffic};
+use crate::record::senders;
+use sim_traffic::Aggregation;
+
+/// The metrics that a sample can misjudge: it holds one assignment of connections to pods, few rare waits and lower peaks.
+const UNDERSAMPLED: [&str; 6] =
+    [".busiest_pod", ".queued", ".throttled", ".starved", ".node.peak", "dns.utilization.peak"];
+/// The metrics that depend on how failures vary over time.
+const EXTREMES: [&str; 2] = [".worst_minute", ".error_burst"];
+
+/// Fewer requests and calls in a run take less than a tenth of a second to simulate.
+const REQUESTS_MIN: f64 = 300_000.0;
+
+/// `None` if every request must be simulated.
+pub(super) fn aggregation_of(model: &Model) -> Option<Aggregation> {
+    let metrics = || model.objectives.iter().map(|objective| objective.measure.as_str());
+    if model.objects.exact || metrics().any(|metric| UNDERSAMPLED.iter().any(|end| metric.ends_with(end))) {
+        return None;
+    }
+    let is_named = |whose: &str| metrics().filter_map(|it| it.strip_prefix(whose)).any(|rest| rest.starts_with('.'));
+    let traffic = model.full_traffic();
+    if rough_requests(&traffic) * model.duration.as_secs_f64() < REQUESTS_MIN {
+        return None;
+    }
+    let services = traffic.sources.iter().map(|source| source.server).chain(traffic.calls().map(|call| call.to));
+    let flows = senders(&traffic).zip(services).enumerate();
+    let watched = flows.filter(|(_, (sender, service))| {
+        is_named(sender) || is_named(&format!("service.{}", traffic.servers[*service].name))
+    });
+    let mut settings = Aggregation::default();
+    settings.watched_flows = watched.map(|(flow, _)| flow).collect();
+    settings.simulates_failures = metrics().any(|metric| EXTREMES.iter().any(|extreme| metric.ends_with(extreme)))
+        || model.stop_conditions.iter().any(|condition| matches!(condition.metric, StopMetric::Requests));
+    Some(settings)
+}
+
+/// The requests and calls a second, if all sources were at their peak and each request led to every call.
+fn rough_requests(traffic: &Traffic) -> f64 {
+    let peaks = traffic.sources.iter().map(|source| match &source.demand {
+        Demand::Open { rates, .. } => rates.iter().map(|(_, rate)| *rate).fold(0.0, f64::max),
+        Demand::Closed { .. } => 0.0,
+    });
+    peaks.sum::<f64>() * (1.0 + traffic.calls().map(|call| call.fan_out).sum::<f64>())
+}
