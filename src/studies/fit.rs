@@ -50,6 +50,8 @@ impl FitCheck {
         };
         // At the peak, usage that the scenario does not state comes from the measurements, and so is not missing.
         healthy.iter_mut().filter(|_| is_at_peak).for_each(raise_to_mean_cpu);
+        // One replication is compared with the measurements, so it must not have the error of a sample.
+        healthy.iter_mut().for_each(|model| model.objects.exact = true);
         Ok(FitCheck { healthy: healthy.map(Arc::new) })
     }
 
