@@ -46,7 +46,7 @@ pub(super) type Plot<'a, B> = ChartContext<'a, B, Cartesian2d<Scale, Scale>>;
 
 /// Width and height of a figure's picture.
 pub fn figure_size(figure: &Figure) -> (u32, u32) {
-    (FIGURE_WIDTH, heading(figure) + figure.charts.len() as u32 * (CHART_HEIGHT + BETWEEN_CHARTS) + MARGIN)
+    (FIGURE_WIDTH, top_of_chart(figure, figure.charts.len()) + MARGIN)
 }
 
 /// The room above the charts: for a title, if not the only chart's own title says as much.
@@ -60,19 +60,29 @@ fn headed(figure: &Figure) -> bool {
 
 /// Draws the charts of a figure below each other, under its title, on a backend of [`figure_size`].
 pub fn draw_figure<B: DrawingBackend>(figure: &Figure, backend: B) -> Drawn<B> {
+    draw_charts(figure, 0..figure.charts.len(), backend)
+}
+
+/// The first row of pixels of a figure's chart.
+pub(super) fn top_of_chart(figure: &Figure, chart: usize) -> u32 {
+    heading(figure) + chart as u32 * (CHART_HEIGHT + BETWEEN_CHARTS)
+}
+
+/// Like [`draw_figure`], with only some of the charts.
+pub(super) fn draw_charts<B: DrawingBackend>(figure: &Figure, charts: Range<usize>, backend: B) -> Drawn<B> {
     let root = backend.into_drawing_area();
     root.fill(&Paint::Paper.colour())?;
     let width = FIGURE_WIDTH - 2 * MARGIN;
     let inner = root.margin(0, 0, MARGIN, MARGIN);
-    if headed(figure) {
+    if headed(figure) && charts.start == 0 {
         let title = font::cut(&harmless(&figure.title), FIGURE_TITLE, true, f64::from(width));
         inner.draw_text(&title, &Paint::Ink.text(FIGURE_TITLE, true, HPos::Left, VPos::Top), (0, 19))?;
     }
     // All plots of a figure begin and end above each other.
     let margins = figure.charts.iter().map(margins).fold([0.0; 2], |[l, r], [left, right]| [left.max(l), right.max(r)]);
-    for (n, chart) in figure.charts.iter().enumerate() {
-        let top = heading(figure) + n as u32 * (CHART_HEIGHT + BETWEEN_CHARTS);
-        draw_chart(chart, &inner.clone().shrink((0, top), (width, CHART_HEIGHT)), margins)?;
+    for n in charts {
+        let area = inner.clone().shrink((0, top_of_chart(figure, n)), (width, CHART_HEIGHT));
+        draw_chart(&figure.charts[n], &area, margins)?;
     }
     root.present()
 }

@@ -1,13 +1,16 @@
 //! Charts as PNG: a backend of plotters that rasterises with the font inside the program.
 
 use super::Figure;
-use super::draw::{draw_figure, figure_size};
+use super::draw::{draw_charts, figure_size, top_of_chart};
 use super::font;
 use super::paint::{Lettering, Paint};
 use plotters_backend::text_anchor::HPos;
 use plotters_backend::{BackendColor, BackendCoord, BackendStyle, BackendTextStyle, DrawingBackend, DrawingErrorKind};
 use std::convert::Infallible;
-use tiny_skia::{FillRule, LineCap, Paint as Ink, Path, PathBuilder, Pixmap, Rect, Stroke, StrokeDash, Transform};
+use std::io::Write;
+use tiny_skia::{
+    FillRule, IntSize, LineCap, Paint as Ink, Path, PathBuilder, Pixmap, Rect, Stroke, StrokeDash, Transform,
+};
 use ttf_parser::OutlineBuilder;
 
 /// Why a figure could not become a PNG.
@@ -31,7 +34,12 @@ pub enum PngError {
 /// # Errors
 /// `PngError` if it has so many charts that no picture can hold them.
 pub fn png(figure: &Figure) -> Result<Vec<u8>, PngError> {
-    painted(figure_size(figure), |canvas| draw_figure(figure, canvas).expect("pixels in memory take every shape"))
+    // One strip for each chart: a whole figure takes more memory than most simulations.
+    let count = figure.charts.len();
+    let tops: Vec<u32> = std::iter::once(0).chain((1..count).map(|chart| top_of_chart(figure, chart))).collect();
+    painted(figure_size(figure), &tops, |strip, canvas| {
+        draw_charts(figure, strip..count.min(strip + 1), canvas).expect("pixels in memory take every shape");
+    })
 }
 
 impl super::Diagram {
@@ -46,33 +54,67 @@ impl super::Diagram {
 
 /// A picture as the bytes of a PNG file.
 pub(crate) fn picture_png(picture: &impl super::Picture) -> Result<Vec<u8>, PngError> {
-    painted(picture.size(), |canvas| picture.draw(canvas).expect("pixels in memory take every shape"))
+    painted(picture.size(), &[0], |_, canvas| picture.draw(canvas).expect("pixels in memory take every shape"))
 }
 
-fn painted((width, height): (u32, u32), draw: impl FnOnce(Canvas<'_>)) -> Result<Vec<u8>, PngError> {
-    let picture = if height > 30_000 { None } else { Pixmap::new(width, height) };
-    let mut picture = picture.ok_or(PngError::TooLarge { width, height })?;
-    draw(Canvas(&mut picture));
-    encoded(&picture).map_err(|error| PngError::Encoding(error.to_string()))
-}
-
-/// An opaque picture, packed quickly: charts are small anyway, and a report has many.
-fn encoded(picture: &Pixmap) -> Result<Vec<u8>, ::png::EncodingError> {
+/// Draws and encodes an opaque picture in horizontal strips, which begin at the rows `tops`.
+fn painted(size: (u32, u32), tops: &[u32], draw: impl Fn(usize, Canvas<'_>)) -> Result<Vec<u8>, PngError> {
+    let (width, height) = size;
+    if height > 30_000 {
+        return Err(PngError::TooLarge { width, height });
+    }
+    let failed = |error: ::png::EncodingError| PngError::Encoding(error.to_string());
     let mut file = Vec::new();
-    let mut encoder = ::png::Encoder::new(&mut file, picture.width(), picture.height());
+    let mut encoder = ::png::Encoder::new(&mut file, width, height);
     encoder.set_color(::png::ColorType::Rgb);
-    encoder.set_compression(::png::Compression::Fast);
+    encoder.set_compression(::png::Compression::Fast); // charts are small anyway, and a report has many
     encoder.set_filter(::png::Filter::Up); // most rows of a chart are like the one above
-    let colours: Vec<u8> =
-        picture.pixels().iter().flat_map(|pixel| [pixel.red(), pixel.green(), pixel.blue()]).collect();
-    let mut writer = encoder.write_header()?;
-    writer.write_image_data(&colours)?;
-    writer.finish()?;
+    let mut writer = encoder.write_header().map_err(failed)?;
+    let mut rows = writer.stream_writer_with_size(1 << 16).map_err(failed)?;
+    let mut bytes = Vec::new();
+    for (strip, &top) in tops.iter().enumerate() {
+        let bottom = tops.get(strip + 1).map_or(height, |next| *next);
+        let area = IntSize::from_wh(width, bottom - top).ok_or(PngError::TooLarge { width, height })?;
+        bytes.clear();
+        bytes.resize(4 * width as usize * area.height() as usize, 0);
+        let mut pixels = Pixmap::from_vec(bytes, area).ok_or(PngError::TooLarge { width, height })?;
+        draw(strip, Canvas { pixels: &mut pixels, top: top as f32, size });
+        bytes = pixels.take();
+        write_without_alpha(&bytes, width as usize, &mut rows).map_err(|error| failed(error.into()))?;
+    }
+    rows.finish().map_err(failed)?;
+    writer.finish().map_err(failed)?;
     Ok(file)
 }
 
-/// The pixels on which plotters draws.
-struct Canvas<'a>(&'a mut Pixmap);
+/// Writes rows of RGBA pixels as RGB.
+fn write_without_alpha(bytes: &[u8], width: usize, out: &mut impl Write) -> std::io::Result<()> {
+    /// Most stretches of this many pixels are like those above them, which are already converted.
+    const STRETCH: usize = 64;
+    let (mut rgb, mut above) = (vec![0; 3 * width], &[][..]);
+    for row in bytes.chunks(4 * width) {
+        let mut stretches_above = above.chunks(4 * STRETCH);
+        for (from, to) in row.chunks(4 * STRETCH).zip(rgb.chunks_mut(3 * STRETCH)) {
+            if stretches_above.next() != Some(from) {
+                for ([red, green, blue, _], to) in from.as_chunks().0.iter().zip(to.as_chunks_mut().0) {
+                    *to = [*red, *green, *blue];
+                }
+            }
+        }
+        out.write_all(&rgb)?;
+        above = row;
+    }
+    Ok(())
+}
+
+/// A strip of the picture on which plotters draws.
+struct Canvas<'a> {
+    pixels: &'a mut Pixmap,
+    /// The row of the picture at which it begins.
+    top: f32,
+    /// The size of the whole picture.
+    size: (u32, u32),
+}
 
 type Drawn = Result<(), DrawingErrorKind<Infallible>>;
 
@@ -80,7 +122,7 @@ impl DrawingBackend for Canvas<'_> {
     type ErrorType = Infallible;
 
     fn get_size(&self) -> (u32, u32) {
-        (self.0.width(), self.0.height())
+        self.size
     }
 
     fn ensure_prepared(&mut self) -> Drawn {
@@ -96,9 +138,9 @@ impl DrawingBackend for Canvas<'_> {
     }
 
     fn draw_rect<S: BackendStyle>(&mut self, from: BackendCoord, to: BackendCoord, style: &S, filled: bool) -> Drawn {
-        let area = Rect::from_ltrb(from.0 as f32, from.1 as f32, to.0 as f32, to.1 as f32);
+        let area = Rect::from_ltrb(from.0 as f32, from.1 as f32 - self.top, to.0 as f32, to.1 as f32 - self.top);
         if let Some(area) = area.filter(|_| filled) {
-            self.0.fill_rect(area, &ink(style.color()), Transform::identity(), None);
+            self.fill_area(area, style.color());
         }
         Ok(())
     }
@@ -118,7 +160,13 @@ impl DrawingBackend for Canvas<'_> {
         // A line of odd width is sharp where its middle is that of a pixel.
         let middle = f32::from(u8::from(style.stroke_width() % 2 == 1)) / 2.0;
         if let Some(path) = path(points, false).filter(|_| style.color().alpha > 0.0) {
-            self.0.stroke_path(&path, &ink(style.color()), &stroke, Transform::from_translate(middle, middle), None);
+            self.pixels.stroke_path(
+                &path,
+                &ink(style.color()),
+                &stroke,
+                Transform::from_translate(middle, middle - self.top),
+                None,
+            );
         }
         Ok(())
     }
@@ -141,9 +189,33 @@ impl DrawingBackend for Canvas<'_> {
 }
 
 impl Canvas<'_> {
+    /// Fills a rectangle of whole pixels. Shaded areas cover most of a chart, and mostly lie on one color: so a row that is
+    /// like the one above gets a copy of its result.
+    fn fill_area(&mut self, area: Rect, colour: BackendColor) {
+        let (width, height) = (self.pixels.width() as usize, self.pixels.height() as usize);
+        let columns = 4 * (area.left() as usize).min(width)..4 * (area.right() as usize).min(width);
+        let mut before = Vec::new();
+        for y in (area.top() as usize).min(height)..(area.bottom() as usize).min(height) {
+            let row = 4 * width * y + columns.start..4 * width * y + columns.end;
+            let data = self.pixels.data_mut();
+            if !before.is_empty() && (colour.alpha >= 1.0 || data[row.clone()] == before) {
+                data.copy_within(row.start - 4 * width..row.end - 4 * width, row.start);
+            } else if let Some(line) = Rect::from_ltrb(area.left(), y as f32, area.right(), y as f32 + 1.0) {
+                before = data[row].to_vec();
+                self.pixels.fill_rect(line, &ink(colour), Transform::identity(), None);
+            }
+        }
+    }
+
     fn fill(&mut self, path: Option<Path>, colour: BackendColor) {
         if let Some(path) = path {
-            self.0.fill_path(&path, &ink(colour), FillRule::Winding, Transform::identity(), None);
+            self.pixels.fill_path(
+                &path,
+                &ink(colour),
+                FillRule::Winding,
+                Transform::from_translate(0.0, -self.top),
+                None,
+            );
         }
     }
 }

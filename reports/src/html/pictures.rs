@@ -185,7 +185,8 @@ fn values_of(chart: &Chart) -> Values {
 
 /// The values in JSON, with a repeated one as `[value, count]`. Most series are flat most of the time.
 fn compacted(values: &[Option<f64>]) -> Vec<serde_json::Value> {
-    let rounded: Vec<_> = values.iter().map(|value| short(*value)).collect();
+    let rounded = values.chunk_by(|one, next| one == next).flat_map(|equal| vec![short(equal[0]); equal.len()]);
+    let rounded: Vec<_> = rounded.collect();
     let entry = |equal: &[serde_json::Value]| match equal {
         [single] => single.clone(),
         _ => serde_json::json!([equal[0], equal.len()]),
