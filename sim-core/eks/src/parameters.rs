@@ -78,9 +78,11 @@ macro_rules! groups {
 
         impl Default for $Group {
             fn default() -> Self {
-                $Group {
+                // Parsing builds a table for each distribution, and a study resolves hundreds of scenarios.
+                static DEFAULT: std::sync::LazyLock<$Group> = std::sync::LazyLock::new(|| $Group {
                     $( $name: <$kind as Value>::parse($default).expect("a declared default is valid (tested)"), )+
-                }
+                });
+                DEFAULT.clone()
             }
         }
 

@@ -81,6 +81,7 @@ impl SimDuration {
     ///
     /// # Panics
     /// If it exceeds [`SimDuration::MAX`].
+    #[inline]
     pub const fn from_micros(micros: u64) -> SimDuration {
         SimDuration::of(micros, NANOS_PER_MICRO)
     }
@@ -89,6 +90,7 @@ impl SimDuration {
     ///
     /// # Panics
     /// If it exceeds [`SimDuration::MAX`].
+    #[inline]
     pub const fn from_millis(millis: u64) -> SimDuration {
         SimDuration::of(millis, NANOS_PER_MILLI)
     }
@@ -97,6 +99,7 @@ impl SimDuration {
     ///
     /// # Panics
     /// If it exceeds [`SimDuration::MAX`].
+    #[inline]
     pub const fn from_secs(secs: u64) -> SimDuration {
         SimDuration::of(secs, NANOS_PER_SEC)
     }
@@ -105,6 +108,7 @@ impl SimDuration {
     ///
     /// # Panics
     /// If it exceeds [`SimDuration::MAX`].
+    #[inline]
     pub const fn from_mins(mins: u64) -> SimDuration {
         SimDuration::of(mins, NANOS_PER_MIN)
     }
@@ -141,6 +145,7 @@ impl SimDuration {
         self.0 as f64 / NANOS_PER_SEC as f64
     }
 
+    #[inline]
     const fn of(count: u64, unit: u64) -> SimDuration {
         SimDuration(count.checked_mul(unit).expect("a duration has at most 2^64 ns, 584 years"))
     }

@@ -223,16 +223,19 @@ impl Costs<'_> {
 
     /// The lines of a node group, whose instances come by its offerings.
     fn node_group<'a>(&mut self, instances: impl Iterator<Item = &'a Instances>, group: &NodeGroup) {
-        let cost = self.plan.parameters.cost.clone();
+        let cost = &self.plan.parameters.cost;
         let name = |what: &str| format!("{what} in node group {}", group.name);
         let (mut hours, mut public) = (0.0, 0.0);
         for (instances, offering) in instances.zip(&group.offerings) {
             let rented = instances.rented.hours(self.end);
+            if rented == 0.0 {
+                continue; // a NodePool has hundreds of such offerings
+            }
             let (price, source) = match offering.spot {
                 true => self.spot(offering, rented, name(&offering.instance_type)),
                 false => self.on_demand_parts(offering, rented, name(&offering.instance_type)),
             };
-            let idle = (idle_hours(instances, offering, &cost, self.end), "instance-hours");
+            let idle = (idle_hours(instances, offering, cost, self.end), "instance-hours");
             self.line(IDLE, name("unrequested capacity"), idle, price, source);
             if group.pool.is_some() && self.plan.has_auto_mode() {
                 self.auto_mode_fee(rented, offering);

@@ -147,7 +147,7 @@ impl World {
     }
 
     fn phase_of(&self, id: PodId) -> WaitPhase {
-        let (pod, current) = (&self.cluster.pods[id.index()], self.cluster.pod_waits.phase_of(id));
+        let (pod, current) = (&self.cluster.pods[id.index()], || self.cluster.pod_waits.phase_of(id));
         let Some(node) = pod.node.filter(|_| pod.object() == Object::Bound) else {
             return match (self.is_for_fargate(id), pod.is_gated, pod.is_unschedulable) {
                 (true, ..) => WaitPhase::NodeLaunch,
@@ -170,8 +170,8 @@ impl World {
         }
         match pod.containers() {
             Containers::Absent => WaitPhase::Attachment,
-            Containers::Starting if current == Some(WaitPhase::ImagePull) => WaitPhase::ImagePull,
-            Containers::Started if current == Some(WaitPhase::Restarting) => WaitPhase::Restarting,
+            Containers::Starting if current() == Some(WaitPhase::ImagePull) => WaitPhase::ImagePull,
+            Containers::Started if current() == Some(WaitPhase::Restarting) => WaitPhase::Restarting,
             Containers::Starting | Containers::Started => WaitPhase::Starting,
             Containers::Restarting => WaitPhase::Restarting,
             Containers::Stopping | Containers::Stopped => WaitPhase::Stopping,

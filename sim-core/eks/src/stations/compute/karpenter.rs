@@ -234,8 +234,8 @@ pub struct Karpenter {
     pub homeless: u32,
     /// Whether pods that are left are looked at again.
     pub looks_again: bool,
-    /// Offerings that were not to be had in a zone, and until when they are left alone there.
-    unavailable: Vec<(OfferingId, ZoneId, SimTime)>,
+    /// By offering: the zones in which it was not to be had, and until when it is left alone there.
+    unavailable: Vec<Vec<(ZoneId, SimTime)>>,
     /// Nodes that have been launched and have not registered, with the times of their launch.
     pub launched: Vec<(SimTime, NodeId)>,
     /// What it has found to disrupt, until that is done or found wrong.
@@ -345,12 +345,16 @@ impl Karpenter {
 
     /// An offering is not to be had in a zone.
     pub fn is_refused(&mut self, offering: OfferingId, zone: ZoneId, until: SimTime) {
-        self.unavailable.push((offering, zone, until));
+        if self.unavailable.len() <= offering.index() {
+            self.unavailable.resize(offering.index() + 1, Vec::new());
+        }
+        self.unavailable[offering.index()].push((zone, until));
     }
 
     /// Whether an offering is asked for in a zone.
     pub fn may_ask(&self, now: SimTime, offering: OfferingId, zone: ZoneId) -> bool {
-        !self.unavailable.iter().any(|&(refused, at, until)| (refused, at) == (offering, zone) && now < until)
+        let mut refusals = self.unavailable.get(offering.index()).into_iter().flatten();
+        !refusals.any(|&(at, until)| at == zone && now < until)
     }
 
     /// A node begins its life, and will be too old at some time.
@@ -401,7 +405,7 @@ impl Karpenter {
 
     /// Refusals that are over are forgotten.
     pub fn forgets(&mut self, now: SimTime) {
-        self.unavailable.retain(|(_, _, until)| now < *until);
+        self.unavailable.iter_mut().for_each(|refusals| refusals.retain(|(_, until)| now < *until));
     }
 }
 

@@ -111,18 +111,24 @@ impl Search {
     fn filter_stretch(&mut self, stretch: Range<usize>, placement: &Placement, filters: &Filters<'_>) {
         for (verdict, node) in self.verdicts[stretch.clone()].iter_mut().zip(&self.order[stretch]) {
             let index = *node as usize;
-            if verdict.epoch != self.epoch {
-                let result = filters.check_basics(index).map(|()| {
-                    let info = &placement.nodes[index];
-                    let slot = placement.classes.slot_of(info.class).expect("the class of a Node has a slot");
-                    Scored::new(index, slot, resource_score(info, filters.template))
-                });
-                *verdict = Verdict { epoch: self.epoch, result };
-            }
-            if let Ok(scored) = verdict.result
-                && (filters.is_simple || filters.check(&placement.candidate(index)).is_ok())
-            {
-                self.feasible.push(scored);
+            let passes = || filters.is_simple || filters.check(&placement.candidate(index)).is_ok();
+            if verdict.epoch == self.epoch {
+                if let Ok(scored) = verdict.result
+                    && passes()
+                {
+                    self.feasible.push(scored);
+                }
+            } else if let Err(rejection) = filters.check_basics(index) {
+                *verdict = Verdict { epoch: self.epoch, result: Err(rejection) };
+            } else {
+                // Reading the verdict back at once would stall the processor for longer than the filters take.
+                let info = &placement.nodes[index];
+                let slot = placement.classes.slot_of(info.class).expect("the class of a Node has a slot");
+                let scored = Scored::new(index, slot, resource_score(info, filters.template));
+                *verdict = Verdict { epoch: self.epoch, result: Ok(scored) };
+                if passes() {
+                    self.feasible.push(scored);
+                }
             }
         }
     }
