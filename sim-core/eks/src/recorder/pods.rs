@@ -1,9 +1,10 @@
-//! Samples pods. A pod that has not changed costs one comparison, so that large clusters can be sampled often.
+//! Samples pods. Only those that wait or have changed are looked at, so that large clusters can be sampled often.
 
 use crate::ids::{DeploymentId, NodeId, PodId};
 use crate::plan::ZoneId;
 use crate::record::WaitPhase;
 use crate::replay::{self, PodCount, PodPlace, PodState, PodStatus, Replay, Track};
+use crate::stations::compute::node::{Node, Ready};
 use crate::stations::control_plane::placement::PodKey;
 use crate::stations::services::pod::{Object, Pod};
 use crate::world::World;
@@ -23,29 +24,43 @@ struct State {
     message: Option<u32>,
 }
 
-/// A pod that may still change.
+/// What the replay has of a pod.
+#[derive(Clone, Copy, Default)]
 struct Tracked {
-    id: PodId,
-    workload: DeploymentId,
-    /// Its node and state at the last sample.
-    last: (Option<NodeId>, State),
-    /// Its index in [`Replay::pods`], if it is listed.
-    listed: Option<u32>,
-    /// The index in [`Replay::pod_counts`] of the row that counts it.
+    /// Its node at the last sample.
+    node: Option<NodeId>,
+    /// The index in [`Replay::pod_counts`] of the row that counts it, which has its state; `None` if it is gone.
     row: Option<u32>,
 }
+
+/// A pod whose state can change without an edit.
+#[derive(Clone, Copy)]
+struct Waiting {
+    id: PodId,
+    /// Its node at the last sample, if it waits only because that has failed.
+    failed_node: Option<(NodeId, Condition)>,
+}
+
+/// Whether a node lives, is deleted, is tainted NoExecute, and has the Ready condition Unknown.
+type Condition = [bool; 4];
 
 /// A workload, the node group and zone of a node, and an index in [`Replay::pod_states`].
 type RowKey = (usize, Option<(usize, usize)>, usize);
 
 #[derive(Default)]
 pub(super) struct PodRecorder {
-    /// The number of pods that have been seen.
-    seen: usize,
+    /// By pod.
     tracked: Vec<Tracked>,
+    /// By pod: its edits at the last sample.
+    edits: Vec<u32>,
+    waiting: Vec<Waiting>,
+    /// The index in [`Replay::pods`] of each pod that is listed.
+    listed: BTreeMap<PodId, usize>,
     /// The index in [`Replay::pod_states`] of each state.
     states: BTreeMap<State, usize>,
     rows: BTreeMap<RowKey, usize>,
+    /// The state of the pods in each row.
+    row_states: Vec<State>,
     messages: Messages,
 }
 
@@ -70,33 +85,56 @@ const GONE: State = State {
 
 impl PodRecorder {
     pub fn sample(&mut self, world: &World, ms: u64, now: SimTime, replay: &mut Replay) {
-        let (pods, mut tracked) = (&world.cluster.pods, std::mem::take(&mut self.tracked));
-        for id in (self.seen as u32..pods.len() as u32).map(PodId) {
-            let workload = pods[id.index()].deployment;
-            tracked.push(Tracked { id, workload, last: (None, GONE), listed: None, row: None });
-        }
-        self.seen = pods.len();
-        tracked.retain_mut(|own| {
-            let pod = &pods[own.id.index()];
-            let mut state = pod_state(world, own.id, pod);
+        let conditions: Vec<Condition> = world.cluster.nodes.iter().map(condition_of).collect();
+        for id in self.take_outdated(world.cluster.pods.edits(), &conditions) {
+            let pod = &world.cluster.pods[id.index()];
+            let mut state = pod_state(world, id, pod);
             if state.wait == Some(WaitPhase::Unschedulable) {
-                state.message = Some(self.messages.of(world, now, own.id, state.volume_zone));
+                state.message = Some(self.messages.of(world, now, id, state.volume_zone));
+            }
+            if state.wait.is_some() {
+                let failed = pod.node.filter(|_| state.status == PodStatus::Lost);
+                self.waiting.push(Waiting { id, failed_node: failed.map(|node| (node, conditions[node.index()])) });
             }
             let node = pod.node.filter(|_| !matches!(state.status, PodStatus::Pending | PodStatus::Gone));
-            if own.last != (node, state) {
-                own.last = (node, state);
-                self.record_change(world, ms, own, replay);
+            let last = self.tracked[id.index()];
+            if (last.node, last.row.map_or(GONE, |row| self.row_states[row as usize])) != (node, state) {
+                self.record_change(world, ms, id, (node, state), replay);
             }
-            // A deleted pod can serve again while kube-proxies still list it.
-            state.status != PodStatus::Gone || pod.is_listed()
-        });
-        self.tracked = tracked;
+        }
     }
 
-    fn record_change(&mut self, world: &World, ms: u64, pod: &mut Tracked, replay: &mut Replay) {
-        let ((node, state), workload) = (pod.last, pod.workload.index());
+    /// The pods that may have changed since the last sample, in order. They no longer count as waiting.
+    fn take_outdated(&mut self, edits: &[u32], conditions: &[Condition]) -> Vec<PodId> {
+        /// Most groups of this many pods have no edit.
+        const GROUP: usize = 64;
+        let mut outdated = Vec::new();
+        self.waiting.retain(|Waiting { id, failed_node }| {
+            let is_same = edits[id.index()] == self.edits[id.index()]
+                && failed_node.is_some_and(|(node, condition)| conditions[node.index()] == condition);
+            outdated.extend((!is_same).then_some(*id));
+            is_same
+        });
+        let known = self.edits.len();
+        let groups = self.edits.chunks_mut(GROUP).zip(edits[..known].chunks(GROUP));
+        for (first, (old, new)) in (0..).step_by(GROUP).zip(groups).filter(|(_, (old, new))| old != new) {
+            let pods = (first..).map(PodId).zip(old.iter().zip(new));
+            outdated.extend(pods.filter(|(_, (old, new))| old != new).map(|(id, _)| id));
+            old.copy_from_slice(new);
+        }
+        outdated.extend((known as u32..edits.len() as u32).map(PodId));
+        self.edits.extend(&edits[known..]);
+        self.tracked.resize(edits.len(), Tracked::default());
+        outdated.sort();
+        outdated.dedup();
+        outdated
+    }
+
+    fn record_change(&mut self, world: &World, ms: u64, id: PodId, to: (Option<NodeId>, State), replay: &mut Replay) {
+        let ((node, state), workload) = (to, world.cluster.pods[id.index()].deployment.index());
         let state_index = self.index_of(state, &mut replay.pod_states);
-        if let Some(row) = pod.row.take() {
+        let pod = &mut self.tracked[id.index()];
+        if let Some(row) = std::mem::replace(pod, Tracked { node, row: None }).row {
             replay.pod_counts[row as usize].counts.add(ms, -1);
         }
         if state.status != PodStatus::Gone {
@@ -104,6 +142,7 @@ impl PodRecorder {
             let place = host.map(|host| (host.group.index(), host.zone.index()));
             let row = *self.rows.entry((workload, place, state_index)).or_insert_with(|| {
                 let (group, zone) = place.unzip();
+                self.row_states.push(state);
                 replay.pod_counts.push(PodCount { workload, group, zone, state: state_index, ..PodCount::default() });
                 replay.pod_counts.len() - 1
             });
@@ -111,11 +150,11 @@ impl PodRecorder {
             pod.row = Some(row as u32);
         }
         if !replay.is_aggregated {
-            let index = *pod.listed.get_or_insert_with(|| {
-                replay.pods.push(replay::Pod { workload, number: number_of(world, pod.id), states: Track::default() });
-                replay.pods.len() as u32 - 1
+            let index = *self.listed.entry(id).or_insert_with(|| {
+                replay.pods.push(replay::Pod { workload, number: number_of(world, id), states: Track::default() });
+                replay.pods.len() - 1
             });
-            replay.pods[index as usize].states.set(ms, PodPlace { node: node.map(NodeId::index), state: state_index });
+            replay.pods[index].states.set(ms, PodPlace { node: node.map(NodeId::index), state: state_index });
         }
     }
 
@@ -154,6 +193,10 @@ impl Messages {
             self.texts.len() as u32 - 1
         })
     }
+}
+
+fn condition_of(node: &Node) -> Condition {
+    [node.lives(), node.is_deleted(), node.is_tainted_no_execute(), node.ready() == Some(Ready::Unknown)]
 }
 
 #[inline]

@@ -20,6 +20,8 @@ pub struct Pods {
     taken: usize,
     /// Where each pod is that ever was.
     places: Vec<u32>,
+    /// How often each pod may have changed, wrapping around.
+    edits: Vec<u32>,
     free: Vec<u32>,
     /// Pod objects in the API, by workload.
     objects: Vec<u32>,
@@ -33,6 +35,7 @@ impl Default for Pods {
             table: Vec::new(),
             taken: 0,
             places: Vec::new(),
+            edits: Vec::new(),
             free: Vec::new(),
             objects: Vec::new(),
             over: Pod::over(),
@@ -64,6 +67,7 @@ impl Pods {
             self.table.push(Arc::new(std::array::from_fn(|_| Pod::over())));
         }
         self.places.push(place);
+        self.edits.push(0);
         let index = self.len() - 1;
         self[index] = pod;
     }
@@ -85,6 +89,7 @@ impl Pods {
 
     /// The pods in the table, in no order that matters.
     pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut Pod> {
+        self.edits.iter_mut().for_each(|edits| *edits = edits.wrapping_add(1));
         self.table.iter_mut().flat_map(|part| Arc::make_mut(part).iter_mut())
     }
 
@@ -96,6 +101,11 @@ impl Pods {
             self.places[pod.index()] = NOWHERE;
             self.free.push(place);
         }
+    }
+
+    /// By pod: a number that stays the same only while the pod does.
+    pub(crate) fn edits(&self) -> &[u32] {
+        &self.edits
     }
 
     /// Places in the table: the most pods that there were at a time.
@@ -115,6 +125,7 @@ impl Index<usize> for Pods {
 
 impl IndexMut<usize> for Pods {
     fn index_mut(&mut self, index: usize) -> &mut Pod {
+        self.edits[index] = self.edits[index].wrapping_add(1);
         let place = self.places[index] as usize;
         match self.table.get_mut(place / PART) {
             Some(part) => &mut Arc::make_mut(part)[place % PART],
