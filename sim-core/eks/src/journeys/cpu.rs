@@ -161,11 +161,11 @@ impl World {
         self.spread_loads(now);
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
         if std::mem::replace(&mut cpu.are_samples_current, true) && !self.plan.objects.exact {
-            return cpu.samples.values_mut().for_each(|sample| sample.at = now);
+            return cpu.samples.repeat(now);
         }
         let tenants = cpu.nodes.values_mut().flat_map(|node| &mut node.tenants);
-        let samples = tenants.map(|tenant| (tenant.entity, tenant.sample(&cpu.profiles[tenant.workload.index()], now)));
-        cpu.samples = samples.filter_map(|(entity, sample)| Some((entity, sample?))).collect();
+        let samples = tenants.filter_map(|it| Some((it.pod, it.sample(&cpu.profiles[it.workload.index()])?)));
+        cpu.samples.replace(now, samples);
     }
 
     /// The container runtime of a node gets `work` to do for the start of a pod. Returns the most millicores that it can use.
@@ -189,14 +189,12 @@ impl World {
 fn divide_loads(cpu: &mut Cpu, loads: &[Load]) {
     let mut ready = vec![0_u32; cpu.profiles.len()];
     cpu.tenants().for_each(|tenant| ready[tenant.workload.index()] += u32::from(tenant.takes_load));
-    let load_of = |tenant: &Tenant| {
-        let index = tenant.workload.index();
-        if !tenant.takes_load {
-            return 0.0;
-        }
-        let of_requests = cpu.profiles[index].server.map_or(0, |server| server.load_of_requests);
-        loads[index].current().saturating_sub(of_requests) as f64 / f64::from(ready[index])
+    let share = |((load, profile), ready): ((&Load, &Profile), u32)| {
+        let of_requests = profile.server.map_or(0, |server| server.load_of_requests);
+        load.current().saturating_sub(of_requests) as f64 / f64::from(ready)
     };
+    let shares: Vec<f64> = loads.iter().zip(&cpu.profiles).zip(ready).map(share).collect();
+    let load_of = |tenant: &Tenant| if tenant.takes_load { shares[tenant.workload.index()] } else { 0.0 };
     for node in cpu.nodes.values_mut() {
         if node.tenants.iter().any(|tenant| tenant.load != load_of(tenant)) {
             node.wake(cpu.syncs, &cpu.profiles);

@@ -50,7 +50,8 @@ impl World {
         let stress = if host.lives() && !self.is_micro_vm(id) { self.cpu_stress_on(id) } else { 0.0 };
         let known = cpu.nodes.remove(&id);
         if known.is_some() || !pods.is_empty() || stress > 0.0 {
-            let mut node = known.unwrap_or_else(|| NodeCpu::new(now, self.machine(now, id, pods.first().copied())));
+            let new = || Box::new(NodeCpu::new(now, self.machine(now, id, pods.first().copied())));
+            let mut node = known.unwrap_or_else(new);
             node.wake(cpu.syncs, &cpu.profiles);
             (cpu.are_loads_spread, cpu.are_samples_current) = (false, false);
             let is_current = |tenant: &Tenant| {

@@ -7,6 +7,7 @@
 pub(crate) mod instance;
 pub(crate) mod node;
 pub(crate) mod profile;
+mod samples;
 pub(crate) mod sharing;
 pub(crate) mod tenant;
 pub(crate) mod usage;
@@ -14,8 +15,9 @@ pub(crate) mod usage;
 use crate::ids::{NodeId, PodId};
 use node::{NodeCpu, Syncs};
 use profile::Profile;
+use samples::Samples;
 use std::collections::BTreeMap;
-use tenant::{Sample, Tenant};
+use tenant::Tenant;
 use usage::PodUsage;
 
 /// The CPU of all nodes on which something uses it.
@@ -23,9 +25,9 @@ use usage::PodUsage;
 pub(crate) struct Cpu {
     /// By workload.
     pub profiles: Vec<Profile>,
-    pub nodes: BTreeMap<NodeId, NodeCpu>,
-    /// What metrics-server saw at its last scrape, by the entity of the pod.
-    pub samples: BTreeMap<u64, Sample>,
+    /// Boxed, since a node leaves the map while its tenants change.
+    pub nodes: BTreeMap<NodeId, Box<NodeCpu>>,
+    pub samples: Samples,
     /// The totals of the containers that have ended, by the entity of their pod.
     pub ended: BTreeMap<u64, PodUsage>,
     pub syncs: Syncs,

@@ -42,21 +42,21 @@ impl World {
         };
         let window = self.plan.parameters.hpa.metrics_period;
         let (mut total, mut of_sidecars) = (0.0_f64, 0.0_f64);
-        for (_, pod) in self.scaled_pods(workload) {
+        for (id, pod) in self.scaled_pods(workload) {
             let is_starting = pod.containers() == Containers::Started;
-            let sample = cpu.samples.get(&pod.entity()).filter(|sample| is_starting || ran_at(pod, sample.at));
-            let sampled_at = sample.map(|sample| sample.at).or(is_starting.then_some(scrape));
+            let sample = cpu.samples.of(id).filter(|_| is_starting || ran_at(pod, cpu.samples.at()));
+            let sampled_at = sample.map(|_| cpu.samples.at()).or(is_starting.then_some(scrape));
             if pod.is_pending() || sampled_at.is_some_and(|at| is_initializing(pod, now, at, window)) {
                 groups.unready += 1;
                 continue;
             }
             // Rounded so that the samples add up to what the pods use together.
-            let before = total.round();
+            let before = rounded(total);
             total += sample.map_or(0.0, |sample| sample.main + sample.sidecars);
             of_sidecars += sample.map_or(0.0, |sample| sample.sidecars);
-            groups.add(sampled_at.map(|_| (total.round() - before) as u64));
+            groups.add(sampled_at.map(|_| rounded(total) - before));
         }
-        (groups, of_sidecars.round() as u64)
+        (groups, rounded(of_sidecars))
     }
 
     /// Readiness does not matter for memory.
@@ -92,4 +92,9 @@ fn is_initializing(pod: &Pod, now: SimTime, scrape: SimTime, window: SimDuration
         return !pod.is_ready() || pod.ready_since.is_some_and(|since| scrape < since + window);
     }
     !pod.is_ready() && pod.ready_since.is_none()
+}
+
+/// Whole millicores. `f64::round` is a call of some length on processors without SSE 4.1.
+fn rounded(milli_cpu: f64) -> u64 {
+    (milli_cpu + 0.5) as u64
 }

@@ -34,7 +34,6 @@ impl Parts {
 /// What metrics-server saw of a pod.
 #[derive(Clone, Copy, Debug)]
 pub struct Sample {
-    pub at: SimTime,
     pub main: f64,
     pub sidecars: f64,
 }
@@ -133,14 +132,14 @@ impl Tenant {
     }
 
     /// Requests count by their mean since the last sample, and all else as it is now. `None` while too little is known.
-    pub fn sample(&mut self, profile: &Profile, now: SimTime) -> Option<Sample> {
+    pub fn sample(&mut self, profile: &Profile) -> Option<Sample> {
         let requests = match &mut self.requests {
             Some(requests) => requests.sample()?,
             None => 0.0,
         };
         let program = self.gets.program.min(self.program_rate(profile));
         let main = (requests + program + self.gets.stress).min(profile.limit_or_infinity());
-        Some(Sample { at: now, main, sidecars: self.gets.sidecars })
+        Some(Sample { main, sidecars: self.gets.sidecars })
     }
 }
 

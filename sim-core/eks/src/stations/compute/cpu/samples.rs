@@ -1,0 +1,43 @@
+//! What metrics-server saw at its last scrape.
+
+use super::tenant::Sample;
+use crate::ids::PodId;
+use sim_kernel::SimTime;
+
+/// The samples of the last scrape.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Samples {
+    at: SimTime,
+    /// Counts the scrapes that found something new.
+    number: u32,
+    /// By pod: its latest sample, with the number of the scrape.
+    latest: Vec<Option<(u32, Sample)>>,
+}
+
+impl Samples {
+    /// A scrape finds these samples and no others.
+    pub fn replace(&mut self, now: SimTime, samples: impl Iterator<Item = (PodId, Sample)>) {
+        (self.at, self.number) = (now, self.number + 1);
+        for (pod, sample) in samples {
+            if self.latest.len() <= pod.index() {
+                self.latest.resize(pod.index() + 1, None);
+            }
+            self.latest[pod.index()] = Some((self.number, sample));
+        }
+    }
+
+    /// A scrape finds the same as the last one.
+    pub fn repeat(&mut self, now: SimTime) {
+        self.at = now;
+    }
+
+    /// When the last scrape was.
+    pub fn at(&self) -> SimTime {
+        self.at
+    }
+
+    #[inline]
+    pub fn of(&self, pod: PodId) -> Option<Sample> {
+        self.latest.get(pod.index())?.filter(|(number, _)| *number == self.number).map(|(_, sample)| sample)
+    }
+}
