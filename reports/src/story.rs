@@ -142,7 +142,7 @@ pub fn client_rows<'a>(plan: &Plan, estimates: &'a [Estimate]) -> Vec<ClientRow<
     let mut classes: Vec<&str> = Vec::new();
     for estimate in estimates.iter().filter(|estimate| estimate.mean.is_some()) {
         let class = CLASS_FAMILIES.iter().find_map(|(family, _)| estimate.name.strip_prefix(family));
-        if let Some(class) = class.filter(|class| !classes.contains(class)) {
+        if let Some(class) = class.filter(|class| !classes.contains(class) && !class.ends_with(Findings::EXPECTED)) {
             classes.push(class);
         }
     }

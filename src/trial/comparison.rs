@@ -31,7 +31,8 @@ pub(super) fn is_worse(objectives: &[Objective], zone: &Findings, other: &Findin
 /// look for the same rare events again. A share of runs is never taken from another zone, since few runs say little about it.
 pub(super) fn is_covered(objective: &Objective, zone: &Findings, reference: &Findings) -> bool {
     let Some(column) = zone.total.iter().position(|estimate| estimate.name == objective.measure) else { return true };
-    let values: Vec<f64> = zone.runs.iter().filter_map(|run| run.values.get(column).copied()?).collect();
+    let of_runs = if objective.share_of_runs.is_none() { zone.column_for_mean(column) } else { column };
+    let values: Vec<f64> = zone.runs.iter().filter_map(|run| run.values.get(of_runs).copied()?).collect();
     let broken = values.iter().filter(|value| !objective.keeps(**value)).count();
     let is_rare = match objective.share_of_runs {
         None => broken * RARE <= values.len(),

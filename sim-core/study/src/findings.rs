@@ -4,6 +4,7 @@ use crate::model::{Better, Case, Unit};
 use crate::stratified::{Mean, Point};
 use crate::student::quantile;
 use crate::verdict::Decision;
+use crate::verdict::FEW_RUNS;
 use serde::{Deserialize, Serialize};
 
 /// What the replications of one plan tell together.
@@ -25,11 +26,26 @@ pub struct Findings {
 }
 
 impl Findings {
+    /// A measure whose name is that of another with this ending has the same expected value, and less variance.
+    pub const EXPECTED: &str = ".expected";
+
+    /// The place in [`Findings::total`] of the values that best estimate the mean of the measure at `column`: its own, or
+    /// those of the measure that ends in [`Findings::EXPECTED`]. A few runs are judged one by one, so they keep their own.
+    pub fn column_for_mean(&self, column: usize) -> usize {
+        let own = &self.total[column];
+        let is_estimator = |other: &Estimate| other.name.strip_suffix(Self::EXPECTED) == Some(&own.name);
+        (own.unit == Unit::Share && self.replications >= FEW_RUNS)
+            .then(|| self.total.iter().position(is_estimator))
+            .flatten()
+            .unwrap_or(column)
+    }
+
     /// A measure over all replications that gave it a value, by its place in [`Findings::total`].
     pub fn mean(&self, column: usize) -> Option<Mean> {
         if self.runs.is_empty() {
             return self.total[column].as_mean();
         }
+        let column = self.column_for_mean(column);
         let weights: Vec<f64> = self.cases.iter().map(|case| case.case.probability).collect();
         let point = |run: &RunRow| {
             let value = run.values.get(column).copied().flatten();

@@ -24,6 +24,7 @@ pub fn paired_among(base: &Findings, other: &Findings, questions: u32) -> Vec<Es
 /// The replications that both have, and the cases by which they are stratified.
 struct Pairs<'a> {
     rows: Vec<(&'a RunRow, &'a RunRow)>,
+    base: &'a Findings,
     other: &'a Findings,
     /// Probabilities of the cases; a single one where the two have drawn different cases in some replication.
     weights: Vec<f64>,
@@ -36,12 +37,18 @@ impl<'a> Pairs<'a> {
         let is_one_mixture = rows.iter().all(|(a, b)| label(base, a).is_some() && label(base, a) == label(other, b));
         let weights =
             if is_one_mixture { base.cases.iter().map(|case| case.case.probability).collect() } else { vec![1.0] };
-        Pairs { rows, other, weights }
+        Pairs { rows, base, other, weights }
     }
 
     /// Where one of the two runs was not over the difference is a bound, and where neither was there is none.
     fn difference(&self, column: usize, measure: &Estimate, error: f64) -> Estimate {
         let theirs = self.other.total.iter().position(|estimate| estimate.name == measure.name);
+        // Both sides take their better estimator, or neither does: only then do their errors cancel.
+        let better = theirs.map(|theirs| (self.base.column_for_mean(column), self.other.column_for_mean(theirs)));
+        let (column, theirs) = match better {
+            Some((own, other)) if own != column && Some(other) != theirs => (own, Some(other)),
+            _ => (column, theirs),
+        };
         let waits = |row: &RunRow, column: usize| row.unfinished.contains(&(column as u32));
         let (mut points, mut sample) = (Vec::with_capacity(self.rows.len()), Sample::default());
         for (base, other) in &self.rows {
@@ -112,5 +119,21 @@ mod tests {
     fn a_measure_that_the_other_lacks_has_no_difference() {
         let difference = &paired(&findings("latency", &[Some(1.0)]), &findings("cost", &[Some(2.0)]))[0];
         assert_eq!((difference.n, difference.mean), (0, None));
+    }
+
+    #[test]
+    fn means_and_differences_come_from_the_better_estimator_where_both_sides_have_one() {
+        let with_estimator = |own: [f64; 2], expected: [f64; 2]| {
+            let mut both = findings("share", &own.map(Some).repeat(3));
+            both.total[0].unit = Unit::Share;
+            both.total.push(Estimate { name: "share.expected".to_owned(), ..both.total[0].clone() });
+            both.runs.iter_mut().zip(expected.repeat(3)).for_each(|(run, value)| run.values.push(Some(value)));
+            both
+        };
+        let (base, other) = (with_estimator([1.0, 0.0], [0.5, 0.25]), with_estimator([1.0, 1.0], [0.75, 0.5]));
+        assert_eq!((base.column_for_mean(0), base.column_for_mean(1)), (1, 1));
+        assert_eq!(paired(&base, &other)[0].mean, Some(0.25));
+        assert_eq!(paired(&base, &findings("share", &[Some(1.0); 6]))[0].mean, Some(0.5));
+        assert_eq!(Findings { replications: 5, ..base }.column_for_mean(0), 0);
     }
 }

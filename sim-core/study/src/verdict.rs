@@ -14,7 +14,7 @@ const ERROR: f64 = 0.05;
 /// Runs of which too few are equal to say that all are: what happens in 1 run of 25 is seen in 95 of 100 studies of so many.
 const EQUAL_RUNS: u32 = 72;
 /// Runs of which an interval tells next to nothing: they are judged only where all of them agree.
-const FEW_RUNS: u32 = 6;
+pub(crate) const FEW_RUNS: u32 = 6;
 
 /// Numbers of runs at which a study looks whether they decide.
 #[derive(Clone, Debug, PartialEq, Eq)]
