@@ -103,7 +103,9 @@ across replications.
     let mut last = None;
     let title_of = |exists: Exists| if exists == Exists::Always { "In every run" } else { exists.words() };
     let of_dependencies = measures::dependency::rows().map(|row| ("with dependencies", row));
-    for (title, row) in measures::all().map(|(exists, row)| (title_of(exists), row)).chain(of_dependencies) {
+    let others =
+        of_dependencies.chain(measures::EXPECTED.iter().map(|row| ("with an objective on API availability", row)));
+    for (title, row) in measures::all().map(|(exists, row)| (title_of(exists), row)).chain(others) {
         if last != Some(title) {
             let (first, rest) = title.split_at(1);
             writeln!(page, "\n## {}{rest}\n\n| Name | Unit | Description |\n| --- | --- | --- |", first.to_uppercase())

@@ -4,10 +4,11 @@
 
 use crate::fuzz;
 use scenarios::{Extras, Request, library, load_model};
+use sim_eks::plan::{Change, ZoneId};
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Model, Run};
 use sim_kernel::statistics::Summary;
-use sim_kernel::{Purpose, RunKey};
+use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
 use sim_study::{Outcome, Subject};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -17,9 +18,6 @@ const SCENARIO: Purpose = Purpose::new("fast-path/scenario");
 const REPLICATIONS: u32 = 4;
 /// Student's t for a 95 % interval of that many replications.
 const T: f64 = 3.18;
-/// How far the metrics that are estimated from samples may be off beyond their intervals.
-const SAMPLING_ERROR: f64 = 0.1;
-const SAMPLED: [&str; 6] = ["api.latency.", "etcd.write.", "etcd.read.", "slo.", "limit.", "scheduler.latency."];
 
 /// 150 nodes and two clients.
 const CLUSTER: &str = r#"
@@ -109,6 +107,16 @@ fn assert_near(what: &str, fast: f64, exact: f64, share: f64) {
     assert!((fast - exact).abs() <= share * exact.abs(), "{what}: {fast} on the fast path, {exact} on the plain path");
 }
 
+/// The known errors of the fast path, in the metric's unit. A sampled read does not wait behind writes that were not sampled,
+/// and requests that are not sampled do not overlap in a peak.
+fn allowance(metric: &str) -> f64 {
+    match metric {
+        "etcd.read.p99" => 0.001,
+        _ if metric.starts_with("limit.") => 0.0001,
+        _ => 0.0,
+    }
+}
+
 /// The metrics whose 95 % intervals on the two paths do not overlap.
 fn disagreements(name: &str, models: &[Arc<Model>; 2]) -> Vec<String> {
     let records = models.each_ref().map(|model| (0..REPLICATIONS).map(|at| run(model, at).0).collect::<Vec<_>>());
@@ -122,8 +130,7 @@ fn disagreements(name: &str, models: &[Arc<Model>; 2]) -> Vec<String> {
             return Some(format!("{name}: {metric} has {} values, and {} when exact", fast.count(), exact.count()));
         }
         let (means, errors) = ([fast.mean()?, exact.mean()?], fast.standard_error()? + exact.standard_error()?);
-        let share = if SAMPLED.iter().any(|prefix| metric.starts_with(prefix)) { SAMPLING_ERROR } else { 1e-3 };
-        let is_apart = (means[0] - means[1]).abs() > T * errors + share * means[1].abs();
+        let is_apart = (means[0] - means[1]).abs() > T * errors + allowance(metric).max(1e-3 * means[1].abs());
         is_apart.then(|| format!("{name}: {metric} is {}, and {} when exact", means[0], means[1]))
     };
     records[1][0].measures.iter().filter_map(|measure| disagreement(&measure.name)).collect()
@@ -179,6 +186,12 @@ fn steady_state_takes_a_third_of_the_events_and_has_the_same_counts_costs_and_la
     }
 }
 
+fn lost_commands(record: &DetailedRecord) -> u64 {
+    let admin = record.clients.iter().filter(|client| client.class == "admin").flat_map(|client| &client.verbs);
+    let lost = sim_eks::aim::Outcome::ConnectionLost.name();
+    admin.flat_map(|verb| &verb.failed).filter(|(error, _)| error == lost).map(|(_, count)| count).sum()
+}
+
 /// A request that is in flight when its API server dies fails too: that is most of what a zone outage costs an admin.
 #[test]
 fn a_fault_is_detected_at_the_same_times_and_fails_the_same_commands() {
@@ -187,15 +200,11 @@ fn a_fault_is_detected_at_the_same_times_and_fails_the_same_commands() {
     for kind in ["connection/given-up", "node/not-ready", "dns/withdrawn"] {
         let first =
             |record: &DetailedRecord| record.timeline.iter().find(|event| event.kind == kind).expect(kind).first;
-        assert!((first(&fast).as_secs_f64() - first(&exact).as_secs_f64()).abs() < 0.1, "{kind}");
+        // Each of a leader's 300 renewals moves its timers by the error of a mean latency, a few tenths of a millisecond.
+        assert!((first(&fast).as_secs_f64() - first(&exact).as_secs_f64()).abs() < 0.25, "{kind}");
     }
-    let lost = |record: &DetailedRecord| -> u64 {
-        let admin = record.clients.iter().filter(|client| client.class == "admin").flat_map(|client| &client.verbs);
-        let lost = sim_eks::aim::Outcome::ConnectionLost.name();
-        admin.flat_map(|verb| &verb.failed).filter(|(error, _)| error == lost).map(|(_, count)| count).sum()
-    };
-    assert!(lost(&exact) > 0);
-    assert_eq!(lost(&fast), lost(&exact));
+    assert!(lost_commands(&exact) > 0);
+    assert_eq!(lost_commands(&fast), lost_commands(&exact));
 }
 
 #[test]
@@ -205,7 +214,7 @@ fn requests_that_may_fail_or_wait_all_take_the_plain_path() {
         "kubelet.heartbeat_timeout=100ms",
         "api_server.update_cpu=lognormal(median 1ms, p95 30ms)",
         "flow_control.seats=6",
-        "objectives.slo.mutating=<= 1s",
+        "objectives.slo.mutating=<= 20ms",
         "faults+=sts.outage,at=1s",
         "faults+=etcd.slow_disk,member=leader,at=1s",
     ];
@@ -239,4 +248,55 @@ fn exact_is_part_of_the_hash_and_a_clone_goes_on_as_its_original() {
     let mut clone = original.clone();
     clone.run_until(fast.end()).expect("time goes on");
     assert_eq!(clone.finish_detailed().record, run(&fast, 0).0.record);
+}
+
+/// A fault right after a harmless change must not come without notice.
+#[test]
+fn commands_in_flight_fail_at_a_fault_that_closely_follows_another_step() {
+    let sets = [
+        "changes+=deployment.scale,name=web,replicas=301,at=599.999s",
+        "faults+=zone.power_loss,zone=a,at=10m",
+        "placement.api_server_zones=a,b",
+        "admin.interval=20ms",
+        "duration=12m",
+    ];
+    let [fast, exact] = pair("close", CLUSTER, &sets).map(|(record, _)| lost_commands(&record));
+    assert!(exact > 0 && fast == exact, "{fast} and {exact}");
+}
+
+/// Unannounced, while the candidates for the leases skip their tries.
+#[test]
+fn a_change_from_outside_finds_the_leases_up_to_date() {
+    let models = models("steady-state", &["placement.api_server_zones=a,b", "placement.controllers_zone=a"]);
+    let [fast, exact] = models.expect("a valid scenario").map(|model| {
+        let mut run = Run::of_model(&model, 1, 0);
+        run.run_until(SimTime::ZERO + SimDuration::from_secs(407)).expect("time goes on");
+        run.apply(&Change::ZonePowerLoss { zone: ZoneId(0), lasts: None });
+        run.run_until(model.end()).expect("time goes on");
+        value(&run.finish_detailed(), "controllers.failover").expect("a failover")
+    });
+    assert!((fast - exact).abs() < 0.25, "{fast} s and {exact} s");
+}
+
+#[test]
+fn copies_of_a_run_leave_it_alone_and_estimate_the_same_availability_with_less_variance() {
+    let sets = ["duration=12m", "admin.interval=500ms"];
+    let [model, _] = models("az-failure", &sets).expect("a valid scenario");
+    let mut unjudged = Model::clone(&model);
+    unjudged.objectives.clear();
+    let (copied, alone) = (run(&model, 0).0, run(&Arc::new(unjudged), 0).0);
+    assert_eq!((copied.digest, &copied.clients), (alone.digest, &alone.clients));
+    assert_eq!(value(&alone, "api.availability.admin.expected"), None);
+
+    let (mut counted, mut expected, mut difference) = <(Summary, Summary, Summary)>::default();
+    for (record, _) in (0..90).map(|replication| run(&model, replication)) {
+        let [own, mean] =
+            ["", ".expected"].map(|end| value(&record, &format!("api.availability.admin{end}")).expect(end));
+        counted.record(own);
+        expected.record(mean);
+        difference.record(mean - own);
+    }
+    let error = |summary: &Summary| summary.standard_error().expect("many runs");
+    assert!(difference.mean().expect("many runs").abs() < 3.0 * error(&difference));
+    assert!(error(&expected) < 0.85 * error(&counted), "{} and {}", error(&expected), error(&counted));
 }

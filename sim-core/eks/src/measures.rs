@@ -356,6 +356,12 @@ const EACH_MONITORED_SERVICE: &[Declared] = rows! {
     "workload.*.degraded" => Seconds, Down, List, "degraded time", "Like workload.degraded, for this workload or Service only.";
 };
 
+/// What a run has if an objective is about the mean availability of one of these classes.
+pub const EXPECTED: &[Declared] = rows! {
+    "api.availability.admin.expected" => Share, Up, List, "expected API availability, admin", "Like api.availability.admin, with the requests around the first fault averaged over several copies of the run. It has the same mean and varies less, so that mean and its interval are taken from it.";
+    "api.availability.ci.expected" => Share, Up, List, "expected API availability, ci", "Like api.availability.admin.expected, for client class ci.";
+};
+
 /// What a run has in a cluster with Fargate profiles.
 pub(crate) const FARGATE: &[&[Declared]] = &[ON_FARGATE, FARGATE_COST, FARGATE_COST_OF_MONTH];
 /// What it has in a cluster with EKS Auto Mode.
@@ -390,7 +396,7 @@ pub fn all() -> impl Iterator<Item = (Exists, &'static Declared)> {
 
 /// What is known of a measure by its name, such as `nodes.deleted` or `client.admin.outage`.
 pub fn find(name: &str) -> Option<&'static Declared> {
-    let rows = || all().map(|(_, row)| row).chain(dependency::rows());
+    let rows = || all().map(|(_, row)| row).chain(dependency::rows()).chain(EXPECTED);
     rows().find(|row| row.name == name).or_else(|| rows().find(|row| row.whose(name).is_some()))
 }
 

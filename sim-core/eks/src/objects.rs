@@ -3,6 +3,7 @@
 //! A workload is named as [`crate::Plan::workload_full_name`] names it: `namespace/name`, or the name of a DaemonSet.
 //! Every struct here can grow: start from `Default::default()` and set its fields.
 
+pub(crate) mod branches;
 mod calls;
 mod container;
 mod cpu;

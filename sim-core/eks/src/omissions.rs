@@ -295,8 +295,13 @@ pub const OMISSIONS: &[Omission] = &[
     },
     Omission {
         concern: Concern::Everything,
-        what: "Unless you use `--exact`, or an objective is about their latency or load: the single steps of most routine API requests while the control plane is healthy and lightly loaded. They take the times of a sample of requests.",
-        effect: "High percentiles of API and etcd latency may be up to 15 % too low, and the slowest request is the slowest of the sample.",
+        what: "Without `--exact`: the individual steps of routine API requests while the control plane is healthy and lightly loaded. They take the times of a sample of requests.",
+        effect: "High percentiles of API and etcd latency may be a millisecond or two too low. An objective that this could decide turns the sampling off.",
+    },
+    Omission {
+        concern: Concern::Traffic,
+        what: "Without `--exact`: individual application requests while traffic is steady. They are counted from a sample of about a minute.",
+        effect: "Latency percentiles have a larger sampling error, which the confidence intervals include. Peaks are a few percent lower.",
     },
     Omission {
         concern: Concern::Everything,

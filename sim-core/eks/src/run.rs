@@ -1,6 +1,7 @@
 //! One run of a plan. It can be advanced, forked, and turned into a record.
 
 mod baseline;
+mod branches;
 mod calls;
 mod hung_requests;
 
@@ -23,12 +24,15 @@ use crate::record::{Balance, CreationRecord, DetailedRecord, Details, EventKind,
 use crate::views::usage::WorkloadUsage;
 use crate::world::World;
 use baseline::{PodCensus, baseline_time};
+use branches::Branches;
 use sim_kernel::{Digest, Purpose, RunKey, SimDuration, SimTime, Simulation, Stuck};
 use sim_study::{Case, Measure, Series, Subject, Unit};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 const TIES: Purpose = Purpose::new("run/ties");
+/// The events that the fast path saves for an API request, about.
+const EVENTS_PER_REQUEST: u64 = 8;
 
 /// A run in progress. A clone goes on exactly as its original.
 #[derive(Clone)]
@@ -40,6 +44,7 @@ pub struct Run {
     /// When the baseline is due, until it is taken.
     baseline_due: Option<SimTime>,
     baseline: Option<PodCensus>,
+    branches: Option<Branches>,
 }
 
 /// What a run cost, for those who work on the simulator.
@@ -63,9 +68,15 @@ impl Subject for Run {
     }
 
     fn run_until(&mut self, until: SimTime) -> Result<(), Stuck> {
-        if let Some(at) = self.baseline_due.take_if(|at| *at <= until) {
+        loop {
+            let stops = [self.baseline_due, self.branches.as_ref().and_then(Branches::due)];
+            let Some(at) = stops.into_iter().flatten().min().filter(|at| *at <= until) else { break };
             self.simulation.run_until(at)?;
-            self.baseline = Some(PodCensus::of(&self.simulation.model.0, at));
+            if self.baseline_due.take_if(|due| *due == at).is_some() {
+                self.baseline = Some(PodCensus::of(&self.simulation.model.0, at));
+            } else if let Some(branches) = &mut self.branches {
+                branches.advance(&mut self.simulation)?;
+            }
         }
         self.simulation.run_until(until)
     }
@@ -81,6 +92,7 @@ impl Subject for Run {
 
     fn apply(&mut self, change: &Change) {
         let now = self.simulation.now();
+        self.branches.iter_mut().for_each(Branches::on_change);
         self.simulation.act(|Engine(world), future| world.make_change_now(now, change, future));
     }
 
@@ -168,13 +180,15 @@ impl Run {
         let mut simulation = Simulation::new(Engine(world));
         *simulation.future() = future;
         let case = placement.case(&plan);
-        Run { simulation, replication, placement, case, baseline_due: baseline_time(&plan), baseline: None }
+        let (baseline_due, branches) = (baseline_time(&plan), Branches::of(&plan));
+        Run { simulation, replication, placement, case, baseline_due, baseline: None, branches }
     }
 
     /// Ends the run and returns its record, with the objects of its timeline events.
     pub fn finish_detailed(mut self) -> DetailedRecord {
         let work = self.work();
         let (now, mut digest) = (self.simulation.now(), self.simulation.digest());
+        self.simulation.act(|Engine(world), future| world.stop_skipping_tries(now, future));
         let mut world = self.simulation.model.0;
         let zone_name = |zone: ZoneId| world.zone_name(zone);
         let placement = PlacementRecord {
@@ -229,6 +243,7 @@ impl Run {
         series.extend(traffic.series);
         let dependencies = world.dependency_results(now);
         measures.extend(dependencies.measures);
+        measures.extend(self.branches.iter().flat_map(|branches| branches.measures(&world)));
         let clients = world.probes.requests.records();
         let (places, closed_ways) = (world.placed_clients(), world.closed_ways());
         let network = world.network_record(now);
@@ -302,13 +317,15 @@ impl Run {
     }
 
     /// The work done so far, the same on every machine: events, and the tries of application requests, which take about as long.
+    /// What the fast paths save counts too, so that a budget of work buys about the same runs with and without them.
     pub fn work(&mut self) -> u64 {
         let now = self.simulation.now();
         let tries = self.simulation.model.0.serving.as_mut().map_or(0, |serving| {
             let stream = serving.stream.at(now);
             stream.flows().iter().flat_map(|flow| &flow.windows).map(|counts| counts.sent + counts.retries).sum()
         });
-        self.simulation.handled() + tries
+        let saved = self.world().steady_state.requests * EVENTS_PER_REQUEST;
+        self.simulation.handled() + saved + tries + self.branches.as_ref().map_or(0, |branches| branches.events)
     }
 
     /// What telemetry would report of each workload since the end of the warm-up, by its full name. A workload whose pods
@@ -368,7 +385,7 @@ impl World {
     /// Once in a window: what was wanted of each resource of the control plane.
     #[cold]
     pub(crate) fn look_for_limits(&mut self, now: SimTime) {
-        let mut wanted = Vec::new();
+        let mut wanted = Vec::with_capacity(64);
         let mut add = |resource, total, per_second| wanted.push(Wanted { resource, total, per_second });
         for server in &self.api.servers {
             add(Resource::ApiServerCpu, server.cores.busy_time().as_secs_f64(), server.cores.count() as f64);

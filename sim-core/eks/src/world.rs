@@ -188,14 +188,31 @@ impl World {
         self.plan.cluster.zones[zone.index()].name.clone()
     }
 
-    /// The entity and ordinal of the draws of a caller's next request.
+    /// The entity and ordinal of the draws of a caller's next request, which is counted.
     #[inline]
     pub(crate) fn identity(&mut self, caller: Caller) -> (u64, u64) {
-        let (entity, count) = match caller {
-            Caller::Churn(turn) => return (5 << 32 | u64::from(turn), 0),
-            Caller::Submitter(row) => {
-                return (4 << 32 | u64::from(row), u64::from(self.clients.submitter.next_request(row)));
+        match caller {
+            Caller::Churn(turn) => (5 << 32 | u64::from(turn), 0),
+            Caller::Submitter(row) => (4 << 32 | u64::from(row), u64::from(self.clients.submitter.next_request(row))),
+            _ => {
+                let (entity, count) = self.request_counter(caller);
+                *count += 1;
+                (entity, u64::from(*count))
             }
+        }
+    }
+
+    /// The same without counting it, for a caller that is not the submitter.
+    #[inline]
+    pub(crate) fn next_identity(&mut self, caller: Caller) -> (u64, u64) {
+        let (entity, count) = self.request_counter(caller);
+        (entity, u64::from(*count) + 1)
+    }
+
+    /// A caller's entity, and the number of its requests.
+    #[inline(always)]
+    fn request_counter(&mut self, caller: Caller) -> (u64, &mut u32) {
+        match caller {
             Caller::Kubelet(node) => (u64::from(node.0), &mut self.clients.kubelets[node.index()].requests),
             Caller::Component(component, server) => {
                 let count = &mut self.api.components[component.index()][server.index()].requests;
@@ -205,9 +222,8 @@ impl World {
             Caller::External(client) => {
                 (2 << 32 | u64::from(client), &mut self.clients.externals[client as usize].requests)
             }
-        };
-        *count += 1;
-        (entity, u64::from(*count))
+            Caller::Submitter(_) | Caller::Churn(_) => unreachable!("the submitter counts its requests by pod"),
+        }
     }
 
     /// A write is in etcd: what it changes, changes.
@@ -346,12 +362,12 @@ impl World {
 
     // What happens seldom is marked as cold: else the room for it would be made on the stack for every event.
     pub(crate) fn handle_event(&mut self, now: SimTime, event: Event, future: &mut Calendar<Event>) {
+        let may_change = self.before_event(now, &event);
         if self.probes.limits.is_due(now) {
             self.look_at_dns(now);
             self.look_for_limits(now);
             self.look_at_ways(now);
         }
-        self.steady_state_sees(now, &event);
         match event {
             Event::Request(request, step) => self.api_request(now, request, step, future),
             Event::Resampled(request) => self.resampled_request_is_served(now, request, future),
@@ -429,5 +445,6 @@ impl World {
             Event::Dependency(index) => self.advance_dependency(now, index as usize, future),
             Event::FargatePatch(step) => self.fargate_patch(now, step, future),
         }
+        self.after_event(now, may_change, future);
     }
 }

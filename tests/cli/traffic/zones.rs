@@ -76,7 +76,9 @@ fn each_timer_moves_its_part_of_the_shops_error_burst() {
     // Without keep-alive pings, the callers' gRPC connections outlast all of that.
     let stuck = shop_with("app_client.dead_after=480s");
     stuck.has("traffic.error_burst", 475.0..495.0);
-    assert_eq!(stuck.first("traffic/connection-kept"), stuck.first("traffic/endpoint-removed"));
+    // The pods of the zone are removed within milliseconds of each other, and not all of them have a connection.
+    let kept_after = stuck.first("traffic/connection-kept") - stuck.first("traffic/endpoint-removed");
+    assert!((0.0..0.1).contains(&kept_after), "{kept_after}");
 }
 
 #[test]

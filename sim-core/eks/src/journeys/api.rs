@@ -2,13 +2,14 @@
 
 pub mod admission;
 pub mod api_request;
+mod at_once;
 pub mod authentication;
 pub mod balancing;
 pub mod churn;
 pub mod connection;
 pub mod exec;
 pub mod external_client;
-mod leases;
+mod leader_leases;
 pub mod pod_trace;
 mod resampling;
 pub mod serving;

@@ -17,15 +17,16 @@ use std::sync::Arc;
 impl World {
     pub(crate) fn steps_begin(&mut self, future: &mut Future) {
         self.cluster.probe.faults_change(&self.plan, &self.plan.objects);
+        for index in (0..).map_while(|position| self.faults.due_at_position(position)).collect::<Vec<_>>() {
+            self.expect_step(self.faults.step(index).start, index);
+        }
         self.await_step(0, future);
     }
 
     /// Each step schedules the next, so that those of one instant keep their order.
     fn await_step(&mut self, position: u32, future: &mut Future) {
         if let Some(index) = self.faults.due_at_position(position) {
-            let start = self.faults.step(index).start;
-            self.expect_step(start, index);
-            future.schedule(start, Event::Step(position));
+            future.schedule(self.faults.step(index).start, Event::Step(position));
         }
     }
 
@@ -42,6 +43,7 @@ impl World {
     pub(crate) fn make_change_now(&mut self, now: SimTime, change: &Change, future: &mut Future) {
         let index = self.faults.add_step(Step::of_change(&self.plan, now, change));
         self.steady_state.note_change(now);
+        self.stop_skipping_tries(now, future);
         self.expect_step(now, index);
         self.try_step(now, index, future);
     }

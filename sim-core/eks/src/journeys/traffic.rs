@@ -64,6 +64,7 @@ impl World {
     #[cold]
     pub(crate) fn traffic(&mut self, now: SimTime, step: TrafficStep, future: &mut Future) {
         match step {
+            _ if self.serving.is_none() => {} // a short copy of the run, for `run/branches.rs`
             TrafficStep::Sync => self.traffic_syncs(now, future),
             TrafficStep::Sigterm(pod, life) => self.server_gets_sigterm(now, pod, life),
         }

@@ -32,9 +32,18 @@ pub(crate) const TIMEOUT_MIN: SimDuration = SimDuration::from_secs(3);
 
 /// Time is sampled in slices. In a sampled slice all requests take the plain path, and so compete as they would.
 pub(crate) const SLICE: SimDuration = SimDuration::from_millis(64);
-/// The share of the slices that is sampled: until a kind of request has [`SAMPLES_MAX`] samples, and afterwards.
-pub(crate) const SAMPLED_SHARES: [f64; 2] = [1.0 / 16.0, 1.0 / 48.0];
+/// The share of the slices that is sampled, by the number of samples since all were last forgotten.
+pub(crate) const SAMPLED_SHARES: [(u64, f64); 3] = [(0, 1.0 / 24.0), (256, 1.0 / 48.0), (768, 1.0 / 128.0)];
 /// The samples that a kind of request needs before it takes the fast path.
 pub(crate) const SAMPLES_MIN: usize = 16;
+/// The same for a request that etcd has no part in. Its latency is nearly all CPU time, which varies more.
+pub(crate) const CACHED_SAMPLES_MIN: usize = 64;
+/// The same for the commands of one external client, whose latency is mostly its distance and its authentication.
+pub(crate) const COMMAND_SAMPLES_MIN: usize = 6;
 /// The samples that are kept of each kind, the newest ones.
 pub(crate) const SAMPLES_MAX: usize = 128;
+
+/// The most pods that a routine `kubectl get pods` lists.
+pub(crate) const LISTED_PODS_MAX: u64 = 250;
+/// The samples of that command are forgotten when the number of pods has changed by this share.
+pub(crate) const LISTED_PODS_CHANGE: f64 = 0.25;

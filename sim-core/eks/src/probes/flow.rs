@@ -49,6 +49,14 @@ impl FlowProbe {
         }
     }
 
+    /// Requests find their seats free.
+    #[inline]
+    pub(crate) fn seated_at_once(&mut self, now: SimTime, level: Level, count: u64) {
+        if !self.off && now >= self.counted_from {
+            self.levels[level.index()].at_once += count;
+        }
+    }
+
     /// Rejections and the 99th percentile of waits, in all and by level.
     pub fn measures(&self) -> Vec<Measure> {
         let mut measures = vec![count("api.rejected", self.levels.iter().map(|level| level.rejected).sum())];

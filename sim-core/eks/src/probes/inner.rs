@@ -24,9 +24,15 @@ impl InnerProbe {
     /// An API server has etcd's answer to a request that reached its member at `asked`.
     #[inline]
     pub fn etcd_answers(&mut self, now: SimTime, asked: SimTime, is_write: bool) {
+        self.etcd_answers_many(now, asked, is_write, 1);
+    }
+
+    /// The same for `count` equal requests.
+    #[inline(always)]
+    pub(crate) fn etcd_answers_many(&mut self, now: SimTime, asked: SimTime, is_write: bool, count: u64) {
         if !self.off && asked >= self.counted_from {
             let latencies = if is_write { &mut self.writes } else { &mut self.reads };
-            latencies.record(now.saturating_since(asked));
+            latencies.record_many(now.saturating_since(asked), count);
         }
     }
 

@@ -30,7 +30,6 @@ struct VerbCount {
 /// One class: the window that is open, the values of those that are closed, the longest outage of a client.
 #[derive(Clone, Debug, Default)]
 struct ClassCount {
-    latency: Histogram,
     open: u64,
     succeeded: u64,
     failed: u64,
@@ -52,8 +51,11 @@ impl WindowLatency {
     const FEW: usize = 48;
 
     #[inline]
-    fn record(&mut self, latency: SimDuration) {
-        if self.few.len() < Self::FEW { self.few.push(latency) } else { self.many.record(latency) }
+    fn record(&mut self, latency: SimDuration, count: u64) {
+        match self.few.len() + count as usize <= Self::FEW {
+            true => (0..count).for_each(|_| self.few.push(latency)),
+            false => self.many.record_many(latency, count),
+        }
     }
 
     /// Returns the median and the 99th percentile in seconds, and forgets the values.
@@ -102,6 +104,11 @@ impl RequestProbe {
     /// A client begins a request.
     #[inline]
     pub fn begins(&mut self, now: SimTime, aim: Aim) {
+        self.count_begins(now, aim, 1);
+    }
+
+    #[inline(always)]
+    fn count_begins(&mut self, now: SimTime, aim: Aim, count: u64) {
         if self.off {
             return;
         }
@@ -109,22 +116,29 @@ impl RequestProbe {
         let verb = &mut self.verbs[index];
         verb.name = name;
         verb.class = Some(aim.class());
-        verb.sent += u64::from(now >= self.counted_from);
+        verb.sent += if now >= self.counted_from { count } else { 0 };
     }
 
     /// A request ends for its client.
     pub fn ends(&mut self, now: SimTime, begun: SimTime, aim: Aim, outcome: Outcome) {
-        self.ends_after(now, (begun, now.saturating_since(begun)), aim, outcome);
+        self.count_ends(now, (begun, now.saturating_since(begun)), aim, outcome, 1);
     }
 
-    /// Counts a request with this start and latency in the window of `now`.
-    #[inline]
-    pub(crate) fn ends_after(
+    /// Counts successful requests with this start and latency in the window of `now`.
+    #[inline(always)]
+    pub(crate) fn succeed_at_once(&mut self, now: SimTime, timing: (SimTime, SimDuration), aim: Aim, count: u64) {
+        self.count_begins(timing.0, aim, count);
+        self.count_ends(now, timing, aim, Outcome::Succeeded, count);
+    }
+
+    #[inline(always)]
+    fn count_ends(
         &mut self,
         now: SimTime,
         (begun, latency): (SimTime, SimDuration),
         aim: Aim,
         outcome: Outcome,
+        count: u64,
     ) {
         if self.off {
             return;
@@ -135,20 +149,19 @@ impl RequestProbe {
         }
         match outcome {
             Outcome::Succeeded => {
-                class.succeeded += 1;
-                class.window_latency.record(latency);
+                class.succeeded += count;
+                class.window_latency.record(latency, count);
             }
             Outcome::Abandoned | Outcome::Withheld => {}
-            _ => class.failed += 1,
+            _ => class.failed += count,
         }
         if begun < self.counted_from {
             return;
         }
         let verb = &mut self.verbs[aim.verb().0];
-        verb.ended[outcome as usize] += 1;
+        verb.ended[outcome as usize] += count;
         if outcome == Outcome::Succeeded {
-            verb.latency.record(latency);
-            class.latency.record(latency);
+            verb.latency.record_many(latency, count);
         }
     }
 
@@ -160,7 +173,16 @@ impl RequestProbe {
 
     /// The longest latency of a successful request of a class; zero if there was none.
     pub(crate) fn slowest_success(&self, class: ClientClass) -> SimDuration {
-        self.classes[class as usize].latency.max().unwrap_or(SimDuration::ZERO)
+        self.verbs_of(class).filter_map(|verb| verb.latency.max()).max().unwrap_or(SimDuration::ZERO)
+    }
+
+    /// The requests of a class that have succeeded and that have failed, after the warm-up.
+    pub(crate) fn outcomes(&self, class: ClientClass) -> [u64; 2] {
+        self.verbs_of(class).fold([0, 0], |[good, bad], verb| [good + verb.succeeded(), bad + verb.failed()])
+    }
+
+    fn verbs_of(&self, class: ClientClass) -> impl Iterator<Item = &VerbCount> {
+        self.verbs.iter().filter(move |verb| verb.class == Some(class))
     }
 
     /// Requests of a verb that ended so, after the warm-up.
@@ -170,9 +192,9 @@ impl RequestProbe {
 
     /// The requests by class and verb, in the order of the verbs.
     pub fn records(&self) -> Vec<ClientRecord> {
-        let of_class = |class: ClientClass| {
-            let verbs = self.verbs.iter().filter(|verb| verb.class == Some(class));
-            ClientRecord { class: class.name().to_owned(), verbs: verbs.map(VerbCount::record).collect() }
+        let of_class = |class: ClientClass| ClientRecord {
+            class: class.name().to_owned(),
+            verbs: self.verbs_of(class).map(VerbCount::record).collect(),
         };
         ClientClass::ALL.map(of_class).into_iter().filter(|record| !record.verbs.is_empty()).collect()
     }
@@ -191,8 +213,10 @@ impl RequestProbe {
         }
         for class in ClientClass::ALL {
             let (name, count) = (class.name(), &self.classes[class as usize]);
+            let mut latency = Histogram::default();
+            self.verbs_of(class).for_each(|verb| latency.merge(&verb.latency));
             for (rank, share) in [("p50", 0.5), ("p90", 0.9), ("p99", 0.99)] {
-                measures.push(time(format!("api.latency.{rank}.{name}"), count.latency.quantile(share)));
+                measures.push(time(format!("api.latency.{rank}.{name}"), latency.quantile(share)));
             }
             let has_ended = ended(Some(class)) != (0, 0);
             measures.push(time(format!("api.outage.{name}"), has_ended.then_some(count.longest_outage)));

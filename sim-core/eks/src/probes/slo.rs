@@ -47,6 +47,12 @@ impl SloProbe {
     /// An API server answers a call that arrived at `arrived`. Watches and streams do not count.
     #[inline]
     pub fn answered(&mut self, now: SimTime, arrived: SimTime, aim: Aim) {
+        self.answered_many(now, arrived, aim, 1);
+    }
+
+    /// The same for `count` equal calls.
+    #[inline(always)]
+    pub(crate) fn answered_many(&mut self, now: SimTime, arrived: SimTime, aim: Aim, count: u64) {
         if self.off || arrived < self.counted_from || aim.verb_kind() == Verb::Watch || aim.work() == Work::Stream {
             return;
         }
@@ -60,7 +66,7 @@ impl SloProbe {
             Work::QuorumRead | Work::Stream => Scope::Resource,
             Work::List | Work::Cached => Scope::Cluster,
         });
-        calls.latency.record(now.saturating_since(arrived));
+        calls.latency.record_many(now.saturating_since(arrived), count);
     }
 
     /// Closes every window before `window`.

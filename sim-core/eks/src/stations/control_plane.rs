@@ -18,6 +18,7 @@ pub(crate) mod request_samples;
 pub mod requests;
 pub mod scaling;
 pub mod scheduler;
+pub(crate) mod skipped_tries;
 pub(crate) mod taint_eviction;
 pub mod watch_cache;
 pub mod webhooks;

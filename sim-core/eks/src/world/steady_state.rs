@@ -1,10 +1,11 @@
 //! What the fast path of routine API requests knows: when it is open, for whom, and its samples.
 
 use crate::aim::Level;
-use crate::ids::{ApiServerId, MemberId, RequestRef};
-use crate::objects::steady_state::{BURST, CHECK_PERIOD, MARGIN};
+use crate::ids::{ApiServerId, Component, MemberId, RequestRef};
+use crate::objects::steady_state::{BURST, CHECK_PERIOD, MARGIN, SAMPLED_SHARES};
 use crate::plan::ZoneId;
 use crate::stations::control_plane::request_samples::{EtcdRead, RequestSample, RequestSamples};
+use crate::stations::control_plane::skipped_tries::SkippedTries;
 use crate::stations::network::Addresses;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeSet;
@@ -37,6 +38,14 @@ pub(crate) struct SteadyState {
     resampled: Vec<Option<Resampled>>,
     /// Writes on the fast path that etcd's log does not have yet. They go in with the next one on the plain path.
     pub unlogged_writes: u64,
+    /// The requests that have taken the fast path.
+    pub requests: u64,
+    /// The samples that were taken since all were last forgotten.
+    pub samples_taken: u64,
+    /// The latest slice of time that was asked about, and its random rank.
+    pub slice: Option<(u64, f64)>,
+    /// Whether any candidate for a leader lease may have [`ServerState::skipped_tries`].
+    pub skips_tries: bool,
 }
 
 /// What decides how long etcd takes.
@@ -63,6 +72,8 @@ pub(crate) struct ServerState {
     pub samples: RequestSamples,
     /// Its CPU time for passing on one write of a lease to its watch cache and watchers.
     pub lease_fan_out: SimDuration,
+    /// By component.
+    pub skipped_tries: [SkippedTries; Component::ALL.len()],
     /// When its cores would be done with the latest requests, if each took [`BURST`].
     backlog_until: SimTime,
     /// The latest instant with a request, and whether that was part of a burst.
@@ -77,6 +88,8 @@ pub(crate) struct ClientState {
     /// The API servers behind that answer; none if a dial could fail.
     pub servers: Vec<ApiServerId>,
     pub samples: RequestSamples,
+    /// The number of pods when it began to take samples of its LISTs.
+    pub listed_pods: u64,
 }
 
 /// A request on the fast path.
@@ -85,6 +98,13 @@ pub(crate) struct Resampled {
     pub sample: RequestSample,
     /// How long its own authentication takes.
     pub authentication: SimDuration,
+}
+
+impl Resampled {
+    #[inline]
+    pub fn latency(&self) -> SimDuration {
+        self.sample.latency() + self.authentication
+    }
 }
 
 impl SteadyState {
@@ -156,7 +176,20 @@ impl SteadyState {
         }
     }
 
+    /// The share of the slices of time in which all requests take the plain path.
+    #[inline]
+    pub fn sampled_share(&self) -> f64 {
+        SAMPLED_SHARES.iter().rfind(|(from, _)| self.samples_taken >= *from).map_or(1.0, |(_, share)| *share)
+    }
+
+    /// Until when no expected change closes the fast path.
+    pub fn open_until(&self) -> SimTime {
+        let before = |at: &SimTime| SimTime::ZERO + at.saturating_since(SimTime::ZERO + MARGIN);
+        self.expected.first().map_or(SimTime::MAX, before)
+    }
+
     pub fn forget_samples(&mut self) {
+        self.samples_taken = 0;
         self.servers.iter_mut().for_each(|server| server.samples.clear());
         self.clients.iter_mut().for_each(|client| client.samples.clear());
     }

@@ -29,20 +29,9 @@ const REPEATED: Purpose = Purpose::new("request/way-back-repeated");
 impl World {
     /// Sends a request for `caller`. Its write takes effect through `committed`, its caller learns through `answered`.
     pub(crate) fn call(&mut self, now: SimTime, caller: Caller, aim: Aim, cause: Cause, future: &mut Future) {
+        self.make_tries_of_caller(now, caller);
         let connection = self.connection_of(caller);
         let identity = self.identity(caller);
-        self.call_on(now, (caller, aim, cause), connection, identity, future);
-    }
-
-    /// The same for a request that has its connection and the identity of its draws.
-    pub(super) fn call_on(
-        &mut self,
-        now: SimTime,
-        (caller, aim, cause): (Caller, Aim, Cause),
-        connection: u32,
-        identity: (u64, u64),
-        future: &mut Future,
-    ) {
         let slot = self.requests.add(caller, aim, identity, connection, now);
         let body_bytes = self.bytes_written(caller, aim);
         let request = self.requests.at_mut(slot);

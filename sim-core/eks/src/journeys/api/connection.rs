@@ -100,14 +100,6 @@ impl World {
         future.schedule(now + lookup, Event::Connection(life, ConnectionStep::Resolved));
     }
 
-    /// The addresses that a dial would find if it began now. The resolver is asked as by that dial.
-    pub(super) fn resolve_ahead(&mut self, now: SimTime, slot: u32) -> Addresses {
-        self.connections.at_mut(slot).dials += 1;
-        let lookup = self.lookup(now, slot);
-        self.connections.at_mut(slot).dials -= 1;
-        self.resolve(now + lookup, slot)
-    }
-
     /// Time of a look-up. Where a zone's resolver must ask beyond an impaired border, a lost question is repeated.
     fn lookup(&self, now: SimTime, slot: u32) -> SimDuration {
         let dns = &self.plan.parameters.dns;
@@ -164,15 +156,19 @@ impl World {
     /// The addresses that a dial finds. A pod finds one: the node's rules for the service `kubernetes` choose it.
     fn resolve(&mut self, now: SimTime, slot: u32) -> Addresses {
         let connection = self.connections.at(slot);
-        let Origin { place, site, .. } = connection.origin;
         if matches!(connection.owner, Owner::Workload(_)) {
             let endpoints = self.network.interfaces.endpoints();
             let draw = &mut self.dial_draw(slot, ENDPOINT_PART);
             let chosen = (!endpoints.is_empty()).then(|| endpoints.nth(draw.below(endpoints.len()))).flatten();
             return chosen.map_or(Addresses::default(), |address| Addresses::default().with(address));
         }
+        self.ask_resolver(now, connection.owner, connection.origin)
+    }
+
+    /// The addresses of the endpoint's name, as a client's resolver answers now.
+    pub(super) fn ask_resolver(&mut self, now: SimTime, owner: Owner, Origin { place, site, .. }: Origin) -> Addresses {
         let is_cut_off = matches!(place, Place::Zone(zone) if !self.zones.passes((Place::Internet(0), zone)));
-        let (resolver, view) = (self.resolver_of(connection.owner, place), self.vpc.view(site));
+        let (resolver, view) = (self.resolver_of(owner, place), self.vpc.view(site));
         self.network.dns.resolve(resolver, now, view, is_cut_off)
     }
 

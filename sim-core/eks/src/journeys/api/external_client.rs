@@ -54,7 +54,7 @@ impl World {
                 if draw.chance(lists) { Aim::List(command) } else { Aim::Get(command) }
             }
         };
-        self.call(now, Caller::External(client), aim, None, future);
+        self.run_command(now, client, aim, future);
     }
 
     /// Whether the host of a client lies in a zone without power.

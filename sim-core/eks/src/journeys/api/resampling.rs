@@ -7,13 +7,16 @@
 //! ```
 //!
 //! Only the part between a client and etcd is replaced. The client, its timers, its authentication and the effect of its
-//! write are the same code on both paths. `steady_state.rs` decides when the fast path is open.
+//! write are the same code on both paths. `steady_state.rs` decides when the fast path is open, and `at_once.rs` has the
+//! requests that need no event at all.
 
 use crate::aim::{Aim, Caller, Level, Resource, Work};
 use crate::event::RequestStep;
 use crate::events::{Event, Future};
 use crate::ids::{ApiServerId, RequestRef};
-use crate::objects::steady_state::{IN_FLIGHT_MAX, LATENCY_MAX, SERVICE_MAX, SLICE};
+use crate::objects::steady_state::{
+    CACHED_SAMPLES_MIN, IN_FLIGHT_MAX, LATENCY_MAX, LISTED_PODS_MAX, SAMPLES_MIN, SERVICE_MAX, SLICE,
+};
 use crate::stations::control_plane::request_samples::{EtcdRead, RequestSample, RequestSamples};
 use crate::stations::control_plane::{Passage, Request, Seat, Width};
 use crate::stations::network::ConnectionState;
@@ -22,7 +25,7 @@ use crate::world::{Resampled, World};
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
 const SLICES: Purpose = Purpose::new("resampling/slices");
-const PICK: Purpose = Purpose::new("request/sample");
+pub(super) const PICK: Purpose = Purpose::new("request/sample");
 
 impl World {
     /// Puts a new request on the fast path, if it may take that. Returns whether it did.
@@ -32,18 +35,15 @@ impl World {
         if self.steady_state.is_closed(now) || !self.is_routine_request(caller, aim) || !self.is_steady(now) {
             return false;
         }
-        let level = self.level_of(caller, aim);
-        let samples = match caller {
-            Caller::External(client) => self
-                .dials_at_once(now, client, connection, level)
-                .then(|| &self.steady_state.clients[client as usize].samples),
-            _ => self
-                .connected_server(now, connection, level)
-                .map(|server| &self.steady_state.servers[server.index()].samples),
-        };
-        let Some(samples) = samples else { return false };
         let life = self.requests.life(slot);
-        let Some(&sample) = self.pick(now, samples, aim, (entity, ordinal)) else {
+        if let Caller::External(client) = caller {
+            if self.lacks_command_sample(now, client, aim) {
+                self.steady_state.mark_sampled(life);
+            }
+            return false;
+        }
+        let Some(server) = self.connected_server(now, connection, self.level_of(caller, aim)) else { return false };
+        let Some(sample) = self.pick(now, server, aim, (entity, ordinal)) else {
             self.steady_state.mark_sampled(life);
             return false;
         };
@@ -65,26 +65,42 @@ impl World {
         true
     }
 
-    /// The sample for a request, which its own draw decides; `None` if it should become one.
+    /// The sample for a request on a connection to an API server, which its own draw decides; `None` if it should become one.
     #[inline]
-    pub(super) fn pick<'s>(
-        &self,
+    pub(super) fn pick(
+        &mut self,
         now: SimTime,
-        samples: &'s RequestSamples,
+        server: ApiServerId,
         aim: Aim,
         (entity, ordinal): (u64, u64),
-    ) -> Option<&'s RequestSample> {
-        let rank = self.key.draw(SLICES, 0, now.as_nanos() / SLICE.as_nanos()).uniform();
-        samples.pick(aim.verb().0, rank, &mut self.key.draw(PICK, entity, ordinal))
+    ) -> Option<RequestSample> {
+        if self.is_sampled_time(now) {
+            return None;
+        }
+        let samples = &self.steady_state.servers[server.index()].samples;
+        let least = if aim.work() == Work::Cached { CACHED_SAMPLES_MIN } else { SAMPLES_MIN };
+        samples.pick(aim.verb().0, least, &mut self.key.draw(PICK, entity, ordinal)).copied()
     }
 
-    /// Whether a request is of a frequent kind, is about one small object, and cannot be refused.
+    /// Whether all requests that begin at this time take the plain path, to become samples.
+    #[inline]
+    pub(super) fn is_sampled_time(&mut self, at: SimTime) -> bool {
+        let slice = at.as_nanos() / SLICE.as_nanos();
+        let (_, rank) = match self.steady_state.slice {
+            Some(known) if known.0 == slice => known,
+            _ => *self.steady_state.slice.insert((slice, self.key.draw(SLICES, 0, slice).uniform())),
+        };
+        rank < self.steady_state.sampled_share()
+    }
+
+    /// Whether a request is of a frequent kind, is about one small object or a few, and cannot be refused.
     #[inline]
     pub(super) fn is_routine_request(&self, caller: Caller, aim: Aim) -> bool {
         let is_listed = match aim {
             Aim::RenewLease(_) | Aim::RenewLeadership(..) | Aim::ReadLeadership(..) => true,
             Aim::ReportStatus(_) | Aim::BeginWatches(_) | Aim::ReadMetrics(_) => true,
             Aim::Get(_) | Aim::Apply(_) => !self.runs_away(caller),
+            Aim::List(_) => self.cluster.pod_objects() <= LISTED_PODS_MAX,
             Aim::ReportReplicaSet(_) | Aim::ReportDeployment(_) | Aim::ReportDaemonSet(_) => true,
             Aim::ReportPodStarted(_) | Aim::ReportPodReady(_) | Aim::ReportPodFinished(_) => true,
             Aim::BindPod(..) | Aim::SubmitPod(_) | Aim::MarkPodNotReady(..) => true,
@@ -113,23 +129,6 @@ impl World {
         (!is_crowded && !is_burst).then_some(server)
     }
 
-    /// Whether a command would be served at once, whichever address and API server it gets. It asks its resolver as it does
-    /// on the plain path, so that the resolver's cache keeps its phase.
-    fn dials_at_once(&mut self, now: SimTime, client: u32, connection: u32, level: Level) -> bool {
-        let addresses = self.resolve_ahead(now, connection);
-        let examined = (addresses, self.steady_state.checks);
-        if self.steady_state.clients[client as usize].examined != examined {
-            let servers = self.servers_behind(self.connections.at(connection).origin, addresses);
-            let known = &mut self.steady_state.clients[client as usize];
-            if (known.examined.0, &known.servers) != (addresses, &servers) {
-                known.samples.clear();
-            }
-            (known.examined, known.servers) = (examined, servers);
-        }
-        let servers = &self.steady_state.clients[client as usize].servers;
-        !servers.is_empty() && servers.iter().all(|server| self.serves_at_once(*server, level))
-    }
-
     /// A request on the fast path is done at its API server.
     pub(crate) fn resampled_request_is_served(&mut self, now: SimTime, request: RequestRef, future: &mut Future) {
         if !self.requests.lives(request) {
@@ -142,7 +141,8 @@ impl World {
             return self.take_plain_path(now, slot, future);
         }
         let resampled = self.steady_state.resampled(slot);
-        self.book_costs(begun, caller, aim, &resampled);
+        self.book_load(caller, aim, &resampled.sample);
+        self.count_served(begun, caller, aim, &resampled, 1);
         if aim.work() == Work::Write {
             self.steady_state.unlogged_writes += 1;
             self.revision_written(now, slot);
@@ -166,29 +166,40 @@ impl World {
         !is_silent && self.server_lives_on(slot) && self.is_control_plane_healthy(now) && self.is_server_healthy(server)
     }
 
-    /// Counts what the plain path counts between the arrival of a request and its response.
+    /// Books the seats and the CPU time that the plain path would have taken.
     #[inline(always)]
-    pub(super) fn book_costs(&mut self, begun: SimTime, caller: Caller, aim: Aim, resampled: &Resampled) {
-        let Resampled { sample, authentication } = resampled;
-        let (level, arrived) = (self.level_of(caller, aim), begun + sample.outbound);
+    pub(super) fn book_load(&mut self, caller: Caller, aim: Aim, sample: &RequestSample) {
+        self.steady_state.requests += 1;
+        let level = self.level_of(caller, aim);
         let server = &mut self.api.servers[sample.server.index()];
-        server.flow_control.book(level, sample.service);
+        server.flow_control.book(level, sample.service * u64::from(sample.seats));
         server.cores.wakes(self.plan.parameters.api_server.wake_up_cpu);
         server.cores.book(sample.cpu);
         if let Some(cpu) = sample.handshake_cpu {
             server.cores.book(cpu);
         }
-        self.probes.flow.seated(arrived, level, SimDuration::ZERO);
-        self.probes.api_causes.add_cpu(arrived, self.kind_of(caller), aim.class(), sample.cpu);
-        let served = arrived + *authentication + sample.service;
-        self.probes.slo.answered(served, arrived, aim);
         if aim.work() != Work::Cached {
             sample.etcd_cpu.into_iter().for_each(|(member, cpu)| self.etcd.machines.book(member, cpu));
-            self.probes.inner.etcd_answers(served, served - sample.in_etcd, aim.work() == Work::Write);
         }
         if let Some(read) = sample.first_read {
             self.etcd.machines.book(read.member, read.cpu);
-            self.probes.inner.etcd_answers(arrived + read.in_etcd, arrived, false);
+        }
+    }
+
+    /// Counts what the plain path counts between the arrival of a request and its response, for `count` such requests.
+    #[inline(always)]
+    pub(super) fn count_served(&mut self, begun: SimTime, caller: Caller, aim: Aim, resampled: &Resampled, count: u64) {
+        let Resampled { sample, authentication } = resampled;
+        let (level, arrived) = (self.level_of(caller, aim), begun + sample.outbound);
+        self.probes.flow.seated_at_once(arrived, level, count);
+        self.probes.api_causes.add_cpu(arrived, self.kind_of(caller), aim.class(), sample.cpu * count);
+        let served = arrived + *authentication + sample.service;
+        self.probes.slo.answered_many(served, arrived, aim, count);
+        if aim.work() != Work::Cached {
+            self.probes.inner.etcd_answers_many(served, served - sample.in_etcd, aim.work() == Work::Write, count);
+        }
+        if let Some(read) = sample.first_read {
+            self.probes.inner.etcd_answers_many(arrived + read.in_etcd, arrived, false, count);
         }
     }
 
@@ -207,7 +218,9 @@ impl World {
         let Request { caller, aim, server, begun, arrived, at_member, member, leader, connection, .. } =
             *self.requests.at(slot);
         let service = now.saturating_since(seat.since);
-        if service > SERVICE_MAX || seat.waited > SimDuration::ZERO {
+        // A consistent LIST may also wait for its watch cache.
+        let is_list = aim.work() == Work::List;
+        if service > SERVICE_MAX && !is_list || seat.waited > SimDuration::ZERO {
             return self.distrust_samples(now);
         }
         let Some(inbound) = self.way_back(slot).filter(|_| !self.steady_state.is_closed(now)) else { return };
@@ -216,6 +229,7 @@ impl World {
             server,
             outbound: arrived.saturating_since(begun),
             service,
+            seats: seat.width.initial,
             in_etcd: now.saturating_since(at_member),
             inbound,
             first_read: self.steady_state.first_read(slot),
@@ -223,8 +237,9 @@ impl World {
             handshake_cpu: matches!(caller, Caller::External(_)).then(|| self.handshake_cpu(connection)),
             etcd_cpu: self.etcd.machines.cpu_of(member, leader, self.etcd_pace(slot), is_write),
         };
+        self.steady_state.samples_taken += 1;
         let Some(samples) = self.samples_of(caller, server) else { return };
-        match seat.width == Width::ONE && sample.latency() <= LATENCY_MAX {
+        match (is_list || seat.width == Width::ONE) && sample.latency() <= LATENCY_MAX {
             true => samples.add(aim.verb().0, sample),
             false => samples.forget(aim.verb().0),
         }
@@ -250,5 +265,5 @@ impl World {
 /// Whether anything acts on a write as soon as it is committed. Other requests need only one event, at their response.
 #[inline]
 fn has_prompt_watchers(aim: Aim) -> bool {
-    aim.work() == Work::Write && !matches!(aim.resource(), Resource::Leases | Resource::Applied)
+    aim.work() == Work::Write && aim.resource() != Resource::Leases
 }

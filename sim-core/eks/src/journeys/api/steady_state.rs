@@ -4,12 +4,12 @@
 //! [`acts_through_state`] does not list closes the fast path while it is active. `resampling.rs` is the fast path itself.
 
 use crate::aim::Level;
-use crate::event::{EtcdStep, StorageStep, TargetStep};
-use crate::events::Event;
+use crate::event::{CandidateStep, EtcdStep, StorageStep, TargetStep};
+use crate::events::{Event, Future};
 use crate::fault::{Action, Effect, Target};
 use crate::ids::{ApiServerId, MemberId};
 use crate::objects::steady_state::{
-    SEATS_FREE_MIN, SEATS_USED_MAX, SLOW_STEPS_MAX, STEP_MAX, TIMEOUT_MIN, UTILIZATION_MAX,
+    LATENCY_MAX, SEATS_FREE_MIN, SEATS_USED_MAX, SLOW_STEPS_MAX, STEP_MAX, TIMEOUT_MIN, UTILIZATION_MAX,
 };
 use crate::parameters::Parameters;
 use crate::plan::Change;
@@ -17,6 +17,7 @@ use crate::stations::control_plane::LinkState;
 use crate::stations::network::{Addresses, Origin};
 use crate::world::{ActiveFault, EtcdLayout, World};
 use sim_kernel::{Law, SimTime};
+use sim_study::Objective;
 
 impl World {
     /// The run begins on the plain path, until its load is known. It stays there with `--exact`, with `--no-jitter`, whose
@@ -26,7 +27,7 @@ impl World {
         let parameters = &self.plan.parameters;
         let has_fast_disks = self.etcd.raft.ids().all(|member| is_short(self.etcd.volumes.law(member)));
         let can_only_succeed = has_fast_disks && has_short_steps(parameters) && has_long_timeouts(parameters);
-        let is_judged = self.plan.objectives.iter().any(|objective| is_estimated_from_samples(&objective.measure));
+        let is_judged = self.plan.objectives.iter().any(could_be_met_falsely);
         let is_exact = self.plan.objects.exact || is_judged || parameters.network.jitter == 0.0;
         match !is_exact && can_only_succeed && !self.has_journal() {
             true => self.steady_state.close(SimTime::ZERO),
@@ -46,11 +47,23 @@ impl World {
         }
     }
 
-    /// Sees every event before it is handled.
+    /// Sees every event before it is handled. Returns whether it may change the control plane.
     #[inline]
-    pub(crate) fn steady_state_sees(&mut self, now: SimTime, event: &Event) {
-        if !leaves_control_plane_alone(event) {
+    pub(crate) fn before_event(&mut self, now: SimTime, event: &Event) -> bool {
+        let may_change = !leaves_control_plane_alone(event);
+        if may_change {
             self.steady_state.note_change(now);
+        }
+        may_change
+    }
+
+    /// Follows every event. One that has changed nothing after all leaves no trace, so that it could as well be left out.
+    #[inline]
+    pub(crate) fn after_event(&mut self, now: SimTime, may_have_changed: bool, future: &mut Future) {
+        if self.steady_state.skips_tries
+            && (self.steady_state.is_closed(now) || may_have_changed && !self.may_go_on_skipping(now))
+        {
+            self.stop_skipping_tries(now, future);
         }
     }
 
@@ -67,14 +80,19 @@ impl World {
     fn check_steady_state(&mut self, now: SimTime) {
         self.steady_state.begin_check(now);
         self.steady_state.servers.resize_with(self.api.servers.len(), Default::default);
-        let is_light = !self.steady_state.is_load_outdated(now) || self.measure_load(now);
+        let is_periodic = self.steady_state.is_load_outdated(now);
+        let is_light = !is_periodic || self.measure_load(now);
         if !is_light || !self.is_control_plane_healthy(now) {
             return self.steady_state.close(now);
         }
         for server in self.server_ids() {
             let (is_healthy, lease_fan_out) = (self.is_server_healthy(server), self.lease_fan_out(server));
             let known = &mut self.steady_state.servers[server.index()];
-            (known.is_healthy, known.lease_fan_out) = (is_healthy, lease_fan_out);
+            // Only a periodic check sees a recovery, so that its time does not depend on which events come in between.
+            known.is_healthy &= is_healthy;
+            if is_periodic {
+                (known.is_healthy, known.lease_fan_out) = (is_healthy, lease_fan_out);
+            }
         }
         let zone = |member| self.is_member_healthy(member).then(|| self.member_zone(member));
         let members = self.etcd.raft.ids().map(zone).collect();
@@ -175,7 +193,7 @@ fn leaves_control_plane_alone(event: &Event) -> bool {
             | Watches(..)
             | Workload(..)
             | External(..)
-            | Candidate(..)
+            | Candidate(.., CandidateStep::Tries)
             | Etcd(EtcdStep::Heartbeat(..))
             | EtcdStorage(StorageStep::Polled | StorageStep::Compacts)
             | Target(.., TargetStep::CheckBegins | TargetStep::CheckEnds)
@@ -195,6 +213,18 @@ fn leaves_control_plane_alone(event: &Event) -> bool {
             | AutoscalerLease
             | Cpu(_)
             | Traffic(_)
+            | CiRetry(..)
+            | SubmitAgain(_)
+            | TolerationEnds(_)
+            | Instance(..)
+            | NodeGroup(_)
+            | Rebalance(_)
+            | Karpenter(_)
+            | ClusterAutoscaler(_)
+            | Fargate(..)
+            | Job(_)
+            | Volume(..)
+            | Memory(..)
     )
 }
 
@@ -229,12 +259,14 @@ fn spares_requests(target: &Target, effect: &Effect) -> bool {
     }
 }
 
-/// Whether the fast path estimates a metric, and so may understate it.
-fn is_estimated_from_samples(metric: &str) -> bool {
-    let latencies =
-        ["api.latency.", "api.queue_wait.", "api.watch_lag.", "etcd.write.", "etcd.read.", "scheduler.latency."];
-    latencies.into_iter().chain(["slo.", "limit."]).any(|prefix| metric.starts_with(prefix))
-        || metric.starts_with("client.") && metric.ends_with(".latency.p99")
+/// Whether an objective is about a metric that the fast path estimates, and so may understate. The error of a latency is a
+/// millisecond or two, which does not matter against the longest latency of a sample.
+fn could_be_met_falsely(objective: &Objective) -> bool {
+    let metric = objective.measure.as_str();
+    let latencies = ["api.latency.", "api.queue_wait.", "api.watch_lag.", "etcd.write.", "etcd.read."];
+    let is_latency = latencies.into_iter().chain(["scheduler.latency.", "slo."]).any(|it| metric.starts_with(it))
+        || metric.starts_with("client.") && metric.ends_with(".latency.p99");
+    metric.starts_with("limit.") || is_latency && objective.threshold < LATENCY_MAX.as_secs_f64()
 }
 
 fn only_changes_pods(change: &Change) -> bool {

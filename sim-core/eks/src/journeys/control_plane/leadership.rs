@@ -67,10 +67,11 @@ impl World {
         step: CandidateStep,
         future: &mut Future,
     ) {
-        let lease = &mut self.api.leases[component.index()];
-        if !lease.is_current(server, generation) {
+        let is_current = self.api.leases[component.index()].is_current(server, generation);
+        if !is_current || step == CandidateStep::Tries && !self.catch_up_with_tries(now, component, server) {
             return;
         }
+        let lease = &mut self.api.leases[component.index()];
         if step == CandidateStep::Tries {
             if lease.gives_up_at(server) == Some(now) {
                 // Failed tries may be in step with the deadline, which then comes first.
@@ -288,6 +289,7 @@ impl World {
 
     /// A candidate stops; what it had in flight is abandoned, and if it acted, nobody does now.
     pub(crate) fn candidate_stops(&mut self, now: SimTime, component: Component, server: ApiServerId, cause: Cause) {
+        self.make_skipped_tries(now, component);
         let acted = self.leader(component).is_some_and(|(leader, _)| leader == server);
         self.api.leases[component.index()].stop(server, now, cause);
         let connection = self.api.loopbacks[component.index()][server.index()];
@@ -298,20 +300,24 @@ impl World {
         }
     }
 
-    /// The candidate's next try: a holder's the retry period after an answer, a standby's after a jittered one.
+    /// Sets the candidate's next try.
     fn candidate_pauses(&mut self, now: SimTime, component: Component, server: ApiServerId, future: &mut Future) {
-        let parameters = &self.plan.parameters.leader_election;
         let lease = &self.api.leases[component.index()];
-        let pause = match lease.state(server) {
-            CandidateState::Down => return,
-            CandidateState::Holder { .. } => parameters.retry_period,
-            CandidateState::Standby { .. } => {
-                let (tries, _) = lease.last_try(server);
-                let share = self.key.draw(PAUSE, entity(component, server), u64::from(tries)).uniform();
-                parameters.retry_period.scaled(1.0 + parameters.jitter * share)
-            }
-        };
-        self.candidate_tries_at(now + pause, component, server, future);
+        if lease.state(server) != CandidateState::Down {
+            let pause = self.pause_after_try(component, server, lease.last_try(server).0);
+            self.candidate_tries_at(now + pause, component, server, future);
+        }
+    }
+
+    /// The pause after the answer to a candidate's try of this number: the retry period, with jitter for a standby.
+    #[inline]
+    pub(crate) fn pause_after_try(&self, component: Component, server: ApiServerId, tries: u32) -> SimDuration {
+        let parameters = &self.plan.parameters.leader_election;
+        if let CandidateState::Holder { .. } = self.api.leases[component.index()].state(server) {
+            return parameters.retry_period;
+        }
+        let share = self.key.draw(PAUSE, entity(component, server), u64::from(tries)).uniform();
+        parameters.retry_period.scaled(1.0 + parameters.jitter * share)
     }
 
     /// A holder whose renewal failed polls on: the retry period after the try that failed, or at once if that is past.
@@ -321,7 +327,13 @@ impl World {
         self.candidate_tries_at(next.max(now), component, server, future);
     }
 
-    fn candidate_tries_at(&self, at: SimTime, component: Component, server: ApiServerId, future: &mut Future) {
+    pub(crate) fn candidate_tries_at(
+        &self,
+        at: SimTime,
+        component: Component,
+        server: ApiServerId,
+        future: &mut Future,
+    ) {
         let generation = self.api.leases[component.index()].generation(server);
         future.schedule(at, Event::Candidate(component, server, generation, CandidateStep::Tries));
     }

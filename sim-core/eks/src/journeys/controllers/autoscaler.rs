@@ -43,14 +43,21 @@ impl World {
         self.cpu_follows_load(now);
     }
 
-    /// A worker takes an autoscaler: it asks for metrics first.
+    /// A worker takes an autoscaler: it asks for metrics first. Returns whether it waits for an answer.
     pub(crate) fn sync_autoscaler(&mut self, now: SimTime, deployment: DeploymentId, future: &mut Future) -> bool {
-        let cause = self.cluster.loads[deployment.index()].story;
-        self.order(now, Aim::ReadMetrics(deployment), cause, future);
-        true
+        let Some(answered) = self.read_metrics_at_once(now, deployment) else {
+            let cause = self.cluster.loads[deployment.index()].story;
+            self.order(now, Aim::ReadMetrics(deployment), cause, future);
+            return true;
+        };
+        let scales = self.scale_by_metrics(now, deployment, true, future);
+        if !scales {
+            self.await_next_sync(answered, deployment, future);
+        }
+        scales
     }
 
-    /// The metrics have come, or not: the autoscaler orders another number of pods if it wants one.
+    /// The metrics have come, or not.
     pub(crate) fn metrics_answered(
         &mut self,
         now: SimTime,
@@ -58,15 +65,28 @@ impl World {
         succeeded: bool,
         future: &mut Future,
     ) {
+        if !self.scale_by_metrics(now, deployment, succeeded, future) {
+            self.autoscaler_answered(now, deployment, future);
+        }
+    }
+
+    /// The autoscaler orders another number of pods if it wants one. Returns whether it does.
+    fn scale_by_metrics(
+        &mut self,
+        now: SimTime,
+        deployment: DeploymentId,
+        are_read: bool,
+        future: &mut Future,
+    ) -> bool {
         let current = self.cluster.deployments[deployment.index()].wanted();
-        let readings = if succeeded { self.autoscaler_readings(now, deployment) } else { Readings::default() };
+        let readings = if are_read { self.autoscaler_readings(now, deployment) } else { Readings::default() };
         let defaults = self.autoscaler_defaults();
         let replicas = self.cluster.autoscalers[deployment.index()].sync(now, current, readings, defaults);
-        if replicas == current {
-            return self.autoscaler_answered(now, deployment, future);
+        if replicas != current {
+            let cause = self.cluster.loads[deployment.index()].story;
+            self.order(now, Aim::ScaleDeployment(deployment, replicas), cause, future);
         }
-        let cause = self.cluster.loads[deployment.index()].story;
-        self.order(now, Aim::ScaleDeployment(deployment, replicas), cause, future);
+        replicas != current
     }
 
     fn autoscaler_defaults(&self) -> Defaults {
@@ -78,13 +98,18 @@ impl World {
         }
     }
 
-    /// A worker is done with an autoscaler, which comes again a period later.
+    /// A worker is done with an autoscaler.
     pub(crate) fn autoscaler_answered(&mut self, now: SimTime, deployment: DeploymentId, future: &mut Future) {
-        let (replicas, defaults) = (self.cluster.deployments[deployment.index()].wanted(), self.autoscaler_defaults());
-        self.cluster.autoscalers[deployment.index()].finish_sync(now, replicas, defaults);
-        let Some((_, generation)) = self.leader(AUTOSCALERS.component()) else { return };
-        let again = now + self.plan.parameters.hpa.sync_period;
-        future.schedule(again, Event::Work(AUTOSCALERS, deployment.0, generation));
+        self.await_next_sync(now, deployment, future);
         self.sync_ends(now, AUTOSCALERS, deployment.0, true, future);
+    }
+
+    /// A sync ends at a time, and the next one comes a period later.
+    fn await_next_sync(&mut self, end: SimTime, deployment: DeploymentId, future: &mut Future) {
+        let (replicas, defaults) = (self.cluster.deployments[deployment.index()].wanted(), self.autoscaler_defaults());
+        self.cluster.autoscalers[deployment.index()].finish_sync(end, replicas, defaults);
+        let Some((_, generation)) = self.leader(AUTOSCALERS.component()) else { return };
+        let again = end + self.plan.parameters.hpa.sync_period;
+        future.schedule(again, Event::Work(AUTOSCALERS, deployment.0, generation));
     }
 }

@@ -83,6 +83,18 @@ impl<T> ControllerClient<T> {
         next
     }
 
+    /// Whether a new request would be sent at once.
+    pub(crate) fn could_send(&self, now: SimTime) -> bool {
+        let is_free = self.waiting.is_empty() && self.failed.is_empty() && !self.is_busy();
+        is_free && now >= self.not_before && { self.bucket }.take(now).is_ok()
+    }
+
+    /// Counts a request that [could be sent](Self::could_send) and has ended at once.
+    pub(crate) fn count_completed(&mut self, now: SimTime) {
+        self.bucket.take(now).expect("it has a token");
+        (self.pushed, self.sent, self.not_before) = (self.pushed + 1, self.sent + 1, now + self.pace);
+    }
+
     /// A request that it sent has ended.
     pub fn ended(&mut self) {
         self.in_flight = self.in_flight.saturating_sub(1);

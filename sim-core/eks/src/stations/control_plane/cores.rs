@@ -132,6 +132,7 @@ impl Cores {
     }
 
     /// Counts a job that ran on an idle core and delayed no other.
+    #[inline]
     pub(crate) fn book(&mut self, cpu: SimDuration) {
         self.arrived += 1;
         self.left += 1;

@@ -130,7 +130,8 @@ impl FlowControl {
         level == Level::Exempt || state.waiting() == 0 && state.seats_used() + seats <= state.current
     }
 
-    /// Counts a request that held a free seat for a time, and delayed no other.
+    /// Counts a request that held free seats for a time in all, and delayed no other.
+    #[inline]
     pub(crate) fn book(&mut self, level: Level, held: SimDuration) {
         let state = &mut self.levels[level.index()];
         state.counts.arrived += 1;

@@ -1,7 +1,7 @@
 //! Recent API requests that took the plain path: how long their steps took and what they cost.
 
 use crate::ids::{ApiServerId, MemberId};
-use crate::objects::steady_state::{SAMPLED_SHARES, SAMPLES_MAX, SAMPLES_MIN};
+use crate::objects::steady_state::SAMPLES_MAX;
 use sim_kernel::{Draw, SimDuration};
 
 /// One successful request, without its authentication.
@@ -12,6 +12,8 @@ pub(crate) struct RequestSample {
     pub outbound: SimDuration,
     /// How long it held its seat.
     pub service: SimDuration,
+    /// How many seats it held.
+    pub seats: u16,
     /// The part of `service` from its arrival at an etcd member.
     pub in_etcd: SimDuration,
     /// From the API server back to its client.
@@ -49,6 +51,8 @@ pub(crate) struct RequestSamples {
 struct Ring {
     samples: Vec<RequestSample>,
     added: usize,
+    /// The sum of the latencies of `samples`.
+    latency: SimDuration,
 }
 
 impl RequestSamples {
@@ -58,20 +62,29 @@ impl RequestSamples {
             self.verbs.resize_with(verb + 1, Ring::default);
         }
         let ring = &mut self.verbs[verb];
+        ring.latency += sample.latency();
         match ring.samples.get_mut(ring.added % SAMPLES_MAX) {
-            Some(oldest) => *oldest = sample,
+            Some(oldest) => ring.latency = ring.latency - std::mem::replace(oldest, sample).latency(),
             None => ring.samples.push(sample),
         }
         ring.added += 1;
     }
 
-    /// One of a verb's samples at random; `None` if the request should become a sample: there are too few, or the
-    /// slice of time is sampled, which its `rank` between 0 and 1 decides.
+    /// One of a verb's samples at random; `None` if there are fewer than `least`.
     #[inline]
-    pub fn pick(&self, verb: usize, rank: f64, draw: &mut Draw) -> Option<&RequestSample> {
+    pub fn pick(&self, verb: usize, least: usize, draw: &mut Draw) -> Option<&RequestSample> {
         let samples = &self.verbs.get(verb)?.samples;
-        let is_sampled = rank < SAMPLED_SHARES[usize::from(samples.len() == SAMPLES_MAX)];
-        (samples.len() >= SAMPLES_MIN && !is_sampled).then(|| &samples[draw.below(samples.len() as u64) as usize])
+        (samples.len() >= least).then(|| &samples[draw.below(samples.len() as u64) as usize])
+    }
+
+    /// The number of a verb's samples.
+    pub fn count(&self, verb: usize) -> usize {
+        self.verbs.get(verb).map_or(0, |ring| ring.samples.len())
+    }
+
+    /// The mean latency of a verb that has samples.
+    pub fn mean_latency(&self, verb: usize) -> SimDuration {
+        self.verbs[verb].latency / self.verbs[verb].samples.len() as u64
     }
 
     /// Forgets the samples of one verb.
@@ -100,6 +113,7 @@ mod tests {
             server,
             outbound,
             service,
+            seats: 1,
             in_etcd,
             inbound,
             cpu,
@@ -111,19 +125,20 @@ mod tests {
 
     fn picked(samples: &RequestSamples, verb: usize) -> BTreeSet<u64> {
         let draws = (0..5000).map(|ordinal| RunKey::new(1, 0).draw(Purpose::new("test"), 0, ordinal));
-        draws.filter_map(|mut draw| Some(samples.pick(verb, 0.5, &mut draw)?.service.as_nanos())).collect()
+        draws.filter_map(|mut draw| Some(samples.pick(verb, 16, &mut draw)?.service.as_nanos())).collect()
     }
 
     #[test]
     fn picks_come_from_the_newest_samples_of_the_verb_once_there_are_enough() {
         let mut samples = RequestSamples::default();
         for number in 0..200 {
-            if number == SAMPLES_MIN as u64 - 1 {
+            if number == 15 {
                 assert_eq!(picked(&samples, 3), BTreeSet::new());
             }
             samples.add(3, sample(SimDuration::from_nanos(number)));
         }
         assert_eq!(picked(&samples, 3), (200 - SAMPLES_MAX as u64..200).collect());
+        assert_eq!(samples.mean_latency(3).as_nanos(), (72 + 199) / 2);
         assert_eq!(picked(&samples, 2), BTreeSet::new());
         samples.forget(3);
         assert_eq!(picked(&samples, 3), BTreeSet::new());
