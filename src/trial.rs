@@ -13,7 +13,7 @@ use reports::blast_radius::BlastRadius;
 use reports::diagnosis::Diagnosis;
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Model, Plan};
-use sim_study::{Findings, Judged, StudyError};
+use sim_study::{Findings, Judged, Objective, StudyError};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -24,11 +24,24 @@ pub(crate) struct Among {
     pub met: u32,
     /// Plans of which none may be called missed wrongly.
     pub missed: u32,
+    /// Those of `met` that differ in more than their nodes.
+    pub settings: u32,
 }
 
 impl Among {
     /// A plan that is asked about by itself.
-    pub const ALONE: Among = Among { met: 1, missed: 1 };
+    pub const ALONE: Among = Among { met: 1, missed: 1, settings: 1 };
+
+    /// The chances that an objective has to be met by luck. Plans that differ only in their nodes give external clients the
+    /// same runs, so they are one chance.
+    fn met_for(self, objective: &Objective) -> u32 {
+        if is_about_external_clients(&objective.measure) { self.settings } else { self.met }
+    }
+}
+
+/// Whether a metric tells if administrators or CI systems reach the API, which no node or workload decides.
+pub(crate) fn is_about_external_clients(metric: &str) -> bool {
+    matches!(metric.rsplit_once('.'), Some(("api.availability" | "api.outage", "admin" | "ci")))
 }
 
 /// What became of one plan. Where every zone is judged, the results are those of the worst zone.

@@ -14,6 +14,7 @@ mod limit;
 mod packing;
 mod peak;
 mod pools;
+mod pricing;
 mod requests;
 mod requirements;
 mod running;

@@ -96,7 +96,7 @@ impl Sweep {
     fn tasks(&self, models: &[Arc<Model>], study: &Study<'_>) -> Vec<Task> {
         // As many verdicts place a cliff as a bisection takes: they share the error.
         let verdicts = (self.axis().1 + 1).next_power_of_two().ilog2().max(1);
-        let among = Among { met: verdicts, missed: verdicts };
+        let among = Among { met: verdicts, missed: verdicts, settings: verdicts };
         models.iter().map(|model| Task { among, ..Task::new(model, study) }).collect()
     }
 

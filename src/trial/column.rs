@@ -62,7 +62,8 @@ impl<'a> Column<'a> {
     /// Judges the objectives, those that are decided already too: they get the newest figures.
     pub fn judge(&mut self, look: Look, among: Among) {
         let objectives = self.source.model.objectives.iter();
-        let now = objectives.map(|objective| Decision::among(look, objective, &self.findings, among.met, among.missed));
+        let now = objectives
+            .map(|objective| Decision::among(look, objective, &self.findings, among.met_for(objective), among.missed));
         self.decisions = match std::mem::take(&mut self.decisions) {
             none if none.is_empty() => now.collect(),
             earlier => earlier.into_iter().zip(now).map(|(earlier, now)| earlier.then(now)).collect(),

@@ -145,7 +145,8 @@ impl<'a> Zones<'a> {
                 // Three close calls must not stay open more often than one. So the last look of a zone is not corrected
                 // for the earlier ones, if another zone has met. A wrong MET then has at most 5 % in all.
                 let last = Look { runs: zone.findings.replications, of: 1, is_last: true };
-                let uncorrected = Decision::among(last, objective, &zone.findings, self.rules.among.met, 1);
+                let uncorrected =
+                    Decision::among(last, objective, &zone.findings, self.rules.among.met_for(objective), 1);
                 if zone.looks == self.looks.len() && uncorrected.outcome == Judged::Met {
                     self.columns[index].decisions[at] = uncorrected;
                 } else if follows_lead {
@@ -195,6 +196,7 @@ pub(super) fn adopt_worse_verdicts(worst: &mut ZoneTrial, others: &[ZoneTrial]) 
             worst.findings.decisions[at] = decision.clone();
             adopted.insert(metric.clone(), index);
             copy_metric(metric, &other.findings, &mut worst.findings);
+            copy_metric(&format!("{metric}{}", Findings::EXPECTED), &other.findings, &mut worst.findings);
             worst.diagnoses.retain(|diagnosis| diagnosis.metric != *metric);
             worst.diagnoses.extend(other.diagnoses.iter().filter(|diagnosis| diagnosis.metric == *metric).cloned());
         }

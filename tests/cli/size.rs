@@ -247,6 +247,23 @@ fn first_line_names_fargate_only_if_it_is_cheaper() {
 }
 
 #[test]
+fn many_pods_on_fargate_are_only_priced_if_they_cost_more() {
+    let many = size(&[THREE_LARGE], &format!("deployments = [{}]", web(201, "10m", "")), "");
+    many.says("which is no cheaper, so its objectives were not tested").has("/fargate/is_cheapest", false);
+    // A quarter of a vCPU with 0.5 GB costs about 9 USD a month.
+    let usd = many.answer["fargate"]["usd_a_month"].as_f64().expect("a price");
+    assert!((1_800.0..2_600.0).contains(&usd), "{usd}");
+}
+
+#[test]
+fn size_that_is_too_fragmented_is_rejected_before_the_fault() {
+    // Three nodes have 5,340m for these 5,300m, but a node with one large pod has no room for a small one.
+    let small = "{ name = 'small', replicas = 2, cpu = '750m', memory = '256Mi' }";
+    let sized = size(&[THREE_LARGE], &format!("deployments = [{}, {small}]", web(3, "1200m", "")), "--nodes 3,9");
+    sized.says("cannot be scheduled even before the fault").has("/best/nodes", 9);
+}
+
+#[test]
 fn lack_of_addresses_is_named_and_fargate_is_the_only_way_out() {
     // The nodes are in the public subnets, and Fargate uses the private ones.
     let free = ["a", "b", "c"].map(|zone| format!("public-eu-west-1{zone} = 16")).join(", ");

@@ -1,5 +1,6 @@
 //! How far some runs are from the objectives, as numbers that two versions of a cluster can be compared by.
 
+use crate::trial::is_about_external_clients;
 use reports::{Judged, judge_all};
 use sim_eks::Plan;
 use sim_study::{Findings, Objective, Unit};
@@ -64,6 +65,7 @@ impl Goal {
     pub fn gap(&self, plan: &Plan, findings: &Findings, margin: f64) -> f64 {
         let objective = &self.objective;
         let Some(column) = findings.total.iter().position(|of| of.name == objective.measure) else { return 0.0 };
+        let column = if objective.share_of_runs.is_none() { findings.column_for_mean(column) } else { column };
         let unit = findings.total[column].unit;
         let loss = |value: f64| match (objective.is_upper(), unit) {
             (true, _) => value.max(0.0),
@@ -107,7 +109,7 @@ impl Goal {
             .iter()
             .any(|prefix| metric.starts_with(prefix));
         let least = match is_of_control_plane {
-            true if [".admin", ".ci"].iter().any(|client| metric.ends_with(client)) => Reach::Everything,
+            true if is_about_external_clients(metric) => Reach::Everything,
             true => Reach::Nodes,
             false => Reach::Applications,
         };

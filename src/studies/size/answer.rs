@@ -5,9 +5,10 @@ use super::causes::{self, Miss};
 use super::fargate_result::FargateResult;
 use super::ladder::loses_a_zone;
 use super::limit::{Limit, listed};
+use super::pricing::{price, surplus_credits};
 use super::requests::MissingRequests;
 use super::running::Running;
-use super::search::{Choice, Comparisons, Entry, Fargate, Search, Searcher, price, surplus_credits};
+use super::search::{Choice, Comparisons, Entry, Fargate, Search, Searcher};
 use crate::trial::Trial;
 use reports::{Answer, Cell, Column, Detail, Row, Sentence};
 use serde_json::{Value, json};
@@ -108,7 +109,8 @@ fn rows(searcher: &Searcher<'_>, comparisons: &Comparisons<'_>) -> Vec<Row> {
         Some(Row { is_chosen, is_minor: !is_chosen && !is_at_an_edge(entries, at), ..row })
     };
     let mut rows: Vec<Row> = entries.iter().enumerate().filter_map(of_entry).collect();
-    rows.extend(comparisons.fargate.iter().map(|fargate| row(search, fargate.choice, &fargate.trial, None)));
+    let tested = comparisons.fargate.iter().filter(|fargate| !fargate.is_only_priced);
+    rows.extend(tested.map(|fargate| row(search, fargate.choice, &fargate.trial, None)));
     rows
 }
 

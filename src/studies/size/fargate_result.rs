@@ -2,7 +2,8 @@
 
 use super::answer::{labelled, usd};
 use super::causes;
-use super::search::{Choice, price};
+use super::pricing::price;
+use super::search::Choice;
 use crate::trial::Trial;
 use reports::Sentence;
 use serde_json::{Value, json};
@@ -18,6 +19,8 @@ pub(super) struct FargateResult<'s> {
     pub trial: Trial,
     /// The monthly price of the cheapest size that meets every objective, if one does.
     pub usd_of_nodes: Option<f64>,
+    /// Whether the trial ends at the fault, because it costs more than that size.
+    pub is_only_priced: bool,
 }
 
 impl FargateResult<'_> {
@@ -40,6 +43,9 @@ impl FargateResult<'_> {
     pub fn sentence(&self) -> Sentence {
         let (cost, runs) = (usd(self.price()), counted(self.trial.findings.replications as usize, "run"));
         let text = match self.failure() {
+            _ if self.is_only_priced => {
+                format!("{cost} a month, which is no cheaper, so its objectives were not tested")
+            }
             Some(failure) => format!("{cost} a month, but {failure}"),
             None if self.wins() => format!("{REQUIREMENTS}. The lines below describe the best size with nodes"),
             None if self.could_win() => format!("{cost} a month, but inconclusive after {runs}. {REQUIREMENTS}"),

@@ -14,6 +14,7 @@ use super::changes::Changes;
 use super::fargate_result::FargateResult;
 use super::ladder::loses_a_zone;
 use super::limit::Limit;
+use super::pricing::{self, price, run_for_price, run_in_one_zone, run_to_first_step};
 use super::requests::MissingRequests;
 use super::running::Running;
 use crate::looks::is_large;
@@ -22,7 +23,8 @@ use crate::trial::{Among, Task, Trial};
 use crate::{Runs, Study, Work};
 use reports::{Answer, Row, RunWarning};
 use sim_eks::Model;
-use sim_study::{Findings, Judged, StudyError};
+use sim_eks::record::UnschedulablePods;
+use sim_study::{Judged, StudyError};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -34,6 +36,8 @@ const CLOSE_CALLS: usize = 4;
 const RIVALS: usize = 6;
 /// The multiple of a first look in which the largest size must not have a rare outage for it to count against a smaller one.
 const RARE_OUTAGE_LOOKS: u32 = 4;
+/// With more pods than this, each on a node of its own, Fargate is only priced if it costs more than the chosen size.
+const FARGATE_PODS_MAX: u64 = 200;
 
 /// A candidate.
 pub(super) struct Choice {
@@ -87,6 +91,8 @@ pub(super) struct Entry<'s> {
     /// What it lacks, if it is not enough.
     pub limit: Option<Limit>,
     pub runs: u32,
+    /// The pods that found no node before the fault, in the run that priced it.
+    unschedulable: Vec<UnschedulablePods>,
 }
 
 /// What the largest size of a family has shown.
@@ -151,7 +157,8 @@ impl Search {
 
     fn task(&self, choice: &Choice, study: &Study<'_>) -> Task {
         let runs = if is_large(&choice.model) { study.runs } else { study.runs.or_limit(RUNS_MAX) };
-        let among = Among { met: self.choices.len() as u32, missed: 1 };
+        let families: BTreeSet<usize> = self.choices.iter().map(|choice| choice.family).collect();
+        let among = Among { met: self.choices.len() as u32, missed: 1, settings: families.len() as u32 };
         Task { runs, among, ..Task::new(&choice.model, study) }.screened()
     }
 
@@ -181,37 +188,22 @@ impl Search {
         for (choice, limit) in self.choices.iter().zip(self.bound()) {
             let row = limit.as_ref().map(|limit| answer::rejected_row(self, choice, limit));
             let entries = if limit.is_some() { &mut rejected } else { &mut possible };
-            entries.push(Entry { choice, usd_a_month: None, row, limit, runs: 0 });
+            entries.push(Entry { choice, usd_a_month: None, row, limit, runs: 0, unschedulable: Vec::new() });
         }
         let choices: Vec<&Choice> = possible.iter().map(|entry| entry.choice).collect();
         possible = runner.each(&choices, |&choice| {
-            let trial = runner.one(&pricing(&choice.model, runner))?;
+            let trial = run_for_price(&choice.model, runner)?;
             let limit = causes::outgrown_limit(choice, &trial).or_else(|| Running::of(&trial)?.overuse_limit());
-            let row = limit.as_ref().map(|limit| answer::row(self, choice, &trial, Some(limit)));
-            let usd_a_month = Some(price(&trial.findings).unwrap_or(0.0));
-            Ok(Entry { choice, usd_a_month, runs: u32::from(row.is_some()), row, limit })
+            let whole = limit.as_ref().map(|_| run_in_one_zone(Model::clone(&choice.model), 1, runner)).transpose()?;
+            let row = whole.map(|whole| answer::row(self, choice, &whole, limit.as_ref()));
+            let (usd_a_month, unschedulable) = (price(&trial.findings).or(Some(0.0)), pricing::unschedulable(&trial));
+            Ok(Entry { choice, usd_a_month, runs: u32::from(row.is_some()), row, limit, unschedulable })
         })?;
         // Whole cents, so that a candidate that only raises a limit stays behind the one that does not.
         possible.sort_by_key(|entry| (entry.usd_a_month.unwrap_or(0.0) * 100.0).round() as u64);
         rejected.append(&mut possible);
         Ok(rejected)
     }
-}
-
-/// One run in one zone: the price is that before the fault.
-fn pricing(model: &Model, runner: &Runner<'_>) -> Task {
-    Task::new(&Arc::new(model.clone().in_this_zone()), runner.study).exactly(1)
-}
-
-/// The cost of a month, with the surplus credits without which a burstable candidate would not meet its objectives.
-pub(super) fn price(findings: &Findings) -> Option<f64> {
-    Some(reports::month(findings)? + surplus_credits(findings))
-}
-
-/// What surplus CPU credits cost in a month.
-pub(super) fn surplus_credits(findings: &Findings) -> f64 {
-    let surplus = findings.total.iter().find(|estimate| estimate.name == "cpu.surplus_cost");
-    surplus.and_then(|estimate| estimate.mean).unwrap_or(0.0)
 }
 
 impl Entry<'_> {
@@ -256,6 +248,14 @@ impl<'s> Searcher<'s> {
     fn ask(&mut self, at: usize, is_hurried: bool) -> Result<Trial, StudyError> {
         let choice = self.entries[at].choice;
         let task = self.search.task(choice, self.runner.study);
+        // Pods that do not fit show before the fault, in a small part of a run. An autoscaler would make room for them.
+        if choice.model.autoscaler.is_none()
+            && let Some(limit) = self.lacks_room(at, &run_to_first_step(&choice.model, task.first_look(), self.runner)?)
+        {
+            let trial = run_in_one_zone(Model::clone(&choice.model), 1, self.runner)?;
+            self.record(at, &trial, Some(limit));
+            return Ok(trial);
+        }
         let unscreened = Task { is_screened: false, ..task.clone().briefly() };
         let has_excuses =
             |searcher: &Self| searcher.families.get(&choice.family).is_some_and(|it| !it.excused.is_empty());
@@ -290,16 +290,15 @@ impl<'s> Searcher<'s> {
     fn compare_with_largest(&mut self, at: usize, trial: &Trial) -> Result<(), StudyError> {
         let number = self.entries[at].choice.family;
         let doubted: Vec<Miss<'_>> = causes::misses(trial).filter(Miss::is_beyond_size).collect();
-        // Where the objectives already reject the size, its outages decide nothing.
-        if doubted.is_empty() && causes::misses(trial).next().is_some() {
+        // Where the size is already rejected, its outages decide nothing.
+        if doubted.is_empty() && (causes::misses(trial).next().is_some() || self.lacks_room(at, trial).is_some()) {
             return Ok(());
         }
         let has_outages = self.search.keeps_services_up && !causes::down(trial, true).is_empty();
-        if doubted.is_empty() && !has_outages && causes::pending_before_fault(trial).is_empty() {
+        if doubted.is_empty() && !has_outages {
             return Ok(());
         }
-        let is_possible = |entry: &Entry<'_>| entry.choice.family == number && entry.usd_a_month.is_some();
-        let largest = self.entries.iter().rposition(is_possible).unwrap_or(at);
+        let largest = self.largest_of_family(at);
         let task = self.search.task(self.entries[largest].choice, self.runner.study);
         let family = self.families.entry(number).or_default();
         // A rare outage is looked for in more runs, unless the largest size has shown one already.
@@ -331,22 +330,34 @@ impl<'s> Searcher<'s> {
     fn fault_of_size(&self, at: usize, trial: &Trial) -> Option<Limit> {
         let choice = self.entries[at].choice;
         let one_zone = || causes::one_zone_limit(trial).filter(|_| self.search.keeps_services_up);
-        if let Some(limit) = causes::outgrown_limit(choice, trial).or_else(one_zone) {
+        if let Some(limit) =
+            causes::outgrown_limit(choice, trial).or_else(one_zone).or_else(|| self.lacks_room(at, trial))
+        {
             return Some(limit);
         }
         let family = self.families.get(&choice.family)?;
         let (_, largest) = family.largest.as_ref()?;
-        let always_pending = causes::pending_before_fault(largest);
-        let mut pending = causes::pending_before_fault(trial).into_iter();
-        if let Some((_, pods)) = pending.find(|(workload, _)| !always_pending.contains_key(workload)) {
-            return Some(causes::pending_limit(pods));
-        }
         let always_waiting = causes::waiting_for_capacity(largest, &family.excused);
         let mut waiting = causes::waiting_for_capacity(trial, &family.excused).into_iter();
         if let Some((_, part)) = waiting.find(|(subject, _)| !always_waiting.contains_key(subject)) {
             return Some(causes::waiting_limit(choice, trial, part));
         }
         causes::outage_limit(trial, largest).filter(|_| self.search.keeps_services_up)
+    }
+
+    /// The index of the most expensive entry of the same family that has passed the capacity bound.
+    fn largest_of_family(&self, at: usize) -> usize {
+        let family = self.entries[at].choice.family;
+        let is_possible = |entry: &Entry<'_>| entry.choice.family == family && entry.usd_a_month.is_some();
+        self.entries.iter().rposition(is_possible).unwrap_or(at)
+    }
+
+    /// Says that pods find no node before the fault, unless they find none at the largest size either.
+    fn lacks_room(&self, at: usize, trial: &Trial) -> Option<Limit> {
+        let largest = Some(self.largest_of_family(at)).filter(|largest| *largest != at)?;
+        let always = &self.entries[largest].unschedulable;
+        let mut pending = causes::pending_before_fault(trial).into_values();
+        pending.find(|pods| always.iter().all(|other| other.workload != pods.workload)).map(causes::pending_limit)
     }
 
     /// Takes a first look at the dearer families, up to the smallest size of each that does not miss.
@@ -371,8 +382,20 @@ impl<'s> Searcher<'s> {
         let Some(Fargate::Candidate(choice)) = &self.search.fargate else { return Ok(None) };
         let best = self.chosen.as_ref().filter(|_| self.is_met());
         let usd_of_nodes = best.and_then(|(at, _)| self.entries[*at].usd_a_month);
+        if choice.model.deployments.iter().map(|workload| u64::from(workload.replicas)).sum::<u64>() > FARGATE_PODS_MAX
+        {
+            let trial = run_for_price(&choice.model, self.runner)?;
+            if usd_of_nodes.is_some_and(|nodes| price(&trial.findings) >= Some(nodes)) {
+                return Ok(Some(FargateResult { choice, trial, usd_of_nodes, is_only_priced: true }));
+            }
+        }
         let task = Task { among: Among::ALONE, ..self.search.task(choice, self.runner.study) };
-        let mut result = FargateResult { choice, trial: self.runner.one(&task.clone().briefly())?, usd_of_nodes };
+        let mut result = FargateResult {
+            choice,
+            trial: self.runner.one(&task.clone().briefly())?,
+            usd_of_nodes,
+            is_only_priced: false,
+        };
         if result.could_win() && !result.wins() && task.last_look() > task.first_look() {
             result.trial = self.runner.one(&task)?;
         }
@@ -383,7 +406,7 @@ impl<'s> Searcher<'s> {
         let runner = self.runner;
         let first_look = |model: &Arc<Model>| runner.one(&Task::new(model, runner.study).screened().briefly());
         let fargate = self.ask_fargate()?;
-        let today = self.search.today.as_ref().map(|model| runner.one(&pricing(model, runner))).transpose()?;
+        let today = self.search.today.as_ref().map(|model| run_for_price(model, runner)).transpose()?;
         let Some((at, trial)) = &self.chosen else { return Ok(Comparisons { today, fargate, zones: Vec::new() }) };
         let model = &self.entries[*at].choice.model;
         let judged = trial.other_zones.iter().map(|zone| Row {
