@@ -1,0 +1,46 @@
+//! The model's hot paths, each as a short run in which it is most of the work: `cargo bench --bench hot_paths`.
+//!
+//! Each is measured with the fast paths and with `exact`, so one run gives their ratio.
+#![allow(missing_docs, reason = "criterion's macro makes a public function")]
+
+use criterion::{Criterion, criterion_group, criterion_main};
+use scenarios::{Extras, Request, load_model};
+use sim_eks::{Model, Run};
+use sim_study::Subject;
+use std::sync::Arc;
+
+/// The name of each benchmark, its scenario, and what is set in that.
+const CASES: [(&str, &str, &[&str]); 5] = [
+    ("leader leases and commands", "steady-state", &["duration=1h"]),
+    ("node leases", "steady-state", &["duration=10m", "nodes=500"]),
+    ("steady traffic", "steady-state", &["duration=30m", r#"traffic=[{ name = "service-1", rate = "500/s" }]"#]),
+    ("zone outage", "az-failure", &[]),
+    ("evictions and scheduling", "az-failure", &["nodes=90", "duration=25m"]),
+];
+
+fn model(scenario: &str, sets: &[&str], is_exact: bool) -> Arc<Model> {
+    let sets: Vec<String> = sets.iter().map(|set| (*set).to_owned()).chain([format!("exact={is_exact}")]).collect();
+    let request = Request { scenario, cluster: None, sets: &sets, still: false };
+    Arc::new(load_model(&request, Extras::default()).unwrap_or_else(|errors| panic!("{errors}")))
+}
+
+fn hot_paths(criterion: &mut Criterion) {
+    for (name, scenario, sets) in CASES {
+        let mut group = criterion.benchmark_group(name);
+        group.sample_size(10);
+        for (path, is_exact) in [("fast", false), ("exact", true)] {
+            let model = model(scenario, sets, is_exact);
+            group.bench_function(path, |bencher| {
+                bencher.iter(|| {
+                    let mut run = Run::of_model(&model, 1, 0);
+                    run.run_until(model.end()).expect("time goes on");
+                    run.finish_detailed()
+                });
+            });
+        }
+        group.finish();
+    }
+}
+
+criterion_group!(benches, hot_paths);
+criterion_main!(benches);
