@@ -48,3 +48,8 @@ pub trait Inquiry {
     /// As [`crate::study`].
     fn answer(&self, study: &Study<'_>) -> Result<Answer, StudyError>;
 }
+
+/// The T family: `t3.large`, but not `trn1.2xlarge`.
+fn is_burstable(instance_type: &str) -> bool {
+    matches!(instance_type.as_bytes(), [b't', b'0'..=b'9', ..])
+}

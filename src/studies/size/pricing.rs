@@ -1,7 +1,7 @@
 //! What short runs show of a candidate: its price, and whether its nodes hold the pods before the fault.
 
 use super::causes;
-use crate::studies::Runner;
+use crate::studies::{Runner, is_burstable};
 use crate::trial::{Task, Trial};
 use sim_eks::Model;
 use sim_eks::record::UnschedulablePods;
@@ -29,11 +29,6 @@ pub(super) fn run_to_first_step(model: &Model, runs: u32, runner: &Runner<'_>) -
 
 pub(super) fn run_in_one_zone(model: Model, runs: u32, runner: &Runner<'_>) -> Result<Trial, StudyError> {
     runner.one(&Task::new(&Arc::new(model.in_this_zone()), runner.study).exactly(runs))
-}
-
-/// The T family: `t3.large`, but not `trn1.2xlarge`.
-fn is_burstable(instance_type: &str) -> bool {
-    matches!(instance_type.as_bytes(), [b't', b'0'..=b'9', ..])
 }
 
 /// The cost of a month, with the surplus credits without which a burstable candidate would not meet its objectives.

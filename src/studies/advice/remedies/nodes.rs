@@ -4,6 +4,7 @@ use super::capacity::edit_group;
 use super::scenario::{affects_a_zone, happens, zone_count};
 use super::target::Workload;
 use super::{Cause, Edit, Effort, Kind, Target};
+use crate::studies::is_burstable;
 use sim_eks::Model;
 use sim_eks::plan::{AutoscalerKind, Change, Consolidation, NodeGroup, ZoneId};
 use std::collections::BTreeSet;
@@ -209,7 +210,7 @@ fn faster_update(model: &Model, group: &NodeGroup) -> Option<Edit> {
 fn unlimited_credits(model: &Model, group: &NodeGroup) -> Option<Edit> {
     let own = model.objects.cpu.node_groups.get(&group.name).and_then(|limits| limits.has_unlimited_credits);
     let instance_type = &group.preferred().instance_type;
-    let is_limited = instance_type.starts_with('t') && !own.unwrap_or(!instance_type.starts_with("t2"));
+    let is_limited = is_burstable(instance_type) && !own.unwrap_or(!instance_type.starts_with("t2"));
     is_limited.then(|| edit_group(group, ["cpu_credits=unlimited"]).or(edit_group(group, ["cpuCredits=unlimited"])))
 }
 
