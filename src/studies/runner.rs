@@ -9,22 +9,27 @@ use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 /// The threads of a study, which its plans and their replications share.
 pub(crate) struct Runner<'s> {
     pub study: &'s Study<'s>,
-    pool: rayon::ThreadPool,
+    /// `None` for a single thread, which is the caller's.
+    pool: Option<rayon::ThreadPool>,
     done: AtomicU32,
     expected: AtomicU32,
 }
 
 impl<'s> Runner<'s> {
     pub fn new(study: &'s Study<'s>) -> Result<Self, StudyError> {
-        let pool = rayon::ThreadPoolBuilder::new().num_threads(study.cores()).stack_size(16 << 20).build();
-        let pool = pool.map_err(|error| StudyError::Threads(error.to_string()))?;
+        let build = || rayon::ThreadPoolBuilder::new().num_threads(study.cores()).stack_size(16 << 20).build();
+        let pool =
+            (study.cores() != 1).then(build).transpose().map_err(|error| StudyError::Threads(error.to_string()))?;
         Ok(Runner { study, pool, done: AtomicU32::new(0), expected: AtomicU32::new(0) })
     }
 
     /// Runs one task.
     pub fn one(&self, task: &Task) -> Result<Trial, StudyError> {
         self.expected.fetch_add(task.first_look(), Relaxed);
-        self.pool.install(|| self.counted(task))
+        match &self.pool {
+            Some(pool) => pool.install(|| self.counted(task)),
+            None => self.counted(task),
+        }
     }
 
     /// Runs all tasks, and keeps what `read` makes of each, in their order.
@@ -40,7 +45,8 @@ impl<'s> Runner<'s> {
         work: impl Fn(&I) -> Result<T, StudyError> + Sync,
     ) -> Result<Vec<T>, StudyError> {
         let work = |item| if self.study.stop.load(Relaxed) { Err(StudyError::Interrupted) } else { work(item) };
-        let results: Vec<_> = self.pool.install(|| items.par_iter().with_max_len(1).map(work).collect());
+        let Some(pool) = &self.pool else { return items.iter().map(work).collect() };
+        let results: Vec<_> = pool.install(|| items.par_iter().with_max_len(1).map(work).collect());
         results.into_iter().collect()
     }
 
@@ -51,7 +57,7 @@ impl<'s> Runner<'s> {
             let expected = self.expected.fetch_add(beyond, Relaxed).saturating_add(beyond);
             (self.study.progress)(self.done.fetch_add(1, Relaxed) + 1, expected);
         };
-        let trial = task.run(&Study { progress: &progress, ..*self.study }, 0)?;
+        let trial = task.run(&Study { progress: &progress, ..*self.study }, usize::from(self.pool.is_none()))?;
         // Runs that screening has saved count as done.
         self.done.fetch_add(first.saturating_sub(trial.findings.replications), Relaxed);
         Ok(trial)

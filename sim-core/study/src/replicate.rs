@@ -1,19 +1,24 @@
 //! Runs the replications of one plan on several threads and aggregates them in order.
 
+mod batch;
+
 use crate::findings::Findings;
 use crate::fold::Fold;
 use crate::model::{Outcome, Subject};
+use batch::Batch;
+use rayon::ThreadPoolBuilder;
 use rayon::prelude::*;
-use rayon::{ThreadPool, ThreadPoolBuilder};
 use sim_kernel::{SimTime, Stuck};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::{Mutex, PoisonError};
 
 /// How often a run is replicated, and on how many threads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Replications {
     /// Number of replications.
     pub count: u32,
-    /// Threads to use; 0 takes those of the caller's rayon pool, by default one for each core.
+    /// Threads to use; 0 takes those of the caller's rayon pool, by default one for each core. 1 is the
+    /// calling thread.
     pub threads: usize,
 }
 
@@ -53,9 +58,8 @@ pub enum StudyError {
     Threads(String),
 }
 
-/// Replications that each thread runs between two folds: enough that threads wait little for each other, and few
-/// enough that the waiting records need little memory.
-const RUNS_PER_THREAD: usize = 4;
+/// Replications for each thread after which all threads wait for the slowest. It bounds the records that wait for an earlier one.
+const RUNS_PER_THREAD: u32 = 32;
 
 /// Parts of a run between which the stop flag is looked at.
 const PARTS: u64 = 100;
@@ -66,7 +70,7 @@ const PARTS: u64 = 100;
 /// `progress` is told how many replications are done, of how many; it is called from any of the threads. If `stop` is
 /// raised the study ends within a hundredth of a run.
 ///
-/// Memory: the records of four replications for each thread at a time, and one record for each case.
+/// Memory: one record for each case, and those that have ended before an earlier one, at most 32 for each thread.
 ///
 /// # Errors
 /// [`StudyError::Stuck`] if simulated time stands still in a replication, [`StudyError::Contradiction`] if the record of
@@ -124,7 +128,7 @@ impl<'a, S: Subject> Replicated<'a, S> {
         stop: &AtomicBool,
     ) -> Result<(), StudyError> {
         let own =
-            (replications.threads > 0).then(|| ThreadPoolBuilder::new().num_threads(replications.threads).build());
+            (replications.threads > 1).then(|| ThreadPoolBuilder::new().num_threads(replications.threads).build());
         let pool = own.transpose().map_err(|error| StudyError::Threads(error.to_string()))?;
         let done = AtomicU32::new(self.done);
         let (of, finished) = ((self.plan, self.seed), self.finished);
@@ -133,17 +137,28 @@ impl<'a, S: Subject> Replicated<'a, S> {
             progress(done.fetch_add(1, Ordering::Relaxed) + 1, replications.count);
             Ok(record)
         };
-        let batch = (pool.as_ref().map_or_else(rayon::current_num_threads, ThreadPool::current_num_threads)
-            * RUNS_PER_THREAD) as u32;
+        let threads = match replications.threads {
+            0 => rayon::current_num_threads(),
+            threads => threads,
+        };
         while self.done < replications.count {
-            let next = self.done.saturating_add(batch).min(replications.count);
-            let run_all = || (self.done..next).into_par_iter().with_max_len(1).map(run).collect();
-            let records: Vec<Result<S::Record, StudyError>> =
-                pool.as_ref().map_or_else(run_all, |pool| pool.install(run_all));
-            for record in records {
-                self.fold.add(record?);
-                self.done += 1;
+            let end = self.done.saturating_add(RUNS_PER_THREAD.saturating_mul(threads as u32)).min(replications.count);
+            let batch = Mutex::new(Batch::new(&mut self.fold, &mut self.done, end));
+            let lock = || batch.lock().unwrap_or_else(PoisonError::into_inner);
+            let work = |_| {
+                for replication in std::iter::from_fn(|| lock().take()) {
+                    let record = run(replication);
+                    lock().finish(replication, record);
+                }
+            };
+            let side_by_side = || (0..threads).into_par_iter().with_max_len(1).for_each(work);
+            match &pool {
+                Some(pool) => pool.install(side_by_side),
+                // A further thread would have a heap of its own, which the caller could not use afterwards.
+                None if threads == 1 => work(0),
+                None => side_by_side(),
             }
+            lock().first_error().map_or(Ok(()), Err)?;
         }
         Ok(())
     }
