@@ -1,81 +1,147 @@
 //! Averages the diagnoses of single runs.
 
-use super::{Diagnosis, Part};
+use super::{Cause, Diagnosis, Part, Stage, Subject};
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 /// The parts that a mean keeps: those with the largest impacts, then amounts.
 const PARTS_MAX: usize = 2_000;
 
-/// The diagnoses of the runs of one model, by replication and metric.
+/// The diagnoses of the runs of one model. They are added up in the order of the replications, so that memory does not grow with
+/// their number and the result does not depend on threads.
 #[derive(Clone, Debug, Default)]
 pub struct Diagnoses {
-    runs: BTreeMap<u32, Vec<Diagnosis>>,
+    /// By metric: the sum of the replications before `next`.
+    sums: BTreeMap<String, Sum>,
+    next: u32,
+    /// The replications that have ended before an earlier one.
+    waiting: BTreeMap<u32, Vec<Diagnosis>>,
 }
 
+/// The diagnoses of one metric.
+#[derive(Clone, Debug)]
+struct Sum {
+    /// With the sum of the losses, and without parts.
+    diagnosis: Diagnosis,
+    parts: PartSums,
+}
+
+/// The sums of parts with the same stage, cause, subject and workload, the ordinary ones apart. Each has the text of its largest
+/// part, whose amount is kept beside it.
+#[derive(Clone, Debug, Default)]
+struct PartSums(BTreeMap<PartKey, (Part, f64)>);
+
+type PartKey = (Stage, Cause, Subject, Option<String>, bool);
+
 impl Diagnoses {
-    /// Keeps what [`Diagnosis::of_run`] found in a replication. The order of calls does not matter.
+    /// Keeps what [`Diagnosis::of_run`] found in a replication. The order of calls does not matter, and a repeat is ignored.
     pub fn add(&mut self, replication: u32, diagnoses: Vec<Diagnosis>) {
-        self.runs.insert(replication, diagnoses);
+        if replication >= self.next {
+            self.waiting.insert(replication, diagnoses);
+        }
+        while let Some(diagnoses) = self.waiting.remove(&self.next) {
+            self.next += 1;
+            diagnoses.into_iter().for_each(|run| add_run(&mut self.sums, run));
+        }
     }
 
     /// The mean over the replications, for each metric.
     pub fn mean(&self) -> Vec<Diagnosis> {
-        let mut by_metric: BTreeMap<&str, Vec<&Diagnosis>> = BTreeMap::new();
-        for diagnosis in self.runs.values().flatten() {
-            by_metric.entry(&diagnosis.metric).or_default().push(diagnosis);
-        }
-        by_metric.into_values().map(|runs| mean(&runs)).collect()
+        let mut sums = self.sums.clone();
+        self.waiting.values().flatten().for_each(|run| add_run(&mut sums, run.clone()));
+        sums.into_values().map(Sum::into_mean).collect()
     }
 }
 
-/// The mean of one metric's diagnoses, of which there is at least one.
-fn mean(runs: &[&Diagnosis]) -> Diagnosis {
-    let count = runs.len() as f64;
-    let sums = summed(runs.iter().flat_map(|run| &run.parts).cloned());
-    let parts =
-        sums.into_iter().take(PARTS_MAX).map(|sum| Part { events: Vec::new(), ..sum.scaled(1.0 / count) }).collect();
-    let mut runs_by_cause = BTreeMap::new();
-    for cause in runs.iter().flat_map(|run| run.runs_by_cause.keys()) {
-        *runs_by_cause.entry(*cause).or_default() += 1;
-    }
-    Diagnosis {
-        metric: runs[0].metric.clone(),
-        runs: runs.len() as u32,
-        loss: runs.iter().map(|run| run.loss).sum::<f64>() / count,
-        allowed_loss: runs[0].allowed_loss,
-        parts,
-        runs_by_cause,
-        remark: runs.iter().find_map(|run| run.remark.clone()),
+fn add_run(sums: &mut BTreeMap<String, Sum>, run: Diagnosis) {
+    let Diagnosis { metric, loss, allowed_loss, parts, runs_by_cause, remark, runs: _ } = run;
+    let sum = sums.entry(metric).or_insert_with_key(|metric| {
+        let (metric, parts, runs_by_cause) = (metric.clone(), Vec::new(), BTreeMap::new());
+        let diagnosis = Diagnosis { metric, runs: 0, loss: -0.0, allowed_loss, parts, runs_by_cause, remark: None };
+        Sum { diagnosis, parts: PartSums::default() }
+    });
+    sum.parts.extend(parts);
+    let total = &mut sum.diagnosis;
+    total.runs += 1;
+    total.loss += loss;
+    runs_by_cause.into_keys().for_each(|cause| *total.runs_by_cause.entry(cause).or_default() += 1);
+    total.remark = total.remark.take().or(remark);
+}
+
+impl Sum {
+    fn into_mean(self) -> Diagnosis {
+        let count = f64::from(self.diagnosis.runs);
+        let largest = self.parts.into_sorted().into_iter().take(PARTS_MAX);
+        let parts = largest.map(|sum| Part { events: Vec::new(), ..sum.scaled(1.0 / count) }).collect();
+        Diagnosis { loss: self.diagnosis.loss / count, parts, ..self.diagnosis }
     }
 }
 
 /// The parts of one run, with one for each stage, cause and subject.
 pub(super) fn merged(parts: Vec<Part>) -> Vec<Part> {
-    summed(parts).into_iter().map(|part| Part { runs: 1, ..part }).collect()
+    let mut sums = PartSums::default();
+    sums.extend(parts);
+    sums.into_sorted().into_iter().map(|part| Part { runs: 1, ..part }).collect()
 }
 
-/// Adds up the parts with the same stage, cause, subject and workload, the ordinary ones apart. Each sum has the text of its largest part.
-fn summed(parts: impl IntoIterator<Item = Part>) -> Vec<Part> {
-    let mut sums: BTreeMap<_, (Part, f64)> = BTreeMap::new();
-    for part in parts {
-        match sums.entry((part.stage, part.cause, part.subject.clone(), part.workload.clone(), part.is_ordinary)) {
-            Entry::Vacant(entry) => {
-                let amount = part.amount;
-                entry.insert((part, amount));
-            }
-            Entry::Occupied(entry) => {
-                let (sum, largest) = entry.into_mut();
-                let (amount, impact, runs) = (sum.amount + part.amount, sum.impact + part.impact, sum.runs + part.runs);
-                if part.amount > *largest {
-                    *largest = part.amount;
-                    *sum = part;
+impl PartSums {
+    fn extend(&mut self, parts: Vec<Part>) {
+        for part in parts {
+            match self.0.entry((part.stage, part.cause, part.subject.clone(), part.workload.clone(), part.is_ordinary))
+            {
+                Entry::Vacant(entry) => {
+                    let amount = part.amount;
+                    entry.insert((part, amount));
                 }
-                (sum.amount, sum.impact, sum.runs) = (amount, impact, runs);
+                Entry::Occupied(entry) => {
+                    let (sum, largest) = entry.into_mut();
+                    let (amount, impact, runs) =
+                        (sum.amount + part.amount, sum.impact + part.impact, sum.runs + part.runs);
+                    if part.amount > *largest {
+                        *largest = part.amount;
+                        *sum = part;
+                    }
+                    (sum.amount, sum.impact, sum.runs) = (amount, impact, runs);
+                }
             }
         }
     }
-    let mut parts: Vec<Part> = sums.into_values().map(|(sum, _)| sum).collect();
-    parts.sort_by(|a, b| b.impact.total_cmp(&a.impact).then(b.amount.total_cmp(&a.amount)));
-    parts
+
+    /// Those with the largest impacts first, then amounts.
+    fn into_sorted(self) -> Vec<Part> {
+        let mut parts: Vec<Part> = self.0.into_values().map(|(sum, _)| sum).collect();
+        parts.sort_by(|a, b| b.impact.total_cmp(&a.impact).then(b.amount.total_cmp(&a.amount)));
+        parts
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn run(loss: f64) -> Vec<Diagnosis> {
+        let (metric, remark) = ("workload.recovery".to_owned(), Some(loss.to_string()));
+        let (parts, runs_by_cause) = (Vec::new(), BTreeMap::new());
+        vec![Diagnosis { metric, runs: 1, loss, allowed_loss: None, parts, runs_by_cause, remark }]
+    }
+
+    #[test]
+    fn runs_are_added_in_the_order_of_their_replications_and_only_once() {
+        // The sum of these depends on their order.
+        let losses = [1e16, 1.0, -1e16, 1.0];
+        for order in [&[0, 1, 2, 3][..], &[3, 1, 0, 2], &[2, 2, 0, 0, 1, 3, 1]] {
+            let mut all = Diagnoses::default();
+            order.iter().for_each(|index| all.add(*index, run(losses[*index as usize])));
+            assert_eq!(all.mean(), [Diagnosis { runs: 4, loss: 0.25, ..run(1e16).remove(0) }], "{order:?}");
+            assert!(all.waiting.is_empty());
+        }
+    }
+
+    #[test]
+    fn runs_after_a_missing_replication_count_too() {
+        let mut all = Diagnoses::default();
+        all.add(5, run(3.0));
+        all.add(0, run(1.0));
+        assert_eq!(all.mean(), [Diagnosis { runs: 2, loss: 2.0, ..run(1.0).remove(0) }]);
+    }
 }
