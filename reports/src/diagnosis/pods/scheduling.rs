@@ -30,7 +30,7 @@ pub(super) fn unschedulable(run: &Run<'_>, span: &Span<'_>) -> Vec<Part> {
         return vec![volume];
     }
     let unknown = SchedulingFailure::default();
-    let failure = span.step.rejection.and_then(|index| span.of.rejections.get(index)).unwrap_or(&unknown);
+    let failure = span.step.rejection.and_then(|index| span.of.rejections.get(usize::from(index))).unwrap_or(&unknown);
     let pending = run.event_about(span.workload(), &[EventKind::PodNoRoom, EventKind::PodBoundToZone], span.window);
     let mut parts = causes_of_failure(run, span, failure);
     let is_unhealthy = run.spans_baseline(span.window) && parts.iter().any(|part| !part.is_ordinary);

@@ -187,7 +187,7 @@ impl PodWaitProbe {
         if index == known.len() {
             known.push(failure);
         }
-        let Some(wait) = self.open.get_mut(&pod.id) else { return };
+        let (Some(wait), Ok(index)) = (self.open.get_mut(&pod.id), u16::try_from(index)) else { return };
         let has_other = wait.steps.last().is_some_and(|step| step.rejection.is_some_and(|other| other != index));
         if has_other && wait.steps.len() < STEPS_MAX {
             wait.steps.push(WaitStep::new(now, WaitPhase::Unschedulable, None));

@@ -82,7 +82,7 @@ pub struct WaitStep {
     pub event: Option<u32>,
     /// The index in [`WorkloadWaits::rejections`], while the pod was unschedulable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub rejection: Option<usize>,
+    pub rejection: Option<u16>,
 }
 
 /// What a replica that does not serve waits for.
