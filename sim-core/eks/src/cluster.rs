@@ -261,6 +261,8 @@ impl ClusterState {
             cut_off: ZoneSet::default(),
             gone: 0,
         };
+        let offerings = plan.cluster.node_groups.iter().flat_map(|group| &group.offerings);
+        state.karpenter.prices = offerings.map(|offering| plan.price_of(offering)).collect();
         state.fill(plan, key, joins);
         state.outages = Outages::new(plan, &state.deployments);
         state

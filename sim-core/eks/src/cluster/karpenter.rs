@@ -98,7 +98,7 @@ impl ClusterState {
                 offering: id,
                 room: self.room_on_new_node(id, offering, group.zones[0]),
                 vcpu: offering.vcpu(),
-                price: plan.price_of(offering),
+                price: self.karpenter.prices[id.index()],
             })
             .collect();
         candidates.sort_by(|a, b| a.price.total_cmp(&b.price));
@@ -134,22 +134,21 @@ impl ClusterState {
         is_had: impl Fn(OfferingId, ZoneId) -> bool,
     ) -> Vec<Demand> {
         let zones = || (0..plan.cluster.zones.len() as u8).map(ZoneId);
-        let pools = (0..).zip(&plan.cluster.node_groups).filter(|(_, group)| group.pool.is_some());
-        let offered: Vec<(OfferingId, ZoneId)> = pools
-            .flat_map(|(index, group)| {
-                let offerings = plan.cluster.offering_ids(index);
-                offerings.flat_map(|offering| group.zones.iter().map(move |zone| (offering, *zone)))
-            })
-            .filter(|(offering, zone)| is_had(*offering, *zone))
-            .collect();
-        let is_served = |zone: ZoneId| offered.iter().any(|(_, at)| *at == zone);
-        let any: Vec<bool> = zones().map(is_served).collect();
+        let offered = |zone: ZoneId| {
+            let groups = (0..).zip(&plan.cluster.node_groups);
+            let pools = groups.filter(move |(_, group)| group.pool.is_some() && group.zones.contains(&zone));
+            let is_had = &is_had;
+            pools
+                .flat_map(|(index, _)| plan.cluster.offering_ids(index))
+                .filter(move |offering| is_had(*offering, zone))
+        };
+        let any: Vec<bool> = zones().map(|zone| offered(zone).next().is_some()).collect();
         let part = |demand: Demand| {
             if demand.zone.is_some() {
                 return vec![demand];
             }
             let takes = |offering, zone| self.placement.is_possible_on_new(demand.workload, offering, zone);
-            let is_open = |zone| offered.iter().any(|(offering, at)| *at == zone && takes(*offering, zone));
+            let is_open = |zone| offered(zone).any(|offering| takes(offering, zone));
             let open: Vec<bool> = zones().map(is_open).collect();
             let in_zone = |(zone, pods)| Demand { zone: Some(zone), pods, ..demand };
             match self.placement.by_zone(demand.workload, demand.pods, &open) {

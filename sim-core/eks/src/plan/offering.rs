@@ -74,15 +74,15 @@ impl Offering {
     /// The value of a label that nodes have for what they were launched as. Those of Karpenter are on its own nodes only.
     pub fn label(&self, key: &str) -> Option<Cow<'_, str>> {
         let (family, size) = self.instance_type.split_once('.').unwrap_or((&self.instance_type, ""));
-        let category = &family[..family.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(family.len())];
-        let generation = family[category.len()..].split(|c: char| !c.is_ascii_digit()).next();
+        let category = || &family[..family.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(family.len())];
+        let generation = || family[category().len()..].split(|c: char| !c.is_ascii_digit()).next();
         match key {
             "node.kubernetes.io/instance-type" => Some(self.instance_type.as_str().into()),
             "kubernetes.io/os" => Some("linux".into()),
             "kubernetes.io/arch" => Some(if self.arm { "arm64" } else { "amd64" }.into()),
             "karpenter.sh/capacity-type" => Some(if self.spot { "spot" } else { "on-demand" }.into()),
-            "karpenter.k8s.aws/instance-category" => Some(category.into()),
-            "karpenter.k8s.aws/instance-generation" => generation.map(Cow::from),
+            "karpenter.k8s.aws/instance-category" => Some(category().into()),
+            "karpenter.k8s.aws/instance-generation" => generation().map(Cow::from),
             "karpenter.k8s.aws/instance-family" => Some(family.into()),
             "karpenter.k8s.aws/instance-size" => Some(size.into()),
             "karpenter.k8s.aws/instance-cpu" => Some(self.vcpu().to_string().into()),

@@ -51,8 +51,6 @@ impl World {
             let phase = self.key.draw(PHASE, ordinal, 0).uniform();
             future.schedule(SimTime::ZERO + period.scaled(phase), Event::Karpenter(step));
         }
-        let offerings = self.plan.cluster.node_groups.iter().flat_map(|group| &group.offerings);
-        self.cluster.karpenter.prices = offerings.map(|offering| self.plan.price_of(offering)).collect();
         self.fleet_has_an_age();
     }
 
@@ -136,8 +134,12 @@ impl World {
         let homeless = count(&waiting) - count(&demands);
         demands.extend(self.cluster.by_zone(self.cluster.spare_demands(&plan), &plan, is_had));
         let spare_on = self.cluster.absorb_by_nodes(&mut demands, own, &[], &plan);
-        let mut pools = self.cluster.node_pools(&plan, |offering| self.may_be_had(now, offering));
-        let claims = self.cluster.pack(&demands, &mut pools, &plan, is_had);
+        let claims = if count(&demands) == 0 {
+            Vec::new()
+        } else {
+            let mut pools = self.cluster.node_pools(&plan, |offering| self.may_be_had(now, offering));
+            self.cluster.pack(&demands, &mut pools, &plan, is_had)
+        };
         let helped: Vec<u32> = (0..demands.len()).map(|at| claims.iter().map(|claim| claim.pods[at]).sum()).collect();
         let placed: u32 = helped[..own].iter().sum();
         self.cluster.karpenter.spare_on = spare_on;

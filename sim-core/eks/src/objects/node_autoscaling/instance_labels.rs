@@ -56,23 +56,24 @@ pub fn is_instance_label(key: &str) -> bool {
 
 /// The value of a label, by its canonical name, on a node that Karpenter launches from this offering.
 pub fn instance_label<'a>(offering: &'a Offering, key: &str) -> Option<Cow<'a, str>> {
+    let Some(attribute) = key.strip_prefix(KARPENTER_PREFIX) else { return offering.label(key) };
     let (family, size) = offering.instance_type.split_once('.').unwrap_or((&offering.instance_type, ""));
     let name = FamilyName::parse(family);
-    let value = match key.strip_prefix(KARPENTER_PREFIX) {
-        Some("cpu-manufacturer") if offering.arm => "aws",
-        Some("cpu-manufacturer") if name.is_amd() => "amd",
-        Some("cpu-manufacturer") => "intel",
-        Some("hypervisor") if size.starts_with("metal") => "",
-        Some("hypervisor") if offering.is_nitro() => "nitro",
-        Some("hypervisor") => "xen",
-        Some("tenancy") => "default",
-        Some("capability-flex") if family.ends_with("-flex") => "true",
-        Some("capability-flex") => "false",
-        Some("gpu-count") => return (offering.gpus > 0).then(|| offering.gpus.to_string().into()),
-        Some("gpu-manufacturer") if offering.gpus > 0 => "nvidia",
-        Some("gpu-name") => gpu_name(family)?,
-        Some("accelerator-manufacturer") if matches!(name.category, "inf" | "trn") => "aws",
-        Some("local-nvme") => return name.nvme_gb_per_vcpu().map(|gb| (gb * offering.vcpu()).to_string().into()),
+    let value = match attribute {
+        "cpu-manufacturer" if offering.arm => "aws",
+        "cpu-manufacturer" if name.is_amd() => "amd",
+        "cpu-manufacturer" => "intel",
+        "hypervisor" if size.starts_with("metal") => "",
+        "hypervisor" if offering.is_nitro() => "nitro",
+        "hypervisor" => "xen",
+        "tenancy" => "default",
+        "capability-flex" if family.ends_with("-flex") => "true",
+        "capability-flex" => "false",
+        "gpu-count" => return (offering.gpus > 0).then(|| offering.gpus.to_string().into()),
+        "gpu-manufacturer" if offering.gpus > 0 => "nvidia",
+        "gpu-name" => gpu_name(family)?,
+        "accelerator-manufacturer" if matches!(name.category, "inf" | "trn") => "aws",
+        "local-nvme" => return name.nvme_gb_per_vcpu().map(|gb| (gb * offering.vcpu()).to_string().into()),
         _ => return offering.label(key),
     };
     Some(value.into())

@@ -62,12 +62,16 @@ impl NodeClaim {
             let mut free = candidate.room;
             free.iter_mut().zip(self.used).for_each(|(free, used)| *free -= used);
             let has_place = free.iter().all(|free| *free >= 0);
-            let most = most.min(admits(candidate).saturating_sub(self.pods[index]));
-            if has_place { fill(&mut free, &demand.needs, most) } else { 0 }
+            match if has_place { fill(&mut free, &demand.needs, most) } else { 0 } {
+                0 => 0,
+                fitting => fitting.min(admits(candidate).saturating_sub(self.pods[index])),
+            }
         };
-        let taken = self.candidates.iter().map(&room_for).max().unwrap_or(0);
+        let rooms: Vec<u32> = self.candidates.iter().map(room_for).collect();
+        let taken = rooms.iter().copied().max().unwrap_or(0);
         if taken > 0 {
-            self.candidates = self.candidates.iter().copied().filter(|each| room_for(each) >= taken).collect();
+            let mut rooms = rooms.into_iter();
+            self.candidates.retain(|_| rooms.next() == Some(taken));
             self.used.iter_mut().zip(demand.needs).for_each(|(used, need)| *used += need * i64::from(taken));
             self.pods[index] += taken;
         }

@@ -35,6 +35,9 @@ impl Placement {
         if !self.allows(template, class) {
             return Admits::NONE;
         }
+        if !template.depends_on_pods() && template.extras.is_empty() {
+            return Admits::ALL;
+        }
         let free_extras = match workload.index() < self.first_daemon_set {
             _ if template.extras.is_empty() => Vec::new(),
             true => self.extras_after_daemon_sets(class),

@@ -53,7 +53,7 @@ impl NodeConstraints<'_> {
     }
 
     fn fit(&self, class: &Description<'_>) -> ClassFit {
-        let label = |key: &str| class.labels.get(key).map(|value| &**value);
+        let label = |key: &str| class.label(key);
         let all_met = |term: &[NodeRequirement]| term.iter().all(|each| each.is_met(label(&each.key)));
         // A pod that names no operating system is taken to need Linux. A real one may be bound to Windows and never start.
         let os_fits = label(OS) != Some("windows") || self.required_keys().any(|key| key.ends_with(OS));
@@ -129,10 +129,17 @@ pub(super) struct Classes {
 /// What distinguishes a class.
 struct Description<'a> {
     zone: ZoneId,
-    labels: BTreeMap<&'a str, Cow<'a, str>>,
+    /// Those that pods refer to, in the order of their keys.
+    labels: Vec<(&'a str, Cow<'a, str>)>,
     taints: Vec<Taint>,
     extra_capacity: Vec<i64>,
     is_fargate: bool,
+}
+
+impl Description<'_> {
+    fn label(&self, key: &str) -> Option<&str> {
+        self.labels.iter().find(|(own, _)| *own == key).map(|(_, value)| &**value)
+    }
 }
 
 impl Classes {
@@ -261,7 +268,7 @@ fn domains(key: &str, classes: &[Description<'_>], zones: usize) -> Domains {
     let mut of_zone = vec![NO_DOMAIN; zones];
     for class in classes {
         let next = values.len() as u32;
-        let domain = class.labels.get(key).map_or(NO_DOMAIN, |value| *values.entry(value).or_insert(next));
+        let domain = class.label(key).map_or(NO_DOMAIN, |value| *values.entry(value).or_insert(next));
         of_zone[class.zone.index()] = domain.min(of_zone[class.zone.index()]);
         of_class.push(domain);
     }
