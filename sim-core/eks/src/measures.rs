@@ -6,6 +6,8 @@
 use sim_kernel::SimDuration;
 pub use sim_study::Unit;
 use sim_study::{Better, Measure};
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 /// What is known of a measure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -396,8 +398,30 @@ pub fn all() -> impl Iterator<Item = (Exists, &'static Declared)> {
 
 /// What is known of a measure by its name, such as `nodes.deleted` or `client.admin.outage`.
 pub fn find(name: &str) -> Option<&'static Declared> {
-    let rows = || all().map(|(_, row)| row).chain(dependency::rows()).chain(EXPECTED);
-    rows().find(|row| row.name == name).or_else(|| rows().find(|row| row.whose(name).is_some()))
+    static INDEX: LazyLock<Index> = LazyLock::new(Index::new);
+    let of_each = || INDEX.of_each.iter().find(|(around, _)| between(name, *around).is_some()).map(|(_, row)| *row);
+    INDEX.by_name.get(name).copied().or_else(of_each)
+}
+
+/// The rows for look-up, since a run of many workloads names thousands of measures.
+struct Index {
+    by_name: BTreeMap<&'static str, &'static Declared>,
+    /// The rows about each client or workload in their order, with what stands before and after its name.
+    of_each: Vec<((&'static str, &'static str), &'static Declared)>,
+}
+
+impl Index {
+    fn new() -> Index {
+        let rows: Vec<&Declared> = all().map(|(_, row)| row).chain(dependency::rows()).chain(EXPECTED).collect();
+        Index {
+            by_name: rows.iter().rev().map(|row| (row.name, *row)).collect(),
+            of_each: rows.iter().filter_map(|row| Some((row.name.split_once('*')?, *row))).collect(),
+        }
+    }
+}
+
+fn between<'a>(name: &'a str, (before, after): (&str, &str)) -> Option<&'a str> {
+    name.strip_prefix(before)?.strip_suffix(after).filter(|whose| !whose.is_empty())
 }
 
 /// The heading of a measure, with the client or the workload that it is about: `longest outage, admin`.
@@ -409,8 +433,7 @@ pub fn heading(name: &str) -> Option<String> {
 impl Declared {
     /// The client or workload in the name of a measure, if this row is about each of them.
     fn whose<'a>(&self, measure: &'a str) -> Option<&'a str> {
-        let (before, after) = self.name.split_once('*')?;
-        measure.strip_prefix(before)?.strip_suffix(after).filter(|whose| !whose.is_empty())
+        between(measure, self.name.split_once('*')?)
     }
 }
 

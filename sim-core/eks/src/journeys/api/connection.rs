@@ -354,13 +354,18 @@ impl World {
         let is_closed = !self.admits(origin.site, address);
         let cause = if is_closed { self.closing_story(origin.site) } else { self.cause_at(origin, address) };
         self.connections.at_mut(slot).cause = cause;
-        let (text, kind) = match is_closed {
-            true => (self.closed_text(origin.site, address), EventKind::DialClosed),
-            false => (self.silence_text(origin, address), EventKind::DialSilent),
+        let (kind, subject) = match is_closed {
+            true => (EventKind::DialClosed, u64::from(origin.site.0)),
+            false => (EventKind::DialSilent, address.number()),
         };
-        let subject = if is_closed { u64::from(origin.site.0) } else { address.number() };
-        let message = Message::from(text).with_nat_gateway(self.failed_nat_to(origin, address));
-        self.probes.timeline.record(now, Weight::Step, cause, kind, subject, || message);
+        // Most are repeats, which need no text.
+        let mut timeline = std::mem::take(&mut self.probes.timeline);
+        timeline.record(now, Weight::Step, cause, kind, subject, || {
+            let text =
+                if is_closed { self.closed_text(origin.site, address) } else { self.silence_text(origin, address) };
+            Message::from(text).with_nat_gateway(self.failed_nat_to(origin, address))
+        });
+        self.probes.timeline = timeline;
         self.try_next_address(now, slot, since, rest, Outcome::DialFailed, future);
     }
 
