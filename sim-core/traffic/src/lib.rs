@@ -48,6 +48,7 @@ mod operations;
 mod reader;
 mod stations;
 mod tcp;
+mod timer_queue;
 mod topology;
 mod traffic;
 mod wheel;

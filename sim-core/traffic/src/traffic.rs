@@ -138,7 +138,7 @@ impl Traffic {
             forwarded: Vec::new(),
             notable_delay: SimDuration::MAX,
             tcp: topology.tcp,
-            timers: Timers::default(),
+            timers: Timers::new(),
             suspended: Suspended::default(),
             is_draining: false,
             aggregator: Aggregator::default(),

@@ -8,8 +8,6 @@
 //!
 //! A retransmission goes where the first packet went: conntrack and an NLB's flow table keep their choice.
 
-use std::collections::BTreeMap;
-
 use sim_kernel::{SimDuration, SimTime};
 
 use super::routing::Miss;
@@ -21,6 +19,7 @@ use crate::ids::{ServerId, TryId};
 use crate::stations::pool::Connection;
 use crate::stations::sender::Front;
 use crate::stations::tries::Phase;
+use crate::timer_queue::TimerQueue;
 use crate::traffic::Traffic;
 
 /// A packet that was lost, with what is needed to continue from there.
@@ -75,21 +74,24 @@ enum Timer {
 }
 
 /// The timers of stalled attempts, by time and by the attempt's key. An attempt may have ended before its timer.
-#[derive(Clone, Debug, Default)]
-pub struct Timers(BTreeMap<(SimTime, u64), (TryId, Timer)>);
+#[derive(Clone, Debug)]
+pub struct Timers(TimerQueue<(TryId, Timer)>);
 
 impl Timers {
+    pub fn new() -> Self {
+        Timers(TimerQueue::new())
+    }
+
     pub fn shift(&mut self, shift: Shift) {
-        self.0 = std::mem::take(&mut self.0).into_iter().map(|((at, key), due)| ((shift.of(at), key), due)).collect();
-        for (_, timer) in self.0.values_mut() {
-            let Timer::Retransmit(Stall { segment, since, .. }) = timer else { continue };
+        self.0.shift(shift, |(_, timer)| {
+            let Timer::Retransmit(Stall { segment, since, .. }) = timer else { return };
             shift.apply([since]);
             match segment {
                 Segment::RequestToBalancer(Some(kept)) | Segment::AtBalancer(Some(kept)) => kept.shift(shift),
                 Segment::RequestToPod { expires, .. } => shift.apply([expires]),
                 _ => {}
             }
-        }
+        });
     }
 }
 
@@ -111,8 +113,7 @@ impl Traffic {
     /// Handles the timers that are due.
     #[cold]
     pub(super) fn run_timers(&mut self, now: SimTime) {
-        while let Some(entry) = self.timers.0.first_entry().filter(|entry| entry.key().0 <= now) {
-            let ((_, key), (id, timer)) = entry.remove_entry();
+        while let Some((key, (id, timer))) = self.timers.0.pop_due(now) {
             if !self.tries.is_waiting(id, key) {
                 continue;
             }
@@ -124,11 +125,18 @@ impl Traffic {
                 }
             }
         }
+        self.await_timers();
     }
 
     fn set_timer(&mut self, at: SimTime, id: TryId, timer: Timer) {
-        self.timers.0.insert((at, self.tries[id].key), (id, timer));
-        self.steps.schedule(at, Step::Timers);
+        self.timers.0.set(at, self.tries[id].key, (id, timer));
+        self.await_timers();
+    }
+
+    fn await_timers(&mut self) {
+        if let Some(at) = self.timers.0.next_step() {
+            self.steps.schedule(at, Step::Timers);
+        }
     }
 
     pub(super) fn set_deadline(&mut self, id: TryId, at: SimTime, symptom: Symptom) {

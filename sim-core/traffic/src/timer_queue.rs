@@ -1,0 +1,117 @@
+//! Timers that carry more than a step of the wheel can. The wheel needs a step only for the first of them.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
+use sim_kernel::SimTime;
+
+use crate::aggregation::Shift;
+
+/// Timers in the order of their times, and then of their keys. One replaces an earlier one with the same time and key.
+#[derive(Clone, Debug)]
+pub struct TimerQueue<T> {
+    order: BinaryHeap<Reverse<Entry>>,
+    /// The values stay in place, since moving them would take most of the time.
+    values: Vec<T>,
+    free: Vec<usize>,
+    added: u64,
+    /// The time of the step for which [`TimerQueue::next_step`] has asked last, until it is taken.
+    step: Option<SimTime>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Entry {
+    at: SimTime,
+    key: u64,
+    number: Reverse<u64>,
+    place: usize,
+}
+
+impl<T: Copy> TimerQueue<T> {
+    pub fn new() -> Self {
+        TimerQueue { order: BinaryHeap::new(), values: Vec::new(), free: Vec::new(), added: 0, step: None }
+    }
+
+    pub fn set(&mut self, at: SimTime, key: u64, value: T) {
+        let place = self.free.pop().unwrap_or(self.values.len());
+        match self.values.get_mut(place) {
+            Some(unused) => *unused = value,
+            None => self.values.push(value),
+        }
+        self.added += 1;
+        self.order.push(Reverse(Entry { at, key, number: Reverse(self.added), place }));
+    }
+
+    /// The key and value of the first timer, if it is due. When none is left, the step of this time is over.
+    pub fn pop_due(&mut self, now: SimTime) -> Option<(u64, T)> {
+        let Some(first) = self.first().filter(|first| first.at <= now) else {
+            self.step.take_if(|step| *step <= now);
+            return None;
+        };
+        while let Some(same) = self.first().filter(|next| (next.at, next.key) == (first.at, first.key)) {
+            self.order.pop();
+            self.free.push(same.place);
+        }
+        Some((first.key, self.values[first.place]))
+    }
+
+    /// The time for which a step must be scheduled, unless one comes early enough.
+    pub fn next_step(&mut self) -> Option<SimTime> {
+        let first = self.first()?.at;
+        self.step.is_none_or(|step| first < step).then(|| *self.step.insert(first))
+    }
+
+    /// Moves the timers like the steps of the wheel, and lets `shift_value` move the times in their values.
+    pub fn shift(&mut self, shift: Shift, shift_value: impl Fn(&mut T)) {
+        let mut entries = std::mem::take(&mut self.order).into_vec();
+        for Reverse(entry) in &mut entries {
+            shift.apply([&mut entry.at]);
+            shift_value(&mut self.values[entry.place]);
+        }
+        self.order = entries.into();
+        shift.apply(&mut self.step);
+    }
+
+    fn first(&self) -> Option<Entry> {
+        self.order.peek().map(|Reverse(entry)| *entry)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sim_kernel::{Purpose, RunKey, SimDuration};
+    use std::collections::{BTreeMap, BTreeSet};
+
+    /// The steps that it asks for are all that drives it, as in a run.
+    #[test]
+    fn every_timer_fires_at_its_time_in_the_order_of_a_sorted_map() {
+        let mut draw = RunKey::new(1, 0).draw(Purpose::new("test"), 0, 0);
+        let (mut queue, mut expected, mut steps) = (TimerQueue::new(), BTreeMap::new(), BTreeSet::new());
+        let (mut now, mut fired) = (SimTime::ZERO, 0);
+        for value in 0..5000 {
+            now += SimDuration::from_nanos(1);
+            if value % 500 == 0 {
+                let shift = Shift { from: now, by: SimDuration::from_nanos(7) };
+                queue.shift(shift, |value: &mut i32| *value += 1);
+                expected = expected.into_iter().map(|((at, key), value)| ((shift.of(at), key), value + 1)).collect();
+                steps = steps.into_iter().map(|at| shift.of(at)).collect();
+            }
+            if steps.remove(&now) {
+                while let Some((key, value)) = queue.pop_due(now) {
+                    assert_eq!(expected.pop_first(), Some(((now, key), value)));
+                    fired += 1;
+                }
+                steps.extend(queue.next_step());
+            }
+            assert!(expected.keys().all(|(at, _)| *at > now), "a timer has no step");
+            if draw.uniform() < 0.5 {
+                let (at, key) = (now + SimDuration::from_nanos(1 + draw.below(20)), draw.below(3));
+                queue.set(at, key, value);
+                expected.insert((at, key), value);
+                steps.extend(queue.next_step());
+            }
+        }
+        assert!(fired > 2000 && queue.values.len() < 30);
+    }
+}
