@@ -1,19 +1,20 @@
 //! The files of a run, in their directory: all of them, or none.
 
 mod place;
+mod plots;
 
-use crate::chart::{Figure, Picture, PngError, picture_png, picture_svg, png, svg};
-use crate::{Answer, Document, Report, Style, figures, story};
+use crate::chart::PngError;
+use crate::{Answer, Document, Report, Style};
 pub use place::check_place;
 use place::replace_directory;
+use plots::Plot;
 use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::thread;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The width of `summary.txt`.
-const SUMMARY_WIDTH: usize = 100;
+/// That of `summary.txt`.
+const SUMMARY_STYLE: Style = Style { colour: false, width: 100 };
 
 /// Why the output could not be written. Nothing half-written is left, and an earlier output stands as it was.
 #[derive(Debug, thiserror::Error)]
@@ -121,48 +122,19 @@ impl Report {
         out: &Path,
         writing: Writing<'_>,
     ) -> Result<Vec<PathBuf>, WriteError> {
-        let plots = plots(self);
-        let stop = writing.stop;
         replace_directory(out, |directory| {
-            thread::scope(|scope| {
-                // Pictures take longest: they are painted while the rest is written.
-                let painter = scope.spawn(|| paint(&plots, stop));
-                let mut files = Files { directory, writing, written: Vec::new() };
+            let mut files = Files { directory, writing, written: Vec::new() };
+            files.with_plots(plots::of_report(self), |files| {
                 files.write("record.json", record.as_bytes())?;
                 files.write("result.json", self.answer().abridged().to_json().as_bytes())?;
                 files.write("report.html", self.to_html().as_bytes())?;
-                let style = Style { colour: false, width: SUMMARY_WIDTH };
-                files.write("summary.txt", self.to_text(style).as_bytes())?;
-                files.directory("plots")?;
-                let pictures = painter.join().expect("a painter reports what goes wrong");
-                for ((name, figure), picture) in plots.iter().zip(pictures) {
-                    files.write(&format!("plots/{name}.svg"), svg(figure).as_bytes())?;
-                    let Some(picture) = picture else { return Err(WriteError::Stopped) };
-                    let picture = picture.map_err(|problem| WriteError::Picture { name: name.clone(), problem })?;
-                    files.write(&format!("plots/{name}.png"), &picture)?;
-                }
-                if let Some((chart, _)) = figures::outages(self) {
-                    files.picture("outages", &chart)?;
-                }
-                if let Some(chart) = figures::stages(self) {
-                    files.picture("recovery-stages", &chart)?;
-                }
-                self.write_tornadoes(&mut files)?;
-                if let Some(log) = writing.log {
-                    files.write("run.log", log().as_bytes())?;
-                }
-                Ok(files.written)
-            })
+                files.write("summary.txt", self.to_text(SUMMARY_STYLE).as_bytes())
+            })?;
+            if let Some(log) = writing.log {
+                files.write("run.log", log().as_bytes())?;
+            }
+            Ok(files.written)
         })
-    }
-
-    /// `tornado` for the deciding objective, and `tornado-2` and so on for the others.
-    fn write_tornadoes(&self, files: &mut Files<'_>) -> Result<(), WriteError> {
-        for (number, chart) in (1..).zip(self.sensitivity.iter().flat_map(|sensitivity| sensitivity.tornadoes())) {
-            let name = if number == 1 { "tornado".to_owned() } else { format!("tornado-{number}") };
-            files.picture(&name, &chart)?;
-        }
-        Ok(())
     }
 }
 
@@ -193,60 +165,13 @@ impl Answer {
 fn write_study(answer: &Answer, result: &str, out: &Path, writing: Writing<'_>) -> Result<Vec<PathBuf>, WriteError> {
     replace_directory(out, |directory| {
         let mut files = Files { directory, writing, written: Vec::new() };
-        files.write("result.json", result.as_bytes())?;
-        files.write("report.html", answer.to_html().as_bytes())?;
-        files.write("summary.txt", answer.to_text(Style { colour: false, width: SUMMARY_WIDTH }).as_bytes())?;
-        files.directory("plots")?;
-        for (number, picture) in (1..).zip(&answer.pictures) {
-            files.picture(&format!("picture-{number}"), picture)?;
-        }
+        files.with_plots(plots::of_study(answer), |files| {
+            files.write("result.json", result.as_bytes())?;
+            files.write("report.html", answer.to_html().as_bytes())?;
+            files.write("summary.txt", answer.to_text(SUMMARY_STYLE).as_bytes())
+        })?;
         Ok(files.written)
     })
-}
-
-/// The pictures of all figures, in their order, painted on all cores; `None` for those that were not begun before
-/// `stop` was raised.
-fn paint(plots: &[(String, Figure)], stop: Option<&AtomicBool>) -> Vec<Option<Result<Vec<u8>, PngError>>> {
-    let next = AtomicUsize::new(0);
-    let painter = || {
-        let mut painted = Vec::new();
-        while !stop.is_some_and(|stop| stop.load(Ordering::SeqCst)) {
-            let at = next.fetch_add(1, Ordering::SeqCst);
-            let Some((_, figure)) = plots.get(at) else { break };
-            painted.push((at, png(figure)));
-        }
-        painted
-    };
-    let mut pictures: Vec<_> = plots.iter().map(|_| None).collect();
-    thread::scope(|scope| {
-        let cores = thread::available_parallelism().map_or(1, usize::from).min(plots.len());
-        let painters: Vec<_> = (0..cores).map(|_| scope.spawn(painter)).collect();
-        for (at, picture) in
-            painters.into_iter().flat_map(|each| each.join().expect("a painter reports what goes wrong"))
-        {
-            pictures[at] = Some(picture);
-        }
-    });
-    pictures
-}
-
-/// The plots by file name: those over all replications, and where there are several cases those of the most telling
-/// one.
-fn plots(document: &Report) -> Vec<(String, Figure)> {
-    let side_by_side = if document.variants.is_empty() { Vec::new() } else { figures::side_by_side(document) };
-    let mut plots: Vec<_> = figures::of_all(document, &document.findings)
-        .into_iter()
-        .chain(side_by_side)
-        .map(|figure| (figure.name.clone(), figure))
-        .collect();
-    let telling = story::telling_case(&document.findings);
-    let record = document.records.get(telling).filter(|_| document.findings.cases.len() > 1);
-    for figure in record.map(|record| figures::of_run(document, record)).unwrap_or_default() {
-        let case = telling + 1;
-        let title = format!("{}, case {case}", figure.title);
-        plots.push((format!("case-{case}-{}", figure.name), Figure { title, ..figure }));
-    }
-    plots
 }
 
 /// The files of one output directory.
@@ -257,16 +182,21 @@ struct Files<'a> {
 }
 
 impl Files<'_> {
-    fn directory(&self, name: &str) -> Result<(), WriteError> {
-        let path = self.directory.join(name);
-        fs::create_dir(&path).map_err(|problem| WriteError::File { path, problem })
-    }
-
-    /// Writes `plots/NAME.svg` and `plots/NAME.png`.
-    fn picture(&mut self, name: &str, picture: &impl Picture) -> Result<(), WriteError> {
-        let png = picture_png(picture).map_err(|problem| WriteError::Picture { name: name.to_owned(), problem })?;
-        self.write(&format!("plots/{name}.svg"), picture_svg(picture).as_bytes())?;
-        self.write(&format!("plots/{name}.png"), &png)
+    /// Writes other files, and then `plots/NAME.svg` and `plots/NAME.png` of each plot.
+    fn with_plots(
+        &mut self,
+        plots: Vec<Plot<'_>>,
+        write_others: impl FnOnce(&mut Self) -> Result<(), WriteError>,
+    ) -> Result<(), WriteError> {
+        plots::draw_beside(&plots, self.writing.stop, || write_others(self))?;
+        let path = self.directory.join("plots");
+        fs::create_dir(&path).map_err(|problem| WriteError::File { path, problem })?;
+        for mut plot in plots {
+            let drawn = plot.take_drawn()?;
+            self.write(&format!("plots/{}.svg", plot.name), drawn.svg.as_bytes())?;
+            self.write(&format!("plots/{}.png", plot.name), &drawn.png)?;
+        }
+        Ok(())
     }
 
     fn write(&mut self, name: &str, bytes: &[u8]) -> Result<(), WriteError> {

@@ -1,0 +1,94 @@
+//! The charts in `plots/`. They take longest of all files, so they are drawn on the other cores while the rest is written.
+
+use super::WriteError;
+use crate::chart::{Figure, Picture, PngError, picture_png, picture_svg, png, svg};
+use crate::{Answer, Report, figures, story};
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::thread;
+
+/// A chart that is yet to be drawn.
+pub(super) struct Plot<'a> {
+    /// The name of its files, without an extension.
+    pub name: String,
+    draw: Box<dyn Fn() -> Result<Drawn, PngError> + Sync + 'a>,
+    drawn: OnceLock<Result<Drawn, PngError>>,
+}
+
+pub(super) struct Drawn {
+    pub svg: String,
+    pub png: Vec<u8>,
+}
+
+impl<'a> Plot<'a> {
+    fn new(name: String, draw: impl Fn() -> Result<Drawn, PngError> + Sync + 'a) -> Self {
+        Plot { name, draw: Box::new(draw), drawn: OnceLock::new() }
+    }
+
+    fn of_figure(name: String, figure: Figure) -> Self {
+        Plot::new(name, move || Ok(Drawn { png: png(&figure)?, svg: svg(&figure) }))
+    }
+
+    fn of_picture(name: &str, picture: impl Picture + Sync + 'a) -> Self {
+        Plot::new(name.to_owned(), move || Drawn::of(&picture))
+    }
+
+    /// What [`draw_beside`] has made of it.
+    pub fn take_drawn(&mut self) -> Result<Drawn, WriteError> {
+        let drawn = self.drawn.take().ok_or(WriteError::Stopped)?;
+        drawn.map_err(|problem| WriteError::Picture { name: self.name.clone(), problem })
+    }
+}
+
+impl Drawn {
+    fn of(picture: &impl Picture) -> Result<Drawn, PngError> {
+        Ok(Drawn { png: picture_png(picture)?, svg: picture_svg(picture) })
+    }
+}
+
+/// Those over all replications, those of the most telling case if there are several, and the charts of the causes.
+pub(super) fn of_report(report: &Report) -> Vec<Plot<'_>> {
+    let side_by_side = if report.variants.is_empty() { Vec::new() } else { figures::side_by_side(report) };
+    let of_all = figures::of_all(report, &report.findings).into_iter().chain(side_by_side);
+    let mut plots: Vec<_> = of_all.map(|figure| Plot::of_figure(figure.name.clone(), figure)).collect();
+    let telling = story::telling_case(&report.findings);
+    let record = report.records.get(telling).filter(|_| report.findings.cases.len() > 1);
+    for figure in record.map(|record| figures::of_run(report, record)).unwrap_or_default() {
+        let case = telling + 1;
+        let title = format!("{}, case {case}", figure.title);
+        plots.push(Plot::of_figure(format!("case-{case}-{}", figure.name), Figure { title, ..figure }));
+    }
+    plots.extend(figures::outages(report).map(|(chart, _)| Plot::of_picture("outages", chart)));
+    plots.extend(figures::stages(report).map(|chart| Plot::of_picture("recovery-stages", chart)));
+    // The first is that of the deciding objective.
+    for (number, chart) in (1..).zip(report.sensitivity.iter().flat_map(|sensitivity| sensitivity.tornadoes())) {
+        let name = if number == 1 { "tornado".to_owned() } else { format!("tornado-{number}") };
+        plots.push(Plot::of_picture(&name, chart));
+    }
+    plots
+}
+
+pub(super) fn of_study(answer: &Answer) -> Vec<Plot<'_>> {
+    let numbered = (1..).zip(&answer.pictures);
+    numbered.map(|(number, picture)| Plot::new(format!("picture-{number}"), || Drawn::of(picture))).collect()
+}
+
+/// Draws the plots while this thread does other work, and then helps. None is begun after `stop` was raised.
+pub(super) fn draw_beside<T>(plots: &[Plot<'_>], stop: Option<&AtomicBool>, work: impl FnOnce() -> T) -> T {
+    let next = AtomicUsize::new(0);
+    let draw = || {
+        while !stop.is_some_and(|stop| stop.load(Ordering::SeqCst)) {
+            let Some(plot) = plots.get(next.fetch_add(1, Ordering::SeqCst)) else { break };
+            plot.drawn.get_or_init(&plot.draw);
+        }
+    };
+    let cores = thread::available_parallelism().map_or(1, usize::from);
+    thread::scope(|scope| {
+        for _ in 0..plots.len().min(cores - 1) {
+            scope.spawn(draw);
+        }
+        let done = work();
+        draw();
+        done
+    })
+}
