@@ -54,8 +54,10 @@ pub fn follow_up_report(
             report.add_missed_run(run.finish_detailed());
         }
     }
-    let Some(mut run) = run_within(&plan, 0, EVENTS / 2, &study)? else { return Ok(()) };
-    let affordable = (EVENTS / run.work().max(1)) as u32;
+    let Some(work) = work_of_first_run(report, &plan, &study)?.filter(|work| *work <= EVENTS / 2) else {
+        return Ok(());
+    };
+    let affordable = (EVENTS / work.max(1)) as u32;
     if !elsewhere.is_empty() {
         report.document.follow_up.other_zones = other_zones(elsewhere, affordable, &study)?;
     }
@@ -64,6 +66,15 @@ pub fn follow_up_report(
         report.document.follow_up.fix = fix(report, &plan, &resolve, affordable / 2, &study)?;
     }
     Ok(())
+}
+
+/// It is run again only for a report of an earlier version, which has not recorded it. `None` if that takes too long.
+fn work_of_first_run(report: &Report, plan: &Arc<Model>, study: &Study<'_>) -> Result<Option<u64>, StudyError> {
+    let first = report.detailed_records().into_iter().find(|record| record.replication == 0);
+    match first.map(|record| record.details.work).filter(|work| *work > 0) {
+        None => Ok(run_within(plan, 0, EVENTS / 2, study)?.map(|mut run| run.work())),
+        known => Ok(known),
+    }
 }
 
 /// The worst replication for an objective, if every stored run keeps it: those cannot tell why it is missed.
