@@ -4,9 +4,12 @@ use super::{Among, ZoneTrial};
 use crate::run_source::RunSource;
 use crate::{Runs, Study};
 use sim_eks::ModelRun;
-use sim_study::{Decision, Findings, Judged, Look, Replicated, Replications, StudyError, misses_by_far};
+use sim_study::{Decision, Findings, Judged, Look, Objective, Replicated, Replications, StudyError, misses_by_far};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+
+/// A peak CPU utilization that is taken to rule out a rare saturation, as it is for steady traffic. Assumed.
+const FAR_FROM_SATURATION: f64 = 0.75;
 
 /// Where runs are carried out, and who hears of them.
 pub(crate) struct Executor<'a> {
@@ -62,8 +65,10 @@ impl<'a> Column<'a> {
     /// Judges the objectives, those that are decided already too: they get the newest figures.
     pub fn judge(&mut self, look: Look, among: Among) {
         let objectives = self.source.model.objectives.iter();
-        let now = objectives
-            .map(|objective| Decision::among(look, objective, &self.findings, among.met_for(objective), among.missed));
+        let now = objectives.map(|objective| {
+            let look = Look { is_last: look.is_last || is_far_from_saturation(objective, &self.findings), ..look };
+            Decision::among(look, objective, &self.findings, among.met_for(objective), among.missed)
+        });
         self.decisions = match std::mem::take(&mut self.decisions) {
             none if none.is_empty() => now.collect(),
             earlier => earlier.into_iter().zip(now).map(|(earlier, now)| earlier.then(now)).collect(),
@@ -121,6 +126,19 @@ impl<'a> Column<'a> {
             diagnoses: self.source.diagnoses(),
         }
     }
+}
+
+/// Whether an objective allows some saturation of nodes, and no node came close to it in any run.
+///
+/// Runs that all give zero do not show how rare an exception is, so they are usually continued. Here the peak utilization
+/// shows it.
+fn is_far_from_saturation(objective: &Objective, findings: &Findings) -> bool {
+    let highest = |metric: &str| Some(findings.total.iter().find(|estimate| estimate.name == metric)?.range?[1]);
+    matches!(objective.measure.as_str(), "cpu.starved" | "cpu.saturated")
+        && objective.threshold > 0.0
+        && findings.replications >= Runs::FIRST
+        && highest(&objective.measure) == Some(0.0)
+        && highest("cpu.node.peak").is_some_and(|peak| peak <= FAR_FROM_SATURATION)
 }
 
 /// What became of all objectives together; `None` without any.

@@ -51,6 +51,22 @@ fn size_has_room_for_a_load_unless_an_objective_allows_less() {
 }
 
 #[test]
+fn runs_without_starvation_decide_early_only_if_no_node_came_close_to_it() {
+    let runs_at = |load: &str, target: &str| {
+        let place = scenario(&format!(
+            "deployments = [{{ name = 'web', replicas = 2, cpu = '100m', load = '{load}' }}]
+            objectives = {{ 'cpu.starved' = '<= {target}' }}"
+        ));
+        let (code, out, _) = place.run("run own.toml --sensitivity off --quiet --format json");
+        let findings = &serde_json::from_str::<Value>(&out).expect("JSON")["findings"];
+        assert_eq!((code, &findings["decisions"][0]["value"]), (0, &json!(0.0)), "{load}");
+        findings["replications"].clone()
+    };
+    // Of 2 vCPUs.
+    assert_eq!([runs_at("1000m", "5%"), runs_at("1700m", "5%"), runs_at("1000m", "0%")], [18, 72, 72]);
+}
+
+#[test]
 fn unknown_entry_guess_and_undescribed_database_are_shown_among_other_warnings() {
     let workload = |name: &str, env: Value| {
         let container = json!({"name": "app", "image": "app:1", "env": env});
