@@ -118,8 +118,9 @@ fn run_study(model: Model, study: &Study<'_>, has_replays: bool) -> Result<Repor
     let executor = Executor::new(study, study.useful_threads(&model));
     let variants: Vec<Arc<Model>> = model.variant_models().map(Arc::new).collect();
     let model = Arc::new(model);
-    let sources =
-        std::iter::once(&model).chain(&variants).map(|each| RunSource::for_each_zone(each, study.seed, study));
+    let sources = std::iter::once(&model)
+        .chain(&variants)
+        .map(|each| RunSource::for_each_zone(each, study.seed, each.collection, study));
     let mut sources: Vec<Vec<RunSource<'_>>> = sources.collect();
     let has_replays = has_replays && !model.modes.probes_off;
     if has_replays {

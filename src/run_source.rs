@@ -5,8 +5,8 @@ use crate::replays::Recorder;
 use crate::store::OfPlan;
 use reports::blast_radius::Impacts;
 use reports::diagnosis::{Diagnoses, Diagnosis};
-use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
+use sim_eks::{Collection, Model};
 use sim_study::Finished;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -25,7 +25,7 @@ pub(crate) struct RunSource<'a> {
 
 impl<'a> RunSource<'a> {
     /// A source for each zone that a model is judged in; at least one.
-    pub fn for_each_zone(model: &Arc<Model>, seed: u64, study: &Study<'a>) -> Vec<Self> {
+    pub fn for_each_zone(model: &Arc<Model>, seed: u64, collection: Collection, study: &Study<'a>) -> Vec<Self> {
         let source = |model: Arc<Model>| RunSource {
             zone: model.struck_zone().and_then(|zone| Some(model.cluster.zones.get(zone.index())?.name.clone())),
             stored: study.finished.map(|store| store.of(&model, seed)),
@@ -35,7 +35,7 @@ impl<'a> RunSource<'a> {
             diagnoses: Mutex::default(),
             impacts: Mutex::default(),
         };
-        zone_models(model).into_iter().map(source).collect()
+        zone_models(model, collection).into_iter().map(source).collect()
     }
 
     /// What the replications so far did to services and dependencies.
@@ -58,10 +58,19 @@ impl<'a> RunSource<'a> {
     }
 }
 
-/// The model in each zone that it is judged in, or else the model itself.
-pub(crate) fn zone_models(model: &Arc<Model>) -> Vec<Arc<Model>> {
+/// The model in each zone that it is judged in, or else the model itself, with what its runs are to collect.
+pub(crate) fn zone_models(model: &Arc<Model>, collection: Collection) -> Vec<Arc<Model>> {
     let moved: Vec<_> = model.in_every_zone().into_iter().map(|(_, model)| Arc::new(model)).collect();
-    if moved.is_empty() { vec![Arc::clone(model)] } else { moved }
+    let models = if moved.is_empty() { vec![Arc::clone(model)] } else { moved };
+    models.into_iter().map(|model| collecting(model, collection)).collect()
+}
+
+/// The model, whose runs collect this much.
+pub(crate) fn collecting(mut model: Arc<Model>, collection: Collection) -> Arc<Model> {
+    if model.collection != collection {
+        Arc::make_mut(&mut model).collection = collection;
+    }
+    model
 }
 
 impl Finished<DetailedRecord> for RunSource<'_> {

@@ -42,7 +42,8 @@ impl Work {
     /// up to the limit of the first.
     pub fn of_models(models: &[Arc<Model>], study: &Study<'_>) -> Work {
         let runs = models.first().map_or(0, |first| Task::new(first, study).last_look());
-        Work { tasks: models.iter().map(|model| Task::new(model, study).exactly(runs)).collect() }
+        let task = |model: &Arc<Model>| Task { collection: model.collection, ..Task::new(model, study).exactly(runs) };
+        Work { tasks: models.iter().map(task).collect() }
     }
 
     /// The work on plans of which each is decided by itself.
@@ -71,7 +72,7 @@ impl Work {
         let (fixed, open): (Vec<&Task>, Vec<&Task>) = self.tasks.iter().partition(is_fixed);
         runner.all(&shard.part(open.into_iter().cloned()), |_, _| ())?;
         let in_zones = |task: &Task| -> Vec<Task> {
-            zone_models(&task.plan).into_iter().map(|plan| Task { plan, ..task.clone() }).collect()
+            zone_models(&task.plan, task.collection).into_iter().map(|plan| Task { plan, ..task.clone() }).collect()
         };
         let fixed: Vec<Task> = fixed.into_iter().flat_map(in_zones).collect();
         let kept: Vec<_> = fixed.iter().map(|task| (task, store.of(&task.plan, task.seed))).collect();

@@ -10,8 +10,8 @@ use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use journal::Journal;
 use serde::{Deserialize, Serialize};
-use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
+use sim_eks::{Collection, Model};
 use sim_kernel::Digest;
 use sim_study::Finished;
 use std::collections::BTreeMap;
@@ -134,7 +134,11 @@ impl Store {
 
     /// The runs of one plan.
     pub(crate) fn of(&self, model: &Model, seed: u64) -> OfPlan<'_> {
-        OfPlan { store: self, key: format!("{}-{seed}", model.hash()) }
+        let key = match model.collection {
+            Collection::Everything => format!("{}-{seed}", model.hash()),
+            less => format!("{}-{seed}-{less:?}", model.hash()),
+        };
+        OfPlan { store: self, key }
     }
 
     fn runs(&self) -> MutexGuard<'_, BTreeMap<(String, u32), Vec<u8>>> {

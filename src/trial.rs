@@ -12,7 +12,7 @@ use crate::{Runs, Study};
 use reports::blast_radius::BlastRadius;
 use reports::diagnosis::Diagnosis;
 use sim_eks::record::DetailedRecord;
-use sim_eks::{Model, Plan};
+use sim_eks::{Collection, Model, Plan};
 use sim_study::{Findings, Judged, Objective, StudyError};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -125,6 +125,8 @@ pub(crate) struct Task {
     pub among: Among,
     /// Whether a miss by far ends it before the first look.
     pub is_screened: bool,
+    /// What its runs collect; by default, what its objectives need.
+    pub collection: Collection,
 }
 
 /// Runs after which a screened plan may be rejected.
@@ -134,7 +136,23 @@ const SCREENING_ERROR: f64 = 0.0125;
 
 impl Task {
     pub fn new(plan: &Arc<Model>, study: &Study<'_>) -> Task {
-        Task { plan: Arc::clone(plan), seed: study.seed, runs: study.runs, among: Among::ALONE, is_screened: false }
+        let collection = match &plan.objectives[..] {
+            [] => Collection::Metrics, // the effects of its faults are diagnosed instead
+            objectives => Collection::for_metrics(objectives.iter().map(|objective| objective.measure.as_str())),
+        };
+        Task {
+            plan: Arc::clone(plan),
+            seed: study.seed,
+            runs: study.runs,
+            among: Among::ALONE,
+            is_screened: false,
+            collection,
+        }
+    }
+
+    /// For a study that may read any metric.
+    pub fn with_all_metrics(self) -> Task {
+        Task { collection: Collection::Metrics, ..self }
     }
 
     pub fn exactly(self, runs: u32) -> Task {
@@ -161,7 +179,7 @@ impl Task {
 
     /// Runs it on so many threads; 0 for those of the caller's pool.
     pub fn run(&self, study: &Study<'_>, threads: usize) -> Result<Trial, StudyError> {
-        let sources = RunSource::for_each_zone(&self.plan, self.seed, study);
+        let sources = RunSource::for_each_zone(&self.plan, self.seed, self.collection, study);
         let executor = Executor::new(study, threads);
         let looks: Vec<_> = self.runs.looks(&self.plan).iter().collect();
         let chances = self.among.missed.saturating_mul(self.plan.objectives.len().max(1) as u32);

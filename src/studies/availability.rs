@@ -10,7 +10,7 @@ use super::with_objects::OfPlans;
 use crate::trial::{Task, Trial};
 use crate::{Runs, Study, Work};
 use reports::{Answer, RunWarning};
-use sim_eks::{Model, Plan};
+use sim_eks::{Collection, Model, Plan};
 use sim_kernel::{Purpose, RunKey};
 use sim_study::years::Cause;
 use sim_study::{Better, StudyError};
@@ -65,6 +65,7 @@ impl Availability {
     /// The forms of an incident share [`Runs::FIRST`] runs, at least two each. Their costs are added up and not compared, so
     /// each form has draws of its own.
     fn tasks(&self, models: &[Arc<Model>], study: &Study<'_>) -> Vec<Task> {
+        let collection = Collection::for_metrics([self.measure.as_str()]);
         let (mut tasks, mut models) = (Vec::new(), models.iter());
         for (incident, Incident { forms, .. }) in (0..).zip(&self.incidents) {
             let runs = match study.runs {
@@ -73,7 +74,7 @@ impl Availability {
             };
             for (form, model) in models.by_ref().take(forms.len()).enumerate() {
                 let seed = RunKey::new(study.seed, 0).draw(FORM, incident, form as u64).next_u64();
-                tasks.push(Task { seed, ..Task::new(model, study).exactly(runs) });
+                tasks.push(Task { seed, collection, ..Task::new(model, study).exactly(runs) });
             }
         }
         tasks

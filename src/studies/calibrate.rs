@@ -237,5 +237,5 @@ fn screening(plan: &Arc<Model>, study: &Study<'_>) -> Task {
 
 /// A measured incident struck one zone, so it is not compared with the worst of all.
 fn task(plan: &Arc<Model>, study: &Study<'_>) -> Task {
-    Task::new(&Arc::new(Model::clone(plan).in_this_zone()), study)
+    Task::new(&Arc::new(Model::clone(plan).in_this_zone()), study).with_all_metrics()
 }

@@ -97,7 +97,7 @@ impl Sweep {
         // As many verdicts place a cliff as a bisection takes: they share the error.
         let verdicts = (self.axis().1 + 1).next_power_of_two().ilog2().max(1);
         let among = Among { met: verdicts, missed: verdicts, settings: verdicts };
-        models.iter().map(|model| Task { among, ..Task::new(model, study) }).collect()
+        models.iter().map(|model| Task { among, ..Task::new(model, study).with_all_metrics() }).collect()
     }
 
     /// The first of the paths with most values, along which cliffs are looked for, and the number of its values.

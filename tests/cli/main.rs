@@ -6,6 +6,7 @@ mod aws_network;
 mod benchmark;
 mod blast_radius;
 mod check;
+mod collection;
 mod command_line;
 mod create;
 mod dependencies;

@@ -38,6 +38,7 @@ mod balance;
 mod books;
 pub mod cause;
 pub mod cluster;
+mod collection;
 mod compat;
 mod engine;
 pub mod event;
@@ -66,6 +67,7 @@ mod views;
 pub mod world;
 
 pub use books::Books;
+pub use collection::Collection;
 pub use model::Model;
 pub use omissions::{OMISSIONS, Omission};
 pub use parameters::{Confidence, DECLARATIONS, Declaration, Parameters, ValueError};

@@ -11,6 +11,7 @@ mod proxies;
 mod services;
 mod topology;
 
+use crate::collection::Collection;
 use crate::objects::{LabelIndex, Objects, Workload};
 use crate::plan::{Note, NoteKind, Plan};
 use serde_json::Value;
@@ -31,12 +32,14 @@ pub struct Model {
     pub objects: Objects,
     /// The objects of each of [`Plan::variants`], in order. A variant beyond the end has none.
     pub variant_objects: Vec<Objects>,
+    /// What its runs collect. Studies set this; no file does.
+    pub collection: Collection,
 }
 
 impl Model {
     /// A model without objects for its variants.
     pub fn new(plan: Plan, objects: Objects) -> Model {
-        Model { plan, objects, variant_objects: Vec::new() }
+        Model { plan, objects, variant_objects: Vec::new(), collection: Collection::Everything }
     }
 
     /// The models of the plan's variants, in order.
@@ -48,7 +51,7 @@ impl Model {
     /// The same objects with a changed copy of the plan.
     pub fn with_plan(&self, plan: Plan) -> Model {
         let variant_objects = self.variant_objects.iter().take(plan.variants.len()).cloned().collect();
-        Model { plan, objects: self.objects.clone(), variant_objects }
+        Model { plan, objects: self.objects.clone(), variant_objects, collection: self.collection }
     }
 
     /// The same model without its variants.

@@ -28,6 +28,7 @@ pub mod paths {
 }
 
 pub use crate::cause::{Cause, FactId};
+use crate::collection::Collection;
 pub use crate::outage::{self, Outage};
 use crate::plan::Plan;
 pub use crate::record::{Flow, NodesAt, Path};
@@ -88,24 +89,29 @@ pub struct Probes {
 impl Probes {
     /// The probes of a plan.
     pub fn new(plan: &Plan) -> Self {
+        Probes::collecting(plan, Collection::Everything)
+    }
+
+    pub(crate) fn collecting(plan: &Plan, collection: Collection) -> Self {
         let off = plan.modes.probes_off;
+        let has_latency = !off && collection.has_api_latency();
         let counted_from = SimTime::ZERO + plan.warm_up;
         Probes {
             bursts: vec![bursts::Bursts::default(); plan.traffic.sources.len()],
             servers: servers::ServerProbe::new(plan.traffic.servers.len()),
             api_causes: api_causes::ApiCauseProbe::new(plan),
             timeline: Timeline::new(off),
-            requests: RequestProbe::new(plan.window(), counted_from, off),
-            clients: ClientProbe::new(plan),
+            requests: RequestProbe::new(plan.window(), counted_from, off).collecting(collection),
+            clients: ClientProbe::new(plan).with_latency(has_latency),
             ways: WayProbe::new(plan),
-            slo: SloProbe::new(counted_from, off),
-            struck_zone: StruckZone::new(plan),
+            slo: SloProbe::new(counted_from, !has_latency),
+            struck_zone: StruckZone::new(plan).with_latency(has_latency),
             flow: FlowProbe::new(counted_from, off),
             limits: LimitProbe::new(plan.window(), counted_from, off),
             addresses: AddressProbe::default(),
             creation: CreationProbe::default(),
             coredns: CoreDnsProbe::new(counted_from, Repeats::of(&plan.parameters.coredns)),
-            inner: InnerProbe::new(counted_from, off),
+            inner: InnerProbe::new(counted_from, !has_latency),
             images: ImageProbe::new(counted_from, off),
         }
     }

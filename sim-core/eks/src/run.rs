@@ -241,6 +241,7 @@ impl Run {
         let (cpu, cpu_measures) = world.cpu_results();
         measures.extend(cpu_measures);
         series.extend(traffic.series);
+        series.retain(|series| world.plan.collection.has_series(&series.name));
         let dependencies = world.dependency_results(now);
         measures.extend(dependencies.measures);
         measures.extend(self.branches.iter().flat_map(|branches| branches.measures(&world)));

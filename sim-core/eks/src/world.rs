@@ -116,7 +116,7 @@ impl World {
             faults: Faults::new(&plan),
             bill: bill(&plan),
             standing: None,
-            probes: Probes::new(&plan),
+            probes: Probes::collecting(&plan, plan.collection),
             vpc,
             plan,
             key,

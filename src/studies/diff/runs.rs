@@ -148,9 +148,15 @@ impl Losses<'_> {
 pub(super) fn tasks(model: &Arc<Model>, replications: u32, study: &Study<'_>) -> Vec<Task> {
     let models = match is_of_suite(model) && !model.judges_every_zone() {
         true => in_other_zones(model),
-        false => zone_models(model).into_iter().map(|model| Arc::unwrap_or_clone(model).in_this_zone()).collect(),
+        false => zone_models(model, model.collection)
+            .into_iter()
+            .map(|model| Arc::unwrap_or_clone(model).in_this_zone())
+            .collect(),
     };
-    models.into_iter().map(|model| Task::new(&Arc::new(model), study).exactly(replications)).collect()
+    models
+        .into_iter()
+        .map(|model| Task::new(&Arc::new(model), study).with_all_metrics().exactly(replications))
+        .collect()
 }
 
 /// Whether a model's scenario is a question of a benchmark suite.

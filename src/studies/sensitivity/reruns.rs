@@ -3,11 +3,12 @@
 
 use super::{Baseline, FEW};
 use crate::Study;
+use crate::run_source::collecting;
 use crate::studies::Runner;
 use reports::Judged;
 use reports::sensitivity::{Conclusion, Pair, Reading, Reference, Sensitivity};
 use sim_eks::record::DetailedRecord;
-use sim_eks::{Model, ModelRun};
+use sim_eks::{Collection, Model, ModelRun};
 use sim_study::{Findings, Finished, StudyError, recorded};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
@@ -66,6 +67,8 @@ impl<'a> Reruns<'a> {
         study: &Study<'_>,
     ) -> Result<(), StudyError> {
         let (runner, done) = (Runner::new(study)?, AtomicU32::new(0));
+        let metrics = self.sensitivity.objectives.iter().map(|reference| reference.objective.measure.as_str());
+        let collection = Collection::for_metrics(metrics);
         loop {
             let mut round = self.plan_round(&candidates, Self::runs_wanted);
             if round.is_empty() {
@@ -80,7 +83,7 @@ impl<'a> Reruns<'a> {
             for (index, model) in new.into_iter().zip(models) {
                 self.budget = self.budget.saturating_sub(self.work_to_resolve());
                 candidates[index].is_refused = model.is_none();
-                candidates[index].model = model.map(Arc::new);
+                candidates[index].model = model.map(|model| collecting(Arc::new(model), collection));
             }
             let mut jobs = Vec::new();
             for (index, runs) in round {

@@ -11,6 +11,7 @@ use sim_study::Measure;
 #[derive(Clone, Debug)]
 pub struct ClientProbe {
     off: bool,
+    has_latency: bool,
     counted_from: SimTime,
     kinds: Vec<ClientCount>,
 }
@@ -46,9 +47,14 @@ impl ClientProbe {
     pub fn new(plan: &Plan) -> Self {
         ClientProbe {
             off: plan.modes.probes_off,
+            has_latency: true,
             counted_from: SimTime::ZERO + plan.warm_up,
             kinds: vec![ClientCount::default(); plan.clients.len() + plan.workloads.len()],
         }
+    }
+
+    pub(crate) fn with_latency(self, has_latency: bool) -> Self {
+        ClientProbe { has_latency, ..self }
     }
 
     /// A request of a kind of client ends for it.
@@ -60,7 +66,9 @@ impl ClientProbe {
         match outcome {
             Outcome::Succeeded => {
                 count.succeeded += 1;
-                count.latency.record(now.saturating_since(begun));
+                if self.has_latency {
+                    count.latency.record(now.saturating_since(begun));
+                }
             }
             outcome if outcome.is_error() => count.failed += 1,
             _ => {}
@@ -113,6 +121,7 @@ mod tests {
     fn each_kind_of_client_has_its_own_figures_after_the_warm_up() {
         let mut probe = ClientProbe {
             off: false,
+            has_latency: true,
             counted_from: at(60),
             kinds: vec![ClientCount::default(), ClientCount::default()],
         };

@@ -1,6 +1,7 @@
 //! What each class of clients saw: requests by verb and outcome, latency, availability over time.
 
 use crate::aim::{Aim, ClientClass, Outcome};
+use crate::collection::Collection;
 use crate::ids::PodId;
 use crate::measures::{measure, time};
 use crate::record::{ClientRecord, VerbRecord};
@@ -12,6 +13,7 @@ use sim_study::{Measure, Series, Unit};
 #[derive(Clone, Debug)]
 pub struct RequestProbe {
     off: bool,
+    collection: Collection,
     counted_from: SimTime,
     window: SimDuration,
     verbs: Vec<VerbCount>,
@@ -25,6 +27,8 @@ struct VerbCount {
     sent: u64,
     ended: [u64; Outcome::COUNT],
     latency: Histogram,
+    /// The longest latency, also where there is no histogram.
+    slowest: SimDuration,
 }
 
 /// One class: the window that is open, the values of those that are closed, the longest outage of a client.
@@ -74,6 +78,22 @@ impl WindowLatency {
 }
 
 impl ClassCount {
+    /// Counts requests that end now, in windows of a length.
+    #[inline(always)]
+    fn count(&mut self, (now, window): (SimTime, SimDuration), latency: SimDuration, outcome: Outcome, count: u64) {
+        if now.as_nanos() >= (self.open + 1) * window.as_nanos() {
+            self.close_until(now.as_nanos() / window.as_nanos());
+        }
+        match outcome {
+            Outcome::Succeeded => {
+                self.succeeded += count;
+                self.window_latency.record(latency, count);
+            }
+            Outcome::Abandoned | Outcome::Withheld => {}
+            _ => self.failed += count,
+        }
+    }
+
     /// Closes every window before `window`.
     fn close_until(&mut self, window: u64) {
         while self.open < window {
@@ -94,11 +114,16 @@ impl RequestProbe {
     pub fn new(window: SimDuration, counted_from: SimTime, off: bool) -> Self {
         RequestProbe {
             off,
+            collection: Collection::Everything,
             counted_from,
             window,
             verbs: vec![VerbCount::default(); Aim::VERBS],
             classes: vec![ClassCount::default(); ClientClass::ALL.len()],
         }
+    }
+
+    pub(crate) fn collecting(self, collection: Collection) -> Self {
+        RequestProbe { collection, ..self }
     }
 
     /// A client begins a request.
@@ -143,17 +168,8 @@ impl RequestProbe {
         if self.off {
             return;
         }
-        let class = &mut self.classes[aim.class() as usize];
-        if now.as_nanos() >= (class.open + 1) * self.window.as_nanos() {
-            class.close_until(now.as_nanos() / self.window.as_nanos());
-        }
-        match outcome {
-            Outcome::Succeeded => {
-                class.succeeded += count;
-                class.window_latency.record(latency, count);
-            }
-            Outcome::Abandoned | Outcome::Withheld => {}
-            _ => class.failed += count,
+        if self.collection == Collection::Everything {
+            self.classes[aim.class() as usize].count((now, self.window), latency, outcome, count);
         }
         if begun < self.counted_from {
             return;
@@ -161,7 +177,10 @@ impl RequestProbe {
         let verb = &mut self.verbs[aim.verb().0];
         verb.ended[outcome as usize] += count;
         if outcome == Outcome::Succeeded {
-            verb.latency.record_many(latency, count);
+            verb.slowest = verb.slowest.max(latency);
+            if self.collection.has_api_latency() {
+                verb.latency.record_many(latency, count);
+            }
         }
     }
 
@@ -173,7 +192,7 @@ impl RequestProbe {
 
     /// The longest latency of a successful request of a class; zero if there was none.
     pub(crate) fn slowest_success(&self, class: ClientClass) -> SimDuration {
-        self.verbs_of(class).filter_map(|verb| verb.latency.max()).max().unwrap_or(SimDuration::ZERO)
+        self.verbs_of(class).map(|verb| verb.slowest).max().unwrap_or(SimDuration::ZERO)
     }
 
     /// The requests of a class that have succeeded and that have failed, after the warm-up.
@@ -226,6 +245,9 @@ impl RequestProbe {
 
     /// Availability and latency of each class over time, up to `end`.
     pub fn series(&mut self, end: SimTime) -> Vec<Series> {
+        if self.collection != Collection::Everything {
+            return Vec::new();
+        }
         let windows = end.as_nanos().div_ceil(self.window.as_nanos());
         let window_s = self.window.as_secs_f64();
         let mut series = Vec::new();

@@ -29,6 +29,10 @@ impl StruckZone {
         }
     }
 
+    pub(crate) fn with_latency(self, has_latency: bool) -> Self {
+        StruckZone { off: self.off || !has_latency, ..self }
+    }
+
     /// A request of a kubelet in a zone succeeds.
     #[inline]
     pub fn succeeds(&mut self, now: SimTime, begun: SimTime, zone: ZoneId) {

@@ -4,6 +4,7 @@
 //! [`acts_through_state`] does not list closes the fast path while it is active. `resampling.rs` is the fast path itself.
 
 use crate::aim::Level;
+use crate::collection::is_api_latency;
 use crate::event::{CandidateStep, EtcdStep, StorageStep, TargetStep};
 use crate::events::{Event, Future};
 use crate::fault::{Action, Effect, Target};
@@ -263,9 +264,7 @@ fn spares_requests(target: &Target, effect: &Effect) -> bool {
 /// millisecond or two, which does not matter against the longest latency of a sample.
 fn could_be_met_falsely(objective: &Objective) -> bool {
     let metric = objective.measure.as_str();
-    let latencies = ["api.latency.", "api.queue_wait.", "api.watch_lag.", "etcd.write.", "etcd.read."];
-    let is_latency = latencies.into_iter().chain(["scheduler.latency.", "slo."]).any(|it| metric.starts_with(it))
-        || metric.starts_with("client.") && metric.ends_with(".latency.p99");
+    let is_latency = is_api_latency(metric) || metric.starts_with("scheduler.latency.");
     metric.starts_with("limit.") || is_latency && objective.threshold < LATENCY_MAX.as_secs_f64()
 }
 
