@@ -8,7 +8,7 @@ mod journal;
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
-use journal::Journal;
+use journal::{Journal, Position};
 use serde::{Deserialize, Serialize};
 use sim_eks::record::DetailedRecord;
 use sim_eks::{Collection, Model};
@@ -25,14 +25,29 @@ use std::time::Duration;
 /// Runs by their plans and replications.
 #[derive(Debug)]
 pub struct Store {
-    /// Compressed records.
-    runs: Mutex<BTreeMap<(String, u32), Vec<u8>>>,
+    runs: Mutex<BTreeMap<(String, u32), Kept>>,
     /// Bytes of the runs that were added by this process.
     added: AtomicUsize,
     /// Beyond so many of them further runs are not kept.
     bytes_max: AtomicUsize,
     /// Where new runs are appended.
     journal: Mutex<Option<Journal>>,
+}
+
+/// The compressed record of a run.
+#[derive(Clone, Debug)]
+enum Kept {
+    InMemory(Vec<u8>),
+    InJournal(Position),
+}
+
+impl Kept {
+    fn into_bytes(self) -> io::Result<Vec<u8>> {
+        match self {
+            Kept::InMemory(record) => Ok(record),
+            Kept::InJournal(position) => position.read(),
+        }
+    }
 }
 
 impl Default for Store {
@@ -109,7 +124,7 @@ impl Store {
     /// appended to such a file as it finishes. Runs that finish within `delay` are not kept at all.
     pub fn open_journal(&self, stem: &Path, delay: Duration) -> usize {
         let before = self.len();
-        self.runs().extend(journal::read(stem));
+        self.runs().extend(journal::read(stem).into_iter().map(|(run, record)| (run, Kept::InMemory(record))));
         *self.journal() = Some(Journal::new(stem, delay));
         self.len() - before
     }
@@ -141,7 +156,7 @@ impl Store {
         OfPlan { store: self, key }
     }
 
-    fn runs(&self) -> MutexGuard<'_, BTreeMap<(String, u32), Vec<u8>>> {
+    fn runs(&self) -> MutexGuard<'_, BTreeMap<(String, u32), Kept>> {
         self.runs.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -164,7 +179,8 @@ impl Store {
         let mut file = BufWriter::new(File::create(path)?);
         writeln!(file, "{}", serde_json::to_string(header)?)?;
         let mut sum = Checksum::default();
-        for ((plan, replication), record) in &*self.runs() {
+        for ((plan, replication), kept) in &*self.runs() {
+            let record = &kept.clone().into_bytes()?;
             sum.add(plan, *replication, record);
             writeln!(file, "{plan} {replication} {}", record.len())?;
             file.write_all(record)?;
@@ -203,7 +219,7 @@ impl Store {
             let mut record = Vec::new();
             (&mut file).take(length).read_to_end(&mut record).map_err(failed)?;
             sum.add(plan, replication, &record);
-            runs.push(((plan.to_owned(), replication), record));
+            runs.push(((plan.to_owned(), replication), Kept::InMemory(record)));
         }
         Err(damaged("is corrupt or truncated. Run this shard again"))
     }
@@ -241,7 +257,8 @@ pub(crate) struct OfPlan<'s> {
 impl Finished<DetailedRecord> for OfPlan<'_> {
     /// A record that cannot be read is run again, which gives the same one.
     fn find(&self, replication: u32) -> Option<DetailedRecord> {
-        let packed = self.store.runs().get(&(self.key.clone(), replication)).cloned()?;
+        let kept = self.store.runs().get(&(self.key.clone(), replication)).cloned()?;
+        let packed = kept.into_bytes().ok()?;
         let mut json = String::new();
         GzDecoder::new(&packed[..]).take(RECORD_MAX).read_to_string(&mut json).ok()?;
         serde_json::from_str(&json).ok().map(|(record, details)| DetailedRecord::new(record, details))
@@ -258,9 +275,9 @@ impl Finished<DetailedRecord> for OfPlan<'_> {
         let mut packed = packer.write_all(&json).and_then(|()| packer.finish()).expect("memory takes it");
         packed.shrink_to_fit();
         added.fetch_add(packed.len(), Ordering::Relaxed);
-        if let Some(journal) = &mut *self.store.journal() {
-            journal.append(&self.key, replication, &packed);
-        }
-        self.store.runs().insert((self.key.clone(), replication), packed);
+        let position =
+            self.store.journal().as_mut().and_then(|journal| journal.append(&self.key, replication, &packed));
+        let kept = position.map_or(Kept::InMemory(packed), Kept::InJournal);
+        self.store.runs().insert((self.key.clone(), replication), kept);
     }
 }

@@ -19,7 +19,7 @@ use std::time::Duration;
 /// Where runs are kept until their study has written its result, and where shards go without `--out`.
 const UNFINISHED: &str = "ekssim-out/unfinished";
 const SHARDS: &str = "ekssim-out/shards";
-/// Memory and disk space for finished runs: some 50,000 runs of a small cluster.
+/// Space for finished runs, on disk or else in memory: some 50,000 runs of a small cluster.
 const KEPT_BYTES: usize = 1 << 30;
 
 /// Carries out a study, writes its files and prints its answer, with a warning if `fit` finds a poor one.

@@ -7,8 +7,9 @@
 use super::line;
 use sim_kernel::Digest;
 use std::fs::{self, File};
-use std::io::{self, BufReader, ErrorKind, Read, Write};
+use std::io::{self, BufReader, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 const EXTENSION: &str = "journal";
@@ -31,9 +32,32 @@ pub(super) struct Journal {
 enum State {
     /// The file is created with the first run.
     Unopened,
-    Open(File),
+    Open {
+        file: File,
+        /// The same file without the lock, which must end with the journal.
+        reader: Arc<Mutex<File>>,
+        length: u64,
+    },
     /// Nothing more is written, since an entry after a torn one would not be read.
     Failed(String),
+}
+
+/// Where a journal has the compressed record of a run.
+#[derive(Clone, Debug)]
+pub(super) struct Position {
+    reader: Arc<Mutex<File>>,
+    offset: u64,
+    length: usize,
+}
+
+impl Position {
+    pub fn read(&self) -> io::Result<Vec<u8>> {
+        let mut file = self.reader.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut record = vec![0; self.length];
+        file.seek(SeekFrom::Start(self.offset))?;
+        file.read_exact(&mut record)?;
+        Ok(record)
+    }
 }
 
 #[expect(clippy::disallowed_methods, reason = "wall time decides only whether a run is kept, never its result")]
@@ -55,17 +79,21 @@ impl Journal {
         if let State::Failed(problem) = &self.state { Some(problem) } else { None }
     }
 
-    /// Appends a run. A failure does not end the study.
-    pub fn append(&mut self, plan: &str, replication: u32, record: &[u8]) {
+    /// Appends a run, and returns where. A failure does not end the study.
+    pub fn append(&mut self, plan: &str, replication: u32, record: &[u8]) -> Option<Position> {
         let failed = |error: io::Error| State::Failed(format!("{}: {error}", folder_of(&self.stem).display()));
         if let State::Unopened = self.state {
-            self.state = create(&self.stem).map_or_else(failed, State::Open);
+            self.state = create(&self.stem).unwrap_or_else(failed);
         }
-        let State::Open(file) = &mut self.state else { return };
+        let State::Open { file, reader, length } = &mut self.state else { return None };
         let head = format!("{plan} {replication} {} {}\n", record.len(), checksum(plan, replication, record));
         if let Err(error) = file.write_all(&[head.as_bytes(), record].concat()) {
             self.state = failed(error);
+            return None;
         }
+        let offset = *length + head.len() as u64;
+        *length = offset + record.len() as u64;
+        Some(Position { reader: Arc::clone(reader), offset, length: record.len() })
     }
 }
 
@@ -78,16 +106,16 @@ fn folder_of(stem: &Path) -> &Path {
 }
 
 /// Creates and locks the first file whose number is free.
-fn create(stem: &Path) -> io::Result<File> {
+fn create(stem: &Path) -> io::Result<State> {
     for number in 1..=FILES_MAX {
         fs::create_dir_all(folder_of(stem))?;
         let mut path = stem.as_os_str().to_owned();
         path.push(format!(".{number}.{EXTENSION}"));
-        match File::create_new(path) {
-            Ok(file) => {
+        match File::create_new(&path).and_then(|file| Ok((file, File::open(&path)?))) {
+            Ok((file, reader)) => {
                 // Without locks, a concurrent command that succeeds removes the file. Its runs are then no longer needed.
                 let _ = file.lock();
-                return Ok(file);
+                return Ok(State::Open { file, reader: Arc::new(Mutex::new(reader)), length: 0 });
             }
             // Another command may have removed the empty folder meanwhile.
             Err(error) if matches!(error.kind(), ErrorKind::AlreadyExists | ErrorKind::NotFound) => {}
@@ -156,6 +184,20 @@ mod tests {
             damaged[at] ^= 1;
             fs::write(&path, damaged).expect("writable");
             assert_eq!(replications(&stem), [0], "damaged at {at}");
+        }
+    }
+
+    #[test]
+    fn records_are_read_back_without_keeping_the_journal_locked() {
+        let folder = tempfile::tempdir().expect("a temporary directory");
+        let stem = folder.path().join("study");
+        let mut journal = Journal::new(&stem, Duration::ZERO);
+        let records = [&b"first\nrecord"[..], b"", b"third"];
+        let positions = records.map(|record| journal.append("plan", 0, record).expect("written"));
+        drop(journal);
+        assert!(remove(&stem));
+        for at in [2, 0, 1] {
+            assert_eq!(positions[at].read().expect("readable"), records[at]);
         }
     }
 
