@@ -270,6 +270,7 @@ impl<'s> Searcher<'s> {
             (may_go_on && self.fault_of_size(at, &trial).is_none()).then_some(task)
         };
         if let Some(next) = next {
+            drop(trial); // or its records would be in memory twice
             trial = self.runner.one(&next)?;
             self.compare_with_largest(at, &trial)?;
         }
