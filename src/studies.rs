@@ -53,3 +53,14 @@ pub trait Inquiry {
 fn is_burstable(instance_type: &str) -> bool {
     matches!(instance_type.as_bytes(), [b't', b'0'..=b'9', ..])
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_t_family_is_burstable() {
+        let types = ["t2.micro", "t3a.large", "t4g.small", "trn1.2xlarge", "m5.large", ""];
+        assert_eq!(types.map(is_burstable), [true, true, true, false, false, false]);
+    }
+}
