@@ -14,7 +14,8 @@ from signatures import Json
 
 HERE = Path(__file__).resolve().parent
 RUSTDOC = HERE / "rustdoc"
-JSON_FLAGS = ["-Z", "unstable-options", "--output-format", "json"]
+# Old paths are hidden from the documentation, but programs still use them.
+JSON_FLAGS = ["-Z", "unstable-options", "--output-format", "json", "--document-hidden-items"]
 
 
 def document(source: Path) -> dict[str, Json]:

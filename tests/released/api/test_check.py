@@ -19,6 +19,7 @@ pub trait Subject { fn run(&self); }
 impl Open { pub const fn get(&self, scale: u32) -> Option<Kind> { None } }
 pub fn load(name: &str) -> Open { loop {} }
 pub mod inner { pub use crate::Open; }
+#[doc(hidden)] pub fn hidden() {}
 """
 BREAKING = [
     ("pub a: u32", "pub a: u32, pub new: u32", "demo::Open has exactly"),
@@ -31,6 +32,7 @@ BREAKING = [
     ("const fn", "fn", "demo::Open::get can be called in constants"),
     ("name: &str", "name: &str, strict: bool", "demo::load fn"),
     ("pub fn load", "fn load", "demo::load fn"),
+    ("pub fn hidden", "fn hidden", "demo::hidden fn"),
     ("pub use crate::Open;", "", "demo::inner::Open names"),
     ("#[derive(Clone)]", "", "demo::Open impl Clone"),
     ("private: u8", "private: std::rc::Rc<u8>", "demo::Closed impl Send"),
@@ -44,6 +46,8 @@ COMPATIBLE = [
     ("#[derive(Clone)]", "#[derive(Clone, Debug)]"),
     ("pub enum Kind { One, Two { c: u32 } }", "pub mod a { pub enum Kind { One, Two { c: u32 } } } pub use a::*;"),
     ("pub enum Kind", "pub type Kind = A; pub enum A"),
+    ("pub enum Kind", "#[doc(hidden)] pub use A as Kind; pub enum A"),
+    ("pub mod inner", "#[doc(hidden)] pub mod inner"),
 ]
 
 
