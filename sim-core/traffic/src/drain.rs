@@ -2,8 +2,8 @@
 
 use sim_kernel::{SimDuration, SimTime};
 
+use crate::components::tries::Phase;
 use crate::facts::{Failure, Flow, Loss, Symptom};
-use crate::stations::tries::Phase;
 use crate::traffic::Traffic;
 
 /// A request that is still open this long after the end counts as timed out.

@@ -36,17 +36,17 @@ mod aggregation;
 mod balancing;
 mod call_options;
 mod change;
+mod components;
 mod drain;
 mod exponential;
 mod facts;
+mod handlers;
 mod ids;
-mod journeys;
 mod latencies;
 mod layout;
 mod node_cpu;
 mod operations;
 mod reader;
-mod stations;
 mod tcp;
 mod timer_queue;
 mod topology;
@@ -57,6 +57,7 @@ pub use aggregation::Aggregation;
 pub use balancing::*;
 pub use call_options::{Alternative, ClassCost};
 pub use change::{Change, Endpoint, Impairment, Node, Process};
+pub use components::quota::Quota as CpuQuota;
 pub use facts::{
     Caller, Cause, Counts, Failure, Flow, GroupHealth, Loss, Moment, PodLoad, Symptom, Target, TargetEvent,
 };
@@ -69,7 +70,6 @@ pub use layout::{
 pub use node_cpu::PodCpu;
 pub use operations::{Operation, OperationStep};
 pub use reader::Reader;
-pub use stations::quota::Quota as CpuQuota;
 pub use tcp::Tcp;
 pub use topology::*;
 pub use traffic::Traffic;

@@ -2,10 +2,10 @@
 
 use sim_kernel::{SimDuration, SimTime};
 
+use crate::components::cores::{Cores, Share};
+use crate::components::quota::RunWindow;
 use crate::ids::{NodeId, PodId};
 use crate::reader::Reader;
-use crate::stations::cores::{Cores, Share};
-use crate::stations::quota::RunWindow;
 use crate::traffic::Traffic;
 
 /// What a pod's requests have had of the CPU since the pod was added.

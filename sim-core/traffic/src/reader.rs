@@ -3,12 +3,12 @@
 use sim_kernel::{SimDuration, SimTime};
 
 use crate::change::Process;
+use crate::components::server::Server;
+use crate::components::target_group::{Backend, Health};
+use crate::components::tries::Phase;
 use crate::facts::{Failure, Flow, PodLoad};
 use crate::ids::{BalancerId, GroupId, PodId, ServiceId, ZoneId};
 use crate::layout::{Connections, TargetType};
-use crate::stations::server::Server;
-use crate::stations::target_group::{Backend, Health};
-use crate::stations::tries::Phase;
 use crate::traffic::Traffic;
 
 impl Traffic {

@@ -4,7 +4,7 @@
 //! connections. An answer that is due before the horizon is therefore certain, and is booked at once, without an
 //! event. This is exact because all effects of an answer carry their time (a connection is idle *from*, a worker is
 //! free *at*) or are sums. Whatever depends on order (a call, a failure, a retry) is a step in a calendar.
-//! `journeys/bulk.rs` takes this furthest, for tries to which nothing unusual happens.
+//! `handlers/bulk.rs` takes this furthest, for tries to which nothing unusual happens.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,24 +12,24 @@ use sim_kernel::{Calendar, RunKey, SimDuration, SimTime};
 
 use crate::aggregation::Aggregator;
 use crate::change::{Change, Impairment};
+use crate::components::arrivals::Arrivals;
+use crate::components::balancer::BalancerState;
+use crate::components::cores::Cores;
+use crate::components::endpoints::Endpoints;
+use crate::components::fabric::Fabric;
+use crate::components::peer::Peers;
+use crate::components::pool::Pool;
+use crate::components::script::Script;
+use crate::components::sender::Sender;
+use crate::components::server::Server;
+use crate::components::service::{Handler, ServiceState};
+use crate::components::target_group::{GroupState, TargetState};
+use crate::components::tries::Tries;
 use crate::facts::{Caller, Counts, Flow, Moment};
+use crate::handlers::{CUT_NOTICE, Control, Reconciler, Sidecar, Step, Suspended, TICK, Timers};
 use crate::ids::{FlowId, PodId, ServerId, ServiceId, SourceId, TryId, ZoneId};
-use crate::journeys::{CUT_NOTICE, Control, Reconciler, Sidecar, Step, Suspended, TICK, Timers};
 use crate::layout::{Layout, LayoutError};
 use crate::reader::Reader;
-use crate::stations::arrivals::Arrivals;
-use crate::stations::balancer::BalancerState;
-use crate::stations::cores::Cores;
-use crate::stations::endpoints::Endpoints;
-use crate::stations::fabric::Fabric;
-use crate::stations::peer::Peers;
-use crate::stations::pool::Pool;
-use crate::stations::script::Script;
-use crate::stations::sender::Sender;
-use crate::stations::server::Server;
-use crate::stations::service::{Handler, ServiceState};
-use crate::stations::target_group::{GroupState, TargetState};
-use crate::stations::tries::Tries;
 use crate::tcp::Tcp;
 use crate::topology::{GroupOptions, Topology};
 use crate::wheel::Wheel;

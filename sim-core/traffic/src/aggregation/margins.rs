@@ -9,10 +9,10 @@ use sim_kernel::{SimDuration, SimTime};
 
 use super::sample::{Sample, SampledPod};
 use crate::change::Process;
+use crate::components::server::Server;
 use crate::facts::Counts;
 use crate::ids::NodeId;
 use crate::layout::Connections;
-use crate::stations::server::Server;
 use crate::traffic::Traffic;
 
 /// The chance of a service time beyond the tail that must fit into timeouts and queues.

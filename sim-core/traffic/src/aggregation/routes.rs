@@ -6,12 +6,12 @@
 use sim_kernel::{SimDuration, SimTime};
 
 use crate::change::Process;
+use crate::components::pool::{Connection, Pool, Route};
+use crate::components::sender::{Front, Sender};
+use crate::components::target_group::Backend;
 use crate::facts::Caller;
 use crate::ids::{FlowId, NodeId, ServerId, ServiceId, TargetId, ZoneId};
 use crate::layout::{BalancerKind, Connections, Distribution, TargetType};
-use crate::stations::pool::{Connection, Pool, Route};
-use crate::stations::sender::{Front, Sender};
-use crate::stations::target_group::Backend;
 use crate::traffic::Traffic;
 
 const MANY_CONNECTIONS: f64 = 30.0;

@@ -4,9 +4,9 @@ use sim_kernel::{SimDuration, SimTime};
 
 use super::Verdict;
 use crate::change::Process;
+use crate::components::server::Server;
+use crate::components::tries::Try;
 use crate::facts::Counts;
-use crate::stations::server::Server;
-use crate::stations::tries::Try;
 use crate::traffic::Traffic;
 
 /// The least number of requests in a sample: of all sources, of each watched flow, and of any source that sends.

@@ -7,10 +7,10 @@ use sim_kernel::{Purpose, RunKey, SimTime};
 
 use super::sample::{Sample, Second};
 use super::{SECOND, State};
+use crate::components::arrivals::Arrivals;
 use crate::facts::Counts;
 use crate::ids::SourceId;
 use crate::layout::Load;
-use crate::stations::arrivals::Arrivals;
 use crate::traffic::Traffic;
 
 const REPEATED: Purpose = Purpose::new("traffic/aggregate/second");

@@ -3,9 +3,9 @@
 use sim_kernel::{SimDuration, SimTime};
 
 use crate::balancing::Discovery;
+use crate::components::sender::Sender;
 use crate::ids::ServiceId;
 use crate::layout::{Connections, TargetType};
-use crate::stations::sender::Sender;
 use crate::traffic::Traffic;
 
 const SETTLING_MIN: SimDuration = SimDuration::from_secs(5);

@@ -7,16 +7,16 @@ use sim_kernel::{SimDuration, SimTime};
 
 use super::retransmission::Segment;
 use crate::change::{Change, Endpoint, Impairment, Node, Process};
+use crate::components::balancer::BalancerState;
+use crate::components::endpoints::Listed;
+use crate::components::fabric::Path;
+use crate::components::pool::Pool;
+use crate::components::quota::Quota;
+use crate::components::server::Server;
+use crate::components::workers::Workers;
 use crate::facts::Cause;
 use crate::ids::{GroupId, NodeId, PodId, ServerId, ServiceId, ZoneId};
 use crate::layout::TargetType;
-use crate::stations::balancer::BalancerState;
-use crate::stations::endpoints::Listed;
-use crate::stations::fabric::Path;
-use crate::stations::pool::Pool;
-use crate::stations::quota::Quota;
-use crate::stations::server::Server;
-use crate::stations::workers::Workers;
 use crate::traffic::Traffic;
 
 /// Longer delays of links and look-ups count as this long, so that their sums cannot outrun the clock.

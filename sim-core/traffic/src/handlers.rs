@@ -1,4 +1,7 @@
-//! Event handlers ("journeys"). Each event is a [`Step`] of a request or a [`Control`] event, such as a health check.
+//! Event handlers for the life cycle of a request (routing, connections, serving, calls, timeouts and retries) and for
+//! the control loops around it (target registration, health checks, endpoint discovery and zonal DNS).
+//!
+//! Each event is a [`Step`] of a request or a [`Control`] event, such as a health check.
 
 mod bulk;
 mod calls;
@@ -25,8 +28,8 @@ pub use suspension::Suspended;
 
 use sim_kernel::{SimDuration, SimTime};
 
+use crate::components::tries::Tries;
 use crate::ids::{BalancerId, FlowId, GroupId, ServerId, SourceId, TargetId, TryId, ZoneId};
-use crate::stations::tries::Tries;
 use crate::traffic::Traffic;
 
 /// The least time between a step and one that it causes.

@@ -10,10 +10,10 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 
 use super::routing::Miss;
 use super::{Step, TICK};
+use crate::components::pool::Route;
+use crate::components::tries::{Phase, Request, Try, derived};
 use crate::facts::{Cause, Counts, Failure, Loss, Symptom};
 use crate::ids::{FlowId, ServiceId, TryId};
-use crate::stations::pool::Route;
-use crate::stations::tries::{Phase, Request, Try, derived};
 use crate::traffic::Traffic;
 
 pub const BACKOFF: Purpose = Purpose::new("traffic/backoff");

@@ -9,11 +9,11 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 use super::request::BACKOFF;
 use super::{Step, TICK};
 use crate::balancing::{Proxy, RetryOn};
+use crate::components::host_list::HostList;
+use crate::components::tries::{Phase, Request, Try, derived};
+use crate::components::upstream::{History, Upstream};
 use crate::facts::{Cause, Failure, Symptom};
 use crate::ids::TryId;
-use crate::stations::host_list::HostList;
-use crate::stations::tries::{Phase, Request, Try, derived};
-use crate::stations::upstream::{History, Upstream};
 use crate::traffic::Traffic;
 
 const IDEMPOTENT: Purpose = Purpose::new("traffic/idempotent");

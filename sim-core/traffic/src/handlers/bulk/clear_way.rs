@@ -3,15 +3,15 @@
 use sim_kernel::{SimDuration, SimTime};
 
 use crate::change::{Impairment, Process};
+use crate::components::fabric::Path;
+use crate::components::pool::{Connection, Route};
+use crate::components::sender::{Front, Sender};
+use crate::components::target_group::Backend;
+use crate::components::tries::Request;
+use crate::handlers::TICK;
+use crate::handlers::routing::{ENDPOINT, TARGET};
 use crate::ids::ZoneId;
-use crate::journeys::TICK;
-use crate::journeys::routing::{ENDPOINT, TARGET};
 use crate::layout::Connections;
-use crate::stations::fabric::Path;
-use crate::stations::pool::{Connection, Route};
-use crate::stations::sender::{Front, Sender};
-use crate::stations::target_group::Backend;
-use crate::stations::tries::Request;
 use crate::traffic::Traffic;
 
 /// A try's way to its pod, on which nothing is lost, late or closed.

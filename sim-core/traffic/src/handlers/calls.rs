@@ -3,11 +3,11 @@
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
 use super::{Step, TICK};
+use crate::components::operations::Named;
+use crate::components::tries::{Request, Try, key_of_call};
 use crate::facts::{Cause, Failure, Symptom};
 use crate::ids::{FlowId, TryId};
 use crate::operations::OperationStep;
-use crate::stations::operations::Named;
-use crate::stations::tries::{Request, Try, key_of_call};
 use crate::traffic::Traffic;
 
 const ALTERNATIVE: Purpose = Purpose::new("traffic/alternative");

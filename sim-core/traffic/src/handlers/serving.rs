@@ -8,11 +8,11 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 
 use super::Step;
 use crate::change::Process;
+use crate::components::fabric::Path;
+use crate::components::service::Work;
+use crate::components::tries::{Phase, Try};
 use crate::facts::{Cause, Failure, Symptom};
 use crate::ids::{ServerId, TryId};
-use crate::stations::fabric::Path;
-use crate::stations::service::Work;
-use crate::stations::tries::{Phase, Try};
 use crate::traffic::Traffic;
 
 pub const WORK: Purpose = Purpose::new("traffic/work");

@@ -14,11 +14,11 @@ use super::routing::Miss;
 use super::{Step, TICK};
 use crate::aggregation::Shift;
 use crate::change::Process;
+use crate::components::pool::Connection;
+use crate::components::sender::Front;
+use crate::components::tries::Phase;
 use crate::facts::{Cause, Failure, Symptom};
 use crate::ids::{ServerId, TryId};
-use crate::stations::pool::Connection;
-use crate::stations::sender::Front;
-use crate::stations::tries::Phase;
 use crate::timer_queue::TimerQueue;
 use crate::traffic::Traffic;
 

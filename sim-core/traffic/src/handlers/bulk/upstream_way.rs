@@ -3,11 +3,11 @@
 use sim_kernel::{SimDuration, SimTime};
 
 use super::clear_way::ClearWay;
-use crate::journeys::TICK;
-use crate::journeys::picking::PICK;
+use crate::components::pool::{Connection, Route};
+use crate::components::tries::{Phase, Request};
+use crate::handlers::TICK;
+use crate::handlers::picking::PICK;
 use crate::layout::Connections;
-use crate::stations::pool::{Connection, Route};
-use crate::stations::tries::{Phase, Request};
 use crate::traffic::Traffic;
 
 impl Traffic {

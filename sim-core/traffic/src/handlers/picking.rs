@@ -9,13 +9,13 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 
 use super::TICK;
 use super::routing::{Miss, Unconnected};
+use crate::components::host_list::HostList;
+use crate::components::pool::{Connection, Route};
+use crate::components::rotation::Host;
+use crate::components::tries::{Phase, Try};
+use crate::components::upstream::{LookUps, Upstream};
 use crate::facts::{Cause, Symptom};
 use crate::ids::{FlowId, ServerId, TryId};
-use crate::stations::host_list::HostList;
-use crate::stations::pool::{Connection, Route};
-use crate::stations::rotation::Host;
-use crate::stations::tries::{Phase, Try};
-use crate::stations::upstream::{LookUps, Upstream};
 use crate::traffic::Traffic;
 
 pub const PICK: Purpose = Purpose::new("traffic/pick");

@@ -3,11 +3,11 @@
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
 use super::{Control, Step, TICK};
+use crate::components::arrivals::{Arrivals, step_of};
+use crate::components::operations::Named;
+use crate::components::tries::{Request, derived};
 use crate::ids::{FlowId, SourceId, TryId};
 use crate::layout::Load;
-use crate::stations::arrivals::{Arrivals, step_of};
-use crate::stations::operations::Named;
-use crate::stations::tries::{Request, derived};
 use crate::traffic::Traffic;
 
 const START: Purpose = Purpose::new("traffic/start");

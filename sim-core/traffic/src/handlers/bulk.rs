@@ -17,10 +17,10 @@ use sim_kernel::SimTime;
 use super::serving::WORK;
 use super::{Step, TICK};
 use crate::change::Impairment;
+use crate::components::pool::Connection;
+use crate::components::tries::{Phase, Request, key_of_call};
 use crate::facts::Cause;
 use crate::ids::{FlowId, TryId};
-use crate::stations::pool::Connection;
-use crate::stations::tries::{Phase, Request, key_of_call};
 use crate::traffic::Traffic;
 use clear_way::ClearWay;
 

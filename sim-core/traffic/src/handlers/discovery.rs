@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use sim_kernel::{Law, Purpose, RunKey, SimDuration, SimTime};
 
+use crate::components::host_list::HostList;
+use crate::components::upstream::Upstream;
 use crate::ids::{FlowId, PodId, ServerId, ServiceId};
-use crate::stations::host_list::HostList;
-use crate::stations::upstream::Upstream;
 use crate::traffic::Traffic;
 
 const SALT: Purpose = Purpose::new("traffic/list-order");

@@ -8,12 +8,12 @@ use sim_kernel::{SimDuration, SimTime};
 use super::retransmission::Segment;
 use super::routing::Miss;
 use crate::change::Process;
+use crate::components::pool::{Connection, Pool, Route};
+use crate::components::sender::{Front, Sender};
+use crate::components::tries::Request;
 use crate::facts::{Cause, Symptom};
 use crate::ids::TryId;
 use crate::layout::{BalancerKind, Connections};
-use crate::stations::pool::{Connection, Pool, Route};
-use crate::stations::sender::{Front, Sender};
-use crate::stations::tries::Request;
 use crate::traffic::Traffic;
 
 impl Traffic {

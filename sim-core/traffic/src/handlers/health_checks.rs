@@ -12,11 +12,11 @@ use sim_kernel::{Purpose, SimDuration, SimTime};
 
 use super::routing::Unconnected;
 use super::{CUT_NOTICE, Control};
+use crate::components::pool::Route;
+use crate::components::target_group::{Backend, Health, TargetState};
 use crate::facts::{Cause, GroupHealth, Moment, TargetEvent};
 use crate::ids::{GroupId, PodId, TargetId};
 use crate::layout::{BalancerKind, TargetType};
-use crate::stations::pool::Route;
-use crate::stations::target_group::{Backend, Health, TargetState};
 use crate::traffic::Traffic;
 
 const CHECK: Purpose = Purpose::new("traffic/health-check");

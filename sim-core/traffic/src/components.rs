@@ -1,4 +1,7 @@
-//! The components ("stations") that requests pass through. They are independent of the calendars and of each other.
+//! The state of everything that a request passes through: load balancers, target groups, connection pools, proxies,
+//! Service endpoints, the network, and pods with their workers and CPU.
+//!
+//! Components are state machines that do not access the calendars. The `handlers` module drives them.
 
 pub mod arrivals;
 pub mod balancer;

@@ -12,11 +12,11 @@ use sim_kernel::{Purpose, SimTime};
 
 use super::{CUT_NOTICE, Control};
 use crate::change::Endpoint;
+use crate::components::pool::Pool;
+use crate::components::target_group::{Backend, Health, TargetState};
 use crate::facts::{Cause, Moment, Target, TargetEvent};
 use crate::ids::{GroupId, TargetId, ZoneId};
 use crate::layout::{Balancer, Controller, TargetGroup, TargetType};
-use crate::stations::pool::Pool;
-use crate::stations::target_group::{Backend, Health, TargetState};
 use crate::traffic::Traffic;
 
 const RECONCILE: Purpose = Purpose::new("traffic/reconcile");
