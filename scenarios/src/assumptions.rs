@@ -1,6 +1,7 @@
 //! Values that a run has to assume, each with a plausible range: uncertain parameters, and inputs that no file gives.
 //!
-//! The range of a parameter's declaration says what is allowed. The range here says what a real cluster may well have.
+//! A parameter's declared range gives the valid values. The range here gives the values that are likely in a real
+//! cluster.
 
 mod inputs;
 mod parameters;
@@ -14,92 +15,92 @@ use sim_eks::Model;
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Assumption {
-    /// Its path for `--set`. `NAME` stands for the name of a workload or another object.
+    /// The `--set` path. `NAME` is a placeholder for the name of a workload or another object.
     pub key: &'static str,
-    /// Its name in a sentence.
+    /// The name to use in a sentence.
     pub title: &'static str,
-    /// The part of the cluster's behavior that it bears on.
+    /// The cluster behavior that the assumption affects.
     pub mechanism: Mechanism,
-    /// The ends of its plausible range. An end that equals the assumed value is left out.
+    /// The bounds of the plausible range. A bound that equals the assumed value is omitted.
     pub ends: &'static [End],
-    /// Where the range comes from, in the form of a parameter's source.
+    /// The source of the range, in the same format as a parameter's source.
     pub source: &'static str,
-    /// How to find the real value, as an imperative clause.
+    /// An instruction for finding the real value.
     pub look_up: &'static str,
     kind: Kind,
 }
 
 #[derive(Clone, Copy, Debug)]
 enum Kind {
-    /// A parameter, with the test of whether a model uses it.
+    /// A parameter, with a predicate for whether a model uses it.
     Parameter(fn(&Model) -> bool),
-    /// Keys of the scenario. `sets` is empty where they are known or do not apply.
+    /// A scenario key. `sets` returns no overrides if the value is specified or does not apply.
     Input { assumed: &'static str, sets: fn(&Model, &Specified, End) -> Vec<String> },
 }
 
-/// One end of a plausible range.
+/// One bound of a plausible range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct End {
     /// A value for `--set`, or a description where the value depends on the cluster.
     pub value: &'static str,
-    /// What it is expected to do to a result.
+    /// The expected effect on the result.
     pub direction: Direction,
 }
 
-/// What one end of a range is expected to do to a result.
+/// The expected effect of a range bound on the result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Direction {
-    /// It improves the result.
+    /// Improves the result.
     Better,
-    /// It worsens the result.
+    /// Worsens the result.
     Worse,
-    /// That depends on the scenario.
+    /// May improve or worsen the result, depending on the scenario.
     Either,
 }
 
-/// The part of a cluster's behavior that an assumption bears on.
+/// The cluster behavior that an assumption affects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Mechanism {
-    /// How nodes reach the API server and AWS when a zone or a NAT gateway fails.
+    /// Node connectivity to the API server and AWS when a zone or a NAT gateway fails.
     Egress,
     /// The race between a terminating pod and the traffic that is still sent to it.
     Deregistration,
-    /// How soon a new pod gets traffic.
+    /// The delay until a new pod receives traffic.
     Registration,
-    /// How soon a load balancer stops sending to a failed target.
+    /// The delay until a load balancer stops routing to a failed target.
     Ejection,
-    /// How soon clients stop using a load balancer's address in a failed zone.
+    /// The delay until clients stop using a load balancer's address in a failed zone.
     ZoneInDns,
-    /// What a request costs a pod, and how long a client waits for it.
+    /// The processing cost of a request, and the client timeout.
     RequestCost,
-    /// Which services a request needs.
+    /// The services that a request depends on.
     CallGraph,
     /// The failover of a database or cache.
     DependencyFailover,
-    /// How long a deleted pod takes to go.
+    /// Pod termination time.
     PodExit,
-    /// How long a container takes to become ready.
+    /// Container startup time.
     PodStart,
-    /// How long images take to pull.
+    /// Image pull time.
     ImagePull,
-    /// How long volumes take to move.
+    /// Volume detach and attach time.
     Volumes,
-    /// How soon a lost instance is replaced or returns.
+    /// The time until a failed instance is replaced or recovers.
     NodeReplacement,
-    /// How long a new node takes to join.
+    /// The time until a new node joins the cluster.
     NodeLaunch,
-    /// How many pods fit on a node.
+    /// The number of pods that fit on a node.
     NodeCapacity,
-    /// How soon AWS shifts traffic away from an impaired zone.
+    /// The delay until AWS shifts traffic away from an impaired zone.
     ZonalShift,
-    /// How soon API clients leave a failed API server, and how soon it is replaced.
+    /// The time until clients fail over from a failed API server, and until it is replaced.
     ApiFailover,
-    /// How much load the control plane takes.
+    /// The load that the control plane can handle.
     ApiCapacity,
-    /// How long AWS takes to upgrade or repair the control plane.
+    /// The duration of control plane upgrades and repairs.
     ControlPlaneMaintenance,
 }
 
@@ -107,11 +108,11 @@ pub enum Mechanism {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Assumed {
-    /// Its entry in the table.
+    /// The assumption's definition.
     pub assumption: &'static Assumption,
-    /// The value that the model has.
+    /// The value that the model uses.
     pub value: String,
-    /// Each end, with the arguments of `--set` that move the model there.
+    /// Each bound of the range, with the `--set` arguments that apply it.
     pub ends: Vec<(End, Vec<String>)>,
 }
 
@@ -120,7 +121,7 @@ pub fn all() -> impl Iterator<Item = &'static Assumption> {
     parameters::PARAMETERS.iter().chain(inputs::INPUTS)
 }
 
-/// The assumption with this key. A key of workloads or other objects may be given by its last part, or with any name.
+/// Looks up an assumption by key. A per-object key matches with any object name, or by its last segment alone.
 pub fn find(key: &str) -> Option<&'static Assumption> {
     let matches = |assumption: &&Assumption| match assumption.key.split_once(".NAME.") {
         Some((list, last)) => key == last || key.starts_with(list) && key.ends_with(&format!(".{last}")),
@@ -129,8 +130,8 @@ pub fn find(key: &str) -> Option<&'static Assumption> {
     all().find(matches)
 }
 
-/// The assumptions of the model that a request has loaded. A value that a file or `--set` gives is not assumed, even if
-/// it equals the default.
+/// Returns the assumptions of a model that was loaded from `request`. A value from a file or `--set` does not count as
+/// assumed, even if it equals the default.
 ///
 /// # Errors
 /// If the scenario cannot be read.
@@ -151,12 +152,12 @@ impl Assumption {
         }
     }
 
-    /// A value with its unit, where the parameter has that in its name: `60 MiB`.
+    /// Appends the unit if the parameter's name implies one: `60 MiB`.
     pub fn with_unit(&self, value: &str) -> String {
         if self.key.ends_with("_mib") { format!("{value} MiB") } else { value.to_owned() }
     }
 
-    /// What a run assumes of an input; `None` for a parameter, which has its default.
+    /// Returns the assumed value of an input, or `None` for a parameter, which uses its default.
     pub fn assumed_input(&self) -> Option<&'static str> {
         match self.kind {
             Kind::Parameter(_) => None,
@@ -178,7 +179,7 @@ impl Assumption {
     }
 }
 
-/// Whether nothing has set a parameter: neither the user, nor the cluster's files or tier.
+/// Whether a parameter has its default: neither the user, the cluster's files nor the control plane tier set it.
 fn is_default(path: &str, model: &Model, specified: &Specified) -> bool {
     !specified.has_parameter(path) && model.settings.iter().all(|setting| setting.path != path)
 }

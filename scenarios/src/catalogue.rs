@@ -1,5 +1,5 @@
-//! What AWS offers: regions with their zones, and instance types with their sizes and prices. Facts only, carried in
-//! the program, so that no account and no network is needed.
+//! AWS reference data: Regions, zones, instance types and prices. It is embedded in the program, so no AWS account or
+//! network access is needed.
 
 mod instances;
 mod kubernetes;

@@ -1,10 +1,10 @@
-//! Values for the placeholders of a file, `$NAME` and `${NAME}`, as `envsubst` fills them in.
+//! Substitutes `$NAME` and `${NAME}` placeholders, like `envsubst`.
 
-/// Where the values come from: the environment of the process, or a test.
+/// A variable lookup: the process environment, or a stub in tests.
 pub type Variables = fn(&str) -> Option<String>;
 
-/// The text with the values of the variables that are set. Others stay as they are: whoever reads the text says what is
-/// missing, and scripts have variables of their own.
+/// Substitutes the variables that are set. Other placeholders are kept: the parser reports missing values, and embedded
+/// scripts have their own variables.
 pub fn filled_in(text: &str, variables: Variables) -> String {
     let mut filled = String::with_capacity(text.len());
     let mut rest = text;
@@ -22,10 +22,10 @@ pub fn filled_in(text: &str, variables: Variables) -> String {
     filled + rest
 }
 
-/// The length of `$NAME` or `${NAME}` at the beginning of a text; else that of the dollar sign.
+/// Returns the length of the `$NAME` or `${NAME}` at the start of `text`, or 1 for a lone dollar sign.
 fn length_of_placeholder(text: &str) -> usize {
-    let is_of_name = |c: char| c.is_ascii_alphanumeric() || c == '_';
-    let length = |text: &str| text.find(|c| !is_of_name(c)).unwrap_or(text.len());
+    let is_name_char = |c: char| c.is_ascii_alphanumeric() || c == '_';
+    let length = |text: &str| text.find(|c| !is_name_char(c)).unwrap_or(text.len());
     match text.strip_prefix("${") {
         Some(name) if name[length(name)..].starts_with('}') => length(name) + 3,
         Some(_) => 1,
@@ -33,7 +33,7 @@ fn length_of_placeholder(text: &str) -> usize {
     }
 }
 
-/// Whether a text can be the name of a variable.
+/// Whether `name` is a valid variable name.
 pub(crate) fn is_variable(name: &str) -> bool {
     name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_forms_are_filled_in_and_the_rest_stays() {
+    fn both_placeholder_forms_are_substituted_and_other_text_is_kept() {
         let variables: Variables = |name| match name {
             "REGION" => Some("eu-west-1".to_owned()),
             "N" => Some("3".to_owned()),

@@ -1,4 +1,4 @@
-//! What a parameter is: `ekssim explain NAME`.
+//! `ekssim explain NAME`: the description of a parameter.
 
 use crate::assumptions::{self, Assumption};
 use crate::problem::InputError;
@@ -8,11 +8,11 @@ use sim_eks::{Confidence, DECLARATIONS, Declaration, Parameters, Plan};
 use std::fmt::Write;
 use std::path::Path;
 
-/// Explains a parameter (value, kind, ranges, source, confidence, what it governs) or an assumed input, or lists a group of parameters; an
-/// empty path lists the groups. Values are those of the plan, or the defaults.
+/// Describes a parameter (value, kind, ranges, source, confidence and effect) or an assumed input, or lists a parameter
+/// group. An empty path lists the groups. Values come from `plan`, or are the defaults.
 ///
 /// # Errors
-/// A path that is neither, with the nearest name.
+/// If `path` is unknown. The error suggests the nearest name.
 pub fn explain(path: &str, plan: Option<&Plan>) -> Result<String, InputError> {
     let path = path.trim();
     if path.is_empty() {
@@ -29,7 +29,7 @@ pub fn explain(path: &str, plan: Option<&Plan>) -> Result<String, InputError> {
     Ok(list_members(&members, plan))
 }
 
-/// A confidence in words.
+/// Returns the display name of a confidence level.
 pub(crate) fn in_words(confidence: Confidence) -> &'static str {
     match confidence {
         Confidence::Documented => "documented",
@@ -47,7 +47,7 @@ fn value(declared: &Declaration, plan: Option<&Plan>) -> String {
     shown.expect("declared")
 }
 
-/// Who set a parameter: `default`, or the origin in the plan.
+/// Returns where a parameter was set, or `default`.
 pub(crate) fn origin(declared: &Declaration, plan: Option<&Plan>) -> String {
     let set = plan.and_then(|plan| plan.settings.iter().find(|setting| setting.path == declared.path));
     set.map_or_else(|| "default".to_owned(), |setting| setting.origin.clone())
@@ -56,7 +56,8 @@ pub(crate) fn origin(declared: &Declaration, plan: Option<&Plan>) -> String {
 fn explain_one(declared: &Declaration, plan: Option<&Plan>) -> String {
     let value = value(declared, plan);
     let origin = origin(declared, plan);
-    let by = if origin == "default" { origin } else { format!("set by {origin}; default {}", declared.default) };
+    let provenance =
+        if origin == "default" { origin } else { format!("set by {origin}; default {}", declared.default) };
     let range = match declared.range.split_once("..") {
         Some((low, high)) => format!("{low} to {high}"),
         None => "any value of this kind".to_owned(),
@@ -65,11 +66,11 @@ fn explain_one(declared: &Declaration, plan: Option<&Plan>) -> String {
     let quotes = if matches!(declared.kind, "count" | "number" | "flag") { "" } else { "\"" };
     let mut text = format!("{name}\n  {}\n\n", declared.governs);
     let mut pages: Vec<String> = declared.source_parts().into_iter().filter_map(|part| part.address).collect();
-    pages.retain(|page| !declared.source.contains(page.as_str())); // the source names it in full
+    pages.retain(|page| !declared.source.contains(page.as_str())); // skip URLs that the source already spells out
     let pages = pages.into_iter().map(|page| ("", page));
     let set = format!("--set '{name}={value}', or under [parameters]: {name} = {quotes}{value}{quotes}");
     let rows = [
-        ("value", format!("{value} ({by})")),
+        ("value", format!("{value} ({provenance})")),
         ("kind", declared.kind.to_owned()),
         ("range", range),
         ("confidence", confidence.to_owned()),
@@ -80,7 +81,7 @@ fn explain_one(declared: &Declaration, plan: Option<&Plan>) -> String {
     text
 }
 
-/// An input that a run assumes where no file gives it.
+/// Describes an input that is assumed when no file specifies it.
 fn explain_input(assumption: &Assumption) -> String {
     let Assumption { key, title, .. } = assumption;
     let assumed = ("assumed", assumption.assumed_input().unwrap_or_default().to_owned());
@@ -93,8 +94,8 @@ fn plausible_rows(assumption: &Assumption) -> [(&'static str, String); 3] {
     [("plausible", assumption.range()), ("", assumption.source.to_owned()), ("to check", assumption.look_up.to_owned())]
 }
 
-fn row((label, what): (&str, String)) -> String {
-    format!("  {label:<10}  {what}\n")
+fn row((label, value): (&str, String)) -> String {
+    format!("  {label:<10}  {value}\n")
 }
 
 fn list_members(members: &[&Declaration], plan: Option<&Plan>) -> String {
@@ -103,9 +104,9 @@ fn list_members(members: &[&Declaration], plan: Option<&Plan>) -> String {
     for declared in members {
         let (path, governs) = (declared.path, declared.governs);
         let origin = origin(declared, plan);
-        let by = if origin == "default" { String::new() } else { format!(" ({origin})") };
-        writeln!(text, "{path:<width$}  {}{by}\n{:width$}  {governs}", value(declared, plan), "")
-            .expect("a String takes all");
+        let provenance = if origin == "default" { String::new() } else { format!(" ({origin})") };
+        writeln!(text, "{path:<width$}  {}{provenance}\n{:width$}  {governs}", value(declared, plan), "")
+            .expect("writing to a String cannot fail");
     }
     text
 }
@@ -117,7 +118,7 @@ fn list_groups() -> String {
     for group in groups {
         let names: Vec<&str> =
             DECLARATIONS.iter().filter_map(|declared| declared.path.strip_prefix(group)?.strip_prefix('.')).collect();
-        writeln!(text, "{group:<width$}  {}", names.join(", ")).expect("a String takes all");
+        writeln!(text, "{group:<width$}  {}", names.join(", ")).expect("writing to a String cannot fail");
     }
     text
 }

@@ -1,4 +1,4 @@
-//! The scenarios that the program brings along.
+//! The built-in scenarios.
 
 mod studies;
 
@@ -8,13 +8,13 @@ pub use studies::{ARCHITECTURES, Architecture, SUITE, Suite, applications, chang
 /// A built-in scenario.
 #[derive(Clone, Copy, Debug)]
 pub struct BuiltIn {
-    /// Its name, as in `ekssim run NAME`.
+    /// The name, as in `ekssim run NAME`.
     pub name: &'static str,
-    /// What it is called in reports.
+    /// The title in reports.
     pub title: &'static str,
-    /// The question that it answers.
+    /// The question that the scenario answers.
     pub question: &'static str,
-    /// Its TOML text.
+    /// The TOML source.
     pub text: &'static str,
 }
 
@@ -353,18 +353,18 @@ static LIBRARY: &[BuiltIn] = &[
     ),
 ];
 
-/// All built-in scenarios, in the order in which one would meet them.
+/// Returns all built-in scenarios, in the order in which they are presented.
 pub fn library() -> &'static [BuiltIn] {
     LIBRARY
 }
 
 /// Looks up a built-in scenario by its exact name.
 pub fn built_in(name: &str) -> Option<&'static BuiltIn> {
-    let of_studies = studies::SUITE_1.iter().chain(studies::SUITE_2.iter()).chain(studies::INCIDENTS.iter());
-    LIBRARY.iter().chain(of_studies).find(|built_in| built_in.name == name)
+    let study_scenarios = studies::SUITE_1.iter().chain(studies::SUITE_2.iter()).chain(studies::INCIDENTS.iter());
+    LIBRARY.iter().chain(study_scenarios).find(|built_in| built_in.name == name)
 }
 
-/// The questions of the benchmark, suite 1.
+/// Returns the scenarios of benchmark suite 1.
 pub fn suite() -> &'static [BuiltIn] {
     &studies::SUITE_1
 }

@@ -1,7 +1,7 @@
-//! The lint pass: valid input that will not do what its author wants.
+//! The lint pass: warnings about input that is valid but probably a mistake.
 //!
-//! Every load runs it over the resolved model, so `check`, `run` and the studies report the same warnings. Whether a pod fits a
-//! node is the scheduler's answer. The rules here only add the source position and a remedy.
+//! Every load runs it over the resolved model, so `check`, `run` and the studies report the same warnings. The
+//! simulated scheduler decides whether a pod fits a node; the rules here only add the source position and a remedy.
 
 mod findings;
 pub(crate) mod network;
@@ -15,13 +15,13 @@ use sim_eks::Model;
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::counted;
 
-/// How many workloads one rule names. It counts the others.
+/// Maximum number of workloads that one rule lists by name. The rest are only counted.
 const NAMED_MAX: usize = 10;
 
-/// How much work the pass may do.
+/// The thoroughness of the lint pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Depth {
-    /// Only what is cheap enough for each of the many loads of a study.
+    /// Runs only the cheap rules, because a study loads many models.
     Quick,
     /// Also schedules all pods of the cluster once.
     Full,
@@ -59,7 +59,7 @@ fn warning(place: String, field: impl Into<String>, text: impl Into<String>) -> 
     Note { kind: NoteKind::Warning, place, field: field.into(), text: text.into() }
 }
 
-/// The first warnings of a rule, and one that counts the rest.
+/// Keeps the first `NAMED_MAX` warnings of a rule, and replaces the rest with one that counts them.
 fn limited(mut warnings: Vec<Note>) -> Vec<Note> {
     if warnings.len() > NAMED_MAX + 1 {
         let more = counted(warnings.len() - NAMED_MAX, "more workload");
@@ -70,7 +70,7 @@ fn limited(mut warnings: Vec<Note>) -> Vec<Note> {
     warnings
 }
 
-/// `a, b, c and 4 more`.
+/// Lists the first `shown` names and counts the rest: `a, b, c and 4 more`.
 pub(crate) fn some_of(names: &[impl AsRef<str>], shown: usize) -> String {
     let first: Vec<&str> = names.iter().take(shown).map(AsRef::as_ref).collect();
     match names.len() - first.len() {

@@ -1,10 +1,12 @@
-//! Pod traces as CSV: one line a pod, with its arrival, what it requests and how long it runs.
+//! Reads pod traces in CSV format: one row per pod, with its arrival time, requests and duration.
 //!
-//! The columns are found by their names, whatever their order and capitals: `arrival_s`, `cpu_milli`, `memory_mib` and
-//! `duration_s`, or in place of the times `creation_time`, `scheduled_time` and `deletion_time`, as published cluster
-//! traces have them. `cpu` and `memory` are amounts as Kubernetes writes them, `gpus` or `num_gpu` are requests for GPUs. A pod
-//! whose deletion is not known runs to the end. Columns of other names are read over and named in a note.
-//! If the times are dates or Unix times, the trace starts with its earliest pod.
+//! Columns are matched by name, in any order and ignoring case: `arrival_s`, `cpu_milli`, `memory_mib` and
+//! `duration_s`. Published cluster traces have `creation_time`, `scheduled_time` and `deletion_time` instead of the two
+//! times. `cpu` and `memory` are Kubernetes quantities, and `gpus` or `num_gpu` is the GPU request. Other columns are
+//! ignored and listed in a note.
+//!
+//! A pod without a deletion time runs until the end. If the times are dates or Unix timestamps, the trace starts with
+//! its earliest pod.
 
 use crate::problem::{InputError, InputErrors, did_you_mean};
 use crate::scenario::quantity::{parse_cpu, parse_memory, show_cpu, show_memory};
@@ -19,62 +21,63 @@ use sim_kernel::{Digest, SimDuration, SimTime};
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// Largest file that is read, in MiB: some ten million pods.
+/// Maximum file size in MiB: about ten million pods.
 const MIB_MAX: u64 = 512;
-/// Longest arrival and duration, in seconds: ten years.
+/// Maximum arrival time and duration, in seconds: ten years.
 const SECONDS_MAX: u64 = 10 * 366 * 86_400;
 const NANOS_MAX: u64 = SECONDS_MAX * 1_000_000_000;
-/// Most CPU, memory and GPUs of a pod: beyond any machine.
+/// Upper bounds on a pod's CPU, memory and GPUs, larger than any machine.
 const CPU_MAX: u64 = 100_000_000;
 const MEMORY_MAX: u64 = 1_000_000_000;
 const GPUS_MAX: u64 = 1_000;
 
-/// The columns that are read, each by the first of its names that is there.
+/// The accepted names of each column. The first name that the header has is used.
 const CPU: &[&str] = &["cpu_milli", "cpu"];
 const MEMORY: &[&str] = &["memory_mib", "memory"];
 const ARRIVAL: &[&str] = &["arrival_s", "creation_time"];
 const DURATION: &[&str] = &["duration_s", "deletion_time"];
 const SCHEDULED: &[&str] = &["scheduled_time"];
 const GPUS: &[&str] = &["gpus", "num_gpu"];
-/// Columns that name a pod: they tell a row of pods from one of sums.
+/// The pod name column, which distinguishes a pod's row from a totals row.
 const NAME: &[&str] = &["name"];
 
-/// The part of a trace that is run.
+/// The time range of a trace to replay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Window {
-    /// The time of the trace at which the run begins. Pods that run at that time are there from the start.
+    /// The trace time at which the run starts. Pods that are running then exist from the start.
     pub from: SimDuration,
-    /// How long pods of the trace arrive; `None` for the length of the run.
+    /// The period during which pods arrive; `None` for the whole run.
     pub length: Option<SimDuration>,
 }
 
-/// A trace that was read: what a plan holds of it, and the shapes of its pods as Deployments that want none.
+/// A parsed trace, with its pod shapes as Deployments of zero replicas.
 #[derive(Debug)]
 pub struct Read {
     /// The pods.
     pub trace: PodTrace,
-    /// Their shapes, to be appended to the plan's Deployments.
+    /// The pod shapes, to be appended to the plan's Deployments.
     pub shapes: Vec<Deployment>,
-    /// What the reader of a report must know of it.
+    /// Notes for the report.
     pub notes: Vec<Note>,
 }
 
-/// Reads the pods of a trace that arrive before `end`; their shapes will stand from `first_shape` on.
+/// Reads the pods of a trace that arrive before `end`. `first_shape` is the index that the first pod shape will have
+/// among the plan's Deployments.
 ///
 /// # Errors
-/// All that is wrong with it, each with its line and column, up to a limit.
+/// Returns all errors in the file, up to a limit, each with its line and column.
 pub fn read(path: &Path, end: SimTime, first_shape: u32) -> Result<Read, InputErrors> {
     read_window(path, Window { from: SimDuration::ZERO, length: None }, end, first_shape)
 }
 
-/// Reads the pods of a part of a trace that arrive before `end`, as [`read`] does.
+/// Like [`read`], but reads only the pods within `window`.
 ///
 /// # Errors
 /// As [`read`].
 pub fn read_window(path: &Path, window: Window, end: SimTime, first_shape: u32) -> Result<Read, InputErrors> {
-    let wrong = |line: usize, why: String| InputErrors::from(InputError::new(path, line, "", why));
-    let text =
-        source::read(path, MIB_MAX, "a pod trace in CSV format").map_err(|problem| wrong(problem.line, problem.why))?;
+    let file_error = |line: usize, why: String| InputErrors::from(InputError::new(path, line, "", why));
+    let text = source::read(path, MIB_MAX, "a pod trace in CSV format")
+        .map_err(|problem| file_error(problem.line, problem.why))?;
     let text = text.trim_start_matches('\u{feff}');
     let table = Table::open(path, text, is_known);
     let columns = Columns::of(path, &table)?;
@@ -88,7 +91,7 @@ pub fn read_window(path: &Path, window: Window, end: SimTime, first_shape: u32) 
         return Err(InputErrors::new(reader.errors));
     }
     if reader.rows.is_empty() && reader.late + reader.early == 0 {
-        return Err(wrong(0, "the file has no pods; expected one row per pod below the header".to_owned()));
+        return Err(file_error(0, "the file has no pods; expected one row per pod below the header".to_owned()));
     }
     Ok(reader.into_read(text, end, first_shape))
 }
@@ -97,14 +100,14 @@ fn is_known(name: &str) -> bool {
     [CPU, MEMORY, ARRIVAL, DURATION, SCHEDULED, GPUS, NAME].into_iter().flatten().any(|known| *known == name)
 }
 
-/// A column that is read: its place, and by which of its names.
+/// A recognized column: its index, and the name that matched.
 #[derive(Clone, Copy, Debug, Default)]
 struct Column {
     place: usize,
     name: &'static str,
 }
 
-/// Where each column stands.
+/// The recognized columns of a trace.
 struct Columns {
     cpu: Column,
     memory: Column,
@@ -118,7 +121,7 @@ struct Columns {
 impl Columns {
     fn of(path: &Path, table: &Table<'_>) -> Result<Columns, InputErrors> {
         let mut errors = Vec::new();
-        let mut find = |wanted: &[&'static str]| match table.column(wanted) {
+        let mut find = |aliases: &[&'static str]| match table.column(aliases) {
             Ok(found) => found.map(|(place, name)| Column { place, name }),
             Err(error) => {
                 errors.push(error);
@@ -126,12 +129,12 @@ impl Columns {
             }
         };
         let optional = [find(SCHEDULED), find(GPUS), find(NAME)];
-        let needed = [CPU, MEMORY, ARRIVAL, DURATION].map(|wanted| (wanted, find(wanted)));
-        for (wanted, _) in needed.iter().filter(|(_, found)| found.is_none()) {
-            let hint = did_you_mean(wanted[0], table.names.iter().map(String::as_str).filter(|name| !name.is_empty()));
+        let needed = [CPU, MEMORY, ARRIVAL, DURATION].map(|aliases| (aliases, find(aliases)));
+        for (aliases, _) in needed.iter().filter(|(_, found)| found.is_none()) {
+            let hint = did_you_mean(aliases[0], table.names.iter().map(String::as_str).filter(|name| !name.is_empty()));
             let all = [ARRIVAL, CPU, MEMORY, DURATION].map(|names| names[0]).join(", ");
             let problem = format!("missing column{hint}; expected the columns {all}");
-            errors.push(InputError::new(path, table.line, wanted.join(" or "), problem));
+            errors.push(InputError::new(path, table.line, aliases.join(" or "), problem));
         }
         if !errors.is_empty() {
             return Err(InputErrors::new(errors));
@@ -141,7 +144,7 @@ impl Columns {
         Ok(Columns { cpu, memory, arrival, duration, scheduled, gpus, name })
     }
 
-    /// The places of the columns that hold numbers or times.
+    /// Returns the indices of the columns that hold numbers or times.
     fn places(&self) -> Vec<usize> {
         let needed = [self.cpu, self.memory, self.arrival, self.duration];
         needed.into_iter().chain(self.scheduled).chain(self.gpus).map(|column| column.place).collect()
@@ -151,13 +154,14 @@ impl Columns {
         self.duration.name != DURATION[0]
     }
 
-    /// A pod may have any name in a column that is not read, so a totals row there must also lack a time.
+    /// Whether `row` is a totals row. A pod name in an ignored column may look like a total, so such a row must also
+    /// lack a time.
     fn is_totals(&self, row: &Row<'_>) -> bool {
         let has_arrival = row.get(self.arrival.place).starts_with(|letter: char| letter.is_ascii_digit());
         self.name.is_some_and(|name| is_total(row.get(name.place))) || !has_arrival && row.is_totals()
     }
 
-    /// Finds out how the file writes numbers and times.
+    /// Detects the file's number and time formats.
     fn survey(&self, table: &Table<'_>) -> Result<(Numbers, Clock), InputError> {
         let (mut numbers, mut survey, places) = (Numbers::new(table), TimeSurvey::default(), self.places());
         let ends = [self.scheduled, Some(self.duration)].into_iter().flatten().filter(|_| self.has_deletion_time());
@@ -182,26 +186,26 @@ struct Reader<'a> {
     /// The clock's time at the start of the trace.
     origin_nanos: u64,
     asked: Window,
-    /// The first moment of the run at which no pod of the trace arrives any more.
+    /// Pods that arrive at or after this time are skipped.
     until: SimTime,
     errors: Vec<InputError>,
     shapes: BTreeMap<Size, u32>,
     rows: Vec<TracePod>,
-    /// Pods that arrive after the end of the run or of the window.
+    /// The number of pods that arrive after the end of the run or window.
     late: usize,
-    /// Pods that have ended before the window begins.
+    /// The number of pods that end before the window starts.
     early: usize,
-    /// Pods that run when the window begins.
+    /// The number of pods that are running when the window starts.
     there: usize,
-    /// Lines that hold sums and no pod.
+    /// The line numbers of totals rows.
     sums: Vec<usize>,
 }
 
-/// What a pod requests: thousandths of a core, MiB, GPUs.
+/// A pod's requests: millicores, MiB and GPUs.
 type Size = (u64, u64, u64);
 
 impl<'a> Reader<'a> {
-    fn new(table: &'a Table<'a>, columns: Columns, asked: Window, until: SimTime) -> Result<Self, InputError> {
+    fn new(table: &'a Table<'a>, columns: Columns, window: Window, until: SimTime) -> Result<Self, InputError> {
         let (numbers, clock) = columns.survey(table)?;
         let mut earliest = None;
         if clock.is_absolute() {
@@ -218,7 +222,7 @@ impl<'a> Reader<'a> {
             numbers,
             clock,
             origin_nanos: earliest.unwrap_or(0),
-            asked,
+            asked: window,
             until,
             errors: Vec::new(),
             shapes: BTreeMap::new(),
@@ -256,7 +260,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// A pod of the trace, if the window has it.
+    /// Adds a pod if it overlaps the window.
     fn pod(&mut self, size: Size, arrives: SimDuration, runs: SimDuration) {
         let from = self.asked.from;
         let ends = arrives + runs;
@@ -264,20 +268,20 @@ impl<'a> Reader<'a> {
             self.early += 1;
             return;
         }
-        let was_there = arrives < from;
-        let arrival = SimTime::ZERO + if was_there { SimDuration::ZERO } else { arrives - from };
+        let was_running = arrives < from;
+        let arrival = SimTime::ZERO + if was_running { SimDuration::ZERO } else { arrives - from };
         if arrival >= self.until {
             self.late += 1;
             return;
         }
-        self.there += usize::from(was_there);
-        let duration = if was_there { ends - from } else { runs };
+        self.there += usize::from(was_running);
+        let duration = if was_running { ends - from } else { runs };
         let next = self.shapes.len() as u32;
         let shape = *self.shapes.entry(size).or_insert(next);
         self.rows.push(TracePod { arrival, duration, shape });
     }
 
-    /// The time from the start of a pod, or its arrival if that is not known, to its deletion.
+    /// Returns the nanoseconds from a pod's scheduling, or its arrival if that is unknown, to its deletion.
     fn run_time(&mut self, row: &Row<'_>, arrival: Option<u64>) -> Option<u64> {
         let from = match self.columns.scheduled {
             Some(column) if !is_null(row.get(column.place)) => self.time(row, column),
@@ -291,8 +295,8 @@ impl<'a> Reader<'a> {
         self.or_error(row, deletion, runs, || "a time after the pod was created and scheduled".to_owned())
     }
 
-    /// What a pod requests of something; a fraction is rounded up, as Kubernetes does.
-    fn amount(&mut self, row: &Row<'_>, column: Column, most: u64) -> Option<u64> {
+    /// Parses a resource request. Fractions round up, as in Kubernetes.
+    fn amount(&mut self, row: &Row<'_>, column: Column, max: u64) -> Option<u64> {
         let read = self.numbers.read(row.get(column.place)).and_then(|(number, unit)| match column.name {
             "cpu" => parse_cpu(&format!("{number}{unit}")).ok(),
             // Grafana writes `Gi` as `GiB`.
@@ -302,12 +306,12 @@ impl<'a> Reader<'a> {
         let allowed = || match column.name {
             "cpu" => "a CPU quantity such as 250m or 0.5".to_owned(),
             "memory" => "a memory quantity such as 256Mi or 2Gi".to_owned(),
-            _ => format!("an integer from 0 to {most}"),
+            _ => format!("an integer from 0 to {max}"),
         };
-        self.or_error(row, column, read.filter(|amount| *amount <= most), allowed)
+        self.or_error(row, column, read.filter(|amount| *amount <= max), allowed)
     }
 
-    /// Nanoseconds since the start of the trace.
+    /// Parses a time as nanoseconds since the start of the trace.
     fn time(&mut self, row: &Row<'_>, column: Column) -> Option<u64> {
         let Some(nanos) = self.clock.nanos(row.get(column.place), &self.numbers) else {
             self.errors.push(self.clock.error(self.table, row, column.place));
@@ -341,7 +345,7 @@ impl<'a> Reader<'a> {
     }
 
     fn into_read(mut self, text: &str, end: SimTime, first_shape: u32) -> Read {
-        self.rows.sort_by_key(|row| row.arrival); // stable: equal times in the order of the file
+        self.rows.sort_by_key(|row| row.arrival); // stable, so ties keep the file's order
         let file = self.table.file_name();
         let note = |(kind, text)| Note { kind, place: file.clone(), field: "pods".to_owned(), text };
         let notes = self.notes(end).into_iter().map(note).collect();
@@ -352,7 +356,7 @@ impl<'a> Reader<'a> {
         Read { trace, shapes, notes }
     }
 
-    /// What of the trace is run and what is not.
+    /// Returns notes on the columns and pods that were used or skipped.
     fn notes(&self, end: SimTime) -> Vec<Remark> {
         let read: Vec<usize> = self.places.iter().copied().chain(self.columns.name.map(|name| name.place)).collect();
         let mut notes = Vec::from_iter(self.table.ignored(&read));
@@ -363,10 +367,10 @@ impl<'a> Reader<'a> {
         let all = pods + late + self.early;
         let from = show_duration(self.asked.from);
         if self.there > 0 {
-            let there = counted(self.there, "pod");
+            let running = counted(self.there, "pod");
             notes.push((
                 NoteKind::Filled,
-                format!("running in the trace at {from}, and so created at the start of the run: {there}"),
+                format!("running in the trace at {from}, and so created at the start of the run: {running}"),
             ));
         }
         if self.early > 0 {
@@ -389,20 +393,20 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// What tells this part of this trace from every other.
+/// Returns a digest of the trace and the selected window.
 fn digest(text: &str, Window { from, length }: Window) -> Digest {
     let whole = Digest::of_bytes(text.as_bytes());
     let is_whole = from == SimDuration::ZERO && length.is_none();
     if is_whole { whole } else { Digest::of_bytes(format!("{whole} {from:?} {length:?}").as_bytes()) }
 }
 
-/// The shape of a trace's pods, as a Deployment that wants none.
+/// Builds a zero-replica Deployment that represents one pod shape.
 fn shape((milli_cpu, memory_mib, gpus): Size) -> Deployment {
-    let graphics = if gpus > 0 { format!("-{gpus}-gpus") } else { String::new() };
+    let gpu_suffix = if gpus > 0 { format!("-{gpus}-gpus") } else { String::new() };
     let placing = Placing { gpus: gpus as u32, ..Placing::default() };
     Deployment {
         namespace: "trace".to_owned(),
-        name: format!("{}-{}{graphics}", show_cpu(milli_cpu), show_memory(memory_mib)),
+        name: format!("{}-{}{gpu_suffix}", show_cpu(milli_cpu), show_memory(memory_mib)),
         replicas: 0,
         requests: Resources { milli_cpu, memory_mib },
         node_selector: BTreeMap::new(),

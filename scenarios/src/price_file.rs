@@ -1,5 +1,5 @@
-//! Prices of one's own as CSV (`--prices`): a line for each instance type, `m5.large,0.081`, and for each service by the name of
-//! its parameter, `nat_gateway_hour,0.04`. They become parameters, stronger than the scenario's and weaker than `--set`.
+//! Reads custom prices from CSV (`--prices`). A row names an instance type (`m5.large,0.081`) or a service's parameter
+//! (`nat_gateway_hour,0.04`). The prices override the scenario's parameters, and `--set` overrides them.
 
 use crate::catalogue::{instance_type, instance_type_names};
 use crate::problem::{InputError, InputErrors, did_you_mean};
@@ -12,9 +12,9 @@ use sim_eks::{DECLARATIONS, Plan};
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// Largest file that is read, in MiB. One with every instance type has some 50 kB.
+/// Maximum file size in MiB. A file with every instance type is about 50 kB.
 const MIB_MAX: u64 = 4;
-/// The highest price for an hour, in US dollars.
+/// Maximum hourly price in USD.
 const USD_MAX: f64 = 1000.0;
 
 const DOLLARS: [&str; 3] = ["$", "US$", "USD"];
@@ -24,34 +24,34 @@ const PRICE: &str = "usd_per_hour";
 /// The parameter that holds the prices of instance types.
 const OF_INSTANCES: &str = "cost.instance_prices";
 
-/// What a file of prices sets.
+/// The parameter overrides from a price file.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct OwnPrices {
-    /// Parameters, each `path=value`, as `--set` has them.
+    /// The overrides, each as `path=value` for `--set`.
     pub sets: Vec<String>,
-    /// What the reader of a report must know of the file.
+    /// Notes for the report.
     pub notes: Vec<Note>,
 }
 
-/// Reads a file of prices.
+/// Reads a price file.
 ///
 /// # Errors
-/// All that is wrong with it, each with its line and column, up to a limit.
+/// Returns all errors in the file, up to a limit, each with its line and column.
 pub fn read(path: &Path) -> Result<OwnPrices, InputErrors> {
-    let wrong = |line: usize, why: String| InputErrors::from(InputError::new(path, line, "", why));
+    let file_error = |line: usize, why: String| InputErrors::from(InputError::new(path, line, "", why));
     let text = source::read(path, MIB_MAX, "a price file in CSV format")
-        .map_err(|problem| wrong(problem.line, problem.why))?;
+        .map_err(|problem| file_error(problem.line, problem.why))?;
     let table = Table::open(path, &text, |key| [WHAT, PRICE].contains(&key));
-    let place = |wanted: &'static str| {
-        table.column(&[wanted])?.map(|(place, _)| place).ok_or_else(|| {
-            let hint = did_you_mean(wanted, table.names.iter().map(String::as_str));
+    let place = |column: &'static str| {
+        table.column(&[column])?.map(|(place, _)| place).ok_or_else(|| {
+            let hint = did_you_mean(column, table.names.iter().map(String::as_str));
             let problem = format!("missing column{hint}; expected the header {WHAT},{PRICE}");
-            InputError::new(path, table.line, wanted, problem)
+            InputError::new(path, table.line, column, problem)
         })
     };
     let places = match (place(WHAT), place(PRICE)) {
-        (Ok(what), Ok(price)) => [what, price],
-        (what, price) => return Err(InputErrors::new([what.err(), price.err()].into_iter().flatten().collect())),
+        (Ok(item), Ok(price)) => [item, price],
+        (item, price) => return Err(InputErrors::new([item.err(), price.err()].into_iter().flatten().collect())),
     };
     let mut reader = Reader::new(&table, places);
     let mut errors = Vec::new();
@@ -63,7 +63,7 @@ pub fn read(path: &Path) -> Result<OwnPrices, InputErrors> {
         return Err(InputErrors::new(errors));
     }
     if reader.instances.is_empty() && reader.services.is_empty() {
-        return Err(wrong(
+        return Err(file_error(
             0,
             format!("the file has no prices; expected a row such as m5.large,0.081 below the header {WHAT},{PRICE}"),
         ));
@@ -72,7 +72,7 @@ pub fn read(path: &Path) -> Result<OwnPrices, InputErrors> {
 }
 
 impl OwnPrices {
-    /// Names the file in a plan, and in its variants, as the origin of what it set.
+    /// Records the file as the origin of its settings in the plan and its variants.
     pub fn credit(self, plan: &mut Plan) {
         let Some(file) = self.notes.first().map(|note| note.place.clone()) else { return };
         let variants = plan.variants.iter_mut().map(|variant| &mut variant.plan.settings);
@@ -90,7 +90,7 @@ struct Reader<'a> {
     /// The columns of the name and of the price.
     places: [usize; 2],
     numbers: Numbers,
-    /// By instance type or by parameter: the line, and the price.
+    /// The line number and price of each instance type, and below of each service parameter.
     instances: BTreeMap<String, (usize, f64)>,
     services: BTreeMap<String, (usize, f64)>,
     remarks: Vec<Remark>,
@@ -110,7 +110,7 @@ impl<'a> Reader<'a> {
             return Ok(());
         }
         table.check(row, &self.places)?;
-        let what = row.get(name_place);
+        let item = row.get(name_place);
         let Some(usd) = self.usd(row.get(price_place)) else {
             return Err(table.unexpected(row, price_place, &format!("a price from 0 to {USD_MAX} USD such as 0.096")));
         };
@@ -119,19 +119,19 @@ impl<'a> Reader<'a> {
             let text = format!(
                 "line {}: the price of {} is read as {usd} USD, not as {usd}.{}; write decimals with a point",
                 row.line,
-                shortened(what),
+                shortened(item),
                 shortened(row.get(price_place + 1))
             );
             self.remarks.push((NoteKind::Warning, text));
         }
-        let (prices, name) = match (instance_type(what), service(what)) {
-            (Some(_), _) => (&mut self.instances, what),
+        let (prices, name) = match (instance_type(item), service(item)) {
+            (Some(_), _) => (&mut self.instances, item),
             (None, Some(path)) => (&mut self.services, path),
             (None, None) => {
-                let hint = did_you_mean(what, instance_type_names().chain(services()));
+                let hint = did_you_mean(item, instance_type_names().chain(services()));
                 let problem = format!(
                     "unknown value {}; expected an instance type or one of {}{hint}",
-                    quoted(what),
+                    quoted(item),
                     services().collect::<Vec<_>>().join(", ")
                 );
                 return Err(table.error(row.line, name_place, problem));
@@ -170,7 +170,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// The services that a file may have a price for: the parameters of that kind, by their name without the group.
+/// Returns the names of the price parameters, without their group prefix.
 fn services() -> impl Iterator<Item = &'static str> {
     DECLARATIONS
         .iter()
@@ -178,7 +178,7 @@ fn services() -> impl Iterator<Item = &'static str> {
         .filter_map(|declared| declared.path.split('.').nth(1))
 }
 
-/// The path of a service's parameter, by its name with or without the group.
+/// Returns the path of a price parameter, given its name with or without the group prefix.
 fn service(name: &str) -> Option<&'static str> {
     let prices = DECLARATIONS.iter().filter(|declared| declared.kind == "price").map(|declared| declared.path);
     prices.into_iter().find(|path| *path == name || path.split('.').nth(1) == Some(name))

@@ -1,5 +1,5 @@
-//! The reference pages: every key of a scenario, every parameter and every measure, in Markdown, from the tables that the program
-//! itself reads.
+//! The Markdown reference of all scenario keys, parameters and metrics, generated from the tables that the program
+//! uses.
 
 mod scenario;
 
@@ -16,11 +16,11 @@ pub enum Page {
     Scenario,
     /// The parameters of the model.
     Parameters,
-    /// What a run measures.
+    /// The metrics of a run.
     Measures,
 }
 
-/// A page of the reference in Markdown.
+/// Renders a reference page as Markdown.
 pub fn reference(page: Page) -> String {
     let text = match page {
         Page::Scenario => scenario::page(),
@@ -45,7 +45,7 @@ from their source. *Inferred* values are assumed or derived from it.
             page,
             "## {group}\n\n| Name | Default | Range | Description | Source |\n| --- | --- | --- | --- | --- |"
         )
-        .expect("a String takes all");
+        .expect("writing to a String cannot fail");
         for declared in DECLARATIONS.iter().filter(|declared| group_of(declared.path) == group) {
             let source: String =
                 declared.source_parts().iter().map(|part| link(&part.text, part.address.as_deref())).collect();
@@ -58,7 +58,7 @@ from their source. *Inferred* values are assumed or derived from it.
                 cell(default),
                 cell(declared.governs)
             )
-            .expect("a String takes all");
+            .expect("writing to a String cannot fail");
         }
         page.push('\n');
     }
@@ -79,7 +79,7 @@ and for inputs that no file sets. A run [tests its verdict](../assumptions.md) a
         let default = sim_eks::parameters::declaration(assumption.key).map(|declared| declared.default);
         let assumed = assumption.assumed_input().or(default).unwrap_or_default();
         let cells = [assumed, &assumption.range(), assumption.source, assumption.look_up].map(cell);
-        writeln!(section, "| `{}` | {} |", assumption.key, cells.join(" | ")).expect("a String takes all");
+        writeln!(section, "| `{}` | {} |", assumption.key, cells.join(" | ")).expect("writing to a String cannot fail");
     }
     section
 }
@@ -102,14 +102,14 @@ across replications.
     .to_owned();
     let mut last = None;
     let title_of = |exists: Exists| if exists == Exists::Always { "In every run" } else { exists.words() };
-    let of_dependencies = measures::dependency::rows().map(|row| ("with dependencies", row));
+    let dependency_rows = measures::dependency::rows().map(|row| ("with dependencies", row));
     let others =
-        of_dependencies.chain(measures::EXPECTED.iter().map(|row| ("with an objective on API availability", row)));
+        dependency_rows.chain(measures::EXPECTED.iter().map(|row| ("with an objective on API availability", row)));
     for (title, row) in measures::all().map(|(exists, row)| (title_of(exists), row)).chain(others) {
         if last != Some(title) {
             let (first, rest) = title.split_at(1);
             writeln!(page, "\n## {}{rest}\n\n| Name | Unit | Description |\n| --- | --- | --- |", first.to_uppercase())
-                .expect("a String takes all");
+                .expect("writing to a String cannot fail");
             last = Some(title);
         }
         let unit = match row.unit {
@@ -120,12 +120,12 @@ across replications.
             Unit::Usd => "USD",
         };
         let name = row.name.replace('*', "NAME");
-        writeln!(page, "| `{name}` | {unit} | {} |", cell(row.definition)).expect("a String takes all");
+        writeln!(page, "| `{name}` | {unit} | {} |", cell(row.definition)).expect("writing to a String cannot fail");
     }
     page
 }
 
-/// Text as a cell of a table has it.
+/// Escapes text for a Markdown table cell.
 fn cell(text: &str) -> String {
     text.replace('|', "\\|").replace('<', "&lt;")
 }

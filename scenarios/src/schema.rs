@@ -19,8 +19,8 @@ const CPU: &str = r"^\s*[0-9.]+([eE][+-]?[0-9]+|m|k|M|G|T|P|Ki|Mi|Gi|Ti|Pi|Ei)?\
 const MEMORY: &str = r"^\s*[0-9.]+([eE][+-]?[0-9]+|k|M|G|T|P|Ki|Mi|Gi|Ti|Pi|Ei)\s*$|^\s*[0-9]{7,}\s*$";
 const THRESHOLD: &str = r"^\s*(>=|<=|>|<)\s*[0-9.]";
 
-/// The schema (draft 7, which TOML editors know). It refuses unknown keys and wrong types; what depends on several
-/// keys at once is for `ekssim check`.
+/// Returns the JSON schema (draft 7, which TOML editors support). It rejects unknown keys and wrong types. Constraints
+/// across several keys are left to `ekssim check`.
 pub fn schema() -> Value {
     let mut schema = table(&SCENARIO);
     schema["$schema"] = json!("http://json-schema.org/draft-07/schema#");
@@ -46,7 +46,7 @@ fn table(shape: &Shape) -> Value {
     table
 }
 
-/// The property of a key, and that of its alias.
+/// Returns the schema properties of a key and its alias.
 fn properties(key: &Key) -> impl Iterator<Item = (String, Value)> + use<> {
     let alias = key.alias.map(|alias| {
         let mut property = kind(&key.kind);
@@ -98,7 +98,7 @@ fn kind(kind: &Kind) -> Value {
     }
 }
 
-/// A table whose `kind` says which keys it has.
+/// Returns the schema of a tagged table, whose `kind` determines its keys.
 fn one_of(variants: &[(&str, &Shape)]) -> Value {
     let variant = |(name, shape): &(&str, &Shape)| {
         let mut table = table(shape);
@@ -114,45 +114,48 @@ fn one_of(variants: &[(&str, &Shape)]) -> Value {
 
 /// Whether a metric is in none of the lists from which [`objectives`] builds its other rules.
 fn needs_own_pattern(name: &str) -> bool {
-    let of_pods_or_proxies = ["service.*.busiest_pod", "call.*.ejections"].contains(&name);
-    of_pods_or_proxies || ["cpu.", "network.", "dependency."].iter().any(|family| name.starts_with(family))
+    let is_pod_or_proxy_metric = ["service.*.busiest_pod", "call.*.ejections"].contains(&name);
+    is_pod_or_proxy_metric || ["cpu.", "network.", "dependency."].iter().any(|family| name.starts_with(family))
 }
 
-/// The measures that `prefix` begins, by the rest of their names: as quoted names, and as dotted keys, which nest.
+/// Returns the schema of the objectives on metrics that start with `prefix`. It accepts both quoted names and nested
+/// dotted keys.
 fn objectives(prefix: &str) -> Value {
-    let further =
+    let optional =
         || FARGATE_MEASURES.iter().chain(&AUTO_MODE_MEASURES).chain(&MEMORY_MEASURES).chain(&BALANCED_MEASURES);
-    let rests = || {
+    let suffixes = || {
         MEASURES
             .iter()
-            .chain(further())
+            .chain(optional())
             .copied()
             .chain(sim_eks::record::cpu_measures())
             .filter_map(|name| name.strip_prefix(prefix))
     };
     let mut properties = Map::new();
-    for rest in rests() {
+    for rest in suffixes() {
         properties.insert(rest.to_owned(), json!({ "type": "string", "pattern": THRESHOLD }));
     }
     let mut seen = BTreeSet::new();
-    let firsts = rests().filter_map(|rest| rest.split_once('.')).map(|(first, _)| first);
+    let firsts = suffixes().filter_map(|rest| rest.split_once('.')).map(|(first, _)| first);
     for first in firsts.filter(|first| seen.insert(*first)) {
-        // Of a measure that begins others, `api.availability`, a file may hold either in this place.
+        // A metric such as `api.availability` is also a prefix of others, so it may be a threshold or a table.
         let nested = objectives(&format!("{prefix}{first}."));
-        let both = rests().any(|rest| rest == first);
+        let both = suffixes().any(|rest| rest == first);
         let threshold = json!({ "type": "string", "pattern": THRESHOLD });
         properties.insert(first.to_owned(), if both { json!({ "anyOf": [threshold, nested] }) } else { nested });
     }
     let mut schema = json!({ "type": "object", "properties": properties, "additionalProperties": false });
     if prefix.is_empty() {
-        // The names of clients and workloads are the file's own.
-        let quoted =
-            |of: &str, measures: &[&str]| format!("^{of}\\..+\\.({})$", measures.join("|").replace('.', "\\."));
+        // Client and workload names are user-defined, so they need patterns.
+        let quoted = |family_name: &str, measures: &[&str]| {
+            format!("^{family_name}\\..+\\.({})$", measures.join("|").replace('.', "\\."))
+        };
         let threshold = json!({ "type": "string", "pattern": THRESHOLD });
-        let of_requests: Vec<String> = sim_eks::record::request_measures().map(|end| end.replace('.', "\\.")).collect();
+        let request_metrics: Vec<String> =
+            sim_eks::record::request_measures().map(|end| end.replace('.', "\\.")).collect();
         schema["patternProperties"] = json!({
             (quoted("client", &CLIENT_MEASURES)): threshold,
-            (format!("^(traffic|(traffic|service|call)\\..+)\\.({})$", of_requests.join("|"))): threshold,
+            (format!("^(traffic|(traffic|service|call)\\..+)\\.({})$", request_metrics.join("|"))): threshold,
             (quoted("workload", &[&WORKLOAD_MEASURES[..], &SERVICE_MEASURES, &REPLICA_MEASURES].concat())): threshold,
         });
         let rows = measures::all().map(|(_, row)| row).chain(measures::dependency::rows());
@@ -166,17 +169,18 @@ fn objectives(prefix: &str) -> Value {
     }
     if prefix == "workload." {
         let threshold = json!({ "type": "string", "pattern": THRESHOLD });
-        let own: Map<String, Value> = WORKLOAD_MEASURES
+        let workload_metrics: Map<String, Value> = WORKLOAD_MEASURES
             .iter()
             .chain(&SERVICE_MEASURES)
             .map(|measure| ((*measure).to_owned(), threshold.clone()))
             .collect();
-        schema["additionalProperties"] = json!({ "type": "object", "properties": own, "additionalProperties": false });
+        schema["additionalProperties"] =
+            json!({ "type": "object", "properties": workload_metrics, "additionalProperties": false });
     }
     schema
 }
 
-/// Every parameter of the registry, by group.
+/// Returns the schema of all parameters, by group.
 fn parameters() -> Value {
     let group = |group: &'static str| {
         let members = DECLARATIONS.iter().filter(|declared| group_of(declared.path) == group);

@@ -1,4 +1,4 @@
-//! The resolved plan, for people: `ekssim show`.
+//! `ekssim show`: the resolved model as readable text.
 
 mod calls;
 mod cpu;
@@ -19,13 +19,13 @@ use sim_eks::quantity::{counted, show_duration};
 use sim_eks::{DECLARATIONS, Model, Plan};
 use sim_kernel::{SimDuration, SimTime};
 
-/// Shows everything that a run of the plan assumes: the cluster, what runs on it, what happens to it, every parameter
-/// with its value, origin, source and confidence, and every note.
+/// Renders all inputs of a run: the cluster, its workloads, the faults and changes, every parameter with its value,
+/// origin, source and confidence, and every note.
 pub fn show(plan: &Plan) -> String {
     show_model(&Model::from(plan.clone()))
 }
 
-/// The same with the model's Kubernetes objects.
+/// Like [`show`], but includes the model's Kubernetes objects.
 pub fn show_model(model: &Model) -> String {
     let plan = &model.plan;
     let mut page = Page { text: format!("{}: {}\n{}\n", plan.scenario, plan.title, plan.question) };
@@ -81,12 +81,12 @@ pub fn show_model(model: &Model) -> String {
     page.text
 }
 
-/// A text of titled tables.
+/// Text output that consists of titled tables.
 struct Page {
     text: String,
 }
 
-/// Columns wider than this do not widen the column for the rest.
+/// Cells wider than this do not widen their column.
 const COLUMN_MAX: usize = 44;
 
 impl Page {
@@ -94,7 +94,7 @@ impl Page {
         self.text.push_str(&format!("\n{title}\n"));
     }
 
-    /// Rows of a table, its columns aligned; a row may end early.
+    /// Appends a table with aligned columns. Rows may differ in length.
     fn rows(&mut self, rows: &[Vec<String>]) {
         if rows.is_empty() {
             self.text.push_str("  none\n");
@@ -124,8 +124,8 @@ fn show_time(time: SimTime) -> String {
 fn show_cluster(page: &mut Page, plan: &Plan) {
     let cluster = &plan.cluster;
     page.section("Cluster");
-    let zones = |own: bool| {
-        let zones = cluster.zones.iter().filter(|zone| zone.in_cluster == own);
+    let zones = |in_cluster: bool| {
+        let zones = cluster.zones.iter().filter(|zone| zone.in_cluster == in_cluster);
         zones.map(|zone| zone.name.as_str()).collect::<Vec<_>>().join(", ")
     };
     let mut rows = vec![
@@ -147,22 +147,22 @@ fn show_cluster(page: &mut Page, plan: &Plan) {
     page.rows(&sets.collect::<Vec<_>>());
 }
 
-/// The VPC and the ways to the API.
+/// Shows the VPC, endpoint access, subnets and security groups.
 fn show_network(page: &mut Page, cluster: &Cluster) {
     let vpc = &cluster.network;
     page.section("Network");
     let on = |flag: bool| if flag { "on" } else { "off" };
     let services: Vec<&str> = vpc.vpc_endpoints.iter().map(|service| service.name()).collect();
-    let row = |what: &str, text: String| vec![what.to_owned(), text];
+    let row = |label: &str, text: String| vec![label.to_owned(), text];
     let mut rows = vec![
         row("VPC", format!("{}, IP family {:?}, Service CIDR {}", vpc.cidr, vpc.family, vpc.service_cidr)),
         row("endpoint access", vpc.access.to_string()),
         row("DNS", format!("enableDnsHostnames {}, enableDnsSupport {}", on(vpc.dns.hostnames), on(vpc.dns.support))),
         row("VPC endpoints", if services.is_empty() { "none".to_owned() } else { services.join(", ") }),
     ];
-    let what = if vpc.regional_nat { "regional NAT" } else { "NAT gateway" };
+    let label = if vpc.regional_nat { "regional NAT" } else { "NAT gateway" };
     for nat in &vpc.nat_gateways {
-        rows.push(row(what, format!("in {}, {}", zone_name(cluster, nat.zone), nat.address)));
+        rows.push(row(label, format!("in {}, {}", zone_name(cluster, nat.zone), nat.address)));
     }
     for network in &vpc.connected {
         rows.push(row("connected", format!("{} ({}), {}", network.name, connection(network.kind), network.cidr)));
@@ -191,7 +191,7 @@ fn connection(kind: Connection) -> &'static str {
 fn subnet(index: usize, cluster: &Cluster) -> Vec<String> {
     let vpc = &cluster.network;
     let subnet = &vpc.subnets[index];
-    let ways = subnet.routes.iter().map(|route| match route.target {
+    let routes = subnet.routes.iter().map(|route| match route.target {
         RouteTarget::InternetGateway => format!("{} via the internet gateway", route.destination),
         RouteTarget::EgressOnlyGateway => format!("{} via the egress-only gateway", route.destination),
         RouteTarget::Nat(nat) => {
@@ -200,7 +200,7 @@ fn subnet(index: usize, cluster: &Cluster) -> Vec<String> {
         }
         RouteTarget::Connected(network) => format!("{} via {}", route.destination, vpc.connected[network].name),
     });
-    let ways: Vec<String> = ways.collect();
+    let routes: Vec<String> = routes.collect();
     let is_chosen = vpc.control_plane_subnets.contains(&index);
     vec![
         subnet.name.clone(),
@@ -208,14 +208,14 @@ fn subnet(index: usize, cluster: &Cluster) -> Vec<String> {
         zone_name(cluster, subnet.zone).to_owned(),
         format!("{} addresses", subnet.usable()),
         if is_chosen { "EKS network interfaces" } else { "" }.to_owned(),
-        if ways.is_empty() { "no route out of the VPC".to_owned() } else { ways.join(", ") },
+        if routes.is_empty() { "no route out of the VPC".to_owned() } else { routes.join(", ") },
     ]
 }
 
-/// The objects that the plan has no shorthand for, with their fields as JSON.
+/// Shows the objects that the plan has no shorthand for, with their fields as JSON.
 fn show_objects(page: &mut Page, model: &Model) {
     let mut objects = model.named_objects();
-    // These have sections of their own.
+    // These kinds have their own sections.
     let is_shown =
         |kind: &str| ["dependencies", "dependency_calls", "faults", "service_map", "traffic"].contains(&kind);
     objects.retain(|(name, _)| !name.split(' ').next().is_some_and(is_shown));
@@ -227,7 +227,7 @@ fn show_objects(page: &mut Page, model: &Model) {
     page.rows(&rows.collect::<Vec<_>>());
 }
 
-/// How each variant differs.
+/// Shows how each variant differs from the base scenario.
 fn show_variants(page: &mut Page, model: &Model) {
     if model.variants.is_empty() {
         return;
@@ -329,7 +329,7 @@ fn workload(workload: &sim_eks::plan::WorkloadClient) -> Vec<String> {
         None => ("agents", "one per node".to_owned()),
         Some(count) => ("operator", count.to_string()),
     };
-    let does = match workload.does {
+    let action = match workload.does {
         WorkloadCall::List => format!("lists {}", selected(&workload.selection)),
         WorkloadCall::Watch => "watches all pods".to_owned(),
         WorkloadCall::Get => "reads an object".to_owned(),
@@ -338,7 +338,7 @@ fn workload(workload: &sim_eks::plan::WorkloadClient) -> Vec<String> {
         WorkloadCall::Update => "replaces an object".to_owned(),
     };
     let each = format!(
-        "{does} every {} with {} workers, QPS {}, burst {}{}{}",
+        "{action} every {} with {} workers, QPS {}, burst {}{}{}",
         show_duration(workload.interval),
         workload.workers,
         workload.qps,
@@ -349,7 +349,7 @@ fn workload(workload: &sim_eks::plan::WorkloadClient) -> Vec<String> {
     vec![workload.name.clone(), class.to_owned(), count, each]
 }
 
-/// The pods that a LIST answers with.
+/// Describes the pods that a LIST request selects.
 fn selected(selection: &Selection) -> String {
     let Selection { namespace, labels, own_node } = selection;
     let mut text = if *own_node { "the pods on its node" } else { "all pods" }.to_owned();
@@ -384,11 +384,11 @@ fn show_parameters(page: &mut Page, plan: &Plan) {
         }
         group = group_of(declared.path);
         let origin = origin(declared, Some(plan));
-        let by = if origin == "default" { origin } else { format!("{origin}; default {}", declared.default) };
+        let provenance = if origin == "default" { origin } else { format!("{origin}; default {}", declared.default) };
         rows.push(vec![
             declared.path.to_owned(),
             plan.parameters.get(declared.path).expect("declared"),
-            by,
+            provenance,
             format!("{}: {}", in_words(declared.confidence), declared.source),
         ]);
     }

@@ -1,4 +1,4 @@
-//! Where users' own files say how many nodes a group has, and of which type: what to change there when another size is wanted.
+//! Locates a node group's size and instance type in the user's files, so that a report can say which lines to edit.
 
 use crate::library::built_in;
 use crate::scenario::tree::{self, Item};
@@ -12,28 +12,28 @@ use std::path::{Path, PathBuf};
 pub struct Written {
     /// The file.
     pub file: PathBuf,
-    /// The line, from 1.
+    /// The line number, starting at 1.
     pub line: usize,
-    /// The key as the file has it: `desired`, `desiredCapacity`.
+    /// The key as spelled in the file, such as `desired` or `desiredCapacity`.
     pub key: String,
-    /// Its value.
+    /// The value as written.
     pub value: String,
 }
 
-/// The keys of a group's size, its bounds and its type: as scenarios call them, and as eksctl files do.
+/// The keys of a node group's instance type and sizes, each as spelled in scenarios and in eksctl files.
 const KEYS: [[&str; 2]; 4] =
     [["instance_type", "instanceType"], ["min", "minSize"], ["desired", "desiredCapacity"], ["max", "maxSize"]];
-/// Largest file that is looked into, in MiB; it was read before.
+/// Maximum file size in MiB. The file has already been loaded once.
 const MIB_MAX: u64 = 4;
 
 impl Written {
-    /// Whether it stands for a key of a scenario's node group, such as `desired`.
+    /// Whether this value corresponds to a scenario's node group key, such as `desired`.
     pub fn is(&self, key: &str) -> bool {
         KEYS.iter().any(|names| names[0] == key && names.contains(&&*self.key))
     }
 }
 
-/// Where the size and the type of a node group stand; nothing where no file of the user's has them.
+/// Locates a node group's size and instance type. The result is empty if none of the user's files sets them.
 pub fn size_of_group(request: &Request<'_>, extras: Extras<'_>, group: &str) -> Vec<Written> {
     let imported = extras.imported;
     if let Some(file) = imported.and_then(|imported| imported.cluster_file()) {
@@ -51,7 +51,7 @@ pub fn size_of_group(request: &Request<'_>, extras: Extras<'_>, group: &str) -> 
     own_scenario(request).map_or_else(Vec::new, |tree| in_scenario(&tree, |_| Some(path.to_owned()), group))
 }
 
-/// The file and line of a key of a NodePool, such as `cpu_limit`, if a file of the user's sets it.
+/// Returns the file and line of a NodePool key, such as `cpu_limit`, if one of the user's files sets it.
 pub fn place_of_pool_key(request: &Request<'_>, extras: Extras<'_>, pool: &str, key: &str) -> Option<String> {
     let line_in = |tables: &Item| {
         let found = tables.list("node_pools")?.iter().find(|found| found.text("name") == Some(pool))?;
@@ -64,7 +64,7 @@ pub fn place_of_pool_key(request: &Request<'_>, extras: Extras<'_>, pool: &str, 
     line_in(&own_scenario(request)?).map(|line| format!("{}:{}", request.scenario, line.number))
 }
 
-/// The scenario's tables, if it is a file of the user's.
+/// Parses the scenario, unless it is built in.
 fn own_scenario(request: &Request<'_>) -> Option<Item> {
     if built_in(request.scenario).is_some() {
         return None;
@@ -75,30 +75,30 @@ fn own_scenario(request: &Request<'_>) -> Option<Item> {
 fn in_scenario(tables: &Item, file: impl Fn(u32) -> Option<PathBuf>, group: &str) -> Vec<Written> {
     let groups = tables.get("cluster").and_then(|cluster| cluster.list("node_groups")).unwrap_or_default();
     let Some(found) = groups.iter().find(|found| found.text("name") == Some(group)) else { return Vec::new() };
-    let told = found.entries().iter().filter(|entry| KEYS.iter().any(|[key, _]| *key == entry.key));
+    let entries = found.entries().iter().filter(|entry| KEYS.iter().any(|[key, _]| *key == entry.key));
     let written = |entry: &tree::Entry| {
         let value = match &entry.item.node {
             tree::Node::Integer(value) | tree::Node::Text(value) => value.clone(),
             _ => return None,
         };
-        // What a cluster was recognised from stands in no single line.
+        // Values that were inferred from a cluster dump have no source line.
         let line = Some(entry.line.number as usize).filter(|line| *line > 0)?;
         let file = file(entry.line.file)
             .filter(|file| file.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("toml")))?;
         Some(Written { file, line, key: entry.key.clone(), value })
     };
-    told.filter_map(written).collect()
+    entries.filter_map(written).collect()
 }
 
 fn in_eksctl(path: &Path, text: &str, group: &str) -> Vec<Written> {
     let Ok(documents) = documents(path, text) else { return Vec::new() };
     let lists = ["managedNodeGroups", "nodeGroups"];
-    let of_document = |root: &Node| -> Vec<Written> {
+    let find_in_document = |root: &Node| -> Vec<Written> {
         let groups = lists.iter().filter_map(|list| root.get(list)).flat_map(|list| list.node.items());
-        let is_meant = |node: &Node| node.get("name").and_then(|name| name.node.text()) == Some(group);
-        let Some((_, found)) = groups.into_iter().find(|(_, node)| is_meant(node)) else { return Vec::new() };
-        let told = KEYS.iter().filter_map(|[_, key]| found.get(key));
-        let written = told.map(|entry| Written {
+        let has_name = |node: &Node| node.get("name").and_then(|name| name.node.text()) == Some(group);
+        let Some((_, found)) = groups.into_iter().find(|(_, node)| has_name(node)) else { return Vec::new() };
+        let entries = KEYS.iter().filter_map(|[_, key]| found.get(key));
+        let written = entries.map(|entry| Written {
             file: path.to_owned(),
             line: entry.line,
             key: entry.key.clone(),
@@ -106,5 +106,5 @@ fn in_eksctl(path: &Path, text: &str, group: &str) -> Vec<Written> {
         });
         written.collect()
     };
-    documents.roots.iter().map(of_document).find(|found| !found.is_empty()).unwrap_or_default()
+    documents.roots.iter().map(find_in_document).find(|found| !found.is_empty()).unwrap_or_default()
 }

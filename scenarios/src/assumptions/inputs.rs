@@ -1,4 +1,4 @@
-//! The inputs that a run fills in where no file gives them.
+//! The inputs that a run assumes when no file specifies them.
 
 use super::{Assumption, Direction, End, Kind, Mechanism, better, either, is_default, worse};
 use crate::scenario::specified::Specified;
@@ -10,7 +10,7 @@ use sim_eks::plan::{Deployment, NoteKind};
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 
-/// The start-up time at the slow end, unless a probe allows less.
+/// The upper bound of the container startup time, unless a probe allows less.
 const SLOW_START: SimDuration = SimDuration::from_secs(60);
 
 pub(super) static INPUTS: &[Assumption] = &[
@@ -126,7 +126,7 @@ pub(super) static INPUTS: &[Assumption] = &[
         look_up: "read the socket timeout in the driver's connection settings",
         kind: Kind::Input {
             assumed: "10s",
-            sets: |model, given, end| of_standbys(model, given, "client_dead_after", end),
+            sets: |model, specified, end| of_standbys(model, specified, "client_dead_after", end),
         },
     },
     Assumption {
@@ -139,12 +139,12 @@ pub(super) static INPUTS: &[Assumption] = &[
         look_up: "check the clients' DNS settings, such as networkaddress.cache.ttl in a JVM",
         kind: Kind::Input {
             assumed: "0s",
-            sets: |model, given, end| of_standbys(model, given, "client_dns_cache", end),
+            sets: |model, specified, end| of_standbys(model, specified, "client_dns_cache", end),
         },
     },
 ];
 
-/// An argument of `--set` for a key of a named table.
+/// Formats a `--set` argument for a key of a named table.
 fn set(list: &str, name: &str, key: &str, value: &str) -> String {
     match name.contains(['.', '[', '"', '\'', '\\']) {
         true => format!("{list}.{name:?}.{key}={value}"),
@@ -218,7 +218,7 @@ fn is_gateway(model: &Model, workload: usize) -> bool {
     servers.any(|(index, _)| model.proxy_of(index).is_some_and(|proxy| !proxy.is_sidecar()))
 }
 
-/// The applications that get requests.
+/// Returns the workloads that serve requests, except gateways.
 fn servers<'a>(model: &'a Model, specified: &'a Specified) -> impl Iterator<Item = Listed<'a>> {
     let serves = |index: usize| model.traffic.servers.iter().any(|server| server.deployment == index);
     workloads(model, specified).filter(move |listed| serves(listed.index) && !is_gateway(model, listed.index))
@@ -229,7 +229,7 @@ fn on_sigterm(model: &Model, specified: &Specified, end: End) -> Vec<String> {
     unknown.map(|listed| listed.set("on_sigterm", end.value)).collect()
 }
 
-/// Only of servers. How long any other pod takes to go is the assumption about `ends_after`.
+/// Applies to servers only. The termination time of other pods is covered by the `ends_after` assumption.
 fn pre_stop_scripts(model: &Model, specified: &Specified, _: End) -> Vec<String> {
     let unknown = servers(model, specified).filter(|it| is_true(it.table, "pre_stop_script") && it.lacks("pre_stop"));
     let longest = |listed: Listed<'_>| {
@@ -245,14 +245,14 @@ fn exit_times(model: &Model, specified: &Specified, end: End) -> Vec<String> {
     unknown.map(|listed| listed.set("ends_after", end.value)).collect()
 }
 
-/// A pod without settings of its readiness probe follows `pod.readiness_delay`. The others need a key of their own.
+/// Pods without readiness probe settings use `pod.readiness_delay`. The others need their own `answers_after` override.
 fn start_up_times(model: &Model, specified: &Specified, end: End) -> Vec<String> {
     const PARAMETER: &str = "pod.readiness_delay";
     let follows_parameter = model.deployments.iter().any(|workload| workload.control.start.readiness.is_none());
     let general = follows_parameter && is_default(PARAMETER, model, specified);
     let mut sets = Vec::from_iter(general.then(|| format!("{PARAMETER}={}", end.value)));
     if end.direction == Direction::Better {
-        return sets; // the others answer at once already
+        return sets; // pods with probe settings are already assumed to start instantly
     }
     for listed in workloads(model, specified).filter(|it| it.lacks("answers_after") && it.lacks("startup_cpu")) {
         let main = model.containers_of(listed.index).iter().find(|container| container.is_main);
@@ -267,7 +267,7 @@ fn start_up_times(model: &Model, specified: &Specified, end: End) -> Vec<String>
     sets
 }
 
-/// A readiness gate shows that the targets are pods.
+/// Skips load balancers with a readiness gate, which implies `ip` targets.
 fn target_types(model: &Model, specified: &Specified, end: End) -> Vec<String> {
     let is_unknown = |balancer: &&LoadBalancer| {
         let is_given =
@@ -286,7 +286,7 @@ fn guessed_calls(model: &Model, specified: &Specified, _: End) -> Vec<String> {
     guessed.map(|call| set("calls", &call.name, "required", "false")).collect()
 }
 
-/// The dependencies with a primary for which a key is not given.
+/// Returns the dependencies that have a primary and do not specify `key`.
 fn dependencies<'a>(model: &'a Model, specified: &'a Specified, key: &'a str) -> impl Iterator<Item = &'a Dependency> {
     model.objects.dependencies.iter().filter(move |dependency| {
         let table = specified.named("dependencies", &dependency.name);
@@ -297,9 +297,10 @@ fn dependencies<'a>(model: &'a Model, specified: &'a Specified, key: &'a str) ->
 fn primary_zones(model: &Model, specified: &Specified, _: End) -> Vec<String> {
     let Some(zone) = model.steps.iter().find_map(|step| step.change.zone()) else { return Vec::new() };
     let may_be_there = |dependency: &&Dependency| {
-        let has_standby_there = dependency.standbys.iter().flatten().any(|own| own.planned() == Some(zone));
+        let has_standby_there = dependency.standbys.iter().flatten().any(|candidate| candidate.planned() == Some(zone));
         !has_standby_there
-            && (dependency.zones.is_empty() || dependency.zones.iter().any(|own| own.planned() == Some(zone)))
+            && (dependency.zones.is_empty()
+                || dependency.zones.iter().any(|candidate| candidate.planned() == Some(zone)))
     };
     let name = &model.cluster.zones[zone.index()].name;
     let unknown = dependencies(model, specified, "zone").filter(may_be_there);
@@ -317,7 +318,7 @@ fn failover_times(model: &Model, specified: &Specified, end: End) -> Vec<String>
     dependencies(model, specified, "failover_time").filter(|it| !it.standbys.is_empty()).map(at_end).collect()
 }
 
-/// Sets a key of each dependency that can fail over.
+/// Returns an override of `key` for each dependency that can fail over.
 fn of_standbys(model: &Model, specified: &Specified, key: &str, end: End) -> Vec<String> {
     let unknown = dependencies(model, specified, key).filter(|dependency| !dependency.standbys.is_empty());
     unknown.map(|dependency| set("dependencies", &dependency.name, key, end.value)).collect()

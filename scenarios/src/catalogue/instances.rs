@@ -1,42 +1,42 @@
-//! The instance types of EC2, from a table in the program.
+//! EC2 instance types, from an embedded table.
 
 use sim_eks::plan::Offering;
 use sim_eks::quantity::{Price, Resources};
 use std::sync::LazyLock;
 
-/// The day on which the table was put together.
+/// The date on which the table was compiled.
 pub const SNAPSHOT: &str = "2026-11-20";
 
-/// One line for each type, in the order of the names; its head names the sources.
+/// One line per instance type, sorted by name. The header lists the sources.
 const TABLE: &str = include_str!("instances.txt");
 
 static TYPES: LazyLock<Vec<InstanceType>> = LazyLock::new(|| {
     let lines = TABLE.lines().filter(|line| !line.starts_with('#'));
-    lines.map(|line| InstanceType::of_line(line).expect("the table in the program is whole")).collect()
+    lines.map(|line| InstanceType::of_line(line).expect("the embedded table is well-formed")).collect()
 });
 
-/// An instance type of EC2.
+/// An EC2 instance type.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct InstanceType {
-    /// Its name in the EC2 API: `m5.large`.
+    /// The name in the EC2 API, such as `m5.large`.
     pub name: &'static str,
     /// Virtual CPUs.
     pub vcpu: u32,
     /// Memory in MiB.
     pub memory_mib: u64,
-    /// Whether vCPU and memory come from the public files (else: from EC2's pages by hand, inferred).
+    /// Whether vCPU and memory come from public data files. Otherwise they were inferred from the EC2 web pages.
     pub size_documented: bool,
     /// Network interfaces on the default network card.
     pub enis: u32,
     /// IPv4 addresses of one network interface, the primary one included.
     pub ipv4_per_eni: u32,
-    /// Pods that the EKS image lets the kubelet hold when each pod has a secondary address of its own.
+    /// The EKS AMI's default `maxPods` when each pod has a secondary IP address.
     pub max_pods: u32,
-    /// Whether it has an ARM processor; `None` where the snapshot does not say.
+    /// Whether the processor is ARM; `None` if the table does not say.
     pub arm: Option<bool>,
     /// On-Demand price in us-east-1, Linux, shared tenancy, USD per hour.
     pub usd_per_hour_us_east_1: Option<f64>,
-    /// The same in ap-northeast-2; other regions are in [`super::on_demand`].
+    /// On-Demand price in ap-northeast-2. For other Regions, use [`super::on_demand`].
     pub usd_per_hour_ap_northeast_2: Option<f64>,
 }
 
@@ -46,12 +46,12 @@ pub fn instance_type(name: &str) -> Option<&'static InstanceType> {
     Some(&TYPES[found])
 }
 
-/// All instance types, in the order of their names.
+/// Returns all instance types, sorted by name.
 pub fn instance_types() -> &'static [InstanceType] {
     &TYPES
 }
 
-/// The names of all instance types, in order.
+/// Returns the sorted names of all instance types.
 pub fn instance_type_names() -> impl Iterator<Item = &'static str> {
     TYPES.iter().map(|candidate| candidate.name)
 }
@@ -79,7 +79,8 @@ impl InstanceType {
         })
     }
 
-    /// On-Demand price for an hour in two regions; a cluster's own has it from [`super::price`].
+    /// Returns the hourly On-Demand price in us-east-1 and ap-northeast-2. [`super::price`] sets the price for a
+    /// cluster's Region.
     pub fn usd_per_hour(&self) -> Price {
         Price::of_regions(&[
             ("us-east-1", self.usd_per_hour_us_east_1),
@@ -87,7 +88,7 @@ impl InstanceType {
         ])
     }
 
-    /// What a node group launches of this type, whose nodes hold so many pods.
+    /// Returns this type as a node group offering whose nodes run at most `max_pods` pods.
     pub fn offering(&self, max_pods: u32, spot: bool) -> Offering {
         Offering {
             instance_type: self.name.to_owned(),
@@ -103,12 +104,13 @@ impl InstanceType {
         }
     }
 
-    /// What a node of this type can give to pods when its image reckons with `max_pods`. The images of EKS reckon with the
-    /// type's own number, whatever the kubelet is told (awslabs/amazon-eks-ami, nodeadm/doc/examples).
+    /// Returns a node's allocatable resources when the AMI computes kube-reserved from `max_pods`. The EKS AMIs use the
+    /// type's default, regardless of the kubelet's `maxPods` (awslabs/amazon-eks-ami, nodeadm/doc/examples).
     ///
-    /// Memory: less what firmware and kernel keep, 255 MiB + 11 MiB for each pod (kube-reserved) and 100 MiB (hard
-    /// eviction). CPU: less 6 % of the first core, 1 % of the second, 0.5 % of the third and fourth, 0.25 % of all others,
-    /// rounded down. Source: the kubelet configuration of the EKS images (awslabs/amazon-eks-ami), documented.
+    /// Memory excludes firmware and kernel overhead, 255 MiB + 11 MiB per pod (kube-reserved) and 100 MiB (hard
+    /// eviction threshold). CPU excludes 6 % of the first core, 1 % of the second, 0.5 % of the third and fourth, and
+    /// 0.25 % of all others, rounded down. Source: the kubelet configuration of the EKS AMIs (awslabs/amazon-eks-ami),
+    /// documented.
     pub fn allocatable(&self, max_pods: u32) -> Resources {
         let milli_cpu = u64::from(self.vcpu) * 1000;
         let memory_reserved = 255 + 11 * u64::from(max_pods) + 100;
@@ -118,14 +120,16 @@ impl InstanceType {
         }
     }
 
-    /// The memory that the kubelet finds: the rest is the firmware's and the kernel's. Fitted to nine types with 8 to 512 GiB
-    /// on EKS, within 60 MiB (2i2c-org/infrastructure, instance_capacities.yaml, measured). Smaller ones keep less back:
-    /// 135 MiB of 2 GiB (bottlerocket-os/bottlerocket issue 4472, measured on Amazon Linux 2023), 245 MiB of 4 GiB.
+    /// Returns the memory capacity that the kubelet reports, after firmware and kernel overhead. Fitted within 60 MiB
+    /// to nine types with 8 to 512 GiB on EKS (2i2c-org/infrastructure, instance_capacities.yaml, measured). Smaller
+    /// types have less overhead: 135 MiB of 2 GiB (bottlerocket-os/bottlerocket issue 4472, measured on Amazon Linux
+    /// 2023), 245 MiB of 4 GiB.
     fn memory_seen_mib(&self) -> u64 {
         self.memory_mib.saturating_sub((self.memory_mib * 66 / 1000).min(307 + self.memory_mib * 26 / 1000))
     }
 
-    /// GPUs that the device plugin of NVIDIA finds. Source: aws/karpenter-provider-aws reference/instance-types.md.
+    /// Returns the number of GPUs that the NVIDIA device plugin reports. Source: aws/karpenter-provider-aws
+    /// reference/instance-types.md.
     fn gpus(&self) -> u32 {
         let (family, size) = self.name.split_once('.').unwrap_or((self.name, ""));
         match (family, size) {
@@ -139,11 +143,11 @@ impl InstanceType {
     }
 }
 
-/// CPU that the kubelet and the system keep, in thousandths of a core.
+/// Returns the CPU that is reserved for the kubelet and the system, in millicores.
 fn milli_cpu_reserved(milli_cpu: u64) -> u64 {
-    // From, to (thousandths of a core), share in hundredths of a percent.
+    // Each tier: lower bound and upper bound in millicores, and the reserved fraction in basis points.
     let steps = [(0, 1000, 600), (1000, 2000, 100), (2000, 4000, 50), (4000, u64::MAX, 25)];
-    steps.iter().map(|&(from, to, share)| milli_cpu.min(to).saturating_sub(from) * share / 10_000).sum()
+    steps.iter().map(|&(from, to, basis_points)| milli_cpu.min(to).saturating_sub(from) * basis_points / 10_000).sum()
 }
 
 #[cfg(test)]
@@ -151,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_type_of_the_snapshot_is_found_by_its_name() {
+    fn every_instance_type_is_found_by_name() {
         assert_eq!(TYPES.len(), 1391);
         assert!(TYPES.windows(2).all(|pair| pair[0].name < pair[1].name), "binary search needs the order");
         assert!(TYPES.iter().all(|each| instance_type(each.name) == Some(each) && each.max_pods > 0));
@@ -161,20 +165,20 @@ mod tests {
 
     #[test]
     fn max_pods_follow_from_interfaces_and_addresses() {
-        // aws/amazon-vpc-cni-k8s: one pod for each secondary address, and two on the host's network.
+        // aws/amazon-vpc-cni-k8s: one pod per secondary IP address, plus two host-network pods.
         for each in instance_types().iter().filter(|each| each.size_documented) {
             assert_eq!(each.max_pods, each.enis * (each.ipv4_per_eni - 1) + 2, "{}", each.name);
         }
     }
 
     #[test]
-    fn an_offering_knows_the_virtual_cpus_of_its_type() {
+    fn offering_reports_vcpus_of_its_type() {
         assert!(instance_types().iter().all(|each| each.offering(110, false).vcpu() == u64::from(each.vcpu)));
     }
 
     #[test]
-    fn the_kubelet_finds_the_memory_that_was_measured() {
-        // GiB on EKS, the lowest and the highest (2i2c-org/infrastructure, instance_capacities.yaml).
+    fn memory_capacity_matches_measurements() {
+        // Lowest and highest capacity on EKS, in GiB (2i2c-org/infrastructure, instance_capacities.yaml).
         let measured = [
             ("t3.small", 1.868, 1.869),
             ("t3.medium", 3.760, 3.761),
@@ -193,13 +197,13 @@ mod tests {
     }
 
     #[test]
-    fn graphics_instances_have_their_gpus() {
+    fn gpu_instances_report_their_gpu_count() {
         let gpus = |name| instance_type(name).expect("in the table").gpus();
         assert_eq!([gpus("g4dn.xlarge"), gpus("g5.12xlarge"), gpus("p4d.24xlarge"), gpus("m5.large")], [1, 4, 8, 0]);
     }
 
     #[test]
-    fn an_m5_large_gives_what_eks_leaves_of_it() {
+    fn allocatable_resources_and_prices_match_eks() {
         let large = instance_type("m5.large").expect("in the table");
         assert_eq!((large.vcpu, large.memory_mib, large.max_pods), (2, 8192, 29));
         assert_eq!(large.allocatable(29), Resources { milli_cpu: 1930, memory_mib: 6_999 });

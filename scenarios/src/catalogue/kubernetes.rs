@@ -1,24 +1,24 @@
-//! Kubernetes as EKS runs it: its versions, and what runs on every node.
+//! The Kubernetes versions and default DaemonSets of EKS.
 
 use sim_eks::plan::{DaemonSet, SYSTEM_NODE_CRITICAL, Toleration};
 use sim_eks::quantity::Resources;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-/// Minor versions that are taken: from the first version of EKS, 1.10, to a bound beyond which one is a slip.
+/// Accepted minor versions: from 1.10, the first on EKS, to a bound above which a version is probably a typo.
 pub const VERSIONS: RangeInclusive<u32> = 10..=60;
 
-/// Minor versions that EKS runs, extended support included, as far as this release knows.
+/// Minor versions that EKS supports as of this release, including extended support.
 ///
-/// Source: awsdocs/amazon-eks-user-guide, versioning/kubernetes-versions: 1.37 came on 2026-10-01, 1.31 ended on
-/// 2026-11-26.
+/// Source: awsdocs/amazon-eks-user-guide, versioning/kubernetes-versions: 1.37 was released on 2026-10-01, and support
+/// for 1.31 ended on 2026-11-26.
 pub const VERSIONS_OF_EKS: RangeInclusive<u32> = 32..=37;
 
-/// What EKS runs on every node: the VPC CNI and kube-proxy, with their default requests.
+/// Returns the DaemonSets that EKS installs, the VPC CNI and kube-proxy, with their default requests.
 ///
-/// Source: the manifests of the add-ons: two containers of 25m in `aws-node` (aws/amazon-vpc-cni-k8s), 100m in
-/// `kube-proxy` (EKS add-on); both in the host's network, tolerating every
-/// taint, and of the class `system-node-critical`; documented.
+/// Source: the add-on manifests (documented). `aws-node` has two containers of 25m each (aws/amazon-vpc-cni-k8s), and
+/// `kube-proxy` requests 100m (EKS add-on). Both use the host network, tolerate every taint, and have the priority
+/// class `system-node-critical`.
 pub fn daemon_sets() -> Vec<DaemonSet> {
     let daemon_set = |name: &str, milli_cpu, brings_network| DaemonSet {
         name: name.to_owned(),

@@ -1,5 +1,4 @@
-//! What EC2 asks for an instance in each region. The tables are texts whose lines are in the order of their names: a price
-//! reads the line or two that it needs.
+//! EC2 instance prices by Region. The embedded tables are sorted by name, so a lookup parses only one or two lines.
 
 use super::{InstanceType, instance_type};
 use sim_eks::plan::{NodeGroup, NoteKind, Offering};
@@ -7,66 +6,67 @@ use sim_eks::quantity::Price;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
-/// On-Demand prices; its head names the sources and says how it is written.
+/// On-Demand prices. The header lists the sources and describes the format.
 const PRICES: &str = include_str!("prices.txt");
-/// What Spot instances save; its head names the source.
+/// Spot savings over the On-Demand price. The header names the source.
 const SPOT: &str = include_str!("spot.txt");
-/// The line that names the regions of a table's columns begins so.
+/// The prefix of the header line that names each column's Region.
 const REGIONS: &str = "#region,";
 
-/// An On-Demand price for an hour in a region: Linux, shared tenancy, USD.
+/// An hourly On-Demand price in a Region: Linux, shared tenancy, USD.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum OnDemand {
     /// The region's list price.
     Listed(f64),
-    /// The type is newer than the list: its price in us-east-1 times what the region asks for its kind. Whether the region
-    /// sells it is not known.
+    /// An estimate for a type that is newer than the price list: its us-east-1 price times the Region's ratio for
+    /// similar types. Its availability in the Region is unknown.
     Scaled(f64),
     /// The region's price list does not have the type.
     NotSold,
 }
 
-/// What an instance type costs in a region; `None` where nothing is known of the region, or of the price in us-east-1.
-pub fn on_demand(of: &InstanceType, region: &str) -> Option<OnDemand> {
+/// Returns the price of an instance type in a Region, or `None` if the Region or the us-east-1 price is unknown.
+pub fn on_demand(instance: &InstanceType, region: &str) -> Option<OnDemand> {
     let column = column(PRICES, region)?;
-    let (family, _) = of.name.split_once('.')?;
-    let (own, family) = (row(PRICES, of.name), row(PRICES, family));
-    let is_listed = own.or(family).is_some_and(|line| cell(line, 0) == Some("l"));
-    let own = own.and_then(|line| cell(line, column)).map(|price| price.parse().ok());
-    match own.or_else(|| family.map(|line| by_family(of, line, column))) {
+    let (family, _) = instance.name.split_once('.')?;
+    let (type_entry, family) = (row(PRICES, instance.name), row(PRICES, family));
+    let is_listed = type_entry.or(family).is_some_and(|line| cell(line, 0) == Some("l"));
+    let type_entry = type_entry.and_then(|line| cell(line, column)).map(|price| price.parse().ok());
+    match type_entry.or_else(|| family.map(|line| by_family(instance, line, column))) {
         Some(Some(usd)) if is_listed => Some(OnDemand::Listed(usd)),
         Some(Some(usd)) => Some(OnDemand::Scaled(usd)),
         Some(None) if is_listed => Some(OnDemand::NotSold),
-        _ => by_kind(of, column).map(OnDemand::Scaled),
+        _ => by_kind(instance, column).map(OnDemand::Scaled),
     }
 }
 
-/// What a Spot instance of a type costs in a region as a share of its On-Demand price; `None` where it is not known.
+/// Returns a type's Spot price in a Region as a fraction of its On-Demand price, or `None` if it is unknown.
 pub fn spot_share(name: &str, region: &str) -> Option<f64> {
     let at = 2 * (column(SPOT, region)? - 1);
     let saving: f64 = cell(row(SPOT, name)?, 0)?.get(at..at + 2)?.parse().ok()?;
     Some((100.0 - saving) / 100.0)
 }
 
-/// Instance types of which the reader of a report must know something, each once.
+/// The instance types whose price needs a note in the report: those that the Region does not sell, and those with an
+/// estimate.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Priced {
     not_sold: Vec<String>,
     scaled: Vec<String>,
 }
 
-/// Gives what node groups may launch the prices of a region. Karpenter asks EC2 what there is, so what the region does not
-/// sell is left out of its pools.
+/// Sets the Regional price of every offering of `groups`. Types that the Region does not sell are removed from
+/// NodePools, because Karpenter queries EC2 for the available types.
 pub fn price(groups: &mut [NodeGroup], region: &str) -> Priced {
-    let mut told = Priced::default();
-    let mut asked = BTreeMap::new(); // many pools may choose among the same types
+    let mut priced = Priced::default();
+    let mut prices = BTreeMap::new(); // a cache: many NodePools allow the same types
     for group in groups {
         let mut found = Vec::new();
         for offering in &mut group.offerings {
             let name = offering.instance_type.clone();
-            let asked = asked.entry(name).or_insert_with_key(|name| Asked::of(name, region));
-            asked.price(offering, region);
-            found.push(asked.on_demand);
+            let prices = prices.entry(name).or_insert_with_key(|name| Asked::of(name, region));
+            prices.price(offering, region);
+            found.push(prices.on_demand);
         }
         let is_sold = |found: &Option<OnDemand>| *found != Some(OnDemand::NotSold);
         if group.pool.is_some() && found.iter().any(is_sold) {
@@ -76,8 +76,8 @@ pub fn price(groups: &mut [NodeGroup], region: &str) -> Priced {
         }
         for (offering, found) in group.offerings.iter().zip(found) {
             let list = match found {
-                Some(OnDemand::NotSold) => &mut told.not_sold,
-                Some(OnDemand::Scaled(_)) if group.pool.is_none() => &mut told.scaled,
+                Some(OnDemand::NotSold) => &mut priced.not_sold,
+                Some(OnDemand::Scaled(_)) if group.pool.is_none() => &mut priced.scaled,
                 _ => continue,
             };
             if !list.contains(&offering.instance_type) {
@@ -85,11 +85,11 @@ pub fn price(groups: &mut [NodeGroup], region: &str) -> Priced {
             }
         }
     }
-    told
+    priced
 }
 
 impl Priced {
-    /// What there is to say, each with its kind.
+    /// Returns the notes about unavailable types and estimated prices.
     pub fn notes(&self, region: &str) -> Vec<(NoteKind, String)> {
         let mut notes = Vec::new();
         if !self.not_sold.is_empty() {
@@ -110,7 +110,7 @@ impl Priced {
     }
 }
 
-/// What EC2 asks for an instance type in a region.
+/// The prices of an instance type in one Region.
 struct Asked {
     reference: Option<f64>,
     on_demand: Option<OnDemand>,
@@ -119,55 +119,55 @@ struct Asked {
 
 impl Asked {
     fn of(name: &str, region: &str) -> Self {
-        let of = instance_type(name);
+        let instance = instance_type(name);
         Asked {
-            reference: of.and_then(|of| of.usd_per_hour_us_east_1),
-            on_demand: of.and_then(|of| on_demand(of, region)),
+            reference: instance.and_then(|instance| instance.usd_per_hour_us_east_1),
+            on_demand: instance.and_then(|instance| on_demand(instance, region)),
             spot_share: spot_share(name, region),
         }
     }
 
     fn price(&self, offering: &mut Offering, region: &str) {
-        let here = match self.on_demand {
+        let regional = match self.on_demand {
             Some(OnDemand::Listed(usd) | OnDemand::Scaled(usd)) if region != Price::REFERENCE => Some(usd),
             _ => None,
         };
-        offering.usd_per_hour = Price::of_regions(&[(Price::REFERENCE, self.reference), (region, here)]);
+        offering.usd_per_hour = Price::of_regions(&[(Price::REFERENCE, self.reference), (region, regional)]);
         offering.spot_share = self.spot_share.filter(|_| offering.spot);
     }
 }
 
-/// A size costs as much more or less than another one of its family as in us-east-1.
-fn by_family(of: &InstanceType, family: &str, column: usize) -> Option<f64> {
+/// Estimates a price from the type's family, assuming that sizes have the same price ratios as in us-east-1.
+fn by_family(instance: &InstanceType, family: &str, column: usize) -> Option<f64> {
     let price = |column: usize| cell(family, column)?.parse::<f64>().ok();
-    Some(rounded(of.usd_per_hour_us_east_1? * price(column)? / price(1)?))
+    Some(rounded(instance.usd_per_hour_us_east_1? * price(column)? / price(1)?))
 }
 
-/// What the region asks for the kind of a type that is in no list: compute-optimised, general-purpose and so on.
-fn by_kind(of: &InstanceType, column: usize) -> Option<f64> {
-    let letter = of.name.chars().next().filter(|letter| "cmrtgi".contains(*letter)).unwrap_or('m');
-    let arm = if of.arm == Some(true) && !"gi".contains(letter) { "a" } else { "" };
+/// Estimates the price of an unlisted type from the Region's ratio for its category, such as compute-optimized.
+fn by_kind(instance: &InstanceType, column: usize) -> Option<f64> {
+    let letter = instance.name.chars().next().filter(|letter| "cmrtgi".contains(*letter)).unwrap_or('m');
+    let arm = if instance.arm == Some(true) && !"gi".contains(letter) { "a" } else { "" };
     let ratio: f64 = cell(row(PRICES, &format!("~{letter}{arm}"))?, column)?.parse().ok()?;
-    Some(rounded(of.usd_per_hour_us_east_1? * ratio))
+    Some(rounded(instance.usd_per_hour_us_east_1? * ratio))
 }
 
-/// Prices have five decimals at most.
+/// Rounds to five decimals, the precision of AWS prices.
 fn rounded(usd: f64) -> f64 {
     (usd * 1e5).round() / 1e5
 }
 
-/// The column of a region in a table; the first one is 1.
+/// Returns a Region's column in a table, counting from 1.
 fn column(table: &str, region: &str) -> Option<usize> {
     let regions = table.lines().find(|line| line.starts_with(REGIONS))?;
     regions.split(',').position(|name| name == region).filter(|at| *at > 0)
 }
 
-/// A cell of a line behind its name; `None` where it is empty.
+/// Returns a cell of a line, not counting the name; `None` if it is empty.
 fn cell(line: &str, column: usize) -> Option<&str> {
     line.split(',').nth(column + 1).filter(|cell| !cell.is_empty())
 }
 
-/// The line of a name. The lines are in the order of their names, so that only a few are looked at.
+/// Finds the line for `name` by binary search.
 fn row<'t>(table: &'t str, name: &str) -> Option<&'t str> {
     let (mut from, mut to) = (0, table.len());
     while from < to {
@@ -189,9 +189,9 @@ mod tests {
     use super::*;
     use crate::catalogue::instance_types;
 
-    /// AWS's price lists, by hand.
+    /// The expected values are from AWS's price lists.
     #[test]
-    fn ten_types_cost_in_ten_regions_what_aws_asks() {
+    fn prices_match_aws_list_for_ten_types_in_ten_regions() {
         let regions = [
             "us-east-1",
             "us-west-2",
@@ -217,9 +217,9 @@ mod tests {
             ("m8i.xlarge", [0.21168, 0.21168, 0.24697, 0.23594, 0.23594, 0.25357, 0.27343, 0.2602, 0.22271, 0.33735]),
         ];
         for (name, prices) in published {
-            let of = instance_type(name).expect("in the catalogue");
+            let instance = instance_type(name).expect("in the catalogue");
             for (region, usd) in regions.into_iter().zip(prices) {
-                let Some(OnDemand::Listed(found) | OnDemand::Scaled(found)) = on_demand(of, region) else {
+                let Some(OnDemand::Listed(found) | OnDemand::Scaled(found)) = on_demand(instance, region) else {
                     panic!("{name} in {region}: no price")
                 };
                 assert_eq!(found, usd, "{name} in {region}");
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_region_does_not_sell_or_the_list_does_not_have_is_told() {
+    fn unsold_and_unlisted_types_are_flagged() {
         let found = |name, region| on_demand(instance_type(name).expect("in the catalogue"), region);
         assert_eq!(found("g6.xlarge", "eu-west-1"), Some(OnDemand::NotSold));
         assert_eq!(found("a1.large", "eu-west-3"), Some(OnDemand::NotSold));
@@ -239,15 +239,15 @@ mod tests {
     }
 
     #[test]
-    fn spot_instances_save_what_is_typical_of_their_type_and_region() {
+    fn spot_discount_depends_on_type_and_region() {
         assert_eq!(spot_share("m5.large", "us-east-1"), Some(0.34));
         assert_eq!(spot_share("m8ib.large", "us-east-1"), None);
         assert_eq!(spot_share("m5.large", "cn-north-1"), None);
     }
 
-    /// A binary search needs the order, and every type that has a price in us-east-1 must have one or none for a reason.
+    /// Binary search needs sorted tables, and every type with a us-east-1 price must resolve in other Regions too.
     #[test]
-    fn the_tables_are_in_order_and_whole() {
+    fn tables_are_sorted_and_complete() {
         for table in [PRICES, SPOT] {
             let names = || table.lines().filter(|line| !line.starts_with('#')).map(|line| line.split(',').next());
             assert!(names().zip(names().skip(1)).all(|(one, next)| one < next));

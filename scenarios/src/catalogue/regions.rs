@@ -1,19 +1,19 @@
-//! The regions of AWS and their availability zones.
+//! AWS Regions and their Availability Zones.
 //!
-//! The letters of zones differ by account: what one account calls `us-east-1a` may be `us-east-1c` in another. The
-//! table holds the letters that occur. Source: AWS's public list of regions and zones (general knowledge, November
-//! 2026); where eksctl passes over a zone by its id, the letter is assumed, and the doc of the field says so.
+//! Zone letters differ by account: one account's `us-east-1a` may be another's `us-east-1c`. The table lists every
+//! letter in use. Source: AWS's public list of Regions and zones (general knowledge, November 2026). Where eksctl
+//! avoids a zone by its ID, the letter is assumed; see [`Region::passed_over`].
 
 /// A region and its zones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Region {
-    /// Its name: `eu-west-1`.
+    /// The name, such as `eu-west-1`.
     pub name: &'static str,
     /// The letters of its zones, in order.
     pub letters: &'static str,
-    /// The letters that are not chosen for a user who names no zone. eksctl passes over the zones use1-az3, usw1-az2
-    /// and cac1-az3; which letter they have depends on the account, assumed here are us-east-1e, us-west-1c and
-    /// ca-central-1c. New accounts do not see ap-northeast-1b.
+    /// The letters of the zones that are skipped when the user names none. eksctl avoids use1-az3, usw1-az2 and
+    /// cac1-az3. Their letters depend on the account; this table assumes us-east-1e, us-west-1c and ca-central-1c. New
+    /// accounts cannot use ap-northeast-1b.
     pub passed_over: &'static str,
 }
 
@@ -21,7 +21,7 @@ const fn of(name: &'static str, letters: &'static str) -> Region {
     Region { name, letters, passed_over: "" }
 }
 
-/// In the order of their names.
+/// All Regions, sorted by name.
 const REGIONS: [Region; 45] = [
     of("af-south-1", "abc"),
     of("ap-east-1", "abc"),
@@ -81,18 +81,18 @@ pub fn region_names() -> impl Iterator<Item = &'static str> {
 }
 
 impl Region {
-    /// The names of all its zones, in the order of their letters.
+    /// Returns the sorted names of all zones.
     pub fn zones(&self) -> Vec<String> {
         self.letters.chars().map(|letter| format!("{}{letter}", self.name)).collect()
     }
 
-    /// The names of the zones among which eksctl chooses, in the order of their letters.
+    /// Returns the sorted names of the zones that eksctl may select.
     pub fn eligible_zones(&self) -> Vec<String> {
         let eligible = self.letters.chars().filter(|&letter| !self.passed_over.contains(letter));
         eligible.map(|letter| format!("{}{letter}", self.name)).collect()
     }
 
-    /// Whether it has a zone of this name.
+    /// Whether the Region has a zone with this name.
     pub fn has_zone(&self, zone: &str) -> bool {
         self.zones().iter().any(|name| name == zone)
     }
@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn regions_are_found_and_have_at_least_two_zones_to_choose() {
+    fn regions_are_sorted_and_have_two_eligible_zones() {
         assert!(REGIONS.windows(2).all(|pair| pair[0].name < pair[1].name));
         for each in &REGIONS {
             assert_eq!(region(each.name), Some(each));
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn local_zones_are_told_from_zones() {
+    fn local_zones_are_distinguished_from_availability_zones() {
         let oregon = region("us-west-2").expect("in the table");
         for (zone, local) in [
             ("us-west-2-lax-1a", true),

@@ -1,5 +1,5 @@
-//! What studies of several plans bring along: the questions of the benchmark, the incidents of a year, and architectures to
-//! compare with. Each is a scenario like the others; `ekssim run suite-1/zone-lost` runs one alone.
+//! Built-in inputs of studies: the benchmark's scenarios, the incidents of the availability study, and reference
+//! architectures. Each is an ordinary scenario, so `ekssim run suite-1/zone-lost` runs one alone.
 
 mod fitting;
 mod node_steps;
@@ -15,7 +15,7 @@ use std::sync::LazyLock;
 /// The suite that the benchmark runs unless another [`Suite`] is chosen.
 pub const SUITE: u32 = 1;
 
-/// The scenarios of a folder, each on the cluster that they share.
+/// Embeds the scenarios of a folder, appending the shared cluster definition to each.
 macro_rules! scenarios {
     ($prefix:literal in $folder:literal on $shared:literal: $($name:literal)*) => {
         LazyLock::new(|| vec![$(built_in(
@@ -25,19 +25,19 @@ macro_rules! scenarios {
     };
 }
 
-/// The questions of suite 1, each with one objective.
+/// The scenarios of suite 1, each with one objective.
 pub(super) static SUITE_1: LazyLock<Vec<BuiltIn>> = scenarios!("suite-1" in "suite/1" on "suite/1/cluster.toml":
     "zone-lost" "zone-lost-no-capacity" "two-zones-lost" "nodes-lost" "zone-grey" "nat-lost"
     "spike" "rollout" "people-outside" "allow-list" "api-server-lost" "upgrade"
 );
 
-/// The questions of suite 2, each with one objective on requests.
+/// The scenarios of suite 2, each with one objective on requests.
 pub(super) static SUITE_2: LazyLock<Vec<BuiltIn>> = scenarios!("suite-2" in "suite/2" on "suite/2/shop.toml":
     "node-lost" "zone-lost" "two-zones-lost" "spot-wave" "node-upgrade"
     "peak-sold-out" "peak-nat-lost" "peak-allow-list"
 );
 
-/// What may happen in a year.
+/// The incidents that the availability study simulates.
 pub(super) static INCIDENTS: LazyLock<Vec<BuiltIn>> = scenarios!("incidents" in "incidents" on "suite/1/cluster.toml":
     "none" "zone-lost" "zone-lost-no-capacity" "two-zones-lost" "zone-cut-off" "no-new-nodes" "node-lost"
 );
@@ -47,14 +47,14 @@ fn built_in(name: &'static str, text: &'static str) -> BuiltIn {
     BuiltIn { name, title: quoted(0), question: quoted(1), text }
 }
 
-/// An architecture to compare with: a cluster and its network, as a scenario describes them.
+/// A reference architecture: a cluster and its network, in the scenario format.
 #[derive(Clone, Copy, Debug)]
 pub struct Architecture {
-    /// Its name.
+    /// The architecture's name.
     pub name: &'static str,
-    /// What it is, in a few words.
+    /// A short description.
     pub about: &'static str,
-    /// Its TOML text.
+    /// The TOML source.
     pub text: &'static str,
 }
 

@@ -16,15 +16,15 @@ pub struct Finding<'a> {
 }
 
 impl Finding<'_> {
-    /// One note for all of them, at the position of the first. It names at most `named` of their subjects.
-    pub fn summary(&self, named: usize) -> Note {
+    /// Merges the notes into one, at the position of the first. It lists at most `max_names` of their subjects.
+    pub fn summary(&self, max_names: usize) -> Note {
         let subjects: Vec<&str> = self.notes.iter().map(|note| note.field.as_str()).collect();
-        Note { field: some_of(&subjects, named), ..self.notes[0].clone() }
+        Note { field: some_of(&subjects, max_names), ..self.notes[0].clone() }
     }
 }
 
-/// Groups notes and ranks them: warnings, then applied defaults, then what is not modelled, each in their order.
-/// Each warning is a finding of its own, because loading has already merged the frequent ones.
+/// Groups notes and ranks them: warnings, then applied defaults, then unmodelled features, each in input order. Each
+/// warning is a separate finding, because loading has already merged the frequent ones.
 pub fn findings(notes: &[Note]) -> Vec<Finding<'_>> {
     let of_kind = |kind| notes.iter().filter(move |note| note.kind == kind);
     let warnings = of_kind(NoteKind::Warning).map(|note| Finding { notes: vec![note] });
@@ -45,7 +45,7 @@ fn grouped<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Finding<'a>> {
     groups
 }
 
-/// The notes with the warnings first, and with one warning in place of many equal ones.
+/// Moves the warnings to the front, and merges each large group of identical warnings into one.
 pub(super) fn with_equal_warnings_merged(notes: Vec<Note>) -> Vec<Note> {
     let (warnings, others): (Vec<Note>, Vec<Note>) = notes.into_iter().partition(|note| note.kind == NoteKind::Warning);
     let mut merged = Vec::new();

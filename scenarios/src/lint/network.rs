@@ -1,6 +1,6 @@
-//! Networks in which nodes cannot join, autoscalers cannot work, or addresses run out.
+//! Network lints: nodes that cannot join, autoscalers that cannot reach AWS, and subnets that run out of IP addresses.
 //!
-//! The reader of eksctl files applies the same rules, so that it can point at the lines of its file.
+//! The eksctl reader applies the same rules, so that it can report lines of the eksctl file.
 
 use super::warning;
 use crate::scenario::Places;
@@ -12,7 +12,7 @@ use sim_eks::plan::{
 use sim_eks::stations::compute::vpc_cni::{AddressPool, PoolSettings};
 use std::collections::BTreeSet;
 
-/// What the rules need to know about a cluster.
+/// The cluster settings that the network rules read.
 pub(crate) struct Setup<'a> {
     pub vpc: &'a Network,
     pub groups: &'a [NodeGroup],
@@ -21,9 +21,9 @@ pub(crate) struct Setup<'a> {
     pub has_cluster_autoscaler: bool,
 }
 
-/// A problem of a cluster's network. Each input format has its own position and remedy for it.
+/// A network misconfiguration. Each input format adds its own source position and remedy.
 pub(crate) enum Problem {
-    /// The API's allowed ranges exclude the nodes.
+    /// The public endpoint's allowed CIDR blocks exclude the nodes.
     LockedOut,
     /// The Cluster Autoscaler has no route to the Auto Scaling API.
     AutoscalerCutOff,
@@ -34,7 +34,7 @@ pub(crate) enum Problem {
 }
 
 impl Problem {
-    /// What is wrong, without a remedy.
+    /// Describes the problem, without a remedy.
     pub fn text(&self) -> &str {
         match self {
             Problem::LockedOut => {
@@ -52,13 +52,14 @@ impl Problem {
 impl Setup<'_> {
     /// Applies all rules.
     pub fn problems(&self) -> Vec<Problem> {
-        let of_groups = || self.groups.iter().filter(|group| group.max > 0).flat_map(|group| &group.subnets).copied();
-        let of_profiles = self.profiles.iter().flat_map(|profile| &profile.subnets).copied();
+        let group_subnets =
+            || self.groups.iter().filter(|group| group.max > 0).flat_map(|group| &group.subnets).copied();
+        let profile_subnets = self.profiles.iter().flat_map(|profile| &profile.subnets).copied();
         let mut problems = Vec::new();
-        if are_locked_out(self.vpc, of_groups().chain(of_profiles)) {
+        if are_locked_out(self.vpc, group_subnets().chain(profile_subnets)) {
             problems.push(Problem::LockedOut);
         }
-        if self.has_cluster_autoscaler && !reach(self.vpc, of_groups(), AwsService::Autoscaling) {
+        if self.has_cluster_autoscaler && !reach(self.vpc, group_subnets(), AwsService::Autoscaling) {
             problems.push(Problem::AutoscalerCutOff);
         }
         for (index, group) in self.groups.iter().enumerate() {
@@ -72,10 +73,10 @@ impl Setup<'_> {
     }
 }
 
-/// The warnings about a model's network. What an eksctl file decides was reported when that file was read.
+/// Returns the network warnings of a model. Settings from an eksctl file were already reported when that file was read.
 pub(super) fn warnings(model: &Model, places: &Places<'_>) -> Vec<Note> {
     let cluster = &model.cluster;
-    // The groups of NodePools come last, and have no maximum of their own.
+    // NodePool groups come last and have no maximum size.
     let fixed = cluster.node_groups.iter().take_while(|group| group.pool.is_none()).count();
     let mut autoscalers = model.autoscaler.iter().chain(&model.objects.node_autoscaling.second);
     let setup = Setup {
@@ -96,7 +97,7 @@ pub(super) fn warnings(model: &Model, places: &Places<'_>) -> Vec<Note> {
                 ": the VPC has no NAT gateway and no autoscaling endpoint; add \"autoscaling\" to vpc_endpoints",
             ),
             Problem::NoPrefixes(group) => (places.node_group_key(group, &["instance_types", "instance_type"])?, ""),
-            // A scenario that sets the number of free addresses is about their shortage.
+            // A scenario that sets `free_addresses` models an address shortage on purpose.
             Problem::FewAddresses(..) if places.network_key("free_addresses").is_some() => return None,
             Problem::FewAddresses(group, _) => (places.node_group_key(group, &["max", "desired"])?, ""),
         };
@@ -105,7 +106,7 @@ pub(super) fn warnings(model: &Model, places: &Places<'_>) -> Vec<Note> {
     setup.problems().into_iter().filter_map(located).chain(overcommitted(model)).collect()
 }
 
-/// A warning if the subnets have fewer addresses than there are nodes and pods at the start.
+/// Warns if the subnets have fewer IP addresses than the initial nodes and pods need.
 fn overcommitted(model: &Model) -> Option<Note> {
     let cluster = &model.cluster;
     let subnets: BTreeSet<usize> = cluster.node_groups.iter().flat_map(|group| group.subnets.iter().copied()).collect();
@@ -121,8 +122,8 @@ fn overcommitted(model: &Model) -> Option<Note> {
     })
 }
 
-/// Whether hosts of some of these subnets cannot use the API: the public endpoint is the only one, and its ranges leave them out.
-/// Hosts with public addresses have those that EC2 gives them, so that only the whole internet covers them.
+/// Whether hosts in any of `subnets` are locked out of the API: only the public endpoint is enabled, and its CIDR
+/// blocks exclude them. EC2 assigns arbitrary public IP addresses, so only `0.0.0.0/0` covers hosts that use one.
 fn are_locked_out(vpc: &Network, subnets: impl IntoIterator<Item = usize>) -> bool {
     let access = &vpc.access;
     if !access.public || access.private || access.admits_all() {
@@ -133,7 +134,7 @@ fn are_locked_out(vpc: &Network, subnets: impl IntoIterator<Item = usize>) -> bo
             access.public_cidrs.iter().any(|cidr| cidr.contains(&vpc.nat_gateways[nat].address))
         }
         Some(_) => false,
-        None => true, // it is no range of the endpoint that keeps them away
+        None => true, // without an egress route, the CIDR blocks are not the cause
     };
     !subnets.into_iter().all(|subnet| is_admitted(&vpc.subnets[subnet]))
 }
@@ -143,38 +144,41 @@ pub(crate) fn reach(vpc: &Network, subnets: impl IntoIterator<Item = usize>, ser
     vpc.vpc_endpoints.contains(&service) || subnets.into_iter().any(|subnet| way_out(&vpc.subnets[subnet]).is_some())
 }
 
-/// Where a subnet's route to the IPv4 internet leads.
+/// Returns the target of a subnet's default IPv4 route.
 fn way_out(subnet: &Subnet) -> Option<RouteTarget> {
     let is_default = |cidr: &ipnet::IpNet| cidr.addr().is_ipv4() && cidr.prefix_len() == 0;
     subnet.routes.iter().find(|route| is_default(&route.destination)).map(|route| route.target)
 }
 
-/// The node groups whose subnets have too few addresses for their largest size, each with what to say of it. Groups in the
-/// same subnets count together, and the first of them is told.
+/// Returns the index and a message for each node group whose subnets have too few addresses for its maximum size.
+/// Groups in the same subnets are summed, and reported on the first of them.
 fn short_of_addresses(groups: &[NodeGroup], vpc: &Network, cni: &VpcCniParameters) -> Vec<(usize, String)> {
     if vpc.family == Family::IPv6 {
-        return Vec::new(); // pods have addresses of other ranges
+        return Vec::new(); // IPv6 pods do not use the subnets' IPv4 addresses
     }
-    let places: Vec<BTreeSet<usize>> = groups.iter().map(|group| group.subnets.iter().copied().collect()).collect();
-    let mut told = Vec::new();
-    for (index, subnets) in places.iter().enumerate().filter(|(index, subnets)| !places[..*index].contains(subnets)) {
+    let subnet_sets: Vec<BTreeSet<usize>> =
+        groups.iter().map(|group| group.subnets.iter().copied().collect()).collect();
+    let mut shortages = Vec::new();
+    for (index, subnets) in
+        subnet_sets.iter().enumerate().filter(|(index, subnets)| !subnet_sets[..*index].contains(subnets))
+    {
         let inside =
-            || groups.iter().zip(&places).filter(|(_, place)| place.is_subset(subnets)).map(|(group, _)| group);
+            || groups.iter().zip(&subnet_sets).filter(|(_, set)| set.is_subset(subnets)).map(|(group, _)| group);
         let nodes: u64 = inside().map(|group| u64::from(group.max)).sum();
-        let wanted: u64 = inside().map(|group| u64::from(group.max) * addresses_of(group.preferred(), cni)).sum();
-        let has: u64 = subnets.iter().map(|subnet| u64::from(vpc.subnets[*subnet].usable())).sum();
-        if wanted > has {
-            let fit = nodes * has / wanted;
+        let needed: u64 = inside().map(|group| u64::from(group.max) * addresses_of(group.preferred(), cni)).sum();
+        let available: u64 = subnets.iter().map(|subnet| u64::from(vpc.subnets[*subnet].usable())).sum();
+        if needed > available {
+            let fit = nodes * available / needed;
             let text = format!(
-                "{nodes} nodes need {wanted} IP addresses including the VPC CNI warm pool, but their subnets have {has}, enough for {fit} nodes. Pods may get no address"
+                "{nodes} nodes need {needed} IP addresses including the VPC CNI warm pool, but their subnets have {available}, enough for {fit} nodes. Pods may get no address"
             );
-            told.push((index, text));
+            shortages.push((index, text));
         }
     }
-    told
+    shortages
 }
 
-/// The addresses that a node with hardly a pod takes of its subnet.
+/// Returns the number of subnet addresses that a node with a single pod holds, including its warm pool.
 fn addresses_of(node: &Offering, cni: &VpcCniParameters) -> u64 {
     let settings = PoolSettings::of(node, cni);
     let (pool, _) = AddressPool::settled(1, &settings, |_| true);

@@ -10,16 +10,16 @@ use sim_eks::quantity::{Resources, counted};
 use sim_eks::{Model, Obstacle, Unschedulable};
 use std::collections::BTreeSet;
 
-/// Whether the cluster has nodes, or something that creates them for pods.
+/// Whether the cluster has nodes, or can provision them with Fargate or a NodePool.
 pub(super) fn has_capacity(model: &Model) -> bool {
     let cluster = &model.cluster;
     let has_pools = cluster.node_groups.iter().any(|group| group.pool.is_some());
     cluster.nodes() > 0 || !cluster.fargate_profiles.is_empty() || has_pools
 }
 
-/// The scheduler's answers for empty nodes.
+/// The result of scheduling each workload's pod on an empty node of each node group.
 pub(super) struct Fit {
-    /// By workload, the node groups whose nodes can run its pods.
+    /// For each workload, the node groups whose nodes can run its pods.
     groups: Vec<Vec<usize>>,
     nowhere: Vec<Unschedulable>,
 }
@@ -31,7 +31,7 @@ impl Fit {
         Fit { groups, nowhere }
     }
 
-    /// The workloads, and the shapes of a trace's pods, that fit no node even if it is empty.
+    /// Warns about workloads and trace pod shapes that do not fit even on an empty node.
     pub fn unschedulable(&self, model: &Model, places: &Places<'_>) -> Vec<Note> {
         let first_shape = model.pod_trace.as_ref().map_or(usize::MAX, |trace| trace.first_shape as usize);
         let (shapes, workloads): (Vec<&Unschedulable>, Vec<&Unschedulable>) =
@@ -54,7 +54,7 @@ impl Fit {
         warnings
     }
 
-    /// The pods that would fit an empty node, but find none when the run starts, and that no autoscaler helps.
+    /// Warns about pods that would fit an empty node but are Pending at the start, and that no autoscaler helps.
     pub fn pending_at_start(&self, model: &Model, places: &Places<'_>) -> Vec<Note> {
         let pending = sim_eks::unschedulable_at_start(model).into_iter();
         let others = pending.filter(|found| self.nowhere.iter().all(|known| known.workload != found.workload));
@@ -66,7 +66,7 @@ impl Fit {
         limited(others.map(note).collect())
     }
 
-    /// The workloads with several replicas whose nodes are all in one zone, although the cluster has nodes in others.
+    /// Warns about replicated workloads whose eligible nodes are all in one zone of a multi-zone cluster.
     pub fn confined_to_one_zone(&self, model: &Model, places: &Places<'_>) -> Vec<Note> {
         if zones_of(model, 0..model.cluster.node_groups.len()).len() < 2 {
             return Vec::new();
@@ -89,13 +89,13 @@ impl Fit {
     }
 }
 
-/// The zones in which some node groups can have nodes.
+/// Returns the zones in which the given node groups can have nodes.
 fn zones_of(model: &Model, groups: impl Iterator<Item = usize>) -> BTreeSet<ZoneId> {
     let groups = groups.map(|index| &model.cluster.node_groups[index]).filter(|group| group.max > 0);
     groups.flat_map(|group| group.zones.iter().copied()).collect()
 }
 
-/// The key with which a workload chooses nodes by their labels.
+/// Returns the scenario key that holds a workload's node label constraints.
 fn labels_key(deployment: &Deployment) -> &'static str {
     if deployment.node_selector.is_empty() { "node_affinity" } else { "node_selector" }
 }
@@ -121,7 +121,7 @@ fn selected_labels(deployment: &Deployment) -> String {
     if labels.is_empty() { String::new() } else { format!("; their node selector is {}", labels.join(", ")) }
 }
 
-/// What a pod requests, and the cheapest instance type that is large enough.
+/// Describes a pod's requests and the cheapest instance type that fits them.
 fn larger_type(model: &Model, deployment: &Deployment) -> String {
     let Resources { milli_cpu, memory_mib } = deployment.requests;
     let gpus = match deployment.control.placing.gpus {
@@ -137,8 +137,8 @@ fn larger_type(model: &Model, deployment: &Deployment) -> String {
     format!("; a pod requests {} CPU, {}{gpus}; {remedy}", show_cpu(milli_cpu), show_memory(memory_mib))
 }
 
-/// The cheapest instance type of the region, with the architecture of the first node group, that fits a pod and all
-/// DaemonSets.
+/// Returns the Region's cheapest instance type that fits the pod and all DaemonSets, with its hourly price. Only types
+/// with the first node group's architecture are considered.
 fn cheapest_type(model: &Model, deployment: &Deployment) -> Option<(&'static InstanceType, f64)> {
     let cluster = &model.cluster;
     let is_arm = cluster.node_groups.first()?.preferred().arm;

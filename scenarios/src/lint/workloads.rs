@@ -10,7 +10,7 @@ pub(super) fn runs_on_nodes(model: &Model, deployment: &Deployment) -> bool {
     deployment.replicas > 0 && model.cluster.fargate_profile_of(deployment).is_none()
 }
 
-/// `NAMESPACE/NAME` changes an existing workload. One that still has such a name matched none, and runs in addition.
+/// Warns about `NAMESPACE/NAME` entries that match no existing workload, and so add a new one instead of overriding it.
 pub(super) fn unmatched_names(model: &Model, places: &Places<'_>) -> Vec<Note> {
     let unmatched = model.deployments.iter().enumerate().filter(|(_, deployment)| deployment.name.contains('/'));
     let warn = |(index, deployment): (usize, &Deployment)| {
@@ -21,8 +21,8 @@ pub(super) fn unmatched_names(model: &Model, places: &Places<'_>) -> Vec<Note> {
     limited(unmatched.map(warn).collect())
 }
 
-/// Budgets given as `pdb_*` keys that allow no eviction even while all their pods are Ready. Listed budgets are checked where their
-/// selectors are resolved.
+/// Warns about `pdb_*` budgets that allow no eviction even when all pods are Ready. Standalone PodDisruptionBudgets are
+/// checked when their selectors are resolved.
 pub(super) fn blocking_budgets(model: &Model, places: &Places<'_>) -> Vec<Note> {
     let mut warnings = Vec::new();
     for (index, deployment) in model.deployments.iter().enumerate() {
@@ -39,12 +39,12 @@ pub(super) fn blocking_budgets(model: &Model, places: &Places<'_>) -> Vec<Note> 
     limited(warnings)
 }
 
-/// The evictions that a budget allows while all `pods` are Ready. Percentages round up, as in the disruption controller's
-/// `getExpectedPodCount`.
+/// Returns the number of evictions that a budget allows when all `pods` are Ready. Percentages round up, as in the
+/// disruption controller's `getExpectedPodCount`.
 fn allowed_disruptions(budget: DisruptionBudget, pods: u32) -> u32 {
     let scaled = |amount| match amount {
         Amount::Pods(count) => count,
-        // 0.07 * 100 is a little more than 7.
+        // The epsilon absorbs rounding error: 0.07 * 100 is slightly above 7.
         Amount::Share(share) => (share * f64::from(pods) - 1e-9).ceil() as u32,
     };
     match budget {
@@ -58,9 +58,11 @@ fn blocks_drains(pods: u32) -> String {
     format!("allows 0 disruptions and blocks node drains; {remedy}")
 }
 
-/// One warning for the workloads with a single replica, and one for those of them with a zonal volume, which a replacement
-/// pod cannot take to another zone. A Job starts again, an autoscaler may add replicas, and a node autoscaler has only one
-/// active replica anyway.
+/// Warns about single-replica workloads: once for stateless ones, and once for those with a zonal volume, which cannot
+/// move to another zone.
+///
+/// Jobs are exempt because they retry, HPA targets because they may scale out, and node autoscalers because only one of
+/// their replicas is active anyway.
 pub(super) fn single_replicas(model: &Model) -> Vec<Note> {
     let node_autoscalers = model.autoscaler.iter().chain(&model.objects.node_autoscaling.second);
     let exempt: Vec<usize> = node_autoscalers.filter_map(|autoscaler| autoscaler.deployment).collect();

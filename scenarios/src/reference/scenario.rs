@@ -68,19 +68,19 @@ impl Sections {
 
     fn table(&self, index: usize) -> String {
         let Section { title, shape } = &self.list[index];
-        let mut own: Vec<&Key> = shape.keys.iter().collect();
+        let mut specific: Vec<&Key> = shape.keys.iter().collect();
         let mut references = String::new();
         for earlier in &self.list[..index] {
             let rows: Vec<String> = earlier.shape.keys.iter().map(|key| self.row(key)).collect();
-            let (shared, rest): (Vec<&Key>, Vec<&Key>) = own.iter().partition(|key| rows.contains(&self.row(key)));
+            let (shared, rest): (Vec<&Key>, Vec<&Key>) = specific.iter().partition(|key| rows.contains(&self.row(key)));
             if shared.len() >= SHARED_KEYS_MIN {
                 let names: Vec<String> = shared.into_iter().map(names).collect();
                 references +=
                     &format!("It accepts these keys as in {}: {}.\n\n", link(&earlier.title), names.join(", "));
-                own = rest;
+                specific = rest;
             }
         }
-        let rows: String = own.into_iter().map(|key| self.row(key)).collect();
+        let rows: String = specific.into_iter().map(|key| self.row(key)).collect();
         let rows = if rows.is_empty() { rows } else { format!("{HEADER}{rows}\n") };
         format!("## {title}\n\n{}\n\n{rows}{references}", shape.about)
     }
@@ -90,10 +90,10 @@ impl Sections {
         let is_timing = |key: &&Key| TIMING.iter().any(|timing| self.row(timing) == self.row(key));
         let mut text = format!("\n## `[[{list}]]`\n");
         for (name, shape) in kinds {
-            let (timing, own): (Vec<&Key>, Vec<&Key>) = shape.keys.iter().partition(is_timing);
+            let (timing, specific): (Vec<&Key>, Vec<&Key>) = shape.keys.iter().partition(is_timing);
             let timing: Vec<String> = timing.iter().map(|key| format!("`{}`", key.name)).collect();
             text += &format!("\n### `{name}`\n\n{}\n\n", shape.about);
-            for key in own {
+            for key in specific {
                 let default = match key.absent {
                     Absent::Refused => "Required".to_owned(),
                     _ => format!("Default: {}", default(key)),
@@ -133,7 +133,7 @@ impl Sections {
     }
 }
 
-/// What tells two tables apart. Addresses do not, because the compiler may duplicate or merge constants.
+/// Returns a key that identifies a table. Its address would not, because the compiler may duplicate or merge constants.
 fn identity(shape: &Shape) -> String {
     format!("{} {}", shape.about, shape.names().collect::<Vec<_>>().join(","))
 }

@@ -1,4 +1,4 @@
-//! What pods use of the CPU besides requests and load, and the ceilings that node groups set.
+//! Shows the background CPU usage of pods, and the CPU credit and bandwidth limits of node groups.
 
 use super::Page;
 use crate::scenario::quantity::show_cpu;

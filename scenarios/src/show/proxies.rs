@@ -1,4 +1,4 @@
-//! The proxies of a model and their routes, with the presets filled in.
+//! Shows the proxies and their routes, with presets applied.
 
 use super::Page;
 use sim_eks::Model;

@@ -1,4 +1,4 @@
-//! The traffic of a plan, with the defaults filled in.
+//! Shows traffic sources, load balancers and servers, with defaults applied.
 
 use super::Page;
 use crate::scenario::quantity::show_cpu;
@@ -19,14 +19,14 @@ pub(super) fn show_traffic(page: &mut Page, plan: &Model) {
 
 fn sources(plan: &Plan) -> Vec<Vec<String>> {
     let traffic = &plan.traffic;
-    let rows = traffic.sources.iter().zip(plan.traffic_layout().sources).map(|(source, filled)| {
-        let way =
+    let rows = traffic.sources.iter().zip(plan.traffic_layout().sources).map(|(source, resolved)| {
+        let entry_point =
             source.load_balancer.map_or("its ClusterIP".to_owned(), |index| traffic.load_balancers[index].title());
         vec![
             source.name.clone(),
             source.demand.describe(),
-            format!("to {} through {way}", traffic.servers[source.server].name),
-            format!("timeout {}, retries {}", show_duration(filled.client.timeout), filled.client.retries),
+            format!("to {} through {entry_point}", traffic.servers[source.server].name),
+            format!("timeout {}, retries {}", show_duration(resolved.client.timeout), resolved.client.retries),
         ]
     });
     rows.collect()
@@ -53,21 +53,23 @@ fn load_balancers(plan: &Plan) -> Vec<Vec<String>> {
 
 fn servers(plan: &Model) -> Vec<Vec<String>> {
     let servers = &plan.traffic.servers;
-    let rows = servers.iter().zip(plan.traffic_layout().services).enumerate().map(|(index, (server, filled))| {
+    let rows = servers.iter().zip(plan.traffic_layout().services).enumerate().map(|(index, (server, resolved))| {
         if plan.traffic.is_shared_service(index) {
             return vec![server.name.clone(), "a Service that selects several workloads".to_owned()];
         }
         let called: Vec<&str> = server.calls.iter().map(|call| servers[call.to].name.as_str()).collect();
-        let mean_ms = filled.service_time.mean() * 1e3;
-        let cpu = match plan.objects.traffic.servers.get(&server.name).is_some_and(|own| own.has_independent_cpu) {
-            true => {
-                ("and", server.cpu_per_request.unwrap_or(plan.parameters.server.cpu_per_request).as_secs_f64() * 1e3)
-            }
-            false => ("including", mean_ms * filled.cpu_share),
-        };
+        let mean_ms = resolved.service_time.mean() * 1e3;
+        let cpu =
+            match plan.objects.traffic.servers.get(&server.name).is_some_and(|settings| settings.has_independent_cpu) {
+                true => (
+                    "and",
+                    server.cpu_per_request.unwrap_or(plan.parameters.server.cpu_per_request).as_secs_f64() * 1e3,
+                ),
+                false => ("including", mean_ms * resolved.cpu_share),
+            };
         vec![
             server.name.clone(),
-            format!("{}, queue {}", counted(filled.workers as usize, "worker"), filled.queue),
+            format!("{}, queue {}", counted(resolved.workers as usize, "worker"), resolved.queue),
             format!("{mean_ms:.1}ms per request, {} {:.2}ms of CPU", cpu.0, cpu.1),
             server.cpu_limit_milli.map_or("no CPU limit".to_owned(), |limit| format!("CPU limit {}", show_cpu(limit))),
             if called.is_empty() { String::new() } else { format!("calls {}", called.join(", ")) },

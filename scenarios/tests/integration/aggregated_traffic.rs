@@ -1,10 +1,10 @@
-//! Whole runs whose steady traffic is counted in aggregate, against the same runs with `exact`.
+//! Compares runs that aggregate steady traffic with the same runs in `exact` mode.
 
 use crate::manifests::{load, metric, run};
 use sim_eks::{Model, Record};
 use std::sync::Arc;
 
-/// 200 requests a second use half of the CPU that four pods request.
+/// A scenario in which 200 requests per second use half of the four pods' requested CPU.
 fn scenario(deployment: &str, rest: &str) -> String {
     format!(
         r#"
@@ -25,7 +25,7 @@ fn scenario(deployment: &str, rest: &str) -> String {
     )
 }
 
-/// The record of an ordinary run, and that of an exact one.
+/// Returns the records of a default run and an exact run.
 fn records(scenario: &str) -> [Record; 2] {
     let model = load(&[], scenario);
     let mut exact = Model::clone(&model);
@@ -44,7 +44,7 @@ fn has_same_latency(records: &[Record; 2]) -> bool {
 }
 
 #[test]
-fn an_autoscaler_follows_a_spike_after_a_steady_state() {
+fn hpa_follows_a_spike_after_steady_state() {
     let spike = "shape = \"spike\"\npeak = \"400/s\"\nat = \"8m\"\nduration = \"6m\"";
     let records = records(&scenario("hpa_min = 4\nhpa_max = 20\nhpa_target = \"55%\"", spike));
     assert!(!has_same_latency(&records));
@@ -55,21 +55,21 @@ fn an_autoscaler_follows_a_spike_after_a_steady_state() {
     assert_close(&records, "traffic.latency.p99", 0.06);
 }
 
-/// The mean use is 8.7 % above the target, and the autoscaler tolerates 10 %. Nearly every exact run scales out.
+/// Mean utilization is 8.7 % above the target, within the HPA's 10 % tolerance, but nearly every exact run scales out.
 #[test]
-fn an_autoscaler_sees_cpu_use_fluctuate() {
+fn hpa_observes_cpu_fluctuation() {
     let model = load(&[], &scenario("hpa_min = 4\nhpa_max = 20\nhpa_target = \"46%\"", ""));
     let peaks = (0..6).map(|replication| metric(&run(&model, replication), "workload.web.replicas.peak"));
     assert!(peaks.filter(|peak| *peak == 5.0).count() >= 4);
 }
 
 #[test]
-fn an_objective_on_the_busiest_pod_has_every_request_simulated() {
+fn busiest_pod_objective_disables_aggregation() {
     let text = scenario("", "[objectives]\n\"service.web.busiest_pod\" = \"<= 50%\"");
     assert!(has_same_latency(&records(&text)));
 }
 
 #[test]
-fn a_short_run_has_every_request_simulated() {
+fn short_run_is_not_aggregated() {
     assert!(has_same_latency(&records(&scenario("", "").replace("30m", "5m"))));
 }

@@ -1,4 +1,4 @@
-//! A key's alias means the same as its name, wherever a key can be set.
+//! A key's alias is equivalent to the key everywhere it can be set.
 
 use scenarios::{Extras, Request, load_model};
 use sim_eks::Model;
@@ -43,7 +43,7 @@ fn toleration_seconds_takes_seconds_or_a_duration() {
 }
 
 #[test]
-fn duration_equals_lasts_in_files_set_and_fault() {
+fn duration_and_lasts_are_equivalent_in_files_and_flags() {
     for kind in ["sts.outage", "etcd.stalled_disk"] {
         let old = load(&fault(kind, "lasts = '2m'"), &[]).hash();
         assert_eq!(load(&fault(kind, "duration = '2m'"), &[]).hash(), old);
@@ -65,7 +65,7 @@ fn duration_equals_lasts_in_files_set_and_fault() {
 }
 
 #[test]
-fn variant_overrides_a_key_under_its_other_name() {
+fn variant_overrides_a_key_by_its_alias() {
     let variant = "[[variants]]\nname = 'fast'\ndeployments = [{ name = 'web', toleration_seconds = 30 }]";
     let model = load(&(web("replicas = 3, evicted_after = '10m'") + variant), &[]);
     let web = &model.variants[0].plan.deployments[0];
@@ -74,14 +74,14 @@ fn variant_overrides_a_key_under_its_other_name() {
 
 #[test]
 fn errors_name_the_keys_as_written() {
-    for (text, set, says) in [
+    for (text, set, expected) in [
         (web("toleration_seconds = 1, evicted_after = '1s'"), None, "evicted_after: is an alias of toleration_seconds"),
         (fault("sts.outage", "lasts = '1m', duration = '1m'"), None, "faults[0].lasts: is an alias of duration"),
         (String::new(), Some("faults+=sts.outage,duration=1m,lasts=1m"), "lasts: is an alias of duration"),
         (fault("sts.outage", "lasts = '0s'"), None, "faults[0].lasts: must be greater than 0"),
         (fault("sts.outage", "duration = '0s'"), None, "faults[0].duration: must be greater than 0"),
     ] {
-        let error = try_load(&text, set.as_slice()).expect_err(says);
-        assert!(error.contains(says) && error.lines().count() == 1, "{error}");
+        let error = try_load(&text, set.as_slice()).expect_err(expected);
+        assert!(error.contains(expected) && error.lines().count() == 1, "{error}");
     }
 }

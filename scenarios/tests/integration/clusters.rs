@@ -1,4 +1,4 @@
-//! Scenarios on the clusters of users: what runs there, what a cluster lacks, and what will go wrong on it.
+//! Scenarios on user-supplied clusters: default workloads, missing prerequisites and lint warnings.
 
 use scenarios::{Request, library, load};
 use sim_eks::Plan;
@@ -9,13 +9,13 @@ fn data(name: &str) -> String {
     format!("{}/tests/data/{name}", env!("CARGO_MANIFEST_DIR"))
 }
 
-/// A built-in scenario on the cluster of a file of the test data.
+/// Loads a built-in scenario on an eksctl file from the test data.
 fn asked_of(scenario: &str, file: &str) -> Plan {
     load(&Request { scenario, cluster: Some(Path::new(&data(file))), sets: &[], still: false })
         .unwrap_or_else(|errors| panic!("{errors}"))
 }
 
-/// Writes a scenario of an hour, and loads it.
+/// Writes a one-hour scenario to a file and loads it.
 fn written(name: &str, text: &str) -> Plan {
     let file = format!("{}/{name}.toml", env!("CARGO_TARGET_TMPDIR"));
     std::fs::write(&file, format!("duration = \"1h\"\n{text}")).expect("the scratch folder");
@@ -23,12 +23,12 @@ fn written(name: &str, text: &str) -> Plan {
         .unwrap_or_else(|errors| panic!("{errors}"))
 }
 
-/// The Deployments of a plan that are there because the scenario lists none.
+/// Counts the replicas of the default Deployments, which are added when a scenario lists none.
 fn services(plan: &Plan) -> u32 {
     plan.deployments.iter().filter(|each| each.name.starts_with("service-")).map(|each| each.replicas).sum()
 }
 
-/// What some clusters lack that a built-in scenario asks about.
+/// Built-in scenarios with a prerequisite that some clusters lack, and the expected error.
 const LACKS: [(&str, &str); 8] = [
     ("balancer-without-addresses", "the cluster has no node group"),
     ("botched-node-rollover", "the cluster has no node group"),
@@ -41,7 +41,7 @@ const LACKS: [(&str, &str); 8] = [
 ];
 
 #[test]
-fn every_eksctl_file_fits_under_every_built_in_scenario_or_is_told_what_it_lacks() {
+fn every_eksctl_file_loads_with_every_scenario_or_reports_the_missing_prerequisite() {
     let in_folder = |name: &str| {
         let entries = std::fs::read_dir(data(name)).expect("the examples");
         entries.map(|entry| entry.unwrap().path()).collect::<Vec<_>>()
@@ -53,10 +53,10 @@ fn every_eksctl_file_fits_under_every_built_in_scenario_or_is_told_what_it_lacks
     for (file, built_in) in files.iter().flat_map(|file| library().iter().map(move |built_in| (file, built_in))) {
         let plan = match load(&Request { scenario: built_in.name, cluster: Some(file), sets: &[], still: false }) {
             Err(errors) => {
-                let lacks = LACKS.iter().find(|(name, _)| *name == built_in.name);
-                let lacks = lacks.unwrap_or_else(|| panic!("{}: {errors}", built_in.name)).1;
-                let told = format!("{}: {} cannot run on this cluster: {lacks}", file.display(), built_in.name);
-                assert!(errors.to_string().lines().all(|line| line.starts_with(&told)), "{told}: {errors}");
+                let missing = LACKS.iter().find(|(name, _)| *name == built_in.name);
+                let missing = missing.unwrap_or_else(|| panic!("{}: {errors}", built_in.name)).1;
+                let expected = format!("{}: {} cannot run on this cluster: {missing}", file.display(), built_in.name);
+                assert!(errors.to_string().lines().all(|line| line.starts_with(&expected)), "{expected}: {errors}");
                 continue;
             }
             Ok(plan) => plan,
@@ -72,7 +72,7 @@ fn every_eksctl_file_fits_under_every_built_in_scenario_or_is_told_what_it_lacks
             );
         }
         let (pods, nodes): (u32, u32) = (plan.deployments.iter().map(|each| each.replicas).sum(), plan.cluster.nodes());
-        // An autoscaler finds room for more, and listed Deployments do not follow the cluster.
+        // An autoscaler can add capacity, and explicit Deployments are not sized to the cluster.
         let is_listed = built_in.text.contains("[[deployments]]");
         let fit = plan.autoscaler.is_some() || is_listed || pods <= 20.max(2 + 10 * nodes);
         assert!(pods >= 2 && fit, "{}: {pods} pods on {nodes} nodes", file.display());
@@ -84,25 +84,25 @@ fn every_eksctl_file_fits_under_every_built_in_scenario_or_is_told_what_it_lacks
 }
 
 #[test]
-fn clusters_that_launch_nodes_for_their_pods_have_the_usual_workload() {
-    let own = written("auto-mode-alone", "cluster = {}\nautoscaler = { kind = \"auto-mode\" }\n");
+fn clusters_that_provision_nodes_get_the_default_workload() {
+    let auto_mode = written("auto-mode-alone", "cluster = {}\nautoscaler = { kind = \"auto-mode\" }\n");
     let profile = "{ name = \"f\", selectors = [{ namespace = \"default\" }] }";
     let fargate = written("fargate-alone", &format!("cluster = {{ fargate_profiles = [{profile}] }}\n"));
-    let of_file = |file: &str| asked_of("az-failure", file);
-    for plan in [of_file("eksctl/own/auto-mode.yaml"), fargate, own] {
+    let load_file = |file: &str| asked_of("az-failure", file);
+    for plan in [load_file("eksctl/own/auto-mode.yaml"), fargate, auto_mode] {
         assert_eq!((plan.cluster.nodes(), services(&plan)), (0, 60), "{}", plan.cluster.name);
     }
-    assert_eq!(services(&of_file("eksctl/02-custom-vpc-cidr-no-nodes.yaml")), 0, "nothing would run there");
+    assert_eq!(services(&load_file("eksctl/02-custom-vpc-cidr-no-nodes.yaml")), 0, "nothing would run there");
 }
 
 #[test]
-fn a_scenario_finds_the_control_planes_own_security_group() {
+fn scenario_resolves_a_custom_control_plane_security_group() {
     let plan = asked_of("private-endpoint-switch", "eksctl/own/cloudformation-vpc.yaml");
     let Change::SecurityRule { group, .. } = plan.steps[0].change else { panic!("{:?}", plan.steps[0]) };
     assert_eq!(plan.cluster.network.security_groups[group].name, "sg-1");
 }
 
-/// The warnings of a scenario with these lines, as `line field`.
+/// Returns the warnings of a scenario, each as `line field`.
 fn warned(name: &str, text: &str) -> Vec<String> {
     let plan = written(name, text);
     let warnings = plan.notes.iter().filter(|note| note.kind == NoteKind::Warning);
@@ -110,41 +110,41 @@ fn warned(name: &str, text: &str) -> Vec<String> {
 }
 
 #[test]
-fn nodes_that_cannot_join_are_a_warning() {
-    let of = |more: &str| {
+fn nodes_that_cannot_join_get_a_warning() {
+    let warnings_for = |more: &str| {
         let group = "cluster = { node_groups = [{ name = \"a\", desired = 2, private = true }] }\n";
         warned("locked-out", &format!("{group}[network]\n{more}\n"))
     };
-    assert_eq!(of("public_access_cidrs = [\"198.51.100.7\"]"), ["4 network.public_access_cidrs"]);
-    assert!(of("public_access_cidrs = [\"198.51.100.7\", \"nat-gateways\"]").is_empty());
-    assert!(of("public_access_cidrs = [\"198.51.100.7\"]\naccess = \"public-and-private\"").is_empty());
+    assert_eq!(warnings_for("public_access_cidrs = [\"198.51.100.7\"]"), ["4 network.public_access_cidrs"]);
+    assert!(warnings_for("public_access_cidrs = [\"198.51.100.7\", \"nat-gateways\"]").is_empty());
+    assert!(warnings_for("public_access_cidrs = [\"198.51.100.7\"]\naccess = \"public-and-private\"").is_empty());
 }
 
 #[test]
-fn a_cluster_autoscaler_without_a_way_to_its_api_is_a_warning() {
-    let of = |endpoints: &str| {
+fn cluster_autoscaler_without_a_route_to_aws_gets_a_warning() {
+    let warnings_for = |endpoints: &str| {
         let group = "cluster = { node_groups = [{ name = \"a\", desired = 2, max = 4, private = true }] }\n";
         let network = "[network]\naccess = \"private\"\nnat = \"Disable\"\n";
         let endpoints = format!("vpc_endpoints = [\"ec2\", \"ecr.api\", \"ecr.dkr\", \"s3\", \"sts\"{endpoints}]\n");
         warned("no-way", &format!("autoscaler = {{ kind = \"cluster-autoscaler\" }}\n{group}{network}{endpoints}"))
     };
-    assert_eq!(of(""), ["2 autoscaler"]);
-    assert!(of(", \"autoscaling\"").is_empty());
+    assert_eq!(warnings_for(""), ["2 autoscaler"]);
+    assert!(warnings_for(", \"autoscaling\"").is_empty());
 }
 
 #[test]
-fn subnets_too_small_for_the_largest_size_are_a_warning() {
-    let of = |most: u32| {
-        let group = format!("[[cluster.node_groups]]\nname = \"a\"\ndesired = 2\nmax = {most}\n");
+fn subnets_too_small_for_max_size_get_a_warning() {
+    let warnings_for = |max: u32| {
+        let group = format!("[[cluster.node_groups]]\nname = \"a\"\ndesired = 2\nmax = {max}\n");
         warned("small-subnets", &format!("[network]\ncidr = \"10.0.0.0/22\"\n{group}"))
     };
-    assert!(of(18).is_empty());
-    assert_eq!(of(19), ["7 cluster.node_groups[0].max"]);
+    assert!(warnings_for(18).is_empty());
+    assert_eq!(warnings_for(19), ["7 cluster.node_groups[0].max"]);
 }
 
-/// The scenario's own cluster is no part of the plan, so its lines are to blame for nothing.
+/// `--cluster` replaces the scenario's own cluster, so no warning may point at the scenario's lines.
 #[test]
-fn a_warning_of_a_given_cluster_is_told_once_and_at_its_own_line() {
+fn eksctl_warning_is_reported_once_at_its_eksctl_line() {
     let file = format!("{}/large.yaml", env!("CARGO_TARGET_TMPDIR"));
     let text = "apiVersion: eksctl.io/v1alpha5
 kind: ClusterConfig
@@ -155,7 +155,7 @@ managedNodeGroups:
     std::fs::write(&file, text).expect("the scratch folder");
     let plan = load(&Request { scenario: "az-failure", cluster: Some(Path::new(&file)), sets: &[], still: false })
         .unwrap_or_else(|errors| panic!("{errors}"));
-    let told: Vec<_> = plan.notes.iter().filter(|note| note.text.contains("VPC CNI warm pool")).collect();
-    assert_eq!(told.len(), 1, "{told:?}");
-    assert!(told[0].place.contains("large.yaml"), "{told:?}");
+    let warnings: Vec<_> = plan.notes.iter().filter(|note| note.text.contains("VPC CNI warm pool")).collect();
+    assert_eq!(warnings.len(), 1, "{warnings:?}");
+    assert!(warnings[0].place.contains("large.yaml"), "{warnings:?}");
 }

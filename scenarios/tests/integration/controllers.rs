@@ -1,4 +1,4 @@
-//! The workload controllers, from manifests to the records of short runs.
+//! End-to-end tests of the workload controllers, from manifests to the records of short runs.
 
 mod budgets;
 mod jobs;
@@ -28,10 +28,10 @@ parameters.pod.readiness_delay = "0s"
 parameters.image.size_mib = 1
 "#;
 
-/// Keeps pods on the one node of the group `old`.
+/// Pins pods to the single node of the group `old`.
 const ON_OLD: &str = "nodeSelector: {eks.amazonaws.com/nodegroup: old},";
 
-/// A pod template with the labels `app: NAME` and `team: shop`, 100m of CPU, and more fields of its spec.
+/// A pod template with the labels `app: NAME` and `team: shop`, a 100m CPU request, and the extra fields in `pod_spec`.
 fn template(name: &str, pod_spec: &str) -> String {
     let grace = if pod_spec.contains("terminationGrace") { "" } else { "terminationGracePeriodSeconds: 2," };
     format!(
@@ -40,7 +40,7 @@ fn template(name: &str, pod_spec: &str) -> String {
     )
 }
 
-/// A workload with more fields of its spec and its pods' spec, each ending in a comma.
+/// A workload manifest. `spec` and `pod_spec` are extra fields, each ending in a comma.
 fn workload(kind: &str, name: &str, spec: &str, pod_spec: &str) -> String {
     let api = match kind {
         "Rollout" => "argoproj.io/v1alpha1",
@@ -62,7 +62,7 @@ fn import(manifests: &str) -> Result<Imported, String> {
     scenarios::import(&Filenames { paths: &paths, ..Filenames::default() }).map_err(|errors| errors.to_string())
 }
 
-/// Loads a scenario of `seconds` on the usual cluster. Without manifests, `tables` has the workloads.
+/// Loads a scenario that lasts `seconds` on `CLUSTER`. Without manifests, `tables` defines the workloads.
 fn load(manifests: &str, seconds: u32, tables: &str) -> Result<Model, String> {
     let imported = (!manifests.is_empty()).then(|| import(manifests)).transpose()?;
     let directory = tempfile::tempdir().expect("a directory");
@@ -73,7 +73,7 @@ fn load(manifests: &str, seconds: u32, tables: &str) -> Result<Model, String> {
     scenarios::load_model(&request, extras).map_err(|errors| errors.to_string())
 }
 
-/// One replication.
+/// The result of one replication.
 struct Outcome {
     model: Arc<Model>,
     record: Record,
@@ -96,7 +96,7 @@ impl Outcome {
         self.record.timeline.iter().filter(|event| event.kind == kind).collect()
     }
 
-    /// The second at which each event of a kind first happened.
+    /// Returns the time in seconds at which each event of a kind first occurred.
     fn times(&self, kind: &str) -> Vec<f64> {
         self.events(kind).iter().map(|event| event.first.saturating_since(SimTime::ZERO).as_secs_f64()).collect()
     }
@@ -117,7 +117,7 @@ fn assert_within(value: f64, low: f64, high: f64) {
 }
 
 #[test]
-fn invalid_keys_are_refused() {
+fn invalid_keys_are_rejected() {
     for (tables, expected) in [
         (
             r#"deployments = [{ name = "a", strategy = "OnDelete" }]"#,
@@ -146,7 +146,7 @@ fn invalid_keys_are_refused() {
 }
 
 #[test]
-fn invalid_manifests_are_refused_with_their_field() {
+fn invalid_manifests_are_rejected_with_their_field() {
     let budget = |spec| object("policy/v1", "PodDisruptionBudget", "web", spec);
     for (manifest, field) in [
         (budget("minAvailable: 1, maxUnavailable: 1, selector: {}"), "maxUnavailable"),

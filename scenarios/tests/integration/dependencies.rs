@@ -1,4 +1,4 @@
-//! Dependencies outside the cluster: zones, failovers, and what their clients see.
+//! External dependencies: zones, failovers and the effect on their clients.
 
 use crate::manifests::{load, metric, run};
 use scenarios::{Extras, Request};
@@ -93,7 +93,7 @@ fn standby_in_a_failed_zone_is_not_promoted() {
 }
 
 #[test]
-fn cut_off_causes_a_failover_only_after_the_detection_time() {
+fn partition_causes_a_failover_only_after_the_detection_time() {
     let cut = |lasts| format!(r#"{{ kind = "zone.cut_off", zone = "a", at = "1m", lasts = "{lasts}" }}"#);
     let short = without_traffic(MULTI_AZ, &cut("3s"));
     assert_eq!((metric(&short, "dependency.db.downtime"), metric(&short, "dependency.db.failovers")), (3.0, 0.0));
@@ -183,7 +183,7 @@ calls = [{ from = "web", to = "cart" }, { from = "web", to = "db", timeout = "1s
 }
 
 #[test]
-fn wrong_dependencies_are_refused_with_their_field() {
+fn invalid_dependencies_are_rejected_with_their_field() {
     let failover = r#"{ kind = "dependency.failover", dependency = "db", at = "1m" }"#;
     for (dependency, faults, more, expected) in [
         (r#"type = "rds", zone = "north""#, "", "", "dependencies[0].zone: unknown zone \"north\"; the zones are"),

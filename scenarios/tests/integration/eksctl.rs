@@ -1,5 +1,4 @@
-//! Reading eksctl files: the files of eksctl's authors, further ones of the kinds that users write, the defaults, what
-//! is refused, and that nothing makes it panic.
+//! The eksctl reader: eksctl's own examples, other typical files, defaults, invalid input and robustness.
 
 mod defaults;
 mod examples;
@@ -17,35 +16,35 @@ use scenarios::eksctl::{ClusterFile, parse, read};
 use sim_eks::plan::{NodeGroup, Note, NoteKind};
 use std::path::{Path, PathBuf};
 
-/// A file of the test data.
+/// Returns the path of a test data file.
 fn data(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/eksctl").join(name)
 }
 
-/// Reads a file of the test data that must be right.
+/// Reads a test data file that must be valid.
 fn cluster(name: &str) -> ClusterFile {
     read(&data(name)).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
-/// Reads a text that must be right.
+/// Parses a text that must be valid.
 fn parsed(text: &str) -> ClusterFile {
     parse(Path::new("cluster.yaml"), text).unwrap_or_else(|errors| panic!("{errors}\n{text}"))
 }
 
-/// A cluster in a region, with more lines from line 5 on.
+/// A ClusterConfig in `region`, with `rest` starting on line 5.
 fn with(region: &str, rest: &str) -> String {
     format!(
         "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {{name: c, region: {region},\n  version: \"1.34\"}}\n{rest}"
     )
 }
 
-/// The zones of a cluster; those that only the control plane uses have a star.
+/// Lists a cluster's zones. Those that only the control plane uses have an asterisk.
 fn zones(file: &ClusterFile) -> String {
     let shown = |zone: &sim_eks::plan::Zone| format!("{}{}", zone.name, if zone.in_cluster { "" } else { "*" });
     file.cluster.zones.iter().map(shown).collect::<Vec<_>>().join(" ")
 }
 
-/// A node group on one line: `ng-1 self m5.large 1/1/1 012`, the digits being its zones.
+/// Summarizes a node group as `ng-1 self m5.large 1/1/1 012`, where the last digits are its zone indices.
 fn shown(group: &NodeGroup) -> String {
     let kind = if group.managed { "managed" } else { "self" };
     let spot = if group.preferred().spot { " spot" } else { "" };
@@ -54,7 +53,7 @@ fn shown(group: &NodeGroup) -> String {
     format!("{} {kind} {} {min}/{desired}/{max} {zones}{spot}", group.name, group.preferred().instance_type)
 }
 
-/// The notes of a kind, as `line field`.
+/// Returns the notes of a kind, each as `line field`.
 fn fields(file: &ClusterFile, kind: NoteKind) -> Vec<String> {
     let of_kind = |note: &&Note| note.kind == kind;
     let line = |note: &Note| note.place.rsplit_once(':').map_or("0", |(_, line)| line).to_owned();

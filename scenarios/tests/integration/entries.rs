@@ -1,4 +1,5 @@
-//! Each Service, Ingress and route gets the load balancer and the proxy that its controller would give it.
+//! Traffic entry points: each Service, Ingress and route gets the load balancer and proxy that its controller would
+//! create.
 
 mod istio;
 mod load_balancers;
@@ -20,7 +21,7 @@ fn labelled_workload(name: &str, metadata: &str, container: &str) -> String {
     )
 }
 
-/// A Service for the pods of the app of that name.
+/// A Service that selects the pods with the label `app: NAME`.
 fn service(name: &str, metadata: &str, spec: &str) -> String {
     object("v1", "Service", &format!("name: {name}, {metadata}"), &format!("selector: {{app: {name}}}, {spec}"))
 }
@@ -34,7 +35,7 @@ fn object(version: &str, kind: &str, metadata: &str, spec: &str) -> String {
     format!("{{apiVersion: {version}, kind: {kind}, metadata: {{{metadata}}}, spec: {{{spec}}}}}")
 }
 
-/// An Ingress that sends the root of a host to a Service.
+/// An Ingress that routes a host's root path to a Service.
 fn ingress(name: &str, annotations: &str, spec: &str, backend: &str) -> String {
     let rule =
         format!("{{host: shop.example, http: {{paths: [{{path: /, backend: {{service: {{name: {backend}}}}}}}]}}}}");
@@ -50,7 +51,7 @@ fn gateway_api(kind: &str, name: &str, spec: &str) -> String {
     object("gateway.networking.k8s.io/v1", kind, &format!("name: {name}"), spec)
 }
 
-/// The scenario that some objects become.
+/// The result of importing some objects.
 struct Imported {
     scenario: String,
     /// The notes of a run with traffic to `web`.
@@ -73,7 +74,7 @@ fn import(objects: &[&str]) -> Imported {
 }
 
 impl Imported {
-    /// The text of each table of a list, with the tables below it.
+    /// Returns the text of each table in a TOML array, including its subtables.
     fn tables(&self, list: &str) -> Vec<&str> {
         let (header, mut tables) = (format!("\n[[{list}]]\n"), Vec::new());
         for rest in self.scenario.split(&header).skip(1) {
@@ -83,7 +84,7 @@ impl Imported {
         tables
     }
 
-    /// Asserts that the table of that name has each of the texts, and none of those that begin with `!`.
+    /// Asserts that the named table contains each of `texts`, and none of those prefixed with `!`.
     #[track_caller]
     fn expect(&self, list: &str, name: &str, texts: &[&str]) {
         let table = self.tables(list).into_iter().find(|table| table.starts_with(&format!("name = \"{name}\"")));

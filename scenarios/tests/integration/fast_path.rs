@@ -1,4 +1,4 @@
-//! The fast paths for steady state, against the plain path that `exact = true` selects.
+//! Compares the steady-state fast paths with the exact path, which `exact = true` selects.
 //!
 //! `EKSSIM_ALL_SCENARIOS=1` compares all built-in scenarios and 200 random ones, which takes minutes.
 
@@ -16,7 +16,7 @@ use std::sync::Arc;
 const SCENARIO: Purpose = Purpose::new("fast-path/scenario");
 
 const REPLICATIONS: u32 = 4;
-/// Student's t for a 95 % interval of that many replications.
+/// Student's t for a 95 % interval of `REPLICATIONS` samples.
 const T: f64 = 3.18;
 
 /// 150 nodes and two clients.
@@ -74,7 +74,7 @@ fn saved(name: &str, text: &str) -> String {
     path.to_str().expect("a path in UTF-8").to_owned()
 }
 
-/// The model with the fast paths, and the exact one. `None` if the scenario is refused.
+/// Loads the model with and without the fast paths. `None` if the scenario is invalid.
 fn models(scenario: &str, sets: &[&str]) -> Option<[Arc<Model>; 2]> {
     let [fast, exact] = ["exact=false", "exact=true"].map(|exact| {
         let sets: Vec<String> = sets.iter().copied().chain([exact]).map(str::to_owned).collect();
@@ -86,14 +86,14 @@ fn models(scenario: &str, sets: &[&str]) -> Option<[Arc<Model>; 2]> {
 /// The record of a replication, and its number of events.
 fn run(model: &Arc<Model>, replication: u32) -> (DetailedRecord, u64) {
     let mut run = Run::of_model(model, 1, replication);
-    run.run_until(model.end()).expect("time goes on");
+    run.run_until(model.end()).expect("the run advances");
     let events = run.costs().events;
     let record = run.finish_detailed();
     assert_eq!(record.contradiction(), None);
     (record, events)
 }
 
-/// The first replication on the fast paths and on the plain path.
+/// Runs the first replication on the fast path and on the exact path.
 fn pair(name: &str, text: &str, sets: &[&str]) -> [(DetailedRecord, u64); 2] {
     models(&saved(name, text), sets).expect("a valid scenario").map(|model| run(&model, 0))
 }
@@ -103,12 +103,15 @@ fn value(record: &DetailedRecord, metric: &str) -> Option<f64> {
 }
 
 #[track_caller]
-fn assert_near(what: &str, fast: f64, exact: f64, share: f64) {
-    assert!((fast - exact).abs() <= share * exact.abs(), "{what}: {fast} on the fast path, {exact} on the plain path");
+fn assert_near(what: &str, fast: f64, exact: f64, tolerance: f64) {
+    assert!(
+        (fast - exact).abs() <= tolerance * exact.abs(),
+        "{what}: {fast} on the fast path, {exact} on the exact path"
+    );
 }
 
-/// The known errors of the fast path, in the metric's unit. A sampled read does not wait behind writes that were not sampled,
-/// and requests that are not sampled do not overlap in a peak.
+/// Returns the fast path's known error for a metric, in its unit. A sampled read does not queue behind unsampled
+/// writes, and unsampled requests do not overlap in a peak.
 fn allowance(metric: &str) -> f64 {
     match metric {
         "etcd.read.p99" => 0.001,
@@ -177,8 +180,8 @@ fn steady_state_takes_a_third_of_the_events_and_has_the_same_counts_costs_and_la
         ("limit.api_server.cpu", 0.1),
         ("limit.etcd.cpu", 0.1),
     ];
-    for (metric, share) in metrics {
-        assert_near(metric, value(&fast, metric).expect(metric), value(&exact, metric).expect(metric), share);
+    for (metric, tolerance) in metrics {
+        assert_near(metric, value(&fast, metric).expect(metric), value(&exact, metric).expect(metric), tolerance);
     }
     for (fast, exact) in fast.series.iter().zip(&exact.series) {
         let [windows, exact_windows] = [fast, exact].map(|series| series.values.iter().flatten().count());
@@ -192,7 +195,7 @@ fn lost_commands(record: &DetailedRecord) -> u64 {
     admin.flat_map(|verb| &verb.failed).filter(|(error, _)| error == lost).map(|(_, count)| count).sum()
 }
 
-/// A request that is in flight when its API server dies fails too: that is most of what a zone outage costs an admin.
+/// Requests in flight fail when their API server dies. They are most of an admin's failures in a zone outage.
 #[test]
 fn a_fault_is_detected_at_the_same_times_and_fails_the_same_commands() {
     let sets = ["faults+=zone.power_loss,zone=a,at=10m", "placement.api_server_zones=a,b", "admin.interval=20ms"];
@@ -208,7 +211,7 @@ fn a_fault_is_detected_at_the_same_times_and_fails_the_same_commands() {
 }
 
 #[test]
-fn requests_that_may_fail_or_wait_all_take_the_plain_path() {
+fn requests_that_may_fail_or_wait_take_the_exact_path() {
     let settings = [
         "etcd.volumes=gp2",
         "kubelet.heartbeat_timeout=100ms",
@@ -224,9 +227,9 @@ fn requests_that_may_fail_or_wait_all_take_the_plain_path() {
     }
 }
 
-/// gp2 volumes keep API requests on the plain path, so that only the accounts of the CPU differ.
+/// gp2 volumes keep API requests on the exact path, so that only the CPU accounting differs.
 #[test]
-fn nodes_that_rest_have_the_same_cpu_usage_and_probes() {
+fn idle_node_fast_path_keeps_cpu_usage_and_probes() {
     let [loaded, with_starts] = [saved("loaded", LOADED).as_str(), "zonal-shift-drill"]
         .map(|scenario| models(scenario, &["etcd.volumes=gp2"]).expect(scenario).map(|model| run(&model, 0).0));
     assert!(value(&loaded[1], "cpu.saturated") > Some(10.0));
@@ -240,17 +243,17 @@ fn nodes_that_rest_have_the_same_cpu_usage_and_probes() {
 }
 
 #[test]
-fn exact_is_part_of_the_hash_and_a_clone_goes_on_as_its_original() {
+fn exact_changes_the_hash_and_a_cloned_run_matches_its_original() {
     let [fast, exact] = models(&saved("clone", CLUSTER), &["duration=4m"]).expect("a valid scenario");
     assert_ne!(fast.hash(), exact.hash());
     let mut original = Run::of_model(&fast, 1, 0);
-    original.run_until(fast.end() - fast.warm_up).expect("time goes on");
+    original.run_until(fast.end() - fast.warm_up).expect("the run advances");
     let mut clone = original.clone();
-    clone.run_until(fast.end()).expect("time goes on");
+    clone.run_until(fast.end()).expect("the run advances");
     assert_eq!(clone.finish_detailed().record, run(&fast, 0).0.record);
 }
 
-/// A fault right after a harmless change must not come without notice.
+/// The fast path must anticipate a fault even if it directly follows a harmless change.
 #[test]
 fn commands_in_flight_fail_at_a_fault_that_closely_follows_another_step() {
     let sets = [
@@ -264,37 +267,37 @@ fn commands_in_flight_fail_at_a_fault_that_closely_follows_another_step() {
     assert!(exact > 0 && fast == exact, "{fast} and {exact}");
 }
 
-/// Unannounced, while the candidates for the leases skip their tries.
+/// `Run::apply` injects the fault while the fast path is skipping the candidates' lease attempts.
 #[test]
-fn a_change_from_outside_finds_the_leases_up_to_date() {
+fn injected_fault_sees_current_leases() {
     let models = models("steady-state", &["placement.api_server_zones=a,b", "placement.controllers_zone=a"]);
     let [fast, exact] = models.expect("a valid scenario").map(|model| {
         let mut run = Run::of_model(&model, 1, 0);
-        run.run_until(SimTime::ZERO + SimDuration::from_secs(407)).expect("time goes on");
+        run.run_until(SimTime::ZERO + SimDuration::from_secs(407)).expect("the run advances");
         run.apply(&Change::ZonePowerLoss { zone: ZoneId(0), lasts: None });
-        run.run_until(model.end()).expect("time goes on");
+        run.run_until(model.end()).expect("the run advances");
         value(&run.finish_detailed(), "controllers.failover").expect("a failover")
     });
     assert!((fast - exact).abs() < 0.25, "{fast} s and {exact} s");
 }
 
 #[test]
-fn copies_of_a_run_leave_it_alone_and_estimate_the_same_availability_with_less_variance() {
+fn forked_runs_reduce_variance_without_bias_or_side_effects() {
     let sets = ["duration=12m", "admin.interval=500ms"];
     let [model, _] = models("az-failure", &sets).expect("a valid scenario");
-    let mut unjudged = Model::clone(&model);
-    unjudged.objectives.clear();
-    let (copied, alone) = (run(&model, 0).0, run(&Arc::new(unjudged), 0).0);
+    let mut without_objectives = Model::clone(&model);
+    without_objectives.objectives.clear();
+    let (copied, alone) = (run(&model, 0).0, run(&Arc::new(without_objectives), 0).0);
     assert_eq!((copied.digest, &copied.clients), (alone.digest, &alone.clients));
     assert_eq!(value(&alone, "api.availability.admin.expected"), None);
 
     let (mut counted, mut expected, mut difference) = <(Summary, Summary, Summary)>::default();
     for (record, _) in (0..90).map(|replication| run(&model, replication)) {
-        let [own, mean] =
+        let [observed, mean] =
             ["", ".expected"].map(|end| value(&record, &format!("api.availability.admin{end}")).expect(end));
-        counted.record(own);
+        counted.record(observed);
         expected.record(mean);
-        difference.record(mean - own);
+        difference.record(mean - observed);
     }
     let error = |summary: &Summary| summary.standard_error().expect("many runs");
     assert!(difference.mean().expect("many runs").abs() < 3.0 * error(&difference));

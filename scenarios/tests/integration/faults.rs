@@ -1,4 +1,4 @@
-//! What holds for every kind of fault: how it selects its targets, overlaps with others, and ends.
+//! Properties of every kind of fault: target selection, overlap and ending.
 
 mod every_kind;
 mod random;
@@ -19,7 +19,7 @@ pub fn load(text: &str) -> Result<Model, InputErrors> {
     scenarios::load_model(&request, Extras::default())
 }
 
-/// Some steps on the cluster that has a target for each.
+/// Loads `steps` on a cluster that has a target for every kind of step.
 fn model(minutes: u32, steps: &str) -> Model {
     load(&format!("duration = '{minutes}m'\n{CLUSTER}{steps}")).unwrap_or_else(|errors| panic!("{errors}\n{steps}"))
 }
@@ -39,12 +39,12 @@ fn fault(text: &str) -> String {
     format!("\n[[faults]]\nkind = '{kind}'\n{}\n", keys.replace(", ", "\n"))
 }
 
-/// The second at which each event of a kind first happened.
+/// Returns the time in seconds at which each event of a kind first occurred.
 fn times(record: &Record, kind: &str) -> Vec<f64> {
     record.timeline.iter().filter(|event| event.kind == kind).map(|event| event.first.as_secs_f64()).collect()
 }
 
-/// The value of a series in the window of a second.
+/// Returns a series' value in the window that contains `second`.
 fn value_at(record: &Record, name: &str, second: f64) -> f64 {
     let series = record.series.iter().find(|series| series.name == name).expect("a series");
     series.values[(second / series.window_s) as usize].expect("a value")

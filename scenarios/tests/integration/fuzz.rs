@@ -1,5 +1,5 @@
-//! Random scenarios with parameters at the ends of their ranges: whatever is accepted runs to its end, keeps its books,
-//! and tells the same facts in whatever order equal times are handled where delays are drawn.
+//! Random scenarios with parameters at their bounds. Every accepted scenario must complete and pass the conservation
+//! checks. With random delays, its timeline must not depend on the order of simultaneous events.
 
 use crate::step_kinds::{any_kind, append_if_accepted};
 use scenarios::{Request, load};
@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 const SCENARIO: Purpose = Purpose::new("fuzz/scenario");
 
-/// Scenarios that are tried; most are accepted.
+/// The number of generated scenarios. Most are accepted.
 const TRIES: u64 = 60;
 
 fn one_of<'a>(draw: &mut Draw, choices: &[&'a str]) -> &'a str {
@@ -56,7 +56,7 @@ pub fn scenario(draw: &mut Draw) -> String {
     text
 }
 
-/// Up to four parameters at an end of their range, or at nothing.
+/// Sets up to four random parameters to a bound of their range, or to a random boolean.
 pub fn settings(draw: &mut Draw) -> Vec<String> {
     let mut sets = Vec::new();
     for _ in 0..draw.below(5) {
@@ -71,27 +71,27 @@ pub fn settings(draw: &mut Draw) -> Vec<String> {
     sets
 }
 
-/// What happens often in ten minutes even at an end of its range; more would only take long.
+/// Whether the settings may make clients send so many requests that the test would be slow.
 pub fn is_busy(sets: &[String]) -> bool {
     sets.iter().any(|set| ["admin.interval=", "ci.interval="].iter().any(|path| set.starts_with(path)))
 }
 
-/// Whether a law is set to a constant: then delays are equal that else are drawn apart, and ties are no accident.
+/// Whether `set` overrides a distribution. A constant makes delays equal, which causes systematic ties.
 fn is_law(set: &str) -> bool {
     let path = set.split('=').next().unwrap_or(set);
     DECLARATIONS.iter().any(|declared| declared.path == path && declared.kind.starts_with("distribution"))
 }
 
-fn record(plan: &Arc<Plan>, told: &str) -> Record {
+fn record(plan: &Arc<Plan>, context: &str) -> Record {
     let mut run = Run::start(plan, 1, 0);
-    run.run_until(plan.end()).unwrap_or_else(|stuck| panic!("{stuck}\n{told}"));
+    run.run_until(plan.end()).unwrap_or_else(|stuck| panic!("{stuck}\n{context}"));
     let record = run.finish();
-    assert_eq!(record.contradiction(), None, "{told}");
+    assert_eq!(record.contradiction(), None, "{context}");
     record
 }
 
 #[test]
-fn random_scenarios_at_the_ends_of_the_ranges_run_keep_their_books_and_know_no_ties() {
+fn extreme_random_scenarios_complete_and_ignore_tie_order() {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR"));
     let mut accepted = 0;
     for number in 0..TRIES {
@@ -104,18 +104,18 @@ fn random_scenarios_at_the_ends_of_the_ranges_run_keep_their_books_and_know_no_t
         std::fs::write(&path, &text).expect("a scenario is written");
         let path = path.to_str().expect("a path in UTF-8");
         let request = Request { scenario: path, cluster: None, sets: &sets, still: draw.chance(0.2) };
-        let Ok(mut plan) = load(&request) else { continue }; // contradicting parameters
+        let Ok(mut plan) = load(&request) else { continue }; // inconsistent parameters
         accepted += 1;
-        let told = format!("{number} {sets:?} still: {}\n{text}", request.still);
-        let plain = record(&Arc::new(plan.clone()), &told);
+        let context = format!("{number} {sets:?} still: {}\n{text}", request.still);
+        let plain = record(&Arc::new(plan.clone()), &context);
         if request.still || sets.iter().any(|set| is_law(set)) {
             continue;
         }
         plan.modes.shuffle_ties = true;
-        let shuffled = record(&Arc::new(plan), &told);
+        let shuffled = record(&Arc::new(plan), &context);
         let differs = shuffled.timeline.iter().zip(&plain.timeline).find(|(one, other)| one != other);
-        assert_eq!(differs, None, "{told}");
-        assert_eq!(shuffled.measures, plain.measures, "{told}");
+        assert_eq!(differs, None, "{context}");
+        assert_eq!(shuffled.measures, plain.measures, "{context}");
     }
     assert!(accepted > TRIES / 2, "{accepted}");
 }

@@ -26,7 +26,7 @@ fn no_pull_is_faster_than_the_disk() {
 }
 
 #[test]
-fn an_s3_endpoint_takes_the_layers_of_ecr_off_the_nat_gateway() {
+fn s3_endpoint_keeps_ecr_layers_off_the_nat_gateway() {
     let cost = |image, network| metric(&run(&load(&[], &pull(image, network)), 0), "cost.nat_gateways");
     let (endpoint, public) = (r#"network = { vpc_endpoints = ["s3"] }"#, r#", registry = "public""#);
     assert!((cost("", "") - cost("", endpoint) - 4.0 * 0.045).abs() < 1e-9);

@@ -1,4 +1,4 @@
-//! What people have, read, written as a scenario and run: all ways give the same plan.
+//! Imported files give the same plan whether they are run directly or saved as a scenario first.
 
 use scenarios::{Extras, Filenames, Imported, Request, import, library, load_at_rest, load_with};
 use sim_eks::Plan;
@@ -39,7 +39,7 @@ fn the_dump_of_a_cluster_runs_under_every_built_in_scenario() {
 }
 
 #[test]
-fn an_import_that_is_written_and_read_again_is_the_same_plan() {
+fn saved_import_round_trips_to_the_same_plan() {
     let folder = tempfile::tempdir().expect("a folder");
     let manifests = data("manifests");
     for paths in [vec![data("dump.json")], vec![manifests.clone()], vec![example_cluster(), manifests]] {
@@ -59,14 +59,17 @@ fn an_import_that_is_written_and_read_again_is_the_same_plan() {
 }
 
 #[test]
-fn a_scenario_acts_on_its_own_deployment_beside_those_that_are_given() {
+fn scenario_adds_its_target_deployment_to_imported_ones() {
     let imported = read(&[data("manifests")]);
     let names = |scenario: &str| -> Vec<String> {
         let plan = asked(scenario, &imported).expect("a plan");
         plan.deployments.into_iter().map(|deployment| deployment.name).collect()
     };
-    let (of_zone, of_scaling) = (names("az-failure"), names("scale-out-10x"));
-    assert!(of_zone.contains(&"frontend".to_owned()) && !of_zone.iter().any(|name| name.starts_with("service-")));
-    assert!(of_scaling.contains(&"frontend".to_owned()) && of_scaling.contains(&"shop".to_owned()));
+    let (with_zone_failure, with_scale_out) = (names("az-failure"), names("scale-out-10x"));
+    assert!(
+        with_zone_failure.contains(&"frontend".to_owned())
+            && !with_zone_failure.iter().any(|name| name.starts_with("service-"))
+    );
+    assert!(with_scale_out.contains(&"frontend".to_owned()) && with_scale_out.contains(&"shop".to_owned()));
     assert!(!names("nodegroup-upgrade").contains(&"database".to_owned()), "only a node label has that name");
 }

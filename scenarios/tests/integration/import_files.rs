@@ -1,4 +1,4 @@
-//! What people have, from files to a plan: every form gives the same cluster with the same workloads.
+//! Input file formats and encodings: each gives the same cluster and workloads.
 
 use scenarios::{Filenames, Imported, import};
 use std::fs;
@@ -17,7 +17,7 @@ fn scenario_of(folder: &TempDir, name: &str, content: impl AsRef<[u8]>) -> Strin
     let path = folder.path().join(name);
     fs::write(&path, content).expect("a file for tests");
     let scenario = import_of(&path).scenario();
-    // The places of notes differ, as the lines of the files do.
+    // The notes' source positions differ between the formats.
     scenario.lines().filter(|line| !line.starts_with("place = ")).collect::<Vec<_>>().join("\n")
 }
 
@@ -46,18 +46,18 @@ fn a_dump_is_the_same_cluster_however_it_is_saved() {
 }
 
 #[test]
-fn all_that_is_wrong_is_told_at_once() {
+fn errors_of_all_files_are_reported_together() {
     let folder = TempDir::new().expect("a folder for tests");
     let paths: Vec<PathBuf> = ["a.yaml", "b.json", "c.yaml"].map(|name| folder.path().join(name)).to_vec();
     fs::write(&paths[0], "NAME  READY\nweb   1/1\n").expect("a file for tests");
     fs::write(&paths[1], "{\"kind\": ").expect("a file for tests");
     let errors = import(&Filenames { paths: &paths, ..Filenames::default() }).expect_err("nothing to read");
-    let told: Vec<&str> = errors.0.iter().map(|error| error.problem.as_str()).collect();
-    assert_eq!(told.len(), 3, "{told:?}");
+    let problems: Vec<&str> = errors.0.iter().map(|error| error.problem.as_str()).collect();
+    assert_eq!(problems.len(), 3, "{problems:?}");
     assert!(
-        told[0].contains("add -o yaml")
-            && told[1].contains("the file is truncated")
-            && told[2].contains("no such file")
+        problems[0].contains("add -o yaml")
+            && problems[1].contains("the file is truncated")
+            && problems[2].contains("no such file")
     );
 }
 
@@ -77,9 +77,10 @@ fn toml_file_changes_a_manifest_workload_by_plain_or_qualified_name() {
         fs::write(&paths[1], extra).expect("a file for tests");
         let imported = import(&Filenames { paths: &paths, ..Filenames::default() }).expect("valid files");
         let plan = scenarios::load_at_rest(&imported, &[], None).expect("a valid scenario");
-        let own = plan.deployments.iter().filter(|deployment| deployment.name != "coredns");
-        let own: Vec<String> = own.map(|it| format!("{} {} {}", it.namespace, it.name, it.replicas)).collect();
-        (own.join(", "), plan.notes.iter().any(|note| note.text.starts_with("no existing workload")))
+        let workloads = plan.deployments.iter().filter(|deployment| deployment.name != "coredns");
+        let workloads: Vec<String> =
+            workloads.map(|it| format!("{} {} {}", it.namespace, it.name, it.replicas)).collect();
+        (workloads.join(", "), plan.notes.iter().any(|note| note.text.starts_with("no existing workload")))
     };
     assert_eq!(load("web"), ("shop web 6".to_owned(), false));
     assert_eq!(load("shop/web"), ("shop web 6".to_owned(), false));

@@ -10,7 +10,7 @@ use case::Case;
 use serde_json::Value;
 use simulation::Simulation;
 
-/// Whether a value lies in the range of the recordings, give or take the slack. Lists are compared item by item.
+/// Whether a value is within `slack` of the recorded range. Lists are compared item by item.
 fn agrees(value: &Value, recorded: &[&Value], slack: f64) -> bool {
     if let Some(items) = value.as_array() {
         let column = |index: usize| recorded.iter().map(|list| &list[index]).collect::<Vec<_>>();
@@ -58,7 +58,7 @@ fn replay(belongs: impl Fn(&str) -> bool) {
     assert!(failures.is_empty(), "{} of {} cases differ:\n{}", failures.len(), names.len(), failures.join("\n"));
 }
 
-/// One test for each topic, which takes the cases with one of its words in their name.
+/// Defines one test per topic. It runs the cases whose name contains one of the topic's words.
 macro_rules! topics {
     ($($test:ident: $words:expr;)+) => {
         const TOPICS: &[(&str, &[&str])] = &[$((stringify!($test), &$words)),+];
@@ -83,7 +83,7 @@ topics! {
     taints_and_zone_loss: ["taint", "dead-zone", "zone-loss"];
 }
 
-/// The first topic that takes a case.
+/// Returns the first topic that matches a case's name.
 fn topic(name: &str) -> Option<&'static str> {
     TOPICS.iter().find(|(_, words)| words.iter().any(|word| name.contains(word))).map(|(topic, _)| *topic)
 }

@@ -1,4 +1,4 @@
-//! Which nodes and pods are targets of a load balancer, and from when.
+//! Load balancer target membership and registration delay.
 
 use crate::manifests::{deployment, load, metric, nodes, run};
 use serde_json::{Value, json};
@@ -29,7 +29,7 @@ fn cordoned_nodes_stay_instance_targets() {
 }
 
 #[test]
-fn nodes_with_the_exclusion_label_are_no_targets() {
+fn nodes_with_the_exclusion_label_are_not_targets() {
     let mut objects = cluster();
     for node in &mut objects[..3] {
         node["metadata"]["labels"]["node.kubernetes.io/exclude-from-external-load-balancers"] = json!("true");

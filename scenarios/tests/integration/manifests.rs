@@ -47,7 +47,7 @@ pub fn spread(key: &str, app: &str) -> Value {
     json!({"maxSkew": 1, "topologyKey": key, "whenUnsatisfiable": "DoNotSchedule", "labelSelector": {"matchLabels": {"app": app}}})
 }
 
-/// The model of some objects under a scenario.
+/// Loads a scenario on top of some Kubernetes objects.
 pub fn load(objects: &[Value], scenario: &str) -> Arc<Model> {
     let directory = tempfile::tempdir().expect("a directory");
     let (paths, path) = ([directory.path().join("objects.json")], directory.path().join("scenario.toml"));

@@ -1,5 +1,5 @@
-//! Whatever a scenario asks for, it is refused with the name of a field, or its run ends and its books balance: random
-//! scenarios over the whole format, and many of one thing, which chance alone does not bring about.
+//! Stress tests: every scenario is either rejected with a field name, or completes and passes the conservation checks.
+//! They cover random scenarios across the whole format, and large counts that random generation would not reach.
 
 use crate::step_kinds::{any_kind, append_if_accepted};
 use proptest::collection::vec;
@@ -28,19 +28,19 @@ fn run(name: &str, text: &str) -> Result<Record, InputErrors> {
     Ok(record)
 }
 
-/// The last value of a series of a run that is not refused.
+/// Runs a valid scenario and returns the last value of a series.
 fn last(name: &str, text: &str, series: &str) -> Option<f64> {
     let record = run(name, text).unwrap_or_else(|errors| panic!("{errors}"));
     record.series.iter().find(|found| found.name == series).expect("a series").values.last().copied().flatten()
 }
 
-/// Three nodes and something on them, for so long.
+/// A three-node scenario of the given duration, followed by `rest`.
 fn cluster(duration: &str, rest: &str) -> String {
     let group = "[[cluster.node_groups]]\nname = \"g\"\ndesired = 3\nmax = 250\n";
     format!("duration = \"{duration}\"\n[cluster]\nname = \"c\"\n{group}\n{rest}\n")
 }
 
-/// So many changes, one every half minute.
+/// Returns `count` changes, 30 seconds apart.
 fn changes(count: u32, keys: &str) -> String {
     let change = |number: u32| format!("\n[[changes]]\nat = \"{}s\"\n{keys}\n", 60 + 30 * number);
     (0..count).map(change).collect()
@@ -67,13 +67,13 @@ fn three_hundred_updates_of_a_daemon_set_are_rolled_out() {
 fn a_pod_starts_after_three_hundred_init_containers() {
     let inits = vec!["\"1s\""; 300].join(", ");
     let workload = format!("[[deployments]]\nname = \"web\"\nreplicas = 1\ninit_containers = [{inits}]\n");
-    // Those that run from the start have done with them; the second one has it all before it.
+    // Initial pods skip their init containers, so a second replica is added to run them all.
     let scaled = "[[changes]]\nat = \"1m\"\nkind = \"deployment.scale\"\ndeployment = \"web\"\nreplicas = 2\n";
     let serving = last("inits", &cluster("20m", &(workload + scaled)), "pods.serving");
     assert_eq!(serving, Some(2.0 + 2.0), "its pods, and those of CoreDNS");
 }
 
-/// Each node wants its daemons while those of the nodes before it are still being created.
+/// New nodes need DaemonSet pods while those of earlier nodes are still being created.
 #[test]
 fn nodes_that_trickle_in_behind_a_slow_webhook_all_get_their_daemons() {
     let webhook = "[[webhooks]]\nname = \"guard\"\nreviews = \"pods\"\n";
@@ -83,7 +83,7 @@ fn nodes_that_trickle_in_behind_a_slow_webhook_all_get_their_daemons() {
     assert_eq!(ready, Some(100.0));
 }
 
-/// Each size is a shape with an image of its own. Their pulls build up a backlog, which outlasts the 50 minutes of arrivals.
+/// Each pod shape has its own image. The pulls build up a backlog that outlasts the 50 minutes of arrivals.
 #[test]
 fn the_pods_of_a_trace_of_twenty_thousand_sizes_all_run() {
     let pod = |i: u32| format!("{:.2},{},{},5\n", f64::from(i) * 0.15, 1 + i % 1000, 1 + i / 1000);
@@ -94,10 +94,10 @@ fn the_pods_of_a_trace_of_twenty_thousand_sizes_all_run() {
     assert_eq!(last("sizes", &scenario, "pods.pending"), Some(0.0));
 }
 
-/// Keys of a table, and values that each may have; some bring the lines that they cannot do without.
+/// The keys of a table with their candidate values. Some values include other keys that they require.
 type Keys = &'static [(&'static str, &'static [&'static str])];
 
-/// A table: its head, and some of its keys.
+/// Generates a table with the given header and a random subset of its keys.
 fn table(head: &'static str, keys: Keys) -> impl Strategy<Value = String> {
     vec(weighted(0.25, any::<Index>()), keys.len()).prop_map(move |picks| {
         let line = |((key, values), pick): (&(&str, &[&str]), Option<Index>)| {
@@ -197,9 +197,9 @@ fn with_steps(mut text: String, seed: u64) -> String {
     text
 }
 
-/// A scenario of ten minutes, from nothing but a cluster to some of everything.
+/// Generates a ten-minute scenario, from a bare cluster to one with every feature.
 fn scenario() -> impl Strategy<Value = String> {
-    let maybe = |share, table| weighted(share, table).prop_map(Option::unwrap_or_default);
+    let maybe = |probability, table| weighted(probability, table).prop_map(Option::unwrap_or_default);
     let group = select(vec![0, 1, 4, 12]).prop_flat_map(|desired| {
         table("[[cluster.node_groups]]\nname = \"general\"", GROUP)
             .prop_map(move |group| format!("{group}desired = {desired}\n"))
@@ -233,7 +233,7 @@ fn scenario() -> impl Strategy<Value = String> {
 }
 
 #[test]
-fn a_random_scenario_runs_to_its_end_or_is_told_which_field_is_wrong() {
+fn random_scenario_completes_or_reports_the_invalid_field() {
     let config = ProptestConfig {
         cases: 150,
         rng_seed: RngSeed::Fixed(1),

@@ -44,7 +44,7 @@ fn apps() -> impl Strategy<Value = Vec<App>> {
             constraint,
         })
     };
-    // The first one is split. It has a constraint of its own, since the default ones are per ReplicaSet.
+    // The first app gets split. It needs an explicit constraint, because the default ones apply per ReplicaSet.
     let others = prop::collection::vec(app(1u32..4, 0usize..4), 2..5);
     (app(2u32..6, 0usize..3), others).prop_map(|(first, others)| [vec![first], others].concat())
 }

@@ -1,4 +1,4 @@
-//! Files of metrics as users pass them to `-f`: in folders, as Windows saves them, damaged, and in the wrong format.
+//! Metrics files passed to `-f`: in folders, in Windows encodings, damaged, and in the wrong format.
 
 use scenarios::{Filenames, import};
 use std::fs;
@@ -46,7 +46,7 @@ fn other_text_files_in_a_folder_are_left_alone() {
 }
 
 #[test]
-fn invalid_metrics_are_refused_with_line_and_field() {
+fn invalid_metrics_are_rejected_with_line_and_field() {
     for (name, text, message) in [
         ("a.txt", TOP.replace("250m", "many"), "a.txt:2: CPU(cores): expected a quantity such as 250m, found \"many\""),
         ("a.txt", TOP.replace("64Mi", "6"), "a.txt:2: MEMORY(bytes): expected a quantity"),
@@ -69,7 +69,7 @@ fn invalid_metrics_are_refused_with_line_and_field() {
 }
 
 #[test]
-fn near_misses_name_the_right_command() {
+fn wrong_formats_suggest_the_right_command() {
     let snapshot = "ekssim snapshot --prometheus URL";
     for (text, command) in [
         (r#"{"status":"success","data":{"resultType":"vector","result":[]}}"#, snapshot),

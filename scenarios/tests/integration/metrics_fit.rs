@@ -1,4 +1,4 @@
-//! The fit to metrics alone. Each snapshot is generated from a known model.
+//! Fitting a model to metrics alone. Each snapshot is generated from a known model.
 
 use crate::manifests::{deployment, metric, nodes, run};
 use scenarios::{Extras, Filenames, Imported, Request};
@@ -49,9 +49,9 @@ impl Snapshot {
     /// Requests whose latency is a weighted mix of exponential distributions, each with its mean in milliseconds.
     fn requests(&mut self, name: &str, rate: f64, latency: &[(f64, f64)]) -> &mut Self {
         let source = if name.contains('>') { "istio-edges" } else { "istio" };
-        let below = |bound: f64| latency.iter().map(|(share, mean)| share * -libm::expm1(-bound / mean)).sum::<f64>();
+        let below = |bound: f64| latency.iter().map(|(weight, mean)| weight * -libm::expm1(-bound / mean)).sum::<f64>();
         let buckets = BOUNDS.map(|bound| format!("{}:{} ", bound / 1e3, rate * below(bound).min(1.0))).concat();
-        let seconds: f64 = latency.iter().map(|(share, mean)| share * mean / 1e3).sum();
+        let seconds: f64 = latency.iter().map(|(weight, mean)| weight * mean / 1e3).sum();
         self.series(source, "requests", name, &[rate; 24]);
         self.row(source, "latencyBuckets", name, json!({"mean": rate, "buckets": format!("{buckets}+Inf:{rate}")}));
         self.row(source, "latencySum", name, json!({"mean": rate * seconds}))
@@ -151,7 +151,7 @@ fn calls_that_do_not_fit_into_the_latency_in_sequence_are_parallel() {
 #[test]
 fn cpu_is_idle_plus_demand_only_if_the_rate_varies_and_explains_it() {
     let fit = |rate: fn(f64) -> f64, cores: fn(f64) -> f64| {
-        let [rates, cores] = [rate, cores].map(|of| Vec::from_iter((0..24).map(|step| of(step.into()))));
+        let [rates, cores] = [rate, cores].map(|curve| Vec::from_iter((0..24).map(|step| curve(step.into()))));
         let mut snapshot = Snapshot::default();
         snapshot.series("istio", "requests", "web", &rates).usage("web", 2.0, &cores);
         let model = load(&[manifests(&[app("web", 2, json!({}))]), snapshot.file()], "", &[]);

@@ -1,4 +1,4 @@
-//! How Karpenter and the Cluster Autoscaler act on imported manifests.
+//! Karpenter and the Cluster Autoscaler on imported manifests.
 
 use super::nodes::{CLUSTER, GENERAL, model, node, pool, warns};
 use scenarios::{Extras, Filenames, Request, import, load_model};
@@ -93,17 +93,18 @@ fn pool_gives_a_custom_label_the_value_that_pods_select() {
 fn new_nodes_have_the_well_known_labels() {
     let labels =
         "beta.kubernetes.io/arch: amd64, topology.ebs.csi.aws.com/zone: eu-west-1b, karpenter.sh/capacity-type: spot";
-    let of_karpenter = "karpenter.k8s.aws/instance-memory: '16384', karpenter.k8s.aws/instance-cpu-manufacturer: intel";
-    let of_auto_mode = "eks.amazonaws.com/compute-type: auto, eks.amazonaws.com/instance-category: m";
-    for (class, own) in [("", of_karpenter), ("group: eks.amazonaws.com, ", of_auto_mode)] {
-        let web = deployment("web", 2, "1", "", &format!("nodeSelector: {{{labels}, {own}}}"));
+    let karpenter_labels =
+        "karpenter.k8s.aws/instance-memory: '16384', karpenter.k8s.aws/instance-cpu-manufacturer: intel";
+    let auto_mode_labels = "eks.amazonaws.com/compute-type: auto, eks.amazonaws.com/instance-category: m";
+    for (class, provider_labels) in [("", karpenter_labels), ("group: eks.amazonaws.com, ", auto_mode_labels)] {
+        let web = deployment("web", 2, "1", "", &format!("nodeSelector: {{{labels}, {provider_labels}}}"));
         let manifests = with_pool(ONE_TYPE, "", &web).replace("nodeClassRef: {", &format!("nodeClassRef: {{{class}"));
-        assert_eq!(metric(&run("duration = '3m'", &manifests), "pods.pending.end"), 0.0, "{own}");
+        assert_eq!(metric(&run("duration = '3m'", &manifests), "pods.pending.end"), 0.0, "{provider_labels}");
     }
 }
 
 #[test]
-fn static_pool_keeps_its_replicas_whatever_the_pods_need() {
+fn static_pool_keeps_its_replicas_regardless_of_demand() {
     for (pods, pending) in [(0, 0.0), (9, 3.0)] {
         let record =
             run("duration = '4m'", &with_pool(ONE_TYPE, "replicas: 2", &deployment("web", pods, "1", "", ON_POOL)));
@@ -138,23 +139,23 @@ fn do_not_disrupt_pod_keeps_its_node_from_consolidation() {
   {key: karpenter.sh/capacity-type, operator: In, values: [on-demand]}";
     for (annotation, removed) in [("karpenter.sh/do-not-disrupt: 'true'", 0.0), ("", 1.0)] {
         let pods = deployment("web", 1, "3", "", ON_POOL) + &deployment("job", 1, "100m", annotation, ON_POOL);
-        let of_pool = node("k", "m5.xlarge", 'a', "karpenter.sh/nodepool: apps", "").replace("1930m", "3920m");
-        let record = run(&format!("duration = '8m'\n{SCALE_TO_ZERO}"), &(with_pool(types, "", &pods) + &of_pool));
+        let pool_node = node("k", "m5.xlarge", 'a', "karpenter.sh/nodepool: apps", "").replace("1930m", "3920m");
+        let record = run(&format!("duration = '8m'\n{SCALE_TO_ZERO}"), &(with_pool(types, "", &pods) + &pool_node));
         assert_eq!(metric(&record, "nodes.removed"), removed, "{annotation}");
     }
 }
 
 #[test]
 fn karpenter_adopts_the_nodes_of_a_dump_and_spares_annotated_ones() {
-    let of_pool = |name: &str| node(name, "m5.xlarge", 'a', "karpenter.sh/nodepool: apps", "");
+    let pool_node = |name: &str| node(name, "m5.xlarge", 'a', "karpenter.sh/nodepool: apps", "");
     let spared =
-        of_pool("k2").replace("metadata:\n", "metadata:\n  annotations: {karpenter.sh/do-not-disrupt: 'true'}\n");
+        pool_node("k2").replace("metadata:\n", "metadata:\n  annotations: {karpenter.sh/do-not-disrupt: 'true'}\n");
     let web = deployment("web", 0, "1", "", "");
-    let record = run("duration = '4m'\nwarm_up = '0s'", &(with_pool(ONE_TYPE, "", &web) + &of_pool("k1") + &spared));
+    let record = run("duration = '4m'\nwarm_up = '0s'", &(with_pool(ONE_TYPE, "", &web) + &pool_node("k1") + &spared));
     assert_eq!((metric(&record, "nodes.peak"), metric(&record, "nodes.end")), (4.0, 3.0));
 }
 
-/// The nodes that the Cluster Autoscaler leaves of four, each with one small pod.
+/// Starts four nodes with one small pod each, and returns how many the Cluster Autoscaler keeps.
 fn nodes_after_scale_down(flags: &str, annotations: &str, volumes: &str) -> f64 {
     let spread = "topologySpreadConstraints: [{maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: web}}}]";
     let web = deployment("web", 4, "100m", annotations, &format!("{spread}, {volumes}"));
@@ -277,7 +278,7 @@ fn karpenter_keeps_its_own_namespace_and_constraints() {
 }
 
 #[test]
-fn consolidation_keeps_the_room_of_a_capacity_buffer() {
+fn consolidation_preserves_a_capacity_buffer() {
     // A node holds 3 of these pods, so the pods and the buffer fill three nodes, and no cheaper type exists.
     let scenario = "duration = '10m'\ncapacity_buffers = [{ name = 'spare', deployment = 'web', percentage = 50 }]";
     let record = run(scenario, &with_pool(ONE_TYPE, "", &deployment("web", 6, "1", "", ON_POOL)));

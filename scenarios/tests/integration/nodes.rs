@@ -14,7 +14,7 @@ managedNodeGroups:
 ";
 pub const GENERAL: &str = "eks.amazonaws.com/nodegroup: general";
 
-/// The model of some manifests, with settings as after `--set`.
+/// Loads the model of some manifests with `--set` overrides.
 pub fn model(manifests: &str, sets: &[&str]) -> Model {
     let folder = tempfile::tempdir().expect("a folder");
     let paths = [folder.path().join("cluster.yaml")];
@@ -25,7 +25,7 @@ pub fn model(manifests: &str, sets: &[&str]) -> Model {
     load_model_at_rest(&imported, &sets, None).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
-/// A node with further labels, and with fields of its `spec`.
+/// A Node manifest with extra labels and `spec` fields.
 pub fn node(name: &str, instance_type: &str, zone: char, labels: &str, spec: &str) -> String {
     format!(
         "---
@@ -120,27 +120,28 @@ fn set_drops_the_nodes_that_contradict_it() {
 }
 
 #[test]
-fn nodes_overrule_the_size_in_an_eksctl_file_but_not_set() {
+fn node_count_overrides_eksctl_size_but_not_the_set_flag() {
     let files = CLUSTER.to_owned() + &uneven_group();
     assert_eq!(group(&model(&files, &[]), "general").desired, 5);
     assert_eq!(names(&model(&files, &["nodes=3"])), ["a1", "b1", "c1"]);
 }
 
 #[test]
-fn karpenter_nodes_load_beside_a_cluster_autoscaler_without_their_pool() {
+fn karpenter_nodes_without_a_pool_load_alongside_a_cluster_autoscaler() {
     let scaler = "---
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: cluster-autoscaler, namespace: kube-system}
 spec: {template: {spec: {containers: [{name: main, image: autoscaling/cluster-autoscaler:v1}]}}}
 ";
-    let of_pool = node("k", "c5.large", 'b', "karpenter.sh/nodepool: apps, karpenter.sh/capacity-type: spot", "");
-    let model = model(&(uneven_group() + &of_pool + scaler), &[]);
+    let pool_node = node("k", "c5.large", 'b', "karpenter.sh/nodepool: apps, karpenter.sh/capacity-type: spot", "");
+    let model = model(&(uneven_group() + &pool_node + scaler), &[]);
     assert_eq!(model.autoscaler.as_ref().map(|first| first.name()), Some("Karpenter"));
     assert_eq!(model.objects.node_autoscaling.second.as_ref().map(|second| second.name()), Some("Cluster Autoscaler"));
     assert!(model.objects.nodes.iter().any(|node| node.group == "apps" && node.spot));
-    let is_about_it = |omission: &&sim_eks::Omission| omission.what.contains("the Cluster Autoscaler's own watches");
-    assert!(sim_eks::OMISSIONS.iter().find(is_about_it).expect("the omission").matters_to(&model));
+    let is_watch_omission =
+        |omission: &&sim_eks::Omission| omission.what.contains("the Cluster Autoscaler's own watches");
+    assert!(sim_eks::OMISSIONS.iter().find(is_watch_omission).expect("the omission").matters_to(&model));
     assert!(warns(&model, "is not in the input") && warns(&model, "no running Karpenter Deployment"));
 }
 
@@ -170,8 +171,8 @@ fn pool_limits_and_budgets_reach_the_model() {
         (settings.memory_limit_mib, settings.node_limit, settings.gpu_limit),
         (Some(32 << 10), Some(4), Some(2))
     );
-    let of_empty = NodeBudget::new(Amount::Share(0.5), vec![DisruptionReason::Empty]);
-    assert_eq!(settings.budgets, [NodeBudget::new(Amount::Pods(2), Vec::new()), of_empty]);
+    let empty_budget = NodeBudget::new(Amount::Share(0.5), vec![DisruptionReason::Empty]);
+    assert_eq!(settings.budgets, [NodeBudget::new(Amount::Pods(2), Vec::new()), empty_budget]);
     assert!(warns(&model, "is inactive") && warns(&model, "instance-network-bandwidth"));
 }
 

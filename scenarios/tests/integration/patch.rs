@@ -14,8 +14,9 @@ fn patches(paths: &[PathBuf], sets: &[&str]) -> Patches {
     let request = Request { scenario: "az-failure", cluster: None, sets: &[], still: false };
     let sets: Vec<String> = sets.iter().map(|set| (*set).to_owned()).collect();
     // Some settings are about traffic and add-ons that the files do not have.
-    let of_cluster: Vec<String> = sets.iter().filter(|set| set.starts_with("cluster.node_groups")).cloned().collect();
-    let after = load_model(&Request { sets: &of_cluster, ..request }, extras).expect("a model");
+    let node_group_sets: Vec<String> =
+        sets.iter().filter(|set| set.starts_with("cluster.node_groups")).cloned().collect();
+    let after = load_model(&Request { sets: &node_group_sets, ..request }, extras).expect("a model");
     Patches::new(&request, extras, &manifests, &[("the change", &sets)], &after)
 }
 
@@ -30,7 +31,12 @@ fn of_text(text: &str, sets: &[&str]) -> Patches {
 }
 
 fn file<'p>(patches: &'p Patches, name: &str) -> &'p str {
-    &patches.files.iter().find(|(own, _)| own == name).unwrap_or_else(|| panic!("no {name} in {patches:#?}")).1
+    &patches
+        .files
+        .iter()
+        .find(|(file_name, _)| file_name == name)
+        .unwrap_or_else(|| panic!("no {name} in {patches:#?}"))
+        .1
 }
 
 #[test]
@@ -90,7 +96,7 @@ fn new_budget_selects_only_its_own_workload() {
 }
 
 #[test]
-fn spread_selects_the_own_pods_whatever_a_test_hook_is_labelled() {
+fn spread_selector_ignores_the_labels_of_test_hooks() {
     let constraint = r#""spec":{"topologySpreadConstraints":[{"maxSkew":1,"topologyKey":"topology.kubernetes.io/zone"}],"containers""#;
     let web = deployment("web", "", "", "").replace(r#""spec":{"containers""#, constraint);
     let hook =

@@ -1,4 +1,4 @@
-//! Pod traces in the forms in which programs and spreadsheets save them, and parts of them.
+//! Pod traces in the CSV dialects of programs and spreadsheets, and time windows of them.
 
 use scenarios::{Request, TraceRequest, load_with_trace};
 use sim_eks::Plan;
@@ -55,14 +55,14 @@ fn every_form_of_a_trace_gives_the_same_pods() {
 }
 
 #[test]
-fn a_point_that_may_part_thousands_is_told() {
-    let told = |text: &str| {
+fn ambiguous_thousands_separator_gets_a_warning() {
+    let warns = |text: &str| {
         let plan = read(text.as_bytes()).unwrap_or_else(|errors| panic!("{errors}"));
         plan.notes.iter().any(|note| note.text.contains("1.200 is read as a decimal number"))
     };
-    assert!(told("arrival_s;cpu_milli;memory_mib;duration_s\n600;100;64;20\n1.200;100;64;20\n"));
-    assert!(!told("arrival_s;cpu_milli;memory_mib;duration_s\n10.5;100;64;20\n1.200;100;64;20\n"));
-    assert!(!told("arrival_s,cpu_milli,memory_mib,duration_s\n1.200,100,64,20\n"));
+    assert!(warns("arrival_s;cpu_milli;memory_mib;duration_s\n600;100;64;20\n1.200;100;64;20\n"));
+    assert!(!warns("arrival_s;cpu_milli;memory_mib;duration_s\n10.5;100;64;20\n1.200;100;64;20\n"));
+    assert!(!warns("arrival_s,cpu_milli,memory_mib,duration_s\n1.200,100,64,20\n"));
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn dates_and_thousands_separators_give_the_pods_of_plain_seconds() {
 }
 
 #[test]
-fn what_could_mean_two_things_is_refused() {
+fn ambiguous_input_is_rejected() {
     for (text, parts) in [
         ("arrival_s,cpu_milli,memory_mib,duration_s\n1,234,100,64,20\n", ":2: duration_s: expected 4 fields"),
         ("arrival_s,cpu_milli,memory_mib,duration_s\n1,100,64,1:30\n", ":2: duration_s: expected seconds from 0"),
@@ -110,15 +110,15 @@ fn what_could_mean_two_things_is_refused() {
 fn pods_that_ask_for_gpus_stay_off_nodes_without_them() {
     let text = "arrival_s,cpu_milli,memory_mib,num_gpu,duration_s\n10,1000,2048,1,600\n20,1000,2048,2,600\n";
     let plan = read(text.as_bytes()).expect("a trace with GPUs");
-    let asked: Vec<u32> = plan.deployments.iter().rev().take(2).map(|shape| shape.control.placing.gpus).collect();
-    assert_eq!(asked, [2, 1]);
+    let requested: Vec<u32> = plan.deployments.iter().rev().take(2).map(|shape| shape.control.placing.gpus).collect();
+    assert_eq!(requested, [2, 1]);
     let warned =
         plan.notes.iter().any(|note| note.kind == NoteKind::Warning && note.text.contains("do not fit any node group"));
     assert!(warned, "{:#?}", plan.notes);
 }
 
 #[test]
-fn a_part_of_a_trace_begins_with_the_pods_that_run_then() {
+fn trace_window_starts_with_the_pods_running_at_that_time() {
     let text = "arrival_s,cpu_milli,memory_mib,duration_s\n0,100,64,50\n10,100,64,200\n100,100,64,20\n130,100,64,20\n";
     let plan = read_part(text.as_bytes(), Some(100), Some(30)).expect("a part of a trace");
     let pods: Vec<(u64, u64)> = trace(&plan)

@@ -1,4 +1,4 @@
-//! Prices of one's own, in the forms in which spreadsheets save them.
+//! Custom price files in the CSV dialects of spreadsheets.
 
 use scenarios::price_file::{OwnPrices, read};
 use scenarios::{Request, load};
@@ -28,8 +28,8 @@ fn every_form_of_a_file_gives_the_same_prices() {
 }
 
 #[test]
-fn what_is_wrong_is_told_with_its_line() {
-    for (text, wanted) in [
+fn errors_are_reported_with_their_line() {
+    for (text, expected) in [
         ("m5.large,0.081\n", ":1: instance_type: missing column"),
         ("instance_type,usd_per_hour\nm5.larg,0.081\n", ":2: instance_type: unknown value \"m5.larg\""),
         (
@@ -57,7 +57,7 @@ fn what_is_wrong_is_told_with_its_line() {
         ("instance_type,usd_per_hour\n", "has no prices"),
     ] {
         let errors = read_bytes(text.as_bytes()).expect_err("it is wrong");
-        assert!(errors.contains(wanted), "{text}: {errors}");
+        assert!(errors.contains(expected), "{text}: {errors}");
     }
 }
 

@@ -1,4 +1,4 @@
-//! Nothing in a manifest is dropped or guessed silently: invalid values are refused, and unread fields are reported.
+//! Nothing in a manifest is dropped or guessed silently: invalid values are rejected, and unread fields are reported.
 
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
@@ -39,7 +39,7 @@ fn imported(text: &str) -> Imported {
     read(text).unwrap_or_else(|errors| panic!("{errors}\n{text}"))
 }
 
-/// The scenario of a text without its notes, whose places depend on the layout of the text.
+/// Returns the imported scenario without its notes, whose line numbers depend on the layout.
 fn scenario(text: &str) -> String {
     imported(text).scenario().split("[[notes]]").next().unwrap_or_default().trim_end().to_owned()
 }
@@ -65,7 +65,7 @@ fn object(api_version: &str, kind: &str) -> String {
 }
 
 #[test]
-fn invalid_values_are_refused_with_line_and_field() {
+fn invalid_values_are_rejected_with_line_and_field() {
     for (valid, invalid, error) in [
         ("replicas: 3", "replicas: ${N}", "a.yaml:6: spec.replicas: expected an integer, found ${N}; substitute"),
         ("replicas: 3", "replicas: -3", "a.yaml:6: spec.replicas: expected an integer of 0 or more, found -3"),
@@ -175,8 +175,9 @@ fn example_pods_do_not_replace_unrendered_workloads() {
         let error = notes_of_run(&object(api_version, kind), &[]).expect_err(kind);
         assert!(error.contains("no workloads found") && error.contains(advice), "{error}");
     }
-    let beside = notes_of_run(&format!("{WEB}{}", object("argoproj.io/v1alpha1", "Application")), &[]).expect("valid");
-    assert!(beside.iter().any(|note| note.kind == NoteKind::Warning && note.field == "Application"));
+    let with_workload =
+        notes_of_run(&format!("{WEB}{}", object("argoproj.io/v1alpha1", "Application")), &[]).expect("valid");
+    assert!(with_workload.iter().any(|note| note.kind == NoteKind::Warning && note.field == "Application"));
 }
 
 #[test]

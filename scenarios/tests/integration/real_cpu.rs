@@ -1,5 +1,5 @@
-//! Pods on a node with one vCPU against real processes on one core. `tests/real-software/` has the cases, the measurements
-//! and their script.
+//! Compares pods on a one-vCPU node with real processes on one core. `tests/real-software/` has the cases, the
+//! measurements and their script.
 //!
 //! No value is fitted to them. `cargo test -p scenarios real_cpu -- --nocapture` prints both sides.
 
@@ -53,10 +53,10 @@ fn errors_throughput_and_p95_are_within_a_quarter_of_those_of_linux() {
                 .map(|suffix| metric(&record, &format!("traffic.p{index}.{suffix}")));
             let model = [failed / MINUTES, answered / MINUTES / 60.0, p95 * 1000.0];
             println!("{name}, server {index}: predicted {model:.1?}, measured {real}");
-            for (figure, model) in FIGURES.into_iter().zip(model) {
-                let real = real[figure].as_f64().unwrap();
+            for (quantity, model) in FIGURES.into_iter().zip(model) {
+                let real = real[quantity].as_f64().unwrap();
                 if (model - real).abs() > 0.25 * real {
-                    misses.push(format!("{name}, server {index}: {figure}"));
+                    misses.push(format!("{name}, server {index}: {quantity}"));
                 }
             }
         }

@@ -1,4 +1,4 @@
-//! The pages in `docs/reference/` are what the program prints, and the gallery shows each built-in scenario.
+//! The pages in `docs/reference/` match the program's output, and the gallery shows each built-in scenario.
 
 use scenarios::{Page, library, reference};
 use serde_json::Value;
@@ -12,7 +12,7 @@ fn docs(file: &str) -> String {
 }
 
 #[test]
-fn the_reference_is_what_the_program_prints() {
+fn reference_pages_match_the_program_output() {
     for (page, name) in [(Page::Scenario, "scenario"), (Page::Parameters, "parameters"), (Page::Measures, "metrics")] {
         let file = format!("reference/{name}.md");
         assert!(docs(&file) == reference(page), "run `ekssim reference {name} > docs/{file}`");

@@ -1,4 +1,4 @@
-//! Stories of scenarios that are right: what the plan says of them.
+//! Valid scenarios and the plans that they produce.
 
 use scenarios::{Request, library, load};
 use sim_eks::Plan;
@@ -33,16 +33,16 @@ fn every_built_in_scenario_opens_with_its_question_and_loads() {
         );
         assert!(!plan.objectives.is_empty());
         assert!((2..=18).contains(&plan.replications), "{}: it must run in seconds", built_in.name);
-        // Time alone takes a version into extended support, and who asks what small subnets or a strict budget lead to has
-        // them; neither is a fault of the scenario.
-        let is_asked = |note: &&Note| match built_in.name {
+        // Expected warnings: versions enter extended support over time, and some scenarios have small subnets or a
+        // strict budget on purpose.
+        let is_expected = |note: &&Note| match built_in.name {
             "ip-exhaustion" | "balancer-without-addresses" => note.text.contains("addresses"),
             "asg-rebalance" | "nodegroup-upgrade" => note.text.contains("PodDisruptionBudget"),
-            // These need a Model, and `load` says so.
+            // These need a `Model`, so `load` warns about them.
             "rollout-behind-nginx" | "zone-loss-with-database" | "noisy-neighbour" => note.field == "objects",
             _ => false,
         };
-        let mut warnings = plan.notes.iter().filter(|note| note.kind == NoteKind::Warning && !is_asked(note));
+        let mut warnings = plan.notes.iter().filter(|note| note.kind == NoteKind::Warning && !is_expected(note));
         assert!(
             warnings.all(|note| note.field == "version" && note.text.contains("extended support")),
             "{:?}",
@@ -63,7 +63,7 @@ fn az_failure_loses_the_first_zone_for_half_an_hour() {
 }
 
 #[test]
-fn a_workload_leaks_uses_more_than_it_requests_and_has_a_limit() {
+fn memory_leak_usage_and_limit_are_read() {
     let plan = plan("memory-leak");
     assert_eq!(plan.steps[0].change, Change::LeakMemory { deployment: 0, mib_per_minute: 100, up_to_mib: None });
     assert_eq!(plan.deployments[1].control.memory, PodMemory { used_mib: Some(512), limit_mib: None });
@@ -166,12 +166,12 @@ fn every_key_of_the_format_is_read() {
     assert!(matches!(plan.steps[4].change, Change::EtcdMemberLoss { zone: None, lasts: Some(_) }));
     assert!(matches!(plan.steps[17].change, Change::ShiftCluster { zone: ZoneId(1), lasts: Some(_) }));
     let measures: Vec<_> = plan.objectives.iter().map(|each| (each.measure.as_str(), each.threshold)).collect();
-    let wanted = [("api.availability", 0.9995), ("api.latency.p99.admin", 1.0), ("nodes.not_ready_falsely", 5.0)];
-    assert_eq!(measures, wanted);
+    let expected = [("api.availability", 0.9995), ("api.latency.p99.admin", 1.0), ("nodes.not_ready_falsely", 5.0)];
+    assert_eq!(measures, expected);
 }
 
 #[test]
-fn how_pods_start_and_end_reaches_the_plan() {
+fn pod_lifecycle_settings_reach_the_plan() {
     let plan = plan(&scenario_file("everything.toml"));
     let (web, render) = (&plan.deployments[0].control.start, &plan.deployments[1].control.start);
     assert_eq!((web.image.name.as_deref(), web.image.size_mib), (Some("shop/web"), Some(1024)));
@@ -179,8 +179,8 @@ fn how_pods_start_and_end_reaches_the_plan() {
     let [first, second] = &web.init_containers[..] else { panic!("two init containers") };
     assert!(first.image.is_none() && first.runs == parse_duration("30s").unwrap());
     assert_eq!(second.image.as_ref().and_then(|image| image.size_mib), Some(200));
-    // 25 s, asked after 5 s and each 7 s: the third question after the first.
-    assert_eq!(web.readiness.map(|of| of.passes_after()), Some(parse_duration("26s").unwrap()));
+    // The app responds after 25 s. Probes start at 5 s and repeat every 7 s, so the fourth one passes.
+    assert_eq!(web.readiness.map(|probe| probe.passes_after()), Some(parse_duration("26s").unwrap()));
     assert_eq!(web.stop.takes(parse_duration("30s").unwrap()), parse_duration("18s").unwrap());
     assert_eq!(*render, PodStart::default());
     assert_eq!(plan.cluster.daemon_sets[2].start.image.size_mib, Some(90));
@@ -229,9 +229,9 @@ fn the_network_of_a_scenario_reaches_its_plan() {
 #[test]
 fn changes_of_the_network_are_read() {
     let plan = plan(&scenario_file("everything.toml"));
-    let told: Vec<String> = plan.steps[9..17].iter().map(|step| plan.describe(&step.change)).collect();
+    let descriptions: Vec<String> = plan.steps[9..17].iter().map(|step| plan.describe(&step.change)).collect();
     assert_eq!(
-        told,
+        descriptions,
         [
             "the NAT gateway in us-east-1b drops all traffic for 1m",
             "the EKS network interfaces in us-east-1a drop all traffic for 1m",
@@ -256,23 +256,23 @@ fn a_variant_may_have_another_network() {
     assert_eq!((other.access.name(), other.nat_gateways.len()), ("private", 0));
     assert_eq!((&other.subnets.len(), &other.security_groups), (&8, &plan.cluster.network.security_groups));
     let differences = plan.cluster.network.differences(&other);
-    let wanted = [
+    let expected = [
         "endpoint access: public and private (public from 198.51.100.0/24, 203.0.113.7/32) -> private",
         "NAT gateways: 4 -> none",
         "VPC endpoints: ec2, s3 -> none",
     ];
-    assert_eq!(differences, wanted);
+    assert_eq!(differences, expected);
     assert_ne!(plan.hash(), plan.variant(private).hash());
     let shown = scenarios::show(&plan);
     for part in
-        wanted.into_iter().chain(["dns.ttl = 5s", "in office, 172.31.0.10", "10.20.96.0/19", "443 from bastion"])
+        expected.into_iter().chain(["dns.ttl = 5s", "in office, 172.31.0.10", "10.20.96.0/19", "443 from bastion"])
     {
         assert!(shown.contains(part), "{part}\n{shown}");
     }
 }
 
 #[test]
-fn a_variant_may_have_anything_else_of_the_scenario() {
+fn variant_may_override_cluster_workloads_and_faults() {
     let file = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("another-cluster.toml");
     let text = r#"
         duration = "10m"
@@ -320,8 +320,8 @@ fn a_variant_may_have_anything_else_of_the_scenario() {
         ]
     );
     let mut cluster = request(file.to_str().expect("UTF-8"));
-    let own = scenario_file("eksctl/03-two-nodegroups.yaml");
-    cluster.cluster = Some(std::path::Path::new(&own));
+    let eksctl_file = scenario_file("eksctl/03-two-nodegroups.yaml");
+    cluster.cluster = Some(std::path::Path::new(&eksctl_file));
     let plan = load(&cluster).unwrap_or_else(|errors| panic!("{errors}"));
     let names: Vec<&str> = plan.variants.iter().map(|variant| variant.name.as_str()).collect();
     assert_eq!(names, ["nothing fails"], "--cluster gives the cluster of all");
@@ -329,7 +329,7 @@ fn a_variant_may_have_anything_else_of_the_scenario() {
 }
 
 #[test]
-fn what_a_fault_takes_may_be_there_in_a_variant_alone() {
+fn fault_target_may_exist_only_in_a_variant() {
     let file = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("in-a-variant.toml");
     let text = |network: &str| {
         format!(
@@ -340,16 +340,16 @@ fn what_a_fault_takes_may_be_there_in_a_variant_alone() {
         std::fs::write(&file, text(network)).expect("the scratch folder");
         load(&request(file.to_str().expect("UTF-8")))
     };
-    let refused = read("").expect_err("no gateway at all").to_string();
-    assert!(refused.contains("faults[0].zone: the VPC has no NAT gateway"), "{refused}");
+    let error = read("").expect_err("no gateway at all").to_string();
+    assert!(error.contains("faults[0].zone: the VPC has no NAT gateway"), "{error}");
     let plan = read("[[variants]]\nname = \"out\"\nnetwork = { nat = \"Single\" }").expect("one in a variant");
     assert!(matches!(plan.steps[0].change, Change::NatLoss { zone: None, lasts: None }));
     let warned = plan.notes.iter().any(|note| note.text.starts_with("EKS rejects an update that changes nothing"));
-    assert!(warned, "public it is already: {:?}", plan.notes);
+    assert!(warned, "access is already public: {:?}", plan.notes);
 }
 
 #[test]
-fn a_network_changes_that_of_a_clusters_file() {
+fn network_table_overrides_the_eksctl_network() {
     let folder = std::path::Path::new(env!("CARGO_TARGET_TMPDIR"));
     let file = folder.join("over-a-file.toml");
     let text =
@@ -367,14 +367,14 @@ fn a_network_changes_that_of_a_clusters_file() {
     assert_eq!(plan.notes.iter().filter(warned).count(), 1);
 }
 
-/// The line of the time to live in `everything.toml`.
+/// Returns the line number of `dns.ttl` in `everything.toml`.
 fn line_of_ttl() -> usize {
     let text = std::fs::read_to_string(scenario_file("everything.toml")).expect("a file of the tests");
     text.lines().position(|line| line.starts_with("ttl = \"30s\"")).expect("it is set") + 1
 }
 
 #[test]
-fn set_beats_the_file_which_beats_the_version_which_beats_the_default() {
+fn parameter_precedence_is_set_then_file_then_version_then_default() {
     let file = scenario_file("everything.toml");
     let sets = ["etcd.election_timeout=3s".to_owned()];
     let plan = load(&Request { sets: &sets, ..request(&file) }).unwrap_or_else(|errors| panic!("{errors}"));
@@ -390,7 +390,7 @@ fn set_beats_the_file_which_beats_the_version_which_beats_the_default() {
 }
 
 #[test]
-fn still_takes_every_chance_away() {
+fn still_removes_all_randomness() {
     let plan = load(&Request { still: true, ..request("az-failure") }).unwrap_or_else(|errors| panic!("{errors}"));
     assert_eq!(plan.parameters.get("network.jitter").as_deref(), Some("0"));
     assert_eq!(plan.parameters.get("network.rtt_between_zones").as_deref(), Some("1.015ms"));
@@ -398,7 +398,7 @@ fn still_takes_every_chance_away() {
 }
 
 #[test]
-fn what_is_shown_names_every_parameter_and_every_default_that_was_filled_in() {
+fn show_lists_every_parameter_and_applied_default() {
     let text = scenarios::show(&plan(&scenario_file("everything.toml")));
     for declared in sim_eks::DECLARATIONS {
         assert!(text.contains(declared.path) && text.contains(declared.source), "{}", declared.path);
@@ -425,7 +425,7 @@ fn a_parameter_is_explained_with_its_value_range_and_source() {
     assert!(error.contains("did you mean dns.ttl"), "{error}");
 }
 
-/// Writes a scenario of an hour, and loads it.
+/// Writes a one-hour scenario to a file and loads it.
 fn written(name: &str, text: &str) -> Plan {
     let file = format!("{}/{name}.toml", env!("CARGO_TARGET_TMPDIR"));
     std::fs::write(&file, format!("duration = \"1h\"\n{text}")).expect("the scratch folder");
@@ -464,17 +464,17 @@ fn a_variant_changes_one_deployment_and_keeps_the_others() {
 }
 
 #[test]
-fn what_a_variant_leaves_out_is_a_warning() {
-    for (own, kept, text) in [
+fn deployments_dropped_by_a_variant_get_a_warning() {
+    for (deployment, kept, text) in [
         ("{ name = \"small\", replicas = 9 }", "small", "\"other\" drops app, coredns from the scenario; list"),
-        // A file from before lists were laid over by name: with the scenario's keys its budget would be two.
+        // A variant that relies on lists being replaced: merging by name would give the Deployment two budgets.
         (
             "{ name = \"app\", replicas = 9, pdb_max_unavailable = \"1\" }",
             "app",
             "replace the scenario's lists because merging them fails",
         ),
     ] {
-        let variant = format!("[[variants]]\nname = \"other\"\ndeployments = [{own}]\n");
+        let variant = format!("[[variants]]\nname = \"other\"\ndeployments = [{deployment}]\n");
         let plan = written(&format!("leaves-out-{kept}"), &format!("base = \"all\"\n{BESIDE_COREDNS}{variant}"));
         assert_eq!(pods(&plan.variants[0].plan), [(kept, 9), ("coredns", 2)]);
         let warnings: Vec<_> = plan.notes.iter().filter(|note| note.kind == NoteKind::Warning).collect();
@@ -515,7 +515,7 @@ fn fargate_profiles_select_by_namespace_and_labels_in_private_subnets() {
     assert_eq!(plan.cluster.fargate_profile_of(&web), Some(0));
 }
 
-/// A built-in scenario with one text in place of another, as a file of its own.
+/// Saves a copy of a built-in scenario in which `from` is replaced by `to`.
 fn changed(scenario: &str, name: &str, from: &str, to: &str) -> String {
     let built_in = library().iter().find(|built_in| built_in.name == scenario).expect("a built-in scenario");
     assert!(built_in.text.contains(from), "{from}");
@@ -525,16 +525,16 @@ fn changed(scenario: &str, name: &str, from: &str, to: &str) -> String {
 }
 
 #[test]
-fn nobody_changes_a_cluster_that_is_not_there_yet() {
-    let asked = "created = true\nautoscaler = { kind = \"cluster-autoscaler\" }";
-    let file = changed("create-managed", "too-early", "created = true", asked);
+fn cluster_creation_rejects_an_autoscaler() {
+    let replacement = "created = true\nautoscaler = { kind = \"cluster-autoscaler\" }";
+    let file = changed("create-managed", "too-early", "created = true", replacement);
     let errors = load(&request(&file)).expect_err("an autoscaler too early").to_string();
     assert!(errors.contains("autoscaler: cannot be set together with created = true"), "{errors}");
 }
 
-/// A file with Auto Mode needs nothing in the scenario for its pods to get nodes.
+/// With an Auto Mode eksctl file, pods get nodes even if the scenario has no autoscaler.
 #[test]
-fn auto_mode_of_a_file_looks_after_its_nodes() {
+fn auto_mode_in_an_eksctl_file_adds_its_node_pools() {
     let file = scenario_file("eksctl/own/auto-mode.yaml");
     let plan = load(&Request { cluster: Some(file.as_ref()), ..request("az-failure") }).expect("a scenario");
     assert!(plan.has_auto_mode());
@@ -548,20 +548,25 @@ fn auto_mode_of_a_file_looks_after_its_nodes() {
     assert!(plan.cluster.node_groups.iter().all(|group| group.pool.is_some()));
 }
 
-/// The scenario's autoscaler is for the scenario's own cluster.
+/// A scenario's autoscaler applies only to the scenario's own cluster.
 #[test]
-fn a_given_cluster_keeps_its_own_autoscaler() {
-    for (file, own) in
+fn eksctl_cluster_keeps_its_own_autoscaler() {
+    for (file, scaler) in
         [("eksctl/own/auto-mode.yaml", "EKS Auto Mode"), ("eksctl/29-cluster-with-karpenter.yaml", "Karpenter")]
     {
         let file = scenario_file(file);
         let on = |scenario| load(&Request { cluster: Some(file.as_ref()), ..request(scenario) }).expect("a scenario");
         let plan = on("scale-out-10x");
-        assert_eq!(plan.has_auto_mode(), own == "EKS Auto Mode");
+        assert_eq!(plan.has_auto_mode(), scaler == "EKS Auto Mode");
         assert!(plan.autoscaler.as_ref().is_some_and(|autoscaler| autoscaler.kind == AutoscalerKind::Karpenter));
-        assert!(plan.cluster.node_groups.iter().any(|group| group.pool.is_some()), "somebody launches nodes");
-        let told = format!("your cluster's nodes are scaled by {own}, so the scenario's Cluster Autoscaler is ignored");
-        assert!(plan.notes.iter().any(|note| note.kind == NoteKind::Warning && note.text == told), "{:#?}", plan.notes);
+        assert!(plan.cluster.node_groups.iter().any(|group| group.pool.is_some()), "a NodePool launches nodes");
+        let expected =
+            format!("your cluster's nodes are scaled by {scaler}, so the scenario's Cluster Autoscaler is ignored");
+        assert!(
+            plan.notes.iter().any(|note| note.kind == NoteKind::Warning && note.text == expected),
+            "{:#?}",
+            plan.notes
+        );
         assert!(!on("az-failure").notes.iter().any(|note| note.text.contains("is ignored")), "it has none of its own");
     }
 }
@@ -588,7 +593,7 @@ fn node_pools_of_auto_mode_are_balanced_from_kubernetes_1_37_on() {
         let text = format!(
             "duration = \"10m\"\n[cluster]\nversion = \"{version}\"\n[autoscaler]\nkind = \"{kind}\"\n[[node_pools]]\nname = \"own\"\n[[node_pools]]\nname = \"older\"\nconsolidation = \"when-empty-or-underutilized\"\n"
         );
-        std::fs::write(&file, text).expect("a folder for files that pass");
+        std::fs::write(&file, text).expect("a temporary folder");
         let plan = plan(&file.to_string_lossy());
         std::fs::remove_file(&file).expect("it was written");
         let pools = plan.cluster.node_groups.iter().filter_map(|group| group.pool.clone());

@@ -1,4 +1,4 @@
-//! The JSON schema: it accepts what loads, refuses what is misspelt, and describes every key and parameter.
+//! The JSON schema accepts valid scenarios, rejects misspelt keys, and describes every key and parameter.
 
 use scenarios::{library, schema};
 use serde_json::{Value, json};
@@ -29,7 +29,7 @@ fn json_of(text: &str) -> Value {
     value(toml::de::DeValue::Table(toml::de::DeTable::parse(text).expect("TOML").into_inner()))
 }
 
-/// What the schema objects to, by the keywords that it uses; patterns are left to a real validator.
+/// Returns the schema violations of a value. It checks only the keywords that the schema uses, except patterns.
 fn objections(schema: &Value, root: &Value, value: &Value, at: &str) -> Vec<String> {
     if let Some(reference) = schema["$ref"].as_str() {
         let target = root.pointer(&reference[1..]).expect("a reference of the schema");
@@ -37,22 +37,22 @@ fn objections(schema: &Value, root: &Value, value: &Value, at: &str) -> Vec<Stri
     }
     let mut found = Vec::new();
     if let Some(choices) = schema["anyOf"].as_array() {
-        let tries = choices.iter().map(|choice| objections(choice, root, value, at));
-        found.extend(tries.min_by_key(Vec::len).unwrap_or_default());
+        let alternatives = choices.iter().map(|choice| objections(choice, root, value, at));
+        found.extend(alternatives.min_by_key(Vec::len).unwrap_or_default());
     }
     let types: Vec<&str> = match &schema["type"] {
         Value::String(one) => vec![one],
         Value::Array(several) => several.iter().filter_map(Value::as_str).collect(),
         _ => vec![],
     };
-    if !types.is_empty() && !types.iter().any(|wanted| is_of(value, wanted)) {
+    if !types.is_empty() && !types.iter().any(|expected| is_of(value, expected)) {
         found.push(format!("{at}: not {types:?}"));
     }
     if schema["enum"].as_array().is_some_and(|allowed| !allowed.contains(value)) {
         found.push(format!("{at}: not allowed"));
     }
-    if let (Some(number), Some(least)) = (value.as_f64(), schema["minimum"].as_f64()) {
-        found.extend((number < least).then(|| format!("{at}: too small")));
+    if let (Some(number), Some(minimum)) = (value.as_f64(), schema["minimum"].as_f64()) {
+        found.extend((number < minimum).then(|| format!("{at}: too small")));
     }
     for (index, item) in value.as_array().into_iter().flatten().enumerate() {
         found.extend(objections(&schema["items"], root, item, &format!("{at}[{index}]")));
@@ -80,8 +80,8 @@ fn objections(schema: &Value, root: &Value, value: &Value, at: &str) -> Vec<Stri
     found
 }
 
-fn is_of(value: &Value, wanted: &str) -> bool {
-    match wanted {
+fn is_of(value: &Value, expected: &str) -> bool {
+    match expected {
         "string" => value.is_string(),
         "integer" => value.is_u64() || value.is_i64(),
         "number" => value.is_number(),
@@ -105,7 +105,7 @@ fn the_schema_accepts_the_library_and_a_file_with_every_key() {
 }
 
 #[test]
-fn the_schema_refuses_unknown_keys_at_every_depth_and_wrong_types() {
+fn schema_rejects_unknown_keys_and_wrong_types() {
     for (right, wrong) in [
         ("warm_up = ", "warmup = "),
         ("spot = ", "spots = "),
@@ -124,7 +124,7 @@ fn the_schema_refuses_unknown_keys_at_every_depth_and_wrong_types() {
 }
 
 #[test]
-fn what_a_version_decides_is_auto_or_a_flag() {
+fn version_dependent_parameter_accepts_auto_or_a_boolean() {
     for value in ["true", "false", "\"auto\""] {
         let text = EVERYTHING
             .replace("nlb.cross_zone = true", &format!("nlb.cross_zone = true\nscheduler.pops_backoff = {value}"));
@@ -148,7 +148,7 @@ fn the_schema_describes_every_parameter_with_its_default() {
 }
 
 #[test]
-fn the_schema_knows_the_metrics_of_cpu_proxies_and_dependencies() {
+fn schema_covers_cpu_proxy_and_dependency_metrics() {
     let schema = schema();
     let patterns = &schema["properties"]["objectives"]["patternProperties"];
     for pattern in [r"^cpu\.node\.peak$", r"^dependency\..+\.downtime$", r"^call\..+\.ejections$"] {

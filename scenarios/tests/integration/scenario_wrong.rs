@@ -1,11 +1,11 @@
-//! Wrong input: each file of the corpus has one mistake, and gives one error that names its line and its remedy.
+//! Invalid input: each file in the corpus has one problem, and gives one error with its line and a remedy.
 
 use proptest::prelude::*;
 use scenarios::{InputErrors, Request, library, load};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The files of `data/wrong`, the line of the mistake (0 is the whole file), and what the error must say.
+/// The files in `data/wrong`, each with the error's line (0 for the whole file) and expected text.
 const WRONG: &[(&str, usize, &str)] = &[
     ("01-unknown-key.toml", 2, "durration: unknown key; did you mean duration"),
     ("02-unknown-nested-key.toml", 12, "cluster.node_groups[0].instancetype: unknown key; did you mean instance_type"),
@@ -16,11 +16,11 @@ const WRONG: &[(&str, usize, &str)] = &[
     ),
     ("04-text-for-count.toml", 4, "replications: expected an integer, found \"18\"; remove the quotes"),
     ("05-text-for-flag.toml", 16, "cluster.node_groups[0].spot: expected true or false, found \"yes\""),
-    ("06-odd-duration.toml", 2, "duration: expected a duration such as"),
+    ("06-invalid-duration.toml", 2, "duration: expected a duration such as"),
     ("07-warm-up-too-long.toml", 3, "warm_up: 2h must be shorter than the duration, 1h"),
     ("08-fault-after-the-end.toml", 20, "faults[0].at: 1h30m must be before the end of the run at 1h"),
     (
-        "09-zone-elsewhere.toml",
+        "09-unknown-fault-zone.toml",
         19,
         "faults[0].zone: unknown zone \"d\"; expected one of eu-west-1a, eu-west-1b, eu-west-1c, \"first\" or \"second\"",
     ),
@@ -48,7 +48,7 @@ const WRONG: &[(&str, usize, &str)] = &[
     ("19-parameter-out-of-range.toml", 24, "expected 10ms to 50s, found"),
     ("20-parameter-of-another-kind.toml", 24, "parameters.etcd.fsync: expected a distribution of durations"),
     (
-        "21-placement-elsewhere.toml",
+        "21-unknown-placement-zone.toml",
         24,
         "parameters.placement.etcd_leader_zone: unknown zone \"f\"; the control plane's zones are eu-west-1a, eu-west-1b, eu-west-1c",
     ),
@@ -78,7 +78,7 @@ const WRONG: &[(&str, usize, &str)] = &[
         "objectives.api.availability: expected a comparison with a percentage such as \">= 99.95%\", found \"99.95%\"",
     ),
     (
-        "27-more-than-all.toml",
+        "27-percentage-above-100.toml",
         24,
         "objectives.api.availability: expected a percentage from 0% to 100%, found \">= 150%\"",
     ),
@@ -91,13 +91,13 @@ const WRONG: &[(&str, usize, &str)] = &[
         25,
         "deployments[0].memory: \"256\" has no unit and means bytes; did you mean 256Mi",
     ),
-    ("33-odd-cpu.toml", 25, "deployments[0].cpu: expected a CPU quantity such as 250m"),
+    ("33-invalid-cpu.toml", 25, "deployments[0].cpu: expected a CPU quantity such as 250m"),
     (
-        "34-odd-taint.toml",
+        "34-invalid-taint.toml",
         16,
         "cluster.node_groups[0].taints[0]: expected key=value:effect or key:effect with the effect NoSchedule, PreferNoSchedule or NoExecute, found \"gpu=true:Never\"",
     ),
-    ("35-scales-nothing.toml", 28, "changes[0].deployment: unknown value \"wbe\"; did you mean web"),
+    ("35-scale-unknown-deployment.toml", 28, "changes[0].deployment: unknown value \"wbe\"; did you mean web"),
     (
         "36-scales-beyond-bounds.toml",
         26,
@@ -111,7 +111,7 @@ const WRONG: &[(&str, usize, &str)] = &[
         "cluster: missing required key; add a [cluster] table or the path of an eksctl file, or use --cluster FILE",
     ),
     (
-        "40-dark-twice.toml",
+        "40-overlapping-zone-outages.toml",
         23,
         "faults[1]: overlaps faults[0] on line 17: the zone is down from 10m to 40m, and this fault starts at 20m",
     ),
@@ -158,7 +158,7 @@ const WRONG: &[(&str, usize, &str)] = &[
         "variants[1].name: \"fast\" is already the name of another variant or of the base scenario",
     ),
     (
-        "59-variant-of-nothing.toml",
+        "59-variant-unknown-parameter.toml",
         26,
         "parameters.nlb.crosszone: unknown parameter; did you mean nlb.cross_zone (in the variant \"fast\")",
     ),
@@ -201,11 +201,7 @@ const WRONG: &[(&str, usize, &str)] = &[
     ),
     ("77-fargate-without-private-subnet.yaml", 14, "fargateProfiles: needs private subnets"),
     ("78-version-without-quotes.yaml", 7, "metadata.version: expected 1.10 or later, found 1.3; did you mean \"1.30\""),
-    (
-        "79-version-of-the-future.yaml",
-        7,
-        "metadata.version: expected a Kubernetes version such as \"1.33\", found 2.99",
-    ),
+    ("79-future-version.yaml", 7, "metadata.version: expected a Kubernetes version such as \"1.33\", found 2.99"),
     (
         "80-list.yaml",
         2,
@@ -216,34 +212,34 @@ const WRONG: &[(&str, usize, &str)] = &[
     ("85-change-to-unknown-tier.toml", 19, "changes[0].tier: unknown value \"xxl\"; did you mean xl"),
     ("86-change-tier-without-tier.toml", 17, "changes[0].tier: missing required key. The new tier"),
     (
-        "87-shift-elsewhere.toml",
+        "87-shift-unknown-zone.toml",
         19,
         "changes[0].zone: unknown zone \"f\"; expected one of eu-west-1a, eu-west-1b, eu-west-1c, \"first\" or \"second\"",
     ),
     (
-        "88-upgrade-of-nothing.toml",
+        "88-unknown-change-kind.toml",
         18,
         "changes[0].kind: unknown value \"control_plane.upgrad\"; did you mean control_plane.upgrade",
     ),
-    ("90-odd-sts-answer.toml", 19, "faults[0].answer: unknown value \"refused\"; did you mean refuses"),
+    ("90-unknown-sts-response.toml", 19, "faults[0].answer: unknown value \"refused\"; did you mean refuses"),
     (
-        "91-sts-fails-twice.toml",
+        "91-overlapping-sts-outages.toml",
         22,
         "faults[1]: overlaps faults[0] on line 17: STS is down from 10m to 20m, and this fault starts at 15m",
     ),
-    ("92-counted-agents.toml", 19, "clients[0].count: does not apply to agents, which run one instance per node"),
-    ("93-busy-administrator.toml", 19, "clients[0].qps: applies only to agents and operators, not to the class admin"),
-    ("94-restarts-nobody.toml", 23, "changes[0].client: unknown value \"metric\"; did you mean metrics"),
-    ("95-odd-fsync-law.toml", 19, "faults[0].fsync: expected a distribution of durations"),
-    ("96-drains-nothing.toml", 25, "changes[0].node_group: unknown value \"generel\"; did you mean general"),
+    ("92-count-on-agents.toml", 19, "clients[0].count: does not apply to agents, which run one instance per node"),
+    ("93-qps-on-admin.toml", 19, "clients[0].qps: applies only to agents and operators, not to the class admin"),
+    ("94-restart-unknown-client.toml", 23, "changes[0].client: unknown value \"metric\"; did you mean metrics"),
+    ("95-invalid-fsync-distribution.toml", 19, "faults[0].fsync: expected a distribution of durations"),
+    ("96-drain-unknown-group.toml", 25, "changes[0].node_group: unknown value \"generel\"; did you mean general"),
     ("96-slow-disk-twice.toml", 20, "faults[0].times: cannot be set together with fsync"),
     (
-        "97-odd-budget.toml",
+        "97-invalid-budget.toml",
         25,
         "deployments[0].pdb_min_available: expected a number of pods such as \"2\" or a percentage such as \"50%\", found \"most\"",
     ),
     (
-        "97-odd-etcd-member.toml",
+        "97-invalid-etcd-member.toml",
         19,
         "faults[0].member: expected \"leader\", \"follower\" or one of the zones eu-west-1a, eu-west-1b, eu-west-1c, found \"folower\"",
     ),
@@ -254,7 +250,7 @@ const WRONG: &[(&str, usize, &str)] = &[
         25,
         "deployments[0].hpa_max: an autoscaler on CPU requires the pods' CPU usage; set load",
     ),
-    ("99-updates-nothing.toml", 28, "changes[0].deployment: unknown value \"wbe\"; did you mean web"),
+    ("99-update-unknown-deployment.toml", 28, "changes[0].deployment: unknown value \"wbe\"; did you mean web"),
     ("d01-daemon-set-twice.toml", 12, "daemon_sets[0].name: duplicate DaemonSet \"kube-proxy\""),
     ("d02-daemon-set-after-the-end.toml", 13, "daemon_sets[0].created: 2h must be before the end of the run at 1h"),
     (
@@ -263,12 +259,12 @@ const WRONG: &[(&str, usize, &str)] = &[
         "deployments[0].priority: expected a PriorityClass value up to 1000000000, system-cluster-critical or system-node-critical, found \"2000000000\"",
     ),
     (
-        "d04-odd-node-affinity.toml",
+        "d04-invalid-node-affinity.toml",
         13,
         "deployments[0].node_affinity[0]: expected \"key in a,b\", \"key notin a,b\", \"key exists\", \"key doesnotexist\", \"key gt 7\" or \"key lt 7\", found \"role is graphics\"",
     ),
     (
-        "d05-neighbour-of-nobody.toml",
+        "d05-anti-affinity-unknown-deployment.toml",
         13,
         "deployments[0].pod_anti_affinity[0]: unknown Deployment \"wbe\"; did you mean web",
     ),
@@ -278,7 +274,7 @@ const WRONG: &[(&str, usize, &str)] = &[
         "deployments[0].preferred_nodes[0]: expected a weight of 1 to 100 and a requirement, such as \"50: role in a,b\", found \"500: role exists\"",
     ),
     (
-        "i01-odd-init-container.toml",
+        "i01-invalid-init-container.toml",
         13,
         "deployments[0].init_containers[0]: expected a run time and optionally an image, size and registry, such as \"30s\", \"30s migrate 200Mi\" or \"1s busybox public\", found \"migrate 200Mi\"",
     ),
@@ -287,7 +283,7 @@ const WRONG: &[(&str, usize, &str)] = &[
         18,
         "deployments[1].image: the image \"shop\" is already defined with a different size or registry (1Gi)",
     ),
-    ("i03-pre-stop-of-nothing.toml", 13, "deployments[0].pre_stop: has no effect without ends_after"),
+    ("i03-pre-stop-without-ends-after.toml", 13, "deployments[0].pre_stop: has no effect without ends_after"),
     (
         "i04-size-without-unit.toml",
         13,
@@ -299,21 +295,21 @@ const WRONG: &[(&str, usize, &str)] = &[
         "jobs[0].schedule: expected a cron schedule such as \"*/15 * * * *\", found \"every hour\"",
     ),
     ("i06-schedule-and-created.toml", 14, "jobs[0].created: cannot be set together with schedule"),
-    ("n01-after-nobody.toml", 27, "faults[1].after: unknown value \"drak\"; did you mean dark"),
+    ("n01-after-unknown-step.toml", 27, "faults[1].after: unknown value \"drak\"; did you mean dark"),
     ("n02-after-itself.toml", 21, "faults[0].after: the `after` references form a cycle"),
     ("n03-at-and-after.toml", 28, "faults[1].after: cannot be set together with `at`"),
     ("n04-wait-alone.toml", 21, "faults[0].wait: requires `after`"),
     ("n05-name-twice.toml", 26, "faults[1].name: duplicate name \"dark\", already used by faults[0] on line 17"),
     ("n06-after-the-end.toml", 26, "faults[1].after: 1h must be before the end of the run at 1h"),
     (
-        "n07-all-lost.toml",
+        "n07-packet-loss-too-high.toml",
         21,
         "faults[0].loss: expected a percentage from 0% to 20%, found \"50%\"; use zone.cut_off to drop all traffic",
     ),
     ("n08-latency-without-unit.toml", 21, "faults[0].latency: "),
     ("n09-latency-too-long.toml", 21, "faults[0].latency: expected a mean of 0s to 2s, found \"30s\""),
     (
-        "n10-cut-off-twice.toml",
+        "n10-overlapping-partitions.toml",
         24,
         "faults[1]: overlaps faults[0] on line 17: the zone's network is down from 10m to 20m, and this fault starts at 15m",
     ),
@@ -322,19 +318,19 @@ const WRONG: &[(&str, usize, &str)] = &[
         17,
         "faults[0].at: missing start time; set `at`, or set `after` to the name of another fault or change",
     ),
-    ("v01-odd-access.toml", 18, "network.access: unknown value \"privat\"; did you mean private"),
+    ("v01-invalid-access.toml", 18, "network.access: unknown value \"privat\"; did you mean private"),
     (
         "v02-many-ranges.toml",
         18,
         "network.public_access_cidrs: expected 1 to 40 CIDR blocks, found 41; remove the key to allow 0.0.0.0/0",
     ),
     (
-        "v03-odd-range.toml",
+        "v03-invalid-range.toml",
         18,
         "network.public_access_cidrs[0]: expected a CIDR block such as 203.0.113.0/24, found \"203.0.113.7/33\"",
     ),
     (
-        "v04-office-in-the-vpc.toml",
+        "v04-connected-cidr-overlaps-vpc.toml",
         19,
         "network.connected[0].cidr: 192.168.10.0/24 overlaps the VPC's CIDR block 192.168.0.0/16, so it cannot be routed",
     ),
@@ -345,16 +341,16 @@ const WRONG: &[(&str, usize, &str)] = &[
         "network.free_addresses.private-eu-west-1d: unknown value \"private-eu-west-1d\"; did you mean private-eu-west-1",
     ),
     (
-        "v07-odd-rule.toml",
+        "v07-invalid-rule.toml",
         19,
         "network.security_groups[0].inbound[0]: expected a rule such as \"443 from 10.0.0.0/8\", \"1025-65535 from eks-cluster-sg\" or \"all from eks-cluster-sg\", found \"https from 10.0.0.0/8\"",
     ),
     (
-        "v08-rule-from-nobody.toml",
+        "v08-rule-unknown-source.toml",
         19,
         "network.security_groups[0].inbound[0]: unknown value \"ControlPlaneSecurityGrp\"; did you mean ControlPlaneSecurityGroup (a rule can name a security group or a CIDR block)",
     ),
-    ("v09-place-nowhere.toml", 23, "clients[0].place: unknown value \"ofice\"; did you mean office"),
+    ("v09-unknown-client-place.toml", 23, "clients[0].place: unknown value \"ofice\"; did you mean office"),
     (
         "v10-address-outside-subnet.toml",
         20,
@@ -365,21 +361,21 @@ const WRONG: &[(&str, usize, &str)] = &[
         24,
         "clients[0].address: 10.0.0.5 is not in the CIDR block of office (172.31.0.0/16)",
     ),
-    ("v12-agents-elsewhere.toml", 19, "clients[0].place: does not apply to the class agents, which runs on the nodes"),
-    ("v13-no-nat-there.toml", 19, "faults[0].zone: eu-west-1b has no NAT gateway; the VPC has one in eu-west-1a"),
+    ("v12-place-on-agents.toml", 19, "clients[0].place: does not apply to the class agents, which runs on the nodes"),
+    ("v13-zone-without-nat.toml", 19, "faults[0].zone: eu-west-1b has no NAT gateway; the VPC has one in eu-west-1a"),
     (
-        "v14-no-interface-there.toml",
+        "v14-zone-without-eni.toml",
         19,
         "faults[0].zone: EKS has no network interface in eu-west-1c; the cluster's subnets are in eu-west-1a, eu-west-1b",
     ),
     ("v15-no-endpoint.toml", 19, "faults[0].service: the VPC has no endpoint for \"s3\" or any other service"),
     ("v16-unknown-group.toml", 19, "changes[0].group: unknown value \"eks-cluster-gs\"; did you mean eks-cluster-sg"),
     (
-        "v17-revokes-nothing.toml",
+        "v17-revoke-unknown-rule.toml",
         17,
         "changes[0].rule: eks-cluster-sg has no such inbound rule; its inbound rules are: \"all from eks-cluster-sg\", \"all from ClusterSharedNodeSecurityGroup\"",
     ),
-    ("v18-nobody-deletes.toml", 19, "changes[0].client: unknown value \"amdin\"; did you mean admin"),
+    ("v18-delete-unknown-client.toml", 19, "changes[0].client: unknown value \"amdin\"; did you mean admin"),
     (
         "v19-access-off.toml",
         19,
@@ -392,12 +388,12 @@ const WRONG: &[(&str, usize, &str)] = &[
     ),
     ("v21-variant-of-another-length.toml", 19, "variants[0].duration: unknown key; expected one of name, parameters"),
     (
-        "v21b-group-in-no-zone.toml",
+        "v21b-group-unknown-zone.toml",
         13,
         "cluster.node_groups[0].zones[0]: unknown zone \"c\"; the cluster's zones are eu-west-1a, eu-west-1b (in the variant \"two zones\")",
     ),
     (
-        "v21c-variant-fails-nothing.toml",
+        "v21c-variant-without-fault-target.toml",
         21,
         "faults[0].zone: the VPC has no NAT gateway (in the variant \"no way out\")",
     ),
@@ -407,7 +403,7 @@ const WRONG: &[(&str, usize, &str)] = &[
         "clients[0].address: 10.0.0.5 is a private address, but the client is on the internet",
     ),
     (
-        "v23-nodes-of-no-group.toml",
+        "v23-unknown-node-security-group.toml",
         16,
         "cluster.node_groups[0].security_groups[0]: unknown value \"eks-cluster\"; did you mean eks-cluster-sg",
     ),
@@ -417,21 +413,21 @@ const WRONG: &[(&str, usize, &str)] = &[
         "network.cidr: expected a CIDR block of /16 to /24 such as 10.10.0.0/16, found \"10.0.0.0/8\"",
     ),
     (
-        "v25-zone-of-the-internet.toml",
+        "v25-zone-on-internet-client.toml",
         19,
         "clients[0].zone: applies only if place is public-subnet, private-subnet or vpc",
     ),
     (
-        "v90-objective-of-no-workload.toml",
+        "v90-objective-unknown-workload.toml",
         28,
         "objectives.workload.wbe.recovery: unknown metric; did you mean workload.web.recovery",
     ),
-    ("w01-patient-webhook.toml", 19, "webhooks[0].timeout: expected 1s to 30s, found 1m"),
-    ("w02-webhook-of-nothing.toml", 19, "webhooks[0].deployment: expected one of service-1"),
+    ("w01-webhook-timeout-too-long.toml", 19, "webhooks[0].timeout: expected 1s to 30s, found 1m"),
+    ("w02-webhook-unknown-deployment.toml", 19, "webhooks[0].deployment: expected one of service-1"),
     ("w03-unknown-webhook.toml", 22, "faults[0].webhook: unknown value \"gaurd\"; did you mean guard"),
-    ("w04-odd-failure-policy.toml", 19, "webhooks[0].failure_policy: unknown value \"fail\"; did you mean Fail"),
+    ("w04-invalid-failure-policy.toml", 19, "webhooks[0].failure_policy: unknown value \"fail\"; did you mean Fail"),
     (
-        "w05-odd-partition.toml",
+        "w05-invalid-partition.toml",
         19,
         "faults[0].target: unknown value \"follower\"; expected \"leader\", \"all\" or one of the zones eu-west-1a, eu-west-1b, eu-west-1c",
     ),
@@ -442,64 +438,68 @@ const WRONG: &[(&str, usize, &str)] = &[
         "cluster.fargate_profiles[0].selectors[0].namespace: missing required key",
     ),
     (
-        "w08-fargate-elsewhere.toml",
+        "w08-fargate-unknown-zone.toml",
         12,
         "cluster.fargate_profiles[0].zones[0]: unknown zone \"d\"; the cluster's zones are eu-west-1a, eu-west-1b, eu-west-1c",
     ),
-    ("w09-two-profiles-of-a-name.toml", 14, "cluster.fargate_profiles[1].name: duplicate Fargate profile \"fp\""),
+    ("w09-duplicate-fargate-profile.toml", 14, "cluster.fargate_profiles[1].name: duplicate Fargate profile \"fp\""),
     (
-        "w10-repairs-its-own.toml",
+        "w10-auto-repair-self-managed.toml",
         13,
         "cluster.node_groups[0].auto_repair: node auto repair requires a managed node group, but this group is self-managed",
     ),
     (
-        "w11-shift-elsewhere.toml",
+        "w11-shift-unknown-zone.toml",
         16,
         "changes[0].zone: unknown zone \"d\"; expected one of eu-west-1a, eu-west-1b, eu-west-1c, \"first\" or \"second\"",
     ),
-    ("w12-probe-without-a-pause.toml", 15, "deployments[0].readiness_period: expected at least 1s, found 0s"),
+    ("w12-zero-probe-period.toml", 15, "deployments[0].readiness_period: expected at least 1s, found 0s"),
     (
         "w13-image-larger-than-a-volume.toml",
         15,
         "deployments[0].image_size: 10238976Gi is larger than the largest node volume, 16384Gi",
     ),
-    ("w14-patch-of-nothing.toml", 13, "changes[0]: the cluster has no Fargate profile"),
+    ("w14-patch-without-fargate.toml", 13, "changes[0]: the cluster has no Fargate profile"),
     (
-        "w15-outlives-auto-mode.toml",
+        "w15-auto-mode-expiry-too-long.toml",
         14,
         "node_pools[0].expire_after: together with termination_grace_period it is 21d20h, but EKS Auto Mode limits a node's lifetime to 21d",
     ),
     (
-        "w16-ami-of-nothing.toml",
+        "w16-new-ami-without-node-pool.toml",
         13,
         "changes[0]: the cluster has no NodePool; set autoscaler.kind to \"karpenter\" or \"auto-mode\"",
     ),
-    ("w17-ami-of-a-group.toml", 18, "changes[0].node_pool: expected general-purpose, found \"general\""),
+    ("w17-new-ami-on-node-group.toml", 18, "changes[0].node_pool: expected general-purpose, found \"general\""),
     (
         "w18-buffer-without-karpenter.toml",
         22,
         "capacity_buffers: capacity buffers require autoscaler.kind = \"karpenter\"",
     ),
     (
-        "w19-buffer-of-no-size.toml",
+        "w19-buffer-without-size.toml",
         22,
         "capacity_buffers[0].replicas: missing size; set replicas, percentage or limits",
     ),
-    ("w20-buffer-of-nothing.toml", 24, "capacity_buffers[0].deployment: unknown value \"wbe\"; did you mean web"),
+    (
+        "w20-buffer-unknown-deployment.toml",
+        24,
+        "capacity_buffers[0].deployment: unknown value \"wbe\"; did you mean web",
+    ),
     (
         "w21-buffer-below-one-pod.toml",
         26,
         "capacity_buffers[0].limits: the limits are too small for one web pod, which requests 2 CPU and 1Gi",
     ),
-    ("w22-two-buffers-of-a-name.toml", 28, "capacity_buffers[1].name: duplicate CapacityBuffer \"spare\""),
-    ("w23-odd-policy.toml", 24, "node_pools[0].consolidation: unknown value \"balance\"; did you mean balanced"),
+    ("w22-duplicate-buffer.toml", 28, "capacity_buffers[1].name: duplicate CapacityBuffer \"spare\""),
+    ("w23-invalid-policy.toml", 24, "node_pools[0].consolidation: unknown value \"balance\"; did you mean balanced"),
     (
-        "w24-updates-its-own.toml",
+        "w24-update-self-managed-group.toml",
         15,
         "changes[0].node_group: \"own\" is not a managed node group, and the cluster has none",
     ),
-    ("x01-lists-nowhere.toml", 24, "clients[0].namespace: unknown value \"shp\"; did you mean shop"),
-    ("x02-lists-nobody.toml", 24, "clients[0].labels: no pods have these labels; set labels on a Deployment"),
+    ("x01-list-unknown-namespace.toml", 24, "clients[0].namespace: unknown value \"shp\"; did you mean shop"),
+    ("x02-list-unmatched-labels.toml", 24, "clients[0].labels: no pods have these labels; set labels on a Deployment"),
     ("x03-watches-by-node.toml", 25, "clients[0].own_node: applies only with does = \"list\""),
     (
         "y01-one-type-and-several.toml",
@@ -507,25 +507,25 @@ const WRONG: &[(&str, usize, &str)] = &[
         "cluster.node_groups[0].instance_types: cannot be set together with instance_type",
     ),
     (
-        "y02-shortage-of-a-type-that-nobody-launches.toml",
+        "y02-shortage-unused-type.toml",
         14,
         "faults[0].instance_type: no node group launches \"m5a.lage\"; did you mean m5a.large",
     ),
     (
-        "y03-bounds-that-cross.toml",
+        "y03-min-above-max.toml",
         26,
         "changes[0].min: 20 is greater than the group's max (9); set max in this change too",
     ),
-    ("y04-scales-nothing.toml", 23, "changes[0].desired: missing size; set desired, min or max"),
+    ("y04-scale-without-size.toml", 23, "changes[0].desired: missing size; set desired, min or max"),
     ("z01-request-above-limit.toml", 16, "deployments[0].memory: 256Mi is greater than memory_limit (200Mi)"),
     (
         "z02-use-above-limit.toml",
         18,
         "deployments[0].memory_used: 301Mi is greater than memory_limit (300Mi), so every pod would be OOMKilled",
     ),
-    ("z03-leak-of-nothing.toml", 22, "faults[0].per_minute: must be at least 1Mi"),
+    ("z03-zero-leak-rate.toml", 22, "faults[0].per_minute: must be at least 1Mi"),
     (
-        "z04-leak-up-to-less.toml",
+        "z04-leak-cap-below-usage.toml",
         23,
         "faults[0].up_to: 256Mi must be greater than the initial memory usage of a web pod, 256Mi",
     ),
@@ -544,7 +544,7 @@ fn scratch(name: &str) -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join(name)
 }
 
-/// The errors of a scenario, or of an eksctl file under the first built-in one.
+/// Returns the errors of a scenario file, or of an eksctl file loaded with `az-failure`.
 fn errors_of(path: &Path) -> InputErrors {
     let shown = path.to_string_lossy();
     let yaml = path.extension().is_some_and(|ending| ending == "yaml");
@@ -559,10 +559,10 @@ fn set(path_and_value: &str) -> String {
 
 #[test]
 fn each_wrong_file_gives_one_error_with_its_line_and_remedy() {
-    for (name, line, says) in WRONG {
+    for (name, line, expected) in WRONG {
         let errors = errors_of(&corpus().join(name));
         let shown = errors.to_string();
-        assert!(shown.contains(says), "{shown}\nwants: {says}");
+        assert!(shown.contains(expected), "{shown}\nexpected: {expected}");
         assert_eq!((errors.0.len(), errors.0[0].line), (1, *line), "{shown}");
         assert!(errors.0[0].file.ends_with(name) && !errors.0[0].problem.ends_with('.'), "{shown}");
         assert!(shown.lines().count() == 1 && shown.chars().all(|c| !c.is_control()), "{shown:?}");
@@ -582,7 +582,7 @@ fn the_table_names_every_file_of_the_corpus() {
 }
 
 #[test]
-fn all_errors_of_a_file_come_at_once_in_the_order_of_lines() {
+fn all_errors_are_reported_in_line_order() {
     let path = scratch("many.toml");
     let text = "warmup = \"1m\"\nduration = 5\n[cluster]\nregion = \"mars\"\n[[faults]]\nkind = \"x\"\n";
     fs::write(&path, text).expect("the scratch folder");
@@ -591,7 +591,7 @@ fn all_errors_of_a_file_come_at_once_in_the_order_of_lines() {
 }
 
 #[test]
-fn what_is_no_readable_file_is_named() {
+fn unreadable_paths_are_reported() {
     let folder = scratch("folder.toml");
     fs::create_dir_all(&folder).expect("the scratch folder");
     assert!(errors_of(&folder).to_string().ends_with("folder.toml: expected a TOML scenario, found a directory"));
@@ -602,19 +602,19 @@ fn what_is_no_readable_file_is_named() {
 }
 
 #[test]
-fn a_hundred_megabytes_of_noise_are_refused_unread() {
-    for (name, says) in [("huge.toml", "is larger than 4 MiB"), ("huge.yaml", "is larger than 4 MiB")] {
+fn oversized_file_is_rejected_without_reading_it() {
+    for (name, expected) in [("huge.toml", "is larger than 4 MiB"), ("huge.yaml", "is larger than 4 MiB")] {
         let path = scratch(name);
         fs::write(&path, [7; 4096]).expect("the scratch folder");
         fs::File::options().write(true).open(&path).and_then(|file| file.set_len(100 << 20)).expect("a sparse file");
         let shown = errors_of(&path).to_string();
-        assert!(shown.contains(says), "{shown}");
+        assert!(shown.contains(expected), "{shown}");
         fs::remove_file(&path).expect("written above");
     }
 }
 
 #[test]
-fn a_flood_of_mistakes_is_told_in_a_hundred_lines() {
+fn errors_are_capped_at_one_hundred() {
     let path = scratch("flood.toml");
     let keys: String = (0..200_000).map(|number| format!("key_{number} = 1\n")).collect();
     fs::write(&path, keys).expect("the scratch folder");
@@ -627,7 +627,7 @@ fn a_flood_of_mistakes_is_told_in_a_hundred_lines() {
 
 #[cfg(unix)]
 #[test]
-fn a_pipe_that_nobody_writes_to_is_refused_unopened() {
+fn named_pipe_is_rejected_without_opening_it() {
     for name in ["pipe.toml", "pipe.yaml"] {
         let pipe = scratch(name);
         let _ = fs::remove_file(&pipe);
@@ -638,7 +638,7 @@ fn a_pipe_that_nobody_writes_to_is_refused_unopened() {
 
 #[cfg(unix)]
 #[test]
-fn a_file_without_end_is_refused() {
+fn device_file_is_rejected() {
     let link = scratch("endless.toml");
     let _ = fs::remove_file(&link);
     std::os::unix::fs::symlink("/dev/zero", &link).expect("the scratch folder");
@@ -646,8 +646,8 @@ fn a_file_without_end_is_refused() {
 }
 
 #[test]
-fn errors_of_set_name_set_as_their_place() {
-    for (argument, says) in [
+fn set_errors_name_the_flag_as_their_source() {
+    for (argument, expected) in [
         ("etcd.election_timeout", "--set: expected PATH=VALUE such as"),
         (
             "etcd.elction_timeout=1s",
@@ -667,11 +667,11 @@ fn errors_of_set_name_set_as_their_place() {
         ),
     ] {
         let shown = set(argument);
-        assert!(shown.contains(says), "{shown}\nwants: {says}");
+        assert!(shown.contains(expected), "{shown}\nexpected: {expected}");
     }
 }
 
-/// Loads a text as a scenario; whatever it is, it must not panic.
+/// Loads arbitrary bytes as a scenario, which must not panic.
 fn try_text(name: &str, bytes: &[u8]) {
     let path = scratch(name);
     fs::write(&path, bytes).expect("the scratch folder");
@@ -685,7 +685,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
 
     #[test]
-    fn no_mutated_scenario_makes_it_panic(
+    fn no_mutated_scenario_causes_a_panic(
         which in 0usize..4,
         cuts in prop::collection::vec((any::<prop::sample::Index>(), 0usize..12, "\\PC{0,6}"), 1..4),
     ) {
@@ -703,7 +703,7 @@ proptest! {
     }
 
     #[test]
-    fn no_swapped_value_makes_it_panic(line in any::<prop::sample::Index>(), value in prop::sample::select(vec![
+    fn no_swapped_value_causes_a_panic(line in any::<prop::sample::Index>(), value in prop::sample::select(vec![
         "0", "-1", "1e400", "nan", "\"\"", "\"0\"", "true", "[]", "{}", "[[]]", "[{}]", "1979-05-27", "18446744073709551616",
         "\"99999999999h\"", "\"first\"", "\"d\"", "\"1.30\"", "[\"c\", \"d\"]", "\"0s\"",
     ])) {
@@ -716,13 +716,13 @@ proptest! {
     }
 
     #[test]
-    fn no_set_makes_it_panic(path in "[a-z_.]{0,30}", value in "\\PC{0,20}") {
+    fn no_set_causes_a_panic(path in "[a-z_.]{0,30}", value in "\\PC{0,20}") {
         let sets = [format!("{path}={value}"), value];
         let _ = load(&Request { scenario: "az-failure", cluster: None, sets: &sets, still: true });
     }
 }
 
-/// What is said of a pod trace with this text.
+/// Returns the errors of an invalid pod trace.
 fn wrong_trace(text: &str) -> String {
     let path = std::env::temp_dir().join(format!("ekssim-trace-{}-{}.csv", std::process::id(), text.len()));
     std::fs::write(&path, text).expect("a file");
@@ -733,7 +733,7 @@ fn wrong_trace(text: &str) -> String {
 }
 
 #[test]
-fn a_wrong_pod_trace_names_line_column_found_and_allowed() {
+fn pod_trace_errors_give_line_column_found_and_expected() {
     let header = "name,arrival_s,cpu_milli,memory_mib,duration_s\n";
     for (rest, parts) in [
         ("a,1.5,100,128,3\nb,x,100,128,3\n", &[":3: arrival_s: expected seconds from 0", "found \"x\""][..]),

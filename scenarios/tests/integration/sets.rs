@@ -1,4 +1,4 @@
-//! `--set` reaches every key of a scenario, whatever file its cluster comes from.
+//! `--set` can override every key of a scenario, wherever its cluster comes from.
 
 use scenarios::{Request, load};
 use sim_eks::Plan;
@@ -17,7 +17,7 @@ fn plan(scenario: &str, sets: &[&str]) -> Plan {
 }
 
 #[test]
-fn a_set_key_is_what_the_file_would_say() {
+fn set_is_equivalent_to_the_key_in_a_file() {
     let group = |set: &str| plan("az-failure", &[set]).cluster.node_groups.remove(0);
     assert_eq!(group("cluster.node_groups.general.instance_type=m6i.large").preferred().instance_type, "m6i.large");
     assert_eq!(group("cluster.node_groups[0].desired=7").desired, 7);
@@ -35,7 +35,7 @@ fn a_set_key_is_what_the_file_would_say() {
 }
 
 #[test]
-fn a_number_of_nodes_moves_the_bounds_of_their_group() {
+fn nodes_shorthand_widens_the_group_bounds() {
     let group = plan("az-failure", &["nodes=12"]).cluster.node_groups.remove(0);
     assert_eq!((group.min, group.desired, group.max), (3, 12, 12));
     let group = plan("az-failure", &["nodes=2"]).cluster.node_groups.remove(0);
@@ -43,7 +43,7 @@ fn a_number_of_nodes_moves_the_bounds_of_their_group() {
 }
 
 #[test]
-fn what_is_set_holds_in_every_variant() {
+fn set_applies_to_every_variant() {
     let plan = plan("single-nat-zone-loss", &["network.nat=Disable", "nodes=9"]);
     assert!(plan.variants.iter().all(|variant| variant.plan.cluster.network.nat_gateways.is_empty()));
     assert!(plan.variants.iter().all(|variant| variant.plan.cluster.nodes() == 9));
@@ -75,7 +75,7 @@ fn wrong_value_of_a_referenced_deployment_is_one_error() {
 }
 
 #[test]
-fn what_cannot_be_set_is_told_with_the_nearest_that_can() {
+fn set_suggests_nearest_key() {
     for (scenario, set, message) in [
         ("az-failure", "nodez=9", "--set: nodez: unknown key; did you mean nodes"),
         ("az-failure", "network.natt=Single", "--set: network.natt: unknown key \"natt\"; did you mean nat"),
@@ -113,13 +113,13 @@ fn what_cannot_be_set_is_told_with_the_nearest_that_can() {
         ),
         ("az-failure", "etcd.election_timeou=2s", "did you mean etcd.election_timeout"),
     ] {
-        let told = with(scenario, None, &[set]).expect_err(set);
-        assert!(told.contains(message), "{set}: {told}");
+        let error = with(scenario, None, &[set]).expect_err(set);
+        assert!(error.contains(message), "{set}: {error}");
     }
 }
 
 #[test]
-fn a_whole_table_is_set_as_a_file_has_it() {
+fn set_accepts_inline_tables() {
     assert_eq!(plan("az-failure", &["network={ nat = \"Disable\" }"]).cluster.network.nat_gateways.len(), 0);
     let web = plan("az-failure", &["workload=null", "deployments=[{ name = \"web\", replicas = 4 }]"]);
     assert_eq!(web.deployments.iter().find(|one| one.name == "web").map(|web| web.replicas), Some(4));

@@ -1,4 +1,4 @@
-//! Pod traces and price files in every form in which spreadsheets save a table, and damaged ones.
+//! Property tests of pod traces and price files in every spreadsheet CSV dialect, including damaged files.
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;

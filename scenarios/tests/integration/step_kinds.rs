@@ -1,12 +1,12 @@
-//! The kinds of faults and changes with their keys, read from the format's own schema, and values for each key.
-//! A new key without values here fails the tests that use this module.
+//! Every kind of fault and change with its keys, read from the schema, and sample values for each key. A new key
+//! without sample values fails the tests that use this module.
 
 use crate::faults::load;
 use serde_json::Value;
 use sim_kernel::Draw;
 use std::sync::LazyLock;
 
-/// A cluster on which the values below name something that exists.
+/// A cluster that has every object that the sample values refer to.
 pub const CLUSTER: &str = include_str!("../data/every_target.toml");
 
 /// The keys that say when a step happens.
@@ -14,11 +14,11 @@ const TIMING: [&str; 9] = ["kind", "name", "at", "after", "wait", "repeat", "eve
 
 pub static KINDS: LazyLock<Vec<StepKind>> = LazyLock::new(|| {
     let schema = scenarios::schema();
-    let of_table = |table: &'static str| {
+    let kinds_in = |table: &'static str| {
         let variants = schema["properties"][table]["items"]["anyOf"].as_array().expect("a list of kinds");
         variants.iter().map(move |variant| StepKind::new(table, variant))
     };
-    of_table("faults").chain(of_table("changes")).collect()
+    kinds_in("faults").chain(kinds_in("changes")).collect()
 });
 
 pub struct StepKind {
@@ -32,7 +32,7 @@ pub struct StepKind {
 struct Key {
     name: String,
     is_required: bool,
-    /// In TOML. The first is typical, and the others are often extreme.
+    /// Sample values in TOML. The first is typical, and the others are often extreme.
     values: Vec<String>,
 }
 
@@ -41,8 +41,8 @@ impl StepKind {
         let properties = schema["properties"].as_object().expect("keys");
         let name = properties["kind"]["enum"][0].as_str().expect("a name").to_owned();
         let required = schema["required"].as_array().expect("a list");
-        let own = properties.iter().filter(|(key, _)| !TIMING.contains(&key.as_str()));
-        let keys = own.map(|(key, property)| Key {
+        let specific = properties.iter().filter(|(key, _)| !TIMING.contains(&key.as_str()));
+        let keys = specific.map(|(key, property)| Key {
             name: key.clone(),
             is_required: required.iter().any(|required| required == key) || is_needed(&name, key),
             values: match property["enum"].as_array() {
@@ -74,7 +74,7 @@ impl StepKind {
     }
 }
 
-/// Appends a step to a scenario unless that is refused, in which case each error must name a field.
+/// Appends a step to a scenario if the result is valid. Otherwise, asserts that each error names a field.
 pub fn append_if_accepted(scenario: &mut String, step: &str) -> bool {
     let Err(errors) = load(&format!("{scenario}{step}")) else {
         scenario.push_str(step);
@@ -88,7 +88,7 @@ pub fn any_kind(draw: &mut Draw) -> &'static StepKind {
     &KINDS[draw.below(KINDS.len() as u64) as usize]
 }
 
-/// Keys that the schema calls optional, but without which a step is refused, does nothing, or depends on chance.
+/// Whether a step needs an optional key, because it would otherwise be rejected, do nothing or be random.
 fn is_needed(kind: &str, key: &str) -> bool {
     matches!(
         (kind, key),

@@ -17,7 +17,7 @@ const EKS: &str = include_str!("../../../tests/data/terraform/eks.tfstate");
 const VPC: &str = include_str!("../../../tests/data/terraform/vpc.tfstate");
 const EKSCTL: &str = include_str!("../../../tests/data/terraform/eksctl.yaml");
 
-/// Imports files by their arguments, which may end in a selector. An error has no folder names.
+/// Imports files by their arguments, which may end in a selector. Folder names are removed from errors.
 fn read(files: &[(&str, &[u8])]) -> Result<Imported, String> {
     let folder = TempDir::new().expect("a folder for tests");
     for (name, bytes) in files {
@@ -36,7 +36,7 @@ fn imported(texts: &[&str]) -> Imported {
     read(&files).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
-/// The model of some files. The scenario that `import` writes must give the same cluster, and no secret.
+/// Loads the model of some files, and asserts that the saved import gives the same cluster and contains no secret.
 fn model(texts: &[&str]) -> Model {
     let load = |imported: &Imported| {
         load_model_at_rest(imported, &[], None).unwrap_or_else(|errors| panic!("{errors}\n{}", imported.scenario()))
@@ -77,11 +77,11 @@ fn shown(raw: &str, key: &str) -> Value {
 /// For each subnet of the first node group, the zone of its NAT gateway.
 fn nat_zones(model: &Model) -> Vec<&str> {
     let (cluster, network) = (&model.cluster, &model.cluster.network);
-    let of_subnet = |subnet: &usize| match network.subnets[*subnet].routes.first().map(|route| route.target) {
+    let nat_zone = |subnet: &usize| match network.subnets[*subnet].routes.first().map(|route| route.target) {
         Some(RouteTarget::Nat(nat)) => cluster.zones[network.nat_gateways[nat].zone.index()].letter(),
         _ => "none",
     };
-    cluster.node_groups[0].subnets.iter().map(of_subnet).collect()
+    cluster.node_groups[0].subnets.iter().map(nat_zone).collect()
 }
 
 fn warnings(model: &Model) -> String {
@@ -96,10 +96,11 @@ fn two_root_modules_give_the_cluster_of_the_eksctl_file() {
     let values = |model: &Model| {
         let (cluster, group) = (&model.cluster, &model.cluster.node_groups[0]);
         let ranges: Vec<_> = group.subnets.iter().map(|subnet| cluster.network.subnets[*subnet].cidr).collect();
-        let of_cluster = (&cluster.name, &cluster.region, &cluster.version, &cluster.zones, &cluster.network.access);
-        let of_group =
+        let cluster_fields =
+            (&cluster.name, &cluster.region, &cluster.version, &cluster.zones, &cluster.network.access);
+        let group_fields =
             (&group.name, group.managed, group.min, group.desired, group.max, &group.offerings, &group.zones);
-        format!("{of_cluster:?} {of_group:?} {ranges:?} {:?} {}", nat_zones(model), group.labels["team"])
+        format!("{cluster_fields:?} {group_fields:?} {ranges:?} {:?} {}", nat_zones(model), group.labels["team"])
     };
     assert_eq!(values(&terraform), values(&eksctl));
     assert_eq!(nat_zones(&terraform), ["a", "a", "a"]);
@@ -185,7 +186,7 @@ fn endpoints_databases_and_security_groups_are_read() {
 }
 
 #[test]
-fn what_is_observed_replaces_what_is_declared() {
+fn observed_state_overrides_declared_state() {
     let running = json!({ "nodegroup": {
         "nodegroupName": "general-2026", "instanceTypes": ["m6i.large"], "subnets": ["subnet-private-a", "subnet-private-b"],
         "scalingConfig": { "minSize": 3, "desiredSize": 8, "maxSize": 9 },

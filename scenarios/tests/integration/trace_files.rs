@@ -82,7 +82,7 @@ fn skipped_lines_and_dropped_spans_are_warnings() {
 }
 
 #[test]
-fn near_misses_are_named_and_not_quoted() {
+fn wrong_formats_are_named_without_quoting_them() {
     let probe = line("web", 1, 1, 0, "GET /healthz");
     for (content, found) in [
         (

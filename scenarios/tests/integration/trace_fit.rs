@@ -13,7 +13,7 @@ use sim_eks::{Model, Record};
 use std::fs;
 use std::sync::Arc;
 
-/// The requests a second of every recording.
+/// The request rate of every recording, per second.
 const RATE: f64 = 40.0;
 /// The measured part of a run: 4,800 requests.
 const SECONDS: f64 = 120.0;
@@ -74,7 +74,7 @@ fn assert_near(found: f64, expected: f64, tolerance: f64) {
     assert!((found / expected - 1.0).abs() <= tolerance, "found {found}, expected {expected}");
 }
 
-/// Compares p50, p95 and p99 with those of the application, in which each call takes `delay` of its service longer.
+/// Compares p50, p95 and p99 with the application's, where each call is slowed by its service's `delay`.
 #[track_caller]
 fn assert_latency(record: &Record, requests: &[Visit], delay: &dyn Fn(&str) -> f64, tolerance: f64) {
     let mut millis: Vec<f64> = requests.iter().map(|request| request.millis(delay)).collect();
@@ -120,7 +120,7 @@ fn fit_recovers_rate_calls_stages_and_times() {
 #[test]
 fn fit_predicts_a_slow_service_from_healthy_traces() {
     let imported = fitted(&shop(), &[]);
-    // A delay of the stock hides in part behind the cart, and one of the price adds up to eight times.
+    // The parallel cart call partly hides a stock delay, while a price delay counts up to eight times.
     for service in ["stock", "price"] {
         let fault =
             format!(r#"faults = [{{ kind = "http.fault", deployment = "{service}", delay = "60ms", at = "1s" }}]"#);
@@ -166,16 +166,16 @@ fn cycle_keeps_its_time_and_is_a_warning() {
 #[test]
 fn calls_of_a_queue_consumer_are_a_warning() {
     let request = |index: usize| visit(["web", "worker"][index % 2], 10.0).then([visit("stock", 5.0)]);
-    let of_servers = otlp(&(0..40).map(request).collect::<Vec<_>>(), RATE, 1);
+    let server_spans = otlp(&(0..40).map(request).collect::<Vec<_>>(), RATE, 1);
     // Each line has the spans of one service. Kind 2 is a server, and kind 5 a consumer.
     let as_consumer = |line: &str| match line.contains("worker") {
         true => line.replace(r#""kind":2"#, r#""kind":5"#),
         false => line.to_owned(),
     };
-    let with_consumer: String = of_servers.split_inclusive('\n').map(as_consumer).collect();
+    let with_consumer: String = server_spans.split_inclusive('\n').map(as_consumer).collect();
     let found = warnings(&import(&[&with_consumer]));
     assert!(found.contains("overload their targets: worker to stock\n"), "{found}");
-    assert!(!warnings(&import(&[&of_servers])).contains("background work"));
+    assert!(!warnings(&import(&[&server_spans])).contains("background work"));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Each warning of `check` has a scenario that earns it and one that does not.
+//! Each warning of `check`, with a scenario that triggers it and one that does not.
 
 use scenarios::{Request, load};
 use sim_eks::plan::{Note, NoteKind};
@@ -28,14 +28,14 @@ fn warnings(text: &str) -> Vec<Note> {
     plan.notes.into_iter().filter(|note| note.kind == NoteKind::Warning).collect()
 }
 
-/// One Deployment on the cluster: what is warned of it, with the place.
+/// Returns the warnings about one Deployment, with their source positions.
 fn of_deployment(keys: &str) -> Vec<String> {
     let text = format!("{CLUSTER}[[deployments]]\nname = \"web\"\n{keys}\n");
     warnings(&text).into_iter().map(|note| format!("{} {}: {}", note.place, note.field, note.text)).collect()
 }
 
 #[test]
-fn a_workload_that_will_not_do_is_warned_of_with_what_would_mend_it() {
+fn misconfigured_workload_gets_a_warning_with_a_remedy() {
     for (keys, line, found, mend) in [
         ("replicas = 3\ncpu = \"6\"", 18, "do not fit any node group", "the cheapest instance type that fits is"),
         ("replicas = 3\ngpus = 1", 18, "do not fit any node group", "the cheapest instance type that fits is g"),
@@ -56,22 +56,22 @@ fn a_workload_that_will_not_do_is_warned_of_with_what_would_mend_it() {
             "nodes in a second zone",
         ),
     ] {
-        let told = of_deployment(keys);
-        let [one] = &told[..] else { panic!("{keys}: {told:#?}") };
+        let reported = of_deployment(keys);
+        let [one] = &reported[..] else { panic!("{keys}: {reported:#?}") };
         assert!(one.starts_with(&format!("s.toml:{line} default/web: ")), "{keys}: {one}");
         assert!(one.contains(found) && one.contains(mend), "{keys}: {one}");
     }
 }
 
 #[test]
-fn a_workload_with_a_single_pod_is_warned_of_once_for_all() {
-    let told = of_deployment("replicas = 1\n[[deployments]]\nname = \"cache\"");
-    let [one] = &told[..] else { panic!("{told:#?}") };
+fn single_replica_workloads_share_one_warning() {
+    let found = of_deployment("replicas = 1\n[[deployments]]\nname = \"cache\"");
+    let [one] = &found[..] else { panic!("{found:#?}") };
     assert!(one.contains("default/web, default/cache each have a single replica"), "{one}");
 }
 
 #[test]
-fn single_replica_with_a_zonal_volume_is_not_told_to_add_a_replica() {
+fn zonal_volume_warning_does_not_suggest_more_replicas() {
     let claim = "volume_claims = [\"data\"]\n[[volume_claims]]\nname = \"data\"";
     for keys in ["kind = \"StatefulSet\"\nvolume = \"20Gi\"", claim] {
         let mut warnings = of_deployment(keys);
@@ -84,7 +84,7 @@ fn single_replica_with_a_zonal_volume_is_not_told_to_add_a_replica() {
 }
 
 #[test]
-fn a_sound_workload_earns_no_warning() {
+fn healthy_workload_gets_no_warning() {
     for keys in [
         "replicas = 3\ncpu = \"500m\"",
         "replicas = 3\npdb_min_available = \"2\"",
@@ -97,7 +97,7 @@ fn a_sound_workload_earns_no_warning() {
 }
 
 #[test]
-fn a_cluster_that_will_not_do_is_warned_of() {
+fn misconfigured_cluster_gets_a_warning() {
     let base = "duration = \"30m\"\n[cluster]\n[[cluster.node_groups]]\nname = \"general\"\ndesired = 3\n";
     let web = "[[deployments]]\nname = \"web\"\nreplicas = 3\n";
     let cases = [
@@ -115,10 +115,10 @@ fn a_cluster_that_will_not_do_is_warned_of() {
         ),
     ];
     for (keys, found) in cases {
-        let told: Vec<String> = warnings(&format!("{base}{keys}{web}")).into_iter().map(|note| note.text).collect();
+        let reported: Vec<String> = warnings(&format!("{base}{keys}{web}")).into_iter().map(|note| note.text).collect();
         match found {
-            "" => assert_eq!(told, Vec::<String>::new(), "{keys}"),
-            found => assert!(told.iter().any(|text| text.contains(found)), "{keys}: {told:#?}"),
+            "" => assert_eq!(reported, Vec::<String>::new(), "{keys}"),
+            found => assert!(reported.iter().any(|text| text.contains(found)), "{keys}: {reported:#?}"),
         }
     }
 }

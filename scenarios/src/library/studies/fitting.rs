@@ -1,26 +1,26 @@
-//! How a question of the suite is fitted to a cluster: its changes are about the user's own workloads, and its objective is
-//! the suite's, whatever the user's files say.
+//! Adapts a benchmark scenario to a cluster: its changes target the user's workloads, and its objective overrides any
+//! in the user's files.
 
 use super::{SUITE_1, SUITE_2, node_steps};
 use sim_eks::Plan;
 use sim_eks::plan::{Deployment, WorkloadKind};
 
-/// Namespaces of what the cluster itself needs.
+/// The namespaces of cluster add-ons.
 pub(crate) const OF_THE_CLUSTER: [&str; 2] = ["kube-system", "karpenter"];
-/// Workloads that a question changes, at most: those with most pods.
+/// Maximum number of workloads that a scenario changes. Those with the most replicas are chosen.
 const CHANGED: usize = 50;
 
-/// Whether a workload serves the cluster's users: it is no Job and no add-on.
+/// Whether a workload is an application: neither a Job nor an add-on.
 pub fn is_application(workload: &Deployment) -> bool {
     workload.control.job.is_none() && !OF_THE_CLUSTER.contains(&&*workload.namespace)
 }
 
-/// The applications of a plan that have pods.
+/// Returns the plan's applications that have at least one replica.
 pub fn applications(plan: &Plan) -> impl Iterator<Item = &Deployment> {
     plan.deployments.iter().filter(|workload| is_application(workload) && workload.replicas > 0)
 }
 
-/// The values of `--set` that fit a question of the suite to the cluster of its plan; none for any other scenario.
+/// Returns the `--set` overrides that adapt a benchmark scenario to the plan's cluster. Other scenarios get none.
 pub fn fitted(scenario: &str, plan: &Plan) -> Vec<String> {
     let Some(question) = SUITE_1.iter().chain(&*SUITE_2).find(|question| question.name == scenario) else {
         return Vec::new();
@@ -43,21 +43,21 @@ pub fn fitted(scenario: &str, plan: &Plan) -> Vec<String> {
     changes.into_iter().chain([format!("objectives={{ {objective} }}")]).collect()
 }
 
-/// A change as an inline table: a workload is scaled by a factor, as far as its HorizontalPodAutoscaler allows, or without one
-/// gets a new image.
+/// Formats a change as an inline TOML table. With a `factor`, it scales the workload, up to its
+/// HorizontalPodAutoscaler's maximum. Without one, it rolls out a new image.
 pub fn change_of(workload: &Deployment, factor: Option<u32>) -> String {
-    let most = workload.control.autoscaler.map_or(u32::MAX, |bounds| bounds.max);
-    let what = match factor {
+    let max_replicas = workload.control.autoscaler.map_or(u32::MAX, |bounds| bounds.max);
+    let kind = match factor {
         Some(factor) => {
-            format!(r#""deployment.scale", replicas = {}"#, workload.replicas.saturating_mul(factor).min(most))
+            format!(r#""deployment.scale", replicas = {}"#, workload.replicas.saturating_mul(factor).min(max_replicas))
         }
         None => r#""deployment.update""#.to_owned(),
     };
     let name = serde_json::Value::from(format!("{}/{}", workload.namespace, workload.name));
-    format!(r#"{{ kind = {what}, deployment = {name}, at = "7m" }}"#)
+    format!(r#"{{ kind = {kind}, deployment = {name}, at = "7m" }}"#)
 }
 
-/// The mistake and its repair. A cluster without a public endpoint has no such list.
+/// Returns the changes that misconfigure `publicAccessCidrs` and later restore it. Empty without a public endpoint.
 fn allow_list(plan: &Plan) -> Vec<String> {
     let access = &plan.cluster.network.access;
     let mode = if access.private { "public-and-private" } else { "public" };

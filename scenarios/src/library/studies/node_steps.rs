@@ -1,10 +1,10 @@
-//! The faults and changes of suite 2 that depend on what kind of nodes a cluster has. A cluster that a fault cannot reach,
-//! such as one without Spot Instances, runs without it.
+//! The faults and changes of suite 2 that depend on the cluster's node types. A fault that does not apply is omitted,
+//! such as a Spot interruption without Spot Instances.
 
 use serde_json::Value;
 use sim_eks::Plan;
 
-/// The `--set` argument with the steps of a question of suite 2; `None` if its file has them all.
+/// Returns the `--set` argument with the steps of a suite 2 scenario, or `None` if its file already has them all.
 pub(super) fn steps(scenario: &str, plan: &Plan) -> Option<String> {
     let (list, steps) = match scenario {
         "suite-2/spot-wave" => ("faults", spot_wave(plan)),

@@ -2,17 +2,17 @@
 
 use super::{ARCHITECTURES, Architecture, BuiltIn, SUITE_1, SUITE_2};
 
-/// A fixed list of questions, and the reference architectures that they compare by default.
+/// A fixed list of benchmark scenarios, and the reference architectures that they compare by default.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Suite {
-    /// Its number, as `--suite` takes it.
+    /// The number to pass to `--suite`.
     pub number: u32,
-    /// Its questions, each with one objective.
+    /// The scenarios, each with one objective.
     pub questions: &'static [BuiltIn],
-    /// Its reference architectures.
+    /// The reference architectures.
     pub architectures: Vec<&'static Architecture>,
-    /// What the figures of its scorecard are.
+    /// The legend that explains the scorecard's values.
     pub legend: &'static str,
 }
 
@@ -31,7 +31,7 @@ static WITH_SPOT: [Architecture; 2] = [
 ];
 
 impl Suite {
-    /// Suite 1, which judges pods and the Kubernetes API.
+    /// Returns suite 1, which evaluates pods and the Kubernetes API.
     pub fn first() -> Suite {
         Suite {
             number: 1,
@@ -41,7 +41,7 @@ impl Suite {
         }
     }
 
-    /// Suite 2, which judges the requests of users. It has every reference architecture.
+    /// Returns suite 2, which evaluates user requests. It includes every reference architecture.
     pub fn second() -> Suite {
         Suite {
             number: 2,

@@ -1,4 +1,4 @@
-//! PodDisruptionBudgets and the Eviction API. The group `old` is drained, and pods that are kept on it stay Pending.
+//! PodDisruptionBudgets and the Eviction API. The group `old` is drained, and pods that are pinned to it stay Pending.
 
 use super::{ON_OLD, Outcome, object, run, workload};
 
@@ -13,7 +13,7 @@ fn deployment(name: &str, replicas: u32) -> String {
     workload("Deployment", name, &format!("replicas: {replicas},"), ON_OLD)
 }
 
-/// Each evicted pod of a Deployment has one replacement.
+/// Counts evictions by their replacement pods.
 fn evicted(outcome: &Outcome) -> f64 {
     outcome.metric("pods.recreated")
 }

@@ -1,4 +1,4 @@
-//! CronJobs, and Jobs in a dump.
+//! CronJobs, and Jobs in a cluster dump.
 
 use super::{assert_within, load, object, run, template, workload};
 
@@ -64,7 +64,7 @@ fn budget_of_a_cron_job_that_is_not_due_gets_no_warning() {
 }
 
 #[test]
-fn many_cron_jobs_share_their_notes() {
+fn notes_about_many_cron_jobs_are_merged() {
     let manifests: String =
         (0..20).map(|number| cron_job(&format!("nightly{number}"), "schedule: '0 3 * * *'")).collect();
     let model = load(&manifests, 60, "").expect("valid input");

@@ -31,7 +31,7 @@ fn each_resource_limits_a_scale_out() {
 #[test]
 fn quota_counts_only_its_namespace_and_scopes() {
     let class = "---\napiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\nmetadata: {name: high}\nvalue: 1000\n";
-    let of_class = |operator| {
+    let class_selector = |operator| {
         format!(
             "scopeSelector: {{matchExpressions: [{{scopeName: PriorityClass, operator: {operator}, values: [high]}}]}}"
         )
@@ -40,8 +40,8 @@ fn quota_counts_only_its_namespace_and_scopes() {
         (quota("hard: {pods: 3}").replace("{name: team}", "{name: team, namespace: other}"), 8.0),
         (quota("hard: {pods: 3}, scopes: [BestEffort]"), 8.0),
         (quota("hard: {pods: 3}, scopes: [NotBestEffort]"), 1.0),
-        (quota(&format!("hard: {{pods: 3}}, {}", of_class("In"))), 8.0),
-        (quota(&format!("hard: {{pods: 3}}, {}", of_class("NotIn"))), 1.0),
+        (quota(&format!("hard: {{pods: 3}}, {}", class_selector("In"))), 8.0),
+        (quota(&format!("hard: {{pods: 3}}, {}", class_selector("NotIn"))), 1.0),
     ] {
         assert_eq!(run(&(web("") + class + &quota), 30, SCALE).metric("pods.recreated"), created, "{quota}");
     }
@@ -57,7 +57,7 @@ fn full_quota_blocks_the_surge_of_a_rollout() {
 }
 
 #[test]
-fn rollout_within_a_full_quota_goes_on_if_it_may_delete_first() {
+fn rollout_proceeds_within_a_full_quota_if_it_may_delete_first() {
     let update = "changes = [{ kind = \"deployment.update\", deployment = \"web\", at = \"5s\" }]";
     let manifests = web("strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 1}},") + &quota("hard: {pods: 2}");
     let outcome = run(&manifests, 1_500, update);
@@ -66,14 +66,14 @@ fn rollout_within_a_full_quota_goes_on_if_it_may_delete_first() {
 
 #[test]
 fn quota_applies_from_the_start() {
-    for (hard, warning, share) in [
+    for (hard, warning, availability) in [
         ("pods: 1", "default/web gets 1 of 2 pods (exceeded quota team: pods)", 0.5),
         ("limits.cpu: 9", "default/web gets 0 of 2 pods (failed quota team: must specify limits.cpu)", 0.0),
     ] {
         let manifests = web("") + &quota(&format!("hard: {{{hard}}}"));
         let outcome = run(&manifests, 20, "objectives = { \"workload.web.availability\" = \">= 0%\" }");
         assert!(outcome.warns(warning), "{:#?}", outcome.model.notes);
-        assert_eq!(outcome.metric("workload.web.availability"), share);
+        assert_eq!(outcome.metric("workload.web.availability"), availability);
         assert!(!outcome.events("pod/over-quota").is_empty());
     }
 }

@@ -65,7 +65,7 @@ fn stateful_set_updates_only_the_ordinals_from_its_partition() {
 }
 
 #[test]
-fn daemon_set_keeps_to_its_own_strategy() {
+fn daemon_set_follows_its_update_strategy() {
     let update = |spec: &str| {
         let change = "changes = [{ kind = \"daemonset.update\", daemon_set = \"agent\", at = \"10s\" }]";
         run(&workload("DaemonSet", "agent", spec, ""), 150, change).times("daemonset/rolled-out")

@@ -3,7 +3,7 @@
 use super::{ON_OLD, Outcome, assert_within, run, workload};
 
 fn tolerating(tolerations: &str, seconds: u32, tables: &str) -> Outcome {
-    // CoreDNS keeps off that node, so that every eviction is one of web.
+    // CoreDNS has no replicas, so that only web pods are evicted.
     let coredns = workload("Deployment", "coredns", "replicas: 0,", "")
         .replace("{name: coredns}", "{name: coredns, namespace: kube-system}");
     let web = workload("Deployment", "web", "replicas: 2,", &format!("{ON_OLD} tolerations: [{tolerations}],"));
@@ -36,7 +36,7 @@ fn later_taint_does_not_move_a_scheduled_eviction() {
 }
 
 #[test]
-fn toleration_of_an_observed_taint_runs_out() {
+fn toleration_of_an_observed_taint_expires() {
     let node = r#"group = "old", names = ["n1"], zone = "a", instance_type = "m5.2xlarge", taints = ["one:NoExecute"]"#;
     let outcome = tolerating(&toleration("one", 20), 35, &format!("observed_nodes = [{{ {node} }}]"));
     assert_within(outcome.times("pod/evicted")[0], 20.0, 21.0);

@@ -1,4 +1,4 @@
-//! The defaults that eksctl fills in, one test for each row of its rules; each is noted.
+//! eksctl's defaults, one test per rule. Each applied default produces a note.
 
 use super::{fields, parsed, shown, with, zones};
 use scenarios::eksctl::ClusterFile;
@@ -9,7 +9,7 @@ fn filled(file: &ClusterFile, field: &str) -> String {
     note.unwrap_or_else(|| panic!("no note on {field}: {:?}", fields(file, NoteKind::Filled))).text.clone()
 }
 
-/// The sizes of one group with these fields.
+/// Returns the minimum, desired and maximum size of a group with these fields.
 fn sizes(kind: &str, sizes: &str) -> (u32, u32, u32) {
     let file = parsed(&with("eu-west-1", &format!("{kind}: [{{name: a, {sizes}}}]")));
     let group = &file.cluster.node_groups[0];
@@ -17,7 +17,7 @@ fn sizes(kind: &str, sizes: &str) -> (u32, u32, u32) {
 }
 
 #[test]
-fn sizes_are_filled_in_as_eksctl_does() {
+fn sizes_default_as_in_eksctl() {
     for kind in ["nodeGroups", "managedNodeGroups"] {
         assert_eq!(sizes(kind, ""), (2, 2, 2));
         assert_eq!(sizes(kind, "desiredCapacity: 5"), (5, 5, 5));
@@ -31,13 +31,13 @@ fn sizes_are_filled_in_as_eksctl_does() {
 }
 
 #[test]
-fn a_managed_group_has_room_for_one_node() {
+fn managed_group_max_size_is_at_least_one() {
     assert_eq!(sizes("managedNodeGroups", "desiredCapacity: 0"), (0, 0, 1));
     assert_eq!(sizes("nodeGroups", "desiredCapacity: 0"), (0, 0, 0));
 }
 
 #[test]
-fn what_a_group_leaves_out_is_filled_in_and_noted() {
+fn node_group_defaults_are_applied_and_noted() {
     let file = parsed(&with("eu-west-1", "managedNodeGroups:\n- name: a\n"));
     for (field, text) in [
         ("managedNodeGroups[0].minSize", "2 (eksctl's default)"),
@@ -56,7 +56,7 @@ fn what_a_group_leaves_out_is_filled_in_and_noted() {
 }
 
 #[test]
-fn what_the_network_leaves_out_is_filled_in_and_noted() {
+fn network_defaults_are_applied_and_noted() {
     let file = parsed(&with("eu-west-1", ""));
     for (field, text) in [
         ("vpc.cidr", "192.168.0.0/16"),
@@ -71,7 +71,7 @@ fn what_the_network_leaves_out_is_filled_in_and_noted() {
 }
 
 #[test]
-fn each_half_of_the_endpoints_defaults_by_itself() {
+fn public_and_private_access_default_independently() {
     let file = parsed(&with("eu-west-1", "vpc: {clusterEndpoints: {privateAccess: true}}"));
     assert_eq!(filled(&file, "vpc.clusterEndpoints.publicAccess"), "true (eksctl's default)");
     let file = parsed(&with("eu-west-1", "vpc: {clusterEndpoints: {publicAccess: false, privateAccess: true}}"));
@@ -79,7 +79,7 @@ fn each_half_of_the_endpoints_defaults_by_itself() {
 }
 
 #[test]
-fn zones_are_the_first_by_letter_that_eksctl_would_take() {
+fn default_zones_are_the_first_eligible_ones() {
     for (region, expected) in [
         ("eu-west-1", "eu-west-1a eu-west-1b eu-west-1c"),
         ("us-east-1", "us-east-1a us-east-1b us-east-1c*"),
@@ -93,7 +93,7 @@ fn zones_are_the_first_by_letter_that_eksctl_would_take() {
 }
 
 #[test]
-fn zones_that_a_group_names_come_first() {
+fn zones_listed_by_node_groups_take_priority() {
     let file = parsed(&with("us-west-2", "nodeGroups: [{name: a, availabilityZones: [us-west-2d]}, {name: b}]"));
     assert_eq!(zones(&file), "us-west-2a us-west-2b us-west-2d");
     let groups: Vec<String> = file.cluster.node_groups.iter().map(shown).collect();
@@ -102,7 +102,7 @@ fn zones_that_a_group_names_come_first() {
 }
 
 #[test]
-fn the_control_plane_has_three_zones_in_any_case() {
+fn control_plane_has_at_least_three_zones() {
     let two = parsed(&with("eu-west-1", "availabilityZones: [eu-west-1c, eu-west-1b]"));
     assert_eq!(zones(&two), "eu-west-1c eu-west-1b eu-west-1a*");
     let five =
@@ -112,7 +112,7 @@ fn the_control_plane_has_three_zones_in_any_case() {
 }
 
 #[test]
-fn the_version_keeps_its_source_text() {
+fn version_is_parsed_as_text_not_as_a_float() {
     let version = |line: &str| {
         let head = "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata:\n  name: c\n  region: eu-west-1\n";
         let version = parsed(&format!("{head}{line}")).cluster.version;
@@ -124,12 +124,12 @@ fn the_version_keeps_its_source_text() {
     }
 }
 
-/// The image reckons with the type's own number of pods (awslabs/amazon-eks-ami, nodeadm/doc/examples).
+/// The AMI computes kube-reserved from the type's default `maxPods` (awslabs/amazon-eks-ami, nodeadm/doc/examples).
 #[test]
-fn max_pods_of_a_user_leave_the_memory_that_is_kept() {
+fn custom_max_pods_does_not_change_reserved_memory() {
     let file = parsed(&with("eu-west-1", "nodeGroups: [{name: a, maxPodsPerNode: 110}, {name: b}]"));
     let groups = &file.cluster.node_groups;
     assert_eq!((groups[0].preferred().max_pods, groups[1].preferred().max_pods), (110, 29));
-    let kept = |group: usize| 7_673 - groups[group].preferred().allocatable.memory_mib;
-    assert_eq!((kept(0), kept(1)), (255 + 11 * 29 + 100, 255 + 11 * 29 + 100));
+    let reserved = |group: usize| 7_673 - groups[group].preferred().allocatable.memory_mib;
+    assert_eq!((reserved(0), reserved(1)), (255 + 11 * 29 + 100, 255 + 11 * 29 + 100));
 }

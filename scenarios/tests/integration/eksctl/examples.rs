@@ -1,17 +1,17 @@
-//! The 16 files of eksctl's authors, each with its expected outcome: all of them run.
+//! Sixteen examples from the eksctl repository, each with its expected result. All of them are valid.
 
 use super::{cluster, data, fields, shown, zones};
 use sim_eks::plan::NoteKind;
 use sim_eks::quantity::Resources;
 
-/// What a file must give.
+/// The expected result of reading a file.
 struct Outcome {
     file: &'static str,
-    /// Nodes, smallest, first and largest number, over all groups.
+    /// The minimum, desired and maximum number of nodes, summed over all groups.
     nodes: (u32, u32, u32),
     zones: &'static str,
     groups: &'static [&'static str],
-    /// Every field that is listed as not modelled, with its line; the prices (line 0) are left out.
+    /// Every field that is reported as not modelled, with its line. Notes on prices (line 0) are omitted.
     not_modelled: &'static [&'static str],
     warnings: &'static [&'static str],
 }
@@ -69,7 +69,8 @@ const OUTCOMES: [Outcome; 16] = [
             "47 nodeGroups[2].asgMetricsCollection",
             "64 nodeGroups[2].preBootstrapCommands",
         ],
-        // London sells no c3. Amazon Linux 2 ends with Kubernetes 1.32, and this file leaves the version to eksctl.
+        // eu-west-2 does not offer c3. Amazon Linux 2 ends with Kubernetes 1.32, and this file uses eksctl's default
+        // version.
         warnings: &["0 metadata.region", "18 nodeGroups[0].amiFamily"],
     },
     Outcome {
@@ -188,13 +189,13 @@ const OUTCOMES: [Outcome; 16] = [
 ];
 
 #[test]
-fn zonal_shift_is_enabled_where_the_file_says_so() {
+fn zonal_shift_setting_is_read() {
     assert!(cluster("41-zonal-shift.yaml").cluster.zonal_shift);
     assert!(!cluster("own/spot-mixes.yaml").cluster.zonal_shift);
 }
 
 #[test]
-fn each_file_gives_what_is_expected_of_it() {
+fn each_example_has_its_expected_result() {
     for expected in &OUTCOMES {
         let file = cluster(expected.file);
         let groups = &file.cluster.node_groups;
@@ -211,7 +212,7 @@ fn each_file_gives_what_is_expected_of_it() {
 }
 
 #[test]
-fn no_file_of_the_folder_is_left_out() {
+fn every_example_has_an_expected_result() {
     let files = std::fs::read_dir(data("")).expect("the folder is there");
     let names = files.map(|entry| entry.expect("readable").file_name().into_string().expect("UTF-8"));
     let mut yaml: Vec<String> = names.filter(|name| name.ends_with(".yaml")).collect();
@@ -233,7 +234,7 @@ fn labels_taints_and_daemon_sets_are_read() {
 }
 
 #[test]
-fn a_node_gives_to_pods_what_eks_leaves() {
+fn allocatable_resources_match_eks() {
     let group = &cluster("01-simple-cluster.yaml").cluster.node_groups[0];
     assert_eq!(group.preferred().allocatable, Resources { milli_cpu: 1930, memory_mib: 6_999 });
     assert_eq!(group.preferred().max_pods, 29);

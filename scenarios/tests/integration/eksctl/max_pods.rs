@@ -1,4 +1,4 @@
-//! How many pods a node may hold: by EKS, its images and the VPC CNI, and by the file.
+//! A node's `maxPods`, as determined by EKS, its AMIs, the VPC CNI and the eksctl file.
 
 use super::{data, fields, parsed, with};
 use scenarios::{Request, load};
@@ -8,7 +8,7 @@ use sim_eks::plan::NoteKind;
 const PREFIXES: &str =
     "addons: [{name: vpc-cni, configurationValues: '{\"env\":{\"ENABLE_PREFIX_DELEGATION\":\"true\"}}'}]\n";
 
-/// The plan of a quiet scenario on a cluster with these lines.
+/// Loads `az-failure` on a cluster with these lines.
 fn plan(rest: &str, sets: &[&str]) -> Plan {
     let folder = tempfile::tempdir().expect("a folder for the test");
     let file = folder.path().join("cluster.yaml");
@@ -18,10 +18,11 @@ fn plan(rest: &str, sets: &[&str]) -> Plan {
         .unwrap_or_else(|errors| panic!("{errors}"))
 }
 
-/// Pods that each node group's nodes may hold, one number for each of its instance types.
+/// Returns `maxPods` for each instance type of each node group.
 fn pods(plan: &Plan) -> Vec<Vec<u32>> {
-    let of = |group: &sim_eks::plan::NodeGroup| group.offerings.iter().map(|offering| offering.max_pods).collect();
-    plan.cluster.node_groups.iter().map(of).collect()
+    let max_pods =
+        |group: &sim_eks::plan::NodeGroup| group.offerings.iter().map(|offering| offering.max_pods).collect();
+    plan.cluster.node_groups.iter().map(max_pods).collect()
 }
 
 #[test]
@@ -32,7 +33,7 @@ fn managed_groups_are_bounded_by_eks() {
 }
 
 #[test]
-fn all_nodes_of_a_managed_group_hold_as_many_as_its_smallest_type() {
+fn managed_group_uses_max_pods_of_its_smallest_type() {
     let types = "[t3a.xlarge, t3.medium]";
     let groups = format!(
         "managedNodeGroups: [{{name: a, instanceTypes: {types}}}]\nnodeGroups: [{{name: b, instancesDistribution: {{instanceTypes: {types}}}}}]\n"
@@ -41,7 +42,7 @@ fn all_nodes_of_a_managed_group_hold_as_many_as_its_smallest_type() {
 }
 
 #[test]
-fn prefixes_bring_more_pods_to_managed_nodes_on_nitro() {
+fn prefix_delegation_raises_max_pods_of_managed_nitro_nodes() {
     let groups = "managedNodeGroups: [{name: a}, {name: b, instanceType: t2.xlarge}]\nnodeGroups: [{name: c}]\n";
     let read = format!("{PREFIXES}{groups}");
     assert_eq!(pods(&plan(&read, &[])), [vec![110], vec![44], vec![29]]);
@@ -51,12 +52,12 @@ fn prefixes_bring_more_pods_to_managed_nodes_on_nitro() {
     assert_eq!(
         warned,
         ["6 managedNodeGroups[1].instanceType", "7 nodeGroups[0].maxPodsPerNode"],
-        "T2 can have none, and nobody tells self-managed nodes"
+        "T2 does not support prefixes, and self-managed nodes keep their maxPods"
     );
 }
 
 #[test]
-fn what_the_file_says_stays() {
+fn explicit_max_pods_is_kept_up_to_the_eks_limit() {
     let groups = "managedNodeGroups: [{name: a, maxPodsPerNode: 29}, {name: b, maxPodsPerNode: 200}, {name: c, ami: ami-1, maxPodsPerNode: 200}]\n\
         nodeGroups: [{name: d, kubeletExtraConfig: {maxPods: 60}}]\n";
     let read = format!("{PREFIXES}{groups}");
@@ -66,7 +67,7 @@ fn what_the_file_says_stays() {
 }
 
 #[test]
-fn a_script_that_sets_max_pods_is_named() {
+fn script_that_sets_max_pods_gets_a_warning() {
     let script = "nodeGroups:\n- name: a\n  preBootstrapCommands:\n  - echo hello\n  - sed -i 's/x/--max-pods=110/' /etc/eks/bootstrap.sh\n";
     assert_eq!(
         fields(&parsed(&with("us-east-1", script)), NoteKind::Warning),

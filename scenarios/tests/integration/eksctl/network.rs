@@ -1,11 +1,12 @@
-//! The network of a file: what eksctl makes of it, and what is assumed of a given VPC.
+//! The VPC that eksctl creates, and the assumptions about an existing VPC.
 
 use super::{cluster, fields, parsed, with};
 use scenarios::eksctl::ClusterFile;
 use sim_eks::plan::{Connection, Network, NoteKind, Peer, RouteTarget, Rule};
 use std::path::Path;
 
-/// A VPC on one line: range, public and private subnets and their sizes, NAT gateways, access, services.
+/// Summarizes a VPC: CIDR block, public and private subnets and their sizes, NAT gateways, endpoint access and Service
+/// CIDR.
 fn shown(file: &ClusterFile) -> String {
     let vpc = &file.cluster.network;
     let count = |public: bool| vpc.subnets.iter().filter(|subnet| subnet.public == public).count();
@@ -27,18 +28,18 @@ fn group_names(vpc: &Network, groups: &[usize]) -> String {
     groups.iter().map(|group| vpc.security_groups[*group].name.as_str()).collect::<Vec<_>>().join(" ")
 }
 
-/// Each node group: its subnets (the region left out) and its security groups.
+/// Lists each node group with its subnets (without the Region prefix) and security groups.
 fn nodes(file: &ClusterFile) -> Vec<String> {
     let vpc = &file.cluster.network;
     let region = file.cluster.region.clone();
-    let of = |group: &sim_eks::plan::NodeGroup| {
+    let describe = |group: &sim_eks::plan::NodeGroup| {
         let subnets: Vec<String> =
             group.subnets.iter().map(|subnet| vpc.subnets[*subnet].name.replace(&region, "")).collect();
         let zones: Vec<_> = group.subnets.iter().map(|subnet| vpc.subnets[*subnet].zone).collect();
         assert_eq!(zones, group.zones);
         format!("{}: {} | {}", group.name, subnets.join(" "), group_names(vpc, &group.security_groups))
     };
-    file.cluster.node_groups.iter().map(of).collect()
+    file.cluster.node_groups.iter().map(describe).collect()
 }
 
 fn inbound(file: &ClusterFile, group: usize) -> Vec<String> {
@@ -50,8 +51,8 @@ const PUBLIC: &str = "public-a public-b public-c";
 const PRIVATE: &str = "private-a private-b private-c";
 const DEFAULT: &str = "192.168.0.0/16 3+3 /19 nat 1 public, services 10.100.0.0/16";
 
-/// A self-managed group: its name, its subnets.
-fn own(name: &str, subnets: &str) -> String {
+/// The expected summary of a self-managed group.
+fn self_managed(name: &str, subnets: &str) -> String {
     format!("{name}: {subnets} | ClusterSharedNodeSecurityGroup nodegroup-{name}-SG")
 }
 
@@ -60,31 +61,31 @@ fn managed(name: &str, subnets: &str) -> String {
 }
 
 #[test]
-fn each_file_of_eksctls_authors_gives_its_vpc() {
+fn each_eksctl_example_has_its_expected_vpc() {
     let tokyo = "public-a public-c public-d";
     let expected: [(&str, &str, Vec<String>); 16] = [
-        ("01-simple-cluster", DEFAULT, vec![own("ng-1", PUBLIC)]),
+        ("01-simple-cluster", DEFAULT, vec![self_managed("ng-1", PUBLIC)]),
         (
             "02-custom-vpc-cidr-no-nodes",
             "10.10.0.0/16 3+3 /19 nat 1 private, services 172.20.0.0/16",
             vec![],
         ),
-        ("03-two-nodegroups", DEFAULT, vec![own("ng1-public", PUBLIC), own("ng2-private", PRIVATE)]),
+        ("03-two-nodegroups", DEFAULT, vec![self_managed("ng1-public", PUBLIC), self_managed("ng2-private", PRIVATE)]),
         (
             "04-existing-vpc",
             "192.168.0.0/16 0+3 /19 nat 3 public, services 10.100.0.0/16",
-            vec![own("ng-1", PRIVATE)],
+            vec![self_managed("ng-1", PRIVATE)],
         ),
         (
             "05-advanced-nodegroups",
             DEFAULT,
-            vec![own("ng1-public", PUBLIC), own("ng2-private-a", PRIVATE), own("ng3-private-b", "private-a")],
+            vec![self_managed("ng1-public", PUBLIC), self_managed("ng2-private-a", PRIVATE), self_managed("ng3-private-b", "private-a")],
         ),
-        ("08-spot-instances", DEFAULT, vec![own("ng-1", PUBLIC)]),
+        ("08-spot-instances", DEFAULT, vec![self_managed("ng-1", PUBLIC)]),
         (
             "09-nat-gateways",
             "192.168.0.0/16 3+3 /19 nat 3 public, services 10.100.0.0/16",
-            vec![own("ng-1", PRIVATE)],
+            vec![self_managed("ng-1", PRIVATE)],
         ),
         (
             "15-managed-nodes",
@@ -97,11 +98,11 @@ fn each_file_of_eksctls_authors_gives_its_vpc() {
                 managed("custom-launch-template", PUBLIC),
             ],
         ),
-        ("16-fargate-profile", DEFAULT, vec![own("ng-1", tokyo)]),
+        ("16-fargate-profile", DEFAULT, vec![self_managed("ng-1", tokyo)]),
         (
             "24-nodegroup-subnets",
             "192.168.0.0/16 3+3 /19 nat 3 public, services 10.100.0.0/16",
-            vec![own("ng-1", "public-one public-two"), own("ng-2", "private-one private-three")],
+            vec![self_managed("ng-1", "public-one public-two"), self_managed("ng-2", "private-one private-three")],
         ),
         ("25-addons", DEFAULT, vec![managed("mng1", PUBLIC)]),
         (
@@ -119,9 +120,9 @@ fn each_file_of_eksctls_authors_gives_its_vpc() {
             "34-taints",
             "192.168.0.0/16 2+2 /19 nat 1 public, services 10.100.0.0/16",
             vec![
-                own("ng1-public", "public-a public-b"),
-                own("ng2-private", "private-a private-b"),
-                own("ng3-public", "public-a public-b"),
+                self_managed("ng1-public", "public-a public-b"),
+                self_managed("ng2-private", "private-a private-b"),
+                self_managed("ng3-public", "public-a public-b"),
                 managed("mng1-public", "public-a public-b"),
             ],
         ),
@@ -136,26 +137,26 @@ fn each_file_of_eksctls_authors_gives_its_vpc() {
 }
 
 #[test]
-fn ssh_is_for_those_that_the_file_names() {
+fn ssh_is_allowed_only_from_configured_sources() {
     let file = cluster("15-managed-nodes.yaml");
     let vpc = &file.cluster.network;
     let remote = vpc.group("nodegroup-managed-ng-public-remoteAccess").expect("made for ssh");
     let source = vpc.group("sg-00241fbb12c607007").expect("named");
     assert_eq!(vpc.security_groups[remote].inbound, [Rule::port(22, Peer::Group(source))]);
-    let own = |rest: &str| {
+    let ssh_rules = |rest: &str| {
         let file = parsed(&with("eu-west-1", &format!("nodeGroups: [{{name: a, {rest}}}]")));
         let group = file.cluster.network.group("nodegroup-a-SG").expect("a group of its own");
         inbound(&file, group).into_iter().filter(|rule| rule.contains("port 22 ")).collect::<Vec<_>>()
     };
-    assert_eq!(own("ssh: {allow: true}"), ["security group nodegroup-a-SG allows port 22 from 0.0.0.0/0"]);
+    assert_eq!(ssh_rules("ssh: {allow: true}"), ["security group nodegroup-a-SG allows port 22 from 0.0.0.0/0"]);
     let inside = ["security group nodegroup-a-SG allows port 22 from 192.168.0.0/16"];
-    assert_eq!(own("privateNetworking: true, ssh: {publicKeyName: k}"), inside);
-    assert!(own("ssh: {allow: false, publicKeyName: k}").is_empty());
-    assert!(own("ssh: {enableSsm: true}").is_empty());
+    assert_eq!(ssh_rules("privateNetworking: true, ssh: {publicKeyName: k}"), inside);
+    assert!(ssh_rules("ssh: {allow: false, publicKeyName: k}").is_empty());
+    assert!(ssh_rules("ssh: {enableSsm: true}").is_empty());
 }
 
 #[test]
-fn the_groups_of_self_managed_nodes_can_be_left_out() {
+fn security_groups_of_self_managed_nodes_are_optional() {
     let file = parsed(&with(
         "eu-west-1",
         "nodeGroups:\n- {name: a, securityGroups: {withShared: false}}\n- {name: b, securityGroups: {withLocal: false}}\n- {name: c, securityGroups: {withShared: no, withLocal: no}}\n- {name: d, securityGroups: {withShared: no, withLocal: no, attachIDs: [sg-9]}}",
@@ -169,7 +170,7 @@ fn the_groups_of_self_managed_nodes_can_be_left_out() {
 }
 
 #[test]
-fn a_fully_private_cluster_has_endpoints_in_place_of_a_way_out() {
+fn fully_private_cluster_has_vpc_endpoints_and_no_egress() {
     let services = |rest: &str| {
         let text =
             format!("privateCluster: {{enabled: true{rest}}}\ncloudWatch: {{clusterLogging: {{enableTypes: [api]}}}}");
@@ -186,12 +187,12 @@ fn a_fully_private_cluster_has_endpoints_in_place_of_a_way_out() {
     assert_eq!(services(", skipEndpointCreation: true"), "", "a new VPC has none of its own");
     let given = cluster("own/fully-private.yaml");
     assert_eq!(shown(&given), "192.168.0.0/16 0+3 /19 nat 0 private, services 10.100.0.0/16");
-    assert_eq!(given.cluster.network.vpc_endpoints.len(), 5, "a given VPC is taken to have them");
+    assert_eq!(given.cluster.network.vpc_endpoints.len(), 5, "an existing VPC is assumed to have them");
     assert!(fields(&given, NoteKind::Filled).contains(&"7 privateCluster.skipEndpointCreation".to_owned()));
 }
 
 #[test]
-fn a_given_vpc_is_taken_as_far_as_the_file_tells_it() {
+fn existing_vpc_is_read_and_missing_details_are_defaulted() {
     let file = cluster("own/cloudformation-vpc.yaml");
     let vpc = &file.cluster.network;
     assert_eq!(shown(&file), "10.20.0.0/16 2+6 /19 nat 4 public and private, services 172.20.0.0/16");
@@ -220,7 +221,7 @@ fn a_given_vpc_is_taken_as_far_as_the_file_tells_it() {
     assert_eq!(
         inbound(&file, Network::CLUSTER_GROUP),
         ["security group eks-cluster-sg allows all ports from eks-cluster-sg"],
-        "eksctl was told to keep its hands off (manageSharedNodeSecurityGroupRules)"
+        "manageSharedNodeSecurityGroupRules is false"
     );
     let filled = fields(&file, NoteKind::Filled);
     for field in ["12 vpc.securityGroup", "13 vpc.sharedNodeSecurityGroup", "15 vpc.controlPlaneSubnetIDs"] {
@@ -229,7 +230,7 @@ fn a_given_vpc_is_taken_as_far_as_the_file_tells_it() {
 }
 
 #[test]
-fn private_subnets_leave_by_the_gateway_of_their_zone_or_by_the_only_one() {
+fn private_subnets_route_to_their_zonal_or_single_nat_gateway() {
     let nats = |mode: &str| {
         let vpc = parsed(&with("eu-west-1", &format!("vpc: {{nat: {{gateway: {mode}}}}}"))).cluster.network;
         let private = vpc.subnets.iter().filter(|subnet| !subnet.public);
@@ -243,7 +244,7 @@ fn private_subnets_leave_by_the_gateway_of_their_zone_or_by_the_only_one() {
 }
 
 #[test]
-fn extra_ranges_and_remote_networks_may_reach_the_interfaces() {
+fn extra_cidrs_and_remote_networks_can_reach_the_control_plane() {
     let file = parsed(&with("eu-west-1", "vpc: {extraCIDRs: [10.9.0.0/16, 172.31.5.4/32]}"));
     assert_eq!(
         inbound(&file, Network::CONTROL_PLANE_GROUP),
@@ -257,14 +258,14 @@ fn extra_ranges_and_remote_networks_may_reach_the_interfaces() {
     let nodes = ("remote-nodes", Connection::Vpn, "10.80.146.0/24".to_owned());
     assert_eq!(connected, [nodes, ("remote-pods", Connection::Vpn, "10.86.30.0/23".to_owned())]);
     for subnet in &vpc.subnets {
-        let leads = subnet.routes.iter().any(|route| route.target == RouteTarget::Connected(0));
-        assert_eq!(leads, !subnet.public, "{}: eksctl routes from the private subnets", subnet.name);
+        let has_route = subnet.routes.iter().any(|route| route.target == RouteTarget::Connected(0));
+        assert_eq!(has_route, !subnet.public, "{}: eksctl routes from the private subnets", subnet.name);
     }
     assert_eq!(inbound(&file, Network::CONTROL_PLANE_GROUP).len(), 2);
 }
 
 #[test]
-fn the_control_plane_lies_where_eksctl_puts_it() {
+fn control_plane_subnets_match_eksctl() {
     let count = |text: &str| parsed(&with("us-west-2", text)).cluster.network.control_plane_subnets.len();
     assert_eq!(count(""), 6);
     assert_eq!(count("vpc: {controlPlaneOnPrivateSubnets: true}"), 3);
@@ -276,7 +277,7 @@ fn the_control_plane_lies_where_eksctl_puts_it() {
 }
 
 #[test]
-fn services_have_the_range_that_the_file_gives() {
+fn service_cidr_is_read() {
     let text = "kubernetesNetworkConfig: {serviceIPv4CIDR: 10.12.0.0/20}";
     let vpc = parsed(&with("eu-west-1", text)).cluster.network;
     assert_eq!(vpc.kubernetes_service().to_string(), "10.12.0.1");
@@ -286,7 +287,7 @@ fn services_have_the_range_that_the_file_gives() {
 }
 
 #[test]
-fn networks_that_eksctl_or_eks_would_refuse() {
+fn networks_that_eksctl_or_eks_reject_are_errors() {
     let forty = (0..41).map(|host| format!("203.0.113.{host}/32")).collect::<Vec<_>>().join(", ");
     let many = format!("vpc: {{publicAccessCIDRs: [{forty}]}}");
     let subnets = |rest: &str| format!("vpc: {{subnets: {{private: {{us-west-2a: {{id: a}}, {rest}}}}}}}");
@@ -368,6 +369,6 @@ fn networks_that_eksctl_or_eks_would_refuse() {
         let errors = scenarios::eksctl::parse(Path::new("f.yaml"), &with("us-west-2", rest)).expect_err(rest);
         let text = errors.0[0].to_string();
         let text = text.split_once(": ").map_or("", |(_, rest)| rest);
-        assert!(text.starts_with(start) && text.ends_with(end), "wanted {start} ... {end}, got {text}");
+        assert!(text.starts_with(start) && text.ends_with(end), "expected {start} ... {end}, got {text}");
     }
 }

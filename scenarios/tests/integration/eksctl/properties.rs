@@ -1,11 +1,11 @@
-//! Whatever the bytes: an answer or errors, no panic; and every error points into the file.
+//! Property tests: any input gives a cluster or errors, never a panic, and every error points into the file.
 
 use super::data;
 use proptest::prelude::*;
 use scenarios::eksctl::parse;
 use std::path::Path;
 
-fn answers(text: &str) {
+fn assert_handled(text: &str) {
     match parse(Path::new("cluster.yaml"), text) {
         Ok(file) => {
             assert!(file.cluster.zones.len() >= 3);
@@ -17,14 +17,14 @@ fn answers(text: &str) {
             }
         }
         Err(errors) => {
-            let lines = text.split(['\n', '\r']).count() + 1; // a line of YAML may end with either
+            let lines = text.split(['\n', '\r']).count() + 1; // YAML lines may end with either character
             assert!(!errors.0.is_empty() && errors.0.iter().all(|error| error.line <= lines), "{errors}");
             assert!(errors.0.windows(2).all(|pair| pair[0].line <= pair[1].line));
         }
     }
 }
 
-/// All example files, the own ones too.
+/// Returns the text of all example files, including those in `own/`.
 fn examples() -> Vec<String> {
     let folders = [data(""), data("own")];
     let files = folders.iter().flat_map(|folder| std::fs::read_dir(folder).expect("the folder is there"));
@@ -36,26 +36,26 @@ fn examples() -> Vec<String> {
 }
 
 #[test]
-fn a_file_cut_off_anywhere_is_answered() {
+fn truncated_file_is_handled() {
     for text in examples() {
         for end in (0..text.len()).filter(|&end| text.is_char_boundary(end)).step_by(7) {
-            answers(&text[..end]);
+            assert_handled(&text[..end]);
         }
     }
 }
 
 #[test]
-fn a_file_without_any_one_line_is_answered() {
+fn file_with_a_line_removed_is_handled() {
     for text in examples() {
         let lines: Vec<&str> = text.lines().collect();
         for left_out in 0..lines.len() {
             let rest = lines.iter().enumerate().filter(|(index, _)| *index != left_out).map(|(_, line)| *line);
-            answers(&rest.collect::<Vec<_>>().join("\n"));
+            assert_handled(&rest.collect::<Vec<_>>().join("\n"));
         }
     }
 }
 
-/// What a file says is quoted where it is wrong or noted, and nobody reads a screen full of it.
+/// Errors and notes quote the input, so long values must be truncated.
 #[test]
 fn no_message_quotes_a_long_value_in_full() {
     const LONG: usize = 20_000;
@@ -68,11 +68,11 @@ fn no_message_quotes_a_long_value_in_full() {
                 continue;
             }
             let long = format!("{}{value}{}", &text[..at + 2], &rest[length..]);
-            let told = match parse(Path::new("cluster.yaml"), &long) {
+            let messages = match parse(Path::new("cluster.yaml"), &long) {
                 Ok(file) => file.notes.iter().map(|note| note.field.clone() + &note.text).collect::<Vec<_>>(),
                 Err(errors) => errors.0.iter().map(ToString::to_string).collect(),
             };
-            let longest = told.iter().max_by_key(|line| line.len()).map_or("", String::as_str);
+            let longest = messages.iter().max_by_key(|line| line.len()).map_or("", String::as_str);
             assert!(longest.len() < 2_000, "{}", &longest[..400]);
         }
     }
@@ -80,22 +80,22 @@ fn no_message_quotes_a_long_value_in_full() {
 
 proptest! {
     #[test]
-    fn any_text_is_answered(text in "\\PC{0,400}") {
-        answers(&text);
+    fn any_text_is_handled(text in "\\PC{0,400}") {
+        assert_handled(&text);
     }
 
     #[test]
-    fn any_bytes_are_answered(bytes in proptest::collection::vec(any::<u8>(), 0..400)) {
-        answers(&String::from_utf8_lossy(&bytes));
+    fn any_bytes_are_handled(bytes in proptest::collection::vec(any::<u8>(), 0..400)) {
+        assert_handled(&String::from_utf8_lossy(&bytes));
     }
 
     #[test]
-    fn yaml_like_noise_is_answered(text in "([-?:,\\[\\]{}#&*!|>'\"%@` \\n\\t~a-c0-9<$]{0,6}){0,60}") {
-        answers(&text);
+    fn yaml_like_noise_is_handled(text in "([-?:,\\[\\]{}#&*!|>'\"%@` \\n\\t~a-c0-9<$]{0,6}){0,60}") {
+        assert_handled(&text);
     }
 
     #[test]
-    fn a_file_with_changed_places_is_answered(
+    fn file_with_random_edits_is_handled(
         which in any::<prop::sample::Index>(),
         changes in proptest::collection::vec((any::<prop::sample::Index>(), "[-\\PC\\n\\[\\]{}:&*~0-9]{0,4}", 0usize..6), 1..6),
     ) {
@@ -106,11 +106,11 @@ proptest! {
             let end = (start + removed).min(text.len());
             text.splice(start..end, inserted.chars());
         }
-        answers(&text.into_iter().collect::<String>());
+        assert_handled(&text.into_iter().collect::<String>());
     }
 
     #[test]
-    fn a_file_with_another_value_is_answered(
+    fn file_with_a_replaced_value_is_handled(
         which in any::<prop::sample::Index>(),
         line in any::<prop::sample::Index>(),
         value in prop::sample::select(vec![
@@ -124,6 +124,6 @@ proptest! {
         if let Some((key, _)) = lines[index].clone().split_once(": ") {
             lines[index] = format!("{key}: {value}");
         }
-        answers(&lines.join("\n"));
+        assert_handled(&lines.join("\n"));
     }
 }

@@ -1,15 +1,15 @@
-//! Files that eksctl refuses and the model runs: each has a warning at its line.
+//! Files that eksctl rejects but that can still be simulated. Each gets a warning at the relevant line.
 
 use super::{fields, parsed, with};
 use sim_eks::plan::NoteKind;
 
-/// The warnings of a cluster with these lines from line 5 on.
+/// Returns the warnings of a ClusterConfig with `rest` starting on line 5.
 fn warned(rest: &str) -> Vec<String> {
     fields(&parsed(&with("eu-west-1", rest)), NoteKind::Warning)
 }
 
 #[test]
-fn amazon_linux_2_beyond_its_last_version() {
+fn amazon_linux_2_after_1_32_gets_a_warning() {
     let group = |kind: &str, fields: &str| format!("{kind}:\n- name: a\n  amiFamily: AmazonLinux2\n{fields}");
     assert_eq!(warned(&group("nodeGroups", "")), ["7 nodeGroups[0].amiFamily"]);
     assert_eq!(warned(&group("managedNodeGroups", "")), ["7 managedNodeGroups[0].amiFamily"]);
@@ -19,27 +19,27 @@ fn amazon_linux_2_beyond_its_last_version() {
 }
 
 #[test]
-fn update_settings_that_contradict_each_other() {
+fn conflicting_update_config_gets_a_warning() {
     let with_config =
         |config: &str| warned(&format!("managedNodeGroups:\n- name: a\n  maxSize: 3\n  updateConfig: {config}\n"));
     for refused in ["{maxUnavailable: 1, maxUnavailablePercentage: 10}", "{}", "{maxUnavailable: 4}"] {
         assert_eq!(with_config(refused), ["8 managedNodeGroups[0].updateConfig"], "{refused}");
     }
-    for taken in ["{maxUnavailable: 3}", "{maxUnavailablePercentage: 50}"] {
-        assert!(with_config(taken).is_empty(), "{taken}");
+    for accepted in ["{maxUnavailable: 3}", "{maxUnavailablePercentage: 50}"] {
+        assert!(with_config(accepted).is_empty(), "{accepted}");
     }
 }
 
 #[test]
-fn efa_in_several_zones() {
-    let of =
+fn efa_in_several_zones_gets_a_warning() {
+    let warnings_for =
         |zones: &str| warned(&format!("nodeGroups:\n- name: a\n  efaEnabled: true\n  availabilityZones: {zones}\n"));
-    assert_eq!(of("[eu-west-1a, eu-west-1b]"), ["7 nodeGroups[0].efaEnabled"]);
-    assert!(of("[eu-west-1a]").is_empty());
+    assert_eq!(warnings_for("[eu-west-1a, eu-west-1b]"), ["7 nodeGroups[0].efaEnabled"]);
+    assert!(warnings_for("[eu-west-1a]").is_empty());
 }
 
 #[test]
-fn ipv6_without_coredns() {
+fn ipv6_without_coredns_gets_a_warning() {
     let family = "kubernetesNetworkConfig: {ipFamily: IPv6}\n";
     assert_eq!(warned(family), ["5 kubernetesNetworkConfig.ipFamily"]);
     assert!(warned(&format!("{family}addons: [{{name: CoreDNS}}]\n")).is_empty());
@@ -47,10 +47,10 @@ fn ipv6_without_coredns() {
 }
 
 #[test]
-fn a_karpenter_that_is_too_old() {
-    let of = |version: &str| warned(&format!("iam: {{withOIDC: true}}\nkarpenter: {{version: {version}}}\n"));
-    assert_eq!(of("v0.17.1"), ["6 karpenter.version"]);
-    for taken in ["0.20.0", "v0.20.0", "'1.14'", "1.0.2-rc.1"] {
-        assert!(of(taken).is_empty(), "{taken}");
+fn outdated_karpenter_gets_a_warning() {
+    let warnings_for = |version: &str| warned(&format!("iam: {{withOIDC: true}}\nkarpenter: {{version: {version}}}\n"));
+    assert_eq!(warnings_for("v0.17.1"), ["6 karpenter.version"]);
+    for accepted in ["0.20.0", "v0.20.0", "'1.14'", "1.0.2-rc.1"] {
+        assert!(warnings_for(accepted).is_empty(), "{accepted}");
     }
 }

@@ -1,4 +1,4 @@
-//! Files of further kinds that users write: all of them are taken.
+//! Other typical eksctl files, all of which must be accepted.
 
 use super::{cluster, fields, parsed, shown, with, zones};
 use scenarios::eksctl::ClusterFile;
@@ -9,7 +9,7 @@ fn groups(name: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_fully_private_cluster_in_a_given_vpc() {
+fn fully_private_cluster_in_an_existing_vpc_is_read() {
     let file = cluster("own/fully-private.yaml");
     assert_eq!(zones(&file), "eu-central-1a eu-central-1b eu-central-1c");
     assert_eq!(groups("own/fully-private.yaml"), ["core managed m6i.xlarge 3/6/9 012"]);
@@ -19,7 +19,7 @@ fn a_fully_private_cluster_in_a_given_vpc() {
 }
 
 #[test]
-fn named_subnets_of_a_given_vpc() {
+fn named_subnets_of_an_existing_vpc_are_read() {
     let file = cluster("own/cloudformation-vpc.yaml");
     assert_eq!(zones(&file), "us-east-1a us-east-1b us-east-1d us-east-1f");
     assert_eq!(groups("own/cloudformation-vpc.yaml"), ["app self c5.2xlarge 4/4/4 012", "edge self t3.large 2/2/2 1"]);
@@ -30,7 +30,7 @@ fn named_subnets_of_a_given_vpc() {
 }
 
 #[test]
-fn spot_in_all_its_forms() {
+fn every_form_of_spot_configuration_is_read() {
     assert_eq!(
         groups("own/spot-mixes.yaml"),
         [
@@ -43,11 +43,11 @@ fn spot_in_all_its_forms() {
         ]
     );
     let file = cluster("own/spot-mixes.yaml");
-    let those = |is: fn(&NodeGroup) -> bool| -> Vec<&str> {
-        file.cluster.node_groups.iter().filter(|group| is(group)).map(|group| group.name.as_str()).collect()
+    let names_where = |predicate: fn(&NodeGroup) -> bool| -> Vec<&str> {
+        file.cluster.node_groups.iter().filter(|group| predicate(group)).map(|group| group.name.as_str()).collect()
     };
-    assert_eq!(those(|group| group.auto_repair), ["spot-1", "spot-2"]);
-    assert_eq!(those(|group| group.stays_uneven), ["mixed"]);
+    assert_eq!(names_where(|group| group.auto_repair), ["spot-1", "spot-2"]);
+    assert_eq!(names_where(|group| group.stays_uneven), ["mixed"]);
     let mixed = &file.cluster.node_groups[0];
     let types: Vec<&str> = mixed.offerings.iter().map(|offering| offering.instance_type.as_str()).collect();
     assert_eq!(types, ["c5a.xlarge", "c5.xlarge", "c6i.xlarge"], "the cheapest first");
@@ -55,7 +55,7 @@ fn spot_in_all_its_forms() {
 }
 
 #[test]
-fn ipv6_and_add_ons_with_values() {
+fn ipv6_and_add_on_values_are_read() {
     let file = cluster("own/ipv6.yaml");
     assert_eq!(file.cluster.node_groups[0].ami, AmiFamily::Bottlerocket);
     assert_eq!(fields(&file, NoteKind::Warning), Vec::<String>::new());
@@ -67,7 +67,7 @@ fn ipv6_and_add_ons_with_values() {
 }
 
 #[test]
-fn clusters_without_node_groups() {
+fn clusters_without_node_groups_are_accepted() {
     for (name, warned) in [("own/hybrid.yaml", true), ("own/auto-mode.yaml", false)] {
         let file = cluster(name);
         assert!(file.cluster.node_groups.is_empty());
@@ -76,7 +76,7 @@ fn clusters_without_node_groups() {
 }
 
 #[test]
-fn several_documents_nulls_and_scripts_full_of_templates() {
+fn multiple_documents_nulls_and_templated_scripts_are_accepted() {
     let file = cluster("own/everything-else.yaml");
     assert_eq!(
         groups("own/everything-else.yaml"),
@@ -89,7 +89,7 @@ fn several_documents_nulls_and_scripts_full_of_templates() {
 }
 
 #[test]
-fn local_zones_stand_after_the_control_planes_zones() {
+fn local_zones_are_listed_after_control_plane_zones() {
     let file = cluster("own/local-zones.yaml");
     assert_eq!(zones(&file), "us-west-2a us-west-2b us-west-2c* us-west-2-lax-1a us-west-2-lax-1b");
     assert_eq!(
@@ -106,7 +106,7 @@ fn an_outpost_has_one_zone_and_a_warning() {
 }
 
 #[test]
-fn json_lists_and_files_for_node_groups_only() {
+fn json_lists_and_node_group_only_files_are_accepted() {
     assert_eq!(zones(&cluster("own/five-zones.json")), "us-east-1f us-east-1a us-east-1b us-east-1c us-east-1d");
     assert_eq!(groups("own/five-zones.json"), ["a managed r5.4xlarge 5/5/50 0", "b managed t3a.medium 2/2/4 01234"]);
     assert_eq!(cluster("own/list.yaml").cluster.name, "listed");
@@ -122,7 +122,7 @@ fn json_lists_and_files_for_node_groups_only() {
 }
 
 #[test]
-fn placeholders_where_they_do_not_matter() {
+fn placeholders_in_unused_fields_are_only_noted() {
     let text = with(
         "eu-west-1",
         "nodeGroups: [{name: a, tags: {team: <your team>, $KEY: x}}]\nkarpenter: {version: $KARPENTER}\n",
@@ -148,7 +148,7 @@ fn groups_keep_the_order_of_the_file() {
 }
 
 #[test]
-fn every_instance_type_of_the_catalogue_is_taken() {
+fn every_catalogued_instance_type_is_accepted() {
     for each in scenarios::catalogue::instance_types() {
         let file = parsed(&with("us-east-1", &format!("nodeGroups: [{{name: a, instanceType: {}}}]", each.name)));
         assert_eq!(file.cluster.node_groups[0].preferred().instance_type, each.name);
@@ -156,7 +156,7 @@ fn every_instance_type_of_the_catalogue_is_taken() {
 }
 
 #[test]
-fn every_zone_of_every_region_is_taken() {
+fn every_zone_of_every_region_is_accepted() {
     for name in scenarios::catalogue::region_names() {
         let zones = scenarios::catalogue::region(name).expect("listed").zones();
         let file = parsed(&with(name, &format!("availabilityZones: [{}]", zones.join(", "))));

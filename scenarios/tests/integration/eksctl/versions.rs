@@ -1,4 +1,4 @@
-//! Versions of Kubernetes, and what a file says of the control plane.
+//! Kubernetes versions and control plane settings.
 
 use super::{data, fields, parsed, with};
 use scenarios::eksctl::parse;
@@ -25,7 +25,7 @@ fn eks_runs_1_32_to_1_37() {
     }
 }
 
-/// eksctl has a default of its own, and asks EKS for the latest version.
+/// eksctl has its own default version, and queries EKS for the latest.
 #[test]
 fn latest_is_the_newest_version_and_auto_the_default_of_eksctl() {
     assert_eq!(parsed(&of_version("latest")).cluster.version.minor, 37);
@@ -47,8 +47,8 @@ fn the_tier_of_a_file_takes_effect() {
     let file = parsed(&with("eu-west-1", "controlPlaneScalingConfig: {tier: standard}"));
     assert_eq!(file.wishes.parameters, [("control_plane.tier".to_owned(), "standard".to_owned())]);
     assert!(fields(&file, NoteKind::NotModelled).is_empty());
-    let stronger = plan("own/auto-mode.yaml", &["control_plane.tier=4xl"]);
-    assert_eq!(stronger.parameters.control_plane.tier, Tier::Xl4, "--set is stronger than the file");
+    let overridden = plan("own/auto-mode.yaml", &["control_plane.tier=4xl"]);
+    assert_eq!(overridden.parameters.control_plane.tier, Tier::Xl4, "--set overrides the file");
 }
 
 #[test]
@@ -61,7 +61,7 @@ fn the_upgrade_policy_of_a_file_takes_effect() {
 }
 
 #[test]
-fn words_that_eks_does_not_know_are_refused() {
+fn unknown_tier_and_support_type_are_rejected() {
     for (rest, start) in [
         ("controlPlaneScalingConfig: {tier: xl}", "f.yaml:5: controlPlaneScalingConfig.tier: expected one of "),
         ("upgradePolicy: {supportType: standard}", "f.yaml:5: upgradePolicy.supportType: expected one of "),

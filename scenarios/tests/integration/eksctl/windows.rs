@@ -1,4 +1,4 @@
-//! Windows nodes: named as not modelled, and no place for Linux pods.
+//! Windows nodes are reported as not modelled, and do not run Linux pods.
 
 use super::{fields, parsed, with};
 use scenarios::{Request, load};
@@ -11,7 +11,7 @@ const WINDOWS: &str =
     "managedNodeGroups:\n- name: win\n  amiFamily: WindowsServer2022FullContainer\n  desiredCapacity: 3\n";
 
 #[test]
-fn windows_is_named_as_not_modelled() {
+fn windows_is_reported_as_not_modelled() {
     let file = parsed(&with("us-east-1", WINDOWS));
     assert_eq!(fields(&file, NoteKind::NotModelled), ["7 managedNodeGroups[0].amiFamily"]);
 }

@@ -1,4 +1,4 @@
-//! A corpus of wrong files: each is refused at its line, with a remedy.
+//! Invalid eksctl files. Each is rejected with its line and a remedy.
 
 use super::with;
 use scenarios::eksctl::{parse, read};
@@ -9,22 +9,22 @@ fn errors(text: &str) -> Vec<String> {
     errors.0.iter().map(ToString::to_string).collect()
 }
 
-/// The text must be refused with one error that begins and ends so.
-fn refused(text: &str, start: &str, end: &str) {
+/// Asserts that `text` is rejected with exactly one error, which has the given start and end.
+fn assert_rejected(text: &str, start: &str, end: &str) {
     let errors = errors(text);
     assert!(
         errors.len() == 1 && errors[0].starts_with(start) && errors[0].ends_with(end),
-        "wanted {start} ... {end}, got {errors:#?}"
+        "expected {start} ... {end}, got {errors:#?}"
     );
 }
 
-/// In a cluster in us-west-2, of which the given text begins on line 5.
-fn refused_in(rest: &str, start: &str, end: &str) {
-    refused(&with("us-west-2", rest), start, end);
+/// Like `assert_rejected`, for a ClusterConfig in us-west-2 with `rest` starting on line 5.
+fn assert_fields_rejected(rest: &str, start: &str, end: &str) {
+    assert_rejected(&with("us-west-2", rest), start, end);
 }
 
 #[test]
-fn what_is_no_cluster_config() {
+fn other_documents_are_rejected() {
     for (text, start, end) in [
         ("", "f.yaml: expected an eksctl ClusterConfig", "kind: ClusterConfig), found an empty file"),
         ("# only a comment\n", "f.yaml: expected an eksctl ClusterConfig", "kind: ClusterConfig), found an empty file"),
@@ -42,17 +42,17 @@ fn what_is_no_cluster_config() {
             "found kind Clusterconfig; did you mean ClusterConfig",
         ),
     ] {
-        refused(text, start, end);
+        assert_rejected(text, start, end);
     }
     let without = with("eu-west-1", "").replace("apiVersion: eksctl.io/v1alpha5\n", "");
-    refused(&without, "f.yaml:1: apiVersion: expected eksctl.io/v1alpha5,", "found nothing");
+    assert_rejected(&without, "f.yaml:1: apiVersion: expected eksctl.io/v1alpha5,", "found nothing");
     let twice = format!("{}\n---\n{}", with("eu-west-1", ""), with("eu-west-1", ""));
-    refused(&twice, "f.yaml:7: kind: a file can describe only one cluster", "a ClusterConfig on line 1");
+    assert_rejected(&twice, "f.yaml:7: kind: a file can describe only one cluster", "a ClusterConfig on line 1");
 }
 
-/// Whoever brings an old file up to date sees all that has changed, not the version first and the rest afterwards.
+/// All outdated fields are reported together with the version, so that one pass is enough to update an old file.
 #[test]
-fn a_file_of_an_earlier_version_of_the_format() {
+fn older_api_version_reports_every_outdated_field() {
     let text = with("eu-west-1", "nodeGroups:\n- name: a\n  allowSSH: true\n  sshPublicKeyPath: ~/.ssh/id.pub\n");
     assert_eq!(
         errors(&text.replace("v1alpha5", "v1alpha4")),
@@ -65,7 +65,7 @@ fn a_file_of_an_earlier_version_of_the_format() {
 }
 
 #[test]
-fn what_is_no_yaml() {
+fn invalid_yaml_is_rejected() {
     for (text, start) in [
         ("a: [1, 2\n", "f.yaml:"),
         ("a: b: c\n", "f.yaml:1: invalid YAML:"),
@@ -76,12 +76,12 @@ fn what_is_no_yaml() {
         ("a: !Sub x\n", "f.yaml:1: found the tag !Sub"),
         ("a: \"open\n", "f.yaml:"),
     ] {
-        refused(text, start, "");
+        assert_rejected(text, start, "");
     }
 }
 
 #[test]
-fn unknown_fields() {
+fn unknown_fields_are_rejected() {
     for (rest, start, end) in [
         ("nodeGroup: []", "f.yaml:5: nodeGroup: unknown field", "did you mean nodeGroups"),
         ("managedNodegroups: []", "f.yaml:5: managedNodegroups: unknown field", "did you mean managedNodeGroups"),
@@ -121,13 +121,13 @@ fn unknown_fields() {
         let all = errors(&with("us-west-2", rest));
         assert!(
             all.iter().any(|error| error.starts_with(start) && error.ends_with(end)),
-            "wanted {start} ... {end}, got {all:#?}"
+            "expected {start} ... {end}, got {all:#?}"
         );
     }
 }
 
 #[test]
-fn values_of_the_wrong_type() {
+fn values_of_the_wrong_type_are_rejected() {
     for (rest, start, end) in [
         (
             "nodeGroups: [{name: a, desiredCapacity: two}]",
@@ -167,13 +167,13 @@ fn values_of_the_wrong_type() {
         let all = errors(&with("us-west-2", rest));
         assert!(
             all.iter().any(|error| error.starts_with(start) && error.ends_with(end)),
-            "wanted {start} ... {end}, got {all:#?}"
+            "expected {start} ... {end}, got {all:#?}"
         );
     }
 }
 
 #[test]
-fn placeholders_left_in() {
+fn unresolved_placeholders_are_rejected() {
     for (rest, start) in [
         ("nodeGroups: [{name: \"${NAME}\"}]", "f.yaml:5: nodeGroups[0].name: found the placeholder ${NAME}"),
         (
@@ -188,7 +188,7 @@ fn placeholders_left_in() {
         ("vpc: {id: \"${VPC}\"}", "f.yaml:5: vpc.id: found the placeholder ${VPC}"),
     ] {
         let all = errors(&with("us-west-2", rest));
-        assert!(all[0].starts_with(start), "wanted {start}, got {all:#?}");
+        assert!(all[0].starts_with(start), "expected {start}, got {all:#?}");
         assert!(all.iter().all(|error| error.contains("placeholder")), "{all:#?}");
     }
     let region =
@@ -202,7 +202,7 @@ fn placeholders_left_in() {
 }
 
 #[test]
-fn sizes_that_contradict_themselves() {
+fn inconsistent_sizes_are_rejected() {
     for (sizes, start, end) in [
         (
             "minSize: 3\n  desiredCapacity: 2",
@@ -228,9 +228,9 @@ fn sizes_that_contradict_themselves() {
             "found -5",
         ),
     ] {
-        refused_in(&format!("nodeGroups:\n- name: a\n  {sizes}"), start, end);
+        assert_fields_rejected(&format!("nodeGroups:\n- name: a\n  {sizes}"), start, end);
     }
-    refused_in(
+    assert_fields_rejected(
         "managedNodeGroups: [{name: a, desiredCapacity: 60000}, {name: b, desiredCapacity: 60000}]",
         "f.yaml: nodeGroups: expected at most 100000 nodes in total",
         "found 120000",
@@ -238,7 +238,7 @@ fn sizes_that_contradict_themselves() {
 }
 
 #[test]
-fn instance_types_that_are_not_there() {
+fn unknown_instance_types_are_rejected() {
     for (fields, start, end) in [
         (
             "instanceType: m5.larg",
@@ -268,18 +268,18 @@ fn instance_types_that_are_not_there() {
             "",
         ),
     ] {
-        refused_in(&format!("nodeGroups:\n- name: a\n  {fields}"), start, end);
+        assert_fields_rejected(&format!("nodeGroups:\n- name: a\n  {fields}"), start, end);
     }
 }
 
 #[test]
-fn regions_and_zones_that_are_not_there() {
-    refused(
+fn unknown_regions_and_zones_are_rejected() {
+    assert_rejected(
         &with("eu-wset-1", ""),
         "f.yaml:3: metadata.region: unknown AWS region eu-wset-1",
         "did you mean eu-west-1",
     );
-    refused(&with("moon-1", ""), "f.yaml:3: metadata.region: unknown AWS region moon-1", "such as eu-west-1");
+    assert_rejected(&with("moon-1", ""), "f.yaml:3: metadata.region: unknown AWS region moon-1", "such as eu-west-1");
     for (rest, start, end) in [
         ("availabilityZones: [us-west-2a, us-west-2x]", "f.yaml:5: availabilityZones[1]: unknown zone us-west-2x;", ""),
         (
@@ -319,19 +319,19 @@ fn regions_and_zones_that_are_not_there() {
             "listed in localZones",
         ),
     ] {
-        refused_in(rest, start, end);
+        assert_fields_rejected(rest, start, end);
     }
     let many: Vec<String> =
         ["lax", "den", "las", "phx", "pdx", "sea", "hnl"].iter().map(|place| format!("us-west-2-{place}-1a")).collect();
     let many = format!("localZones: [{}]", many.join(", "));
-    refused_in(&many, "f.yaml:5: availabilityZones: 10 zones need 20 subnets,", "for 8 zones");
+    assert_fields_rejected(&many, "f.yaml:5: availabilityZones: 10 zones need 20 subnets,", "for 8 zones");
 }
 
 const PRIVATE: &str = "vpc: {id: vpc-1, subnets: {private: {us-west-2a: {id: a}, us-west-2b: {id: b}}}}";
 const BOTH: &str = "vpc: {subnets: {private: {p1: {id: subnet-1, az: us-west-2a}, p2: {id: subnet-2, az: us-west-2b}}, public: {o1: {id: subnet-3, az: us-west-2a}, o2: {id: subnet-4, az: us-west-2b}}}}";
 
 #[test]
-fn subnets_that_do_not_fit() {
+fn inconsistent_subnets_are_rejected() {
     for (vpc, rest, start, end) in [
         (
             PRIVATE,
@@ -408,12 +408,12 @@ fn subnets_that_do_not_fit() {
         ),
     ] {
         let all = errors(&with("us-west-2", &format!("{vpc}\n{rest}")));
-        assert!(all[0].starts_with(start) && all[0].ends_with(end), "wanted {start} ... {end}, got {all:#?}");
+        assert!(all[0].starts_with(start) && all[0].ends_with(end), "expected {start} ... {end}, got {all:#?}");
     }
 }
 
 #[test]
-fn contradictions_of_the_endpoint() {
+fn inconsistent_endpoint_settings_are_rejected() {
     for (rest, start, end) in [
         (
             "vpc: {clusterEndpoints: {publicAccess: false, privateAccess: false}}",
@@ -468,12 +468,12 @@ fn contradictions_of_the_endpoint() {
             "found IPv5",
         ),
     ] {
-        refused_in(rest, start, end);
+        assert_fields_rejected(rest, start, end);
     }
 }
 
 #[test]
-fn names_and_lists_that_do_not_fit() {
+fn invalid_names_and_lists_are_rejected() {
     for (rest, start, end) in [
         (
             "nodeGroups: [{name: a}]\nmanagedNodeGroups: [{name: a}]",
@@ -534,18 +534,26 @@ fn names_and_lists_that_do_not_fit() {
             "",
         ),
     ] {
-        refused_in(rest, start, end);
+        assert_fields_rejected(rest, start, end);
     }
     let version = |version: &str| {
         format!(
             "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata:\n  name: c\n  region: eu-west-1\n  version: {version}\n"
         )
     };
-    refused(&version("1.3"), "f.yaml:6: metadata.version: expected 1.10 or later, found 1.3;", "did you mean \"1.30\"");
-    refused(&version("v1.30"), "f.yaml:6: metadata.version: expected a Kubernetes version", "found v1.30");
-    refused(&version("2.1"), "f.yaml:6: metadata.version: expected a Kubernetes version", "found 2.1");
-    refused("apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\n", "f.yaml:1: metadata: missing required field;", "");
-    refused(
+    assert_rejected(
+        &version("1.3"),
+        "f.yaml:6: metadata.version: expected 1.10 or later, found 1.3;",
+        "did you mean \"1.30\"",
+    );
+    assert_rejected(&version("v1.30"), "f.yaml:6: metadata.version: expected a Kubernetes version", "found v1.30");
+    assert_rejected(&version("2.1"), "f.yaml:6: metadata.version: expected a Kubernetes version", "found 2.1");
+    assert_rejected(
+        "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\n",
+        "f.yaml:1: metadata: missing required field;",
+        "",
+    );
+    assert_rejected(
         "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata:\n  name: a\n",
         "f.yaml:3: metadata.region: missing required field;",
         "",
@@ -553,7 +561,7 @@ fn names_and_lists_that_do_not_fit() {
 }
 
 #[test]
-fn all_errors_come_at_once_in_the_order_of_their_lines() {
+fn all_errors_are_reported_in_line_order() {
     let text = with(
         "us-west-2",
         "nodeGroups:\n- name: a\n  maxSize: 1\n  instanceType: m5.larg\n  colour: red\n- minSize: x\nvpc: {nat: {gateway: Double}}\n",
@@ -564,24 +572,24 @@ fn all_errors_come_at_once_in_the_order_of_their_lines() {
 }
 
 #[test]
-fn zones_that_are_all_wrong_are_not_counted() {
+fn invalid_zones_cause_no_follow_up_error() {
     let text = with("eu-north-1", "vpc:\n  id: vpc-1\n  subnets: {private: {us-west-1a: {id: subnet-1}}}\n");
     let errors = parse(Path::new("f.yaml"), &text).expect_err("a zone of another region").to_string();
     assert!(errors.contains("a zone of us-west-1") && !errors.contains("are all in"), "{errors}");
 }
 
 #[test]
-fn what_cannot_be_read_at_all() {
+fn unreadable_files_are_reported() {
     let folder = std::env::temp_dir().join(format!("ekssim-eksctl-{}", std::process::id()));
     std::fs::create_dir_all(&folder).expect("a folder for the test");
-    let told = |name: &str| read(&folder.join(name)).expect_err("unreadable").to_string();
-    assert!(told("missing.yaml").ends_with("missing.yaml: no such file"));
-    assert!(told("").ends_with("expected an eksctl ClusterConfig in YAML, found a directory"));
+    let error_of = |name: &str| read(&folder.join(name)).expect_err("unreadable").to_string();
+    assert!(error_of("missing.yaml").ends_with("missing.yaml: no such file"));
+    assert!(error_of("").ends_with("expected an eksctl ClusterConfig in YAML, found a directory"));
     std::fs::write(folder.join("big.yaml"), vec![b'x'; (4 << 20) + 1]).expect("written");
-    assert!(told("big.yaml").contains("is larger than 4 MiB"));
+    assert!(error_of("big.yaml").contains("is larger than 4 MiB"));
     std::fs::write(folder.join("latin.yaml"), b"kind: ClusterConfig\nname: caf\xe9\n").expect("written");
-    assert!(told("latin.yaml").contains("latin.yaml:2: this line is not valid UTF-8"));
+    assert!(error_of("latin.yaml").contains("latin.yaml:2: this line is not valid UTF-8"));
     std::fs::write(folder.join("mark.yaml"), format!("\u{feff}{}", with("eu-west-1", ""))).expect("written");
-    assert!(read(&folder.join("mark.yaml")).is_ok(), "a byte order mark is no mistake");
+    assert!(read(&folder.join("mark.yaml")).is_ok(), "a byte order mark is allowed");
     std::fs::remove_dir_all(&folder).expect("removed");
 }

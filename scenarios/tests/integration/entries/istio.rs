@@ -14,7 +14,7 @@ fn istiod(version: &str) -> String {
     labelled_workload("istiod", metadata, &format!("image: 'docker.io/istio/pilot:{version}'"))
 }
 
-/// The pods of a gateway, their load balancer, and the Gateway `public`.
+/// A gateway Deployment, its LoadBalancer Service, and the Gateway `public`.
 fn gateway() -> String {
     let gateway = istio("Gateway", "public", "selector: {app: edge}");
     [workload("edge", "name: istio-proxy, image: auto"), service("edge", "", "type: LoadBalancer"), gateway]
@@ -29,8 +29,8 @@ fn virtual_service_becomes_a_route_of_the_gateway() {
         istio("VirtualService", "shop", &format!("hosts: ['*'], gateways: [default/public], http: [{{{rule}}}]"));
     let mesh = "{apiVersion: v1, kind: ConfigMap, metadata: {name: istio}, data: {mesh: \"defaultConfig:\\n  terminationDrainDuration: 45s\\n  drainDuration: 30s\"}}";
     let imported = import(&[&app("web"), &gateway(), &istiod("1.28.0"), mesh, &routes]);
-    let of_proxy = ["preset = \"istio-gateway\"", "control_plane = \"default/istiod\"", "drain_time = \"45s\""];
-    imported.expect("proxies", "edge", &of_proxy);
+    let proxy_keys = ["preset = \"istio-gateway\"", "control_plane = \"default/istiod\"", "drain_time = \"45s\""];
+    imported.expect("proxies", "edge", &proxy_keys);
     imported.expect("proxies", "edge", &["accept_time = \"30s\""]);
     imported.expect("routes", "web", &["\ntimeout = \"2s500ms\"", "try_timeout = \"500ms\"", "retries = 4", "\"503\""]);
     imported.expect("deployments", "edge", &["!sidecar"]);
@@ -41,7 +41,7 @@ fn virtual_service_becomes_a_route_of_the_gateway() {
 }
 
 #[test]
-fn sidecar_is_native_by_version_unless_the_pod_says_otherwise() {
+fn istio_version_selects_native_sidecars_unless_the_pod_overrides_it() {
     let classic = "labels: {app: web}, annotations: {sidecar.istio.io/nativeSidecar: 'false', \
         proxy.istio.io/config: '{terminationDrainDuration: 20s}'}";
     for (version, metadata, expected) in [
@@ -100,15 +100,15 @@ fn gateway_of_the_gateway_api_gets_the_pods_that_istiod_would_create() {
         &["proxy = \"default/public-istio\"", "timeout = \"3s\"", "weight = 3", "default/next"],
     );
 
-    let own =
+    let existing =
         labelled_workload("edge", "labels: {gateway.networking.k8s.io/gateway-name: public}", "name: istio-proxy");
-    let imported = import(&[&app("web"), &app("next"), &gateway, &route, &own]);
+    let imported = import(&[&app("web"), &app("next"), &gateway, &route, &existing]);
     imported.expect("routes", "web", &["proxy = \"default/edge\""]);
     assert_eq!(imported.tables("deployments").len(), 3);
 }
 
 #[test]
-fn what_is_not_modelled_of_a_mesh_warns() {
+fn unmodelled_mesh_features_get_a_warning() {
     let ambient = INJECTED.replace("istio-injection: enabled", "istio.io/dataplane-mode: ambient");
     import(&[&ambient, &app("web")]).expect_warning("ambient mode");
     let routes = istio("VirtualService", "web", "gateways: [public], http: [{route: [{destination: {host: web}}]}]");

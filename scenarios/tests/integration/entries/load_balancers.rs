@@ -1,4 +1,4 @@
-//! The load balancers of AWS.
+//! AWS load balancers.
 
 use super::{app, gateway_api, import, ingress, ingress_class, object, service, try_import, workload};
 
@@ -117,7 +117,7 @@ fn class_parameters_override_annotations() {
 }
 
 #[test]
-fn action_leads_to_its_services() {
+fn forward_action_routes_to_its_services() {
     let action = r#"alb.ingress.kubernetes.io/actions.split: '{"type": "forward", "forwardConfig": {"targetGroups":
         [{"serviceName": "web", "weight": 9}, {"serviceName": "next", "weight": 1}, {"serviceName": "old", "weight": 0}]}}'"#;
     let imported =
@@ -128,7 +128,7 @@ fn action_leads_to_its_services() {
 }
 
 #[test]
-fn binding_is_a_stated_guess_with_the_readiness_gate_of_its_controller() {
+fn target_group_binding_implies_a_load_balancer_and_readiness_gate() {
     let binding = |group: &str, spec: &str| {
         object(&format!("{group}/v1"), "TargetGroupBinding", "name: web", &format!("serviceRef: {{name: web}}, {spec}"))
     };
@@ -137,7 +137,7 @@ fn binding_is_a_stated_guess_with_the_readiness_gate_of_its_controller() {
         ("eks.amazonaws.com", "eks.amazonaws.com", "targetType: ip", [ALB, "readiness_gate = true"]),
         ("eks.amazonaws.com", "elbv2.k8s.aws", "targetGroupProtocol: TCP", [NLB, "!readiness_gate"]),
     ] {
-        // The Service's own load balancer yields its name.
+        // The binding takes the name `web`, so the Service's own load balancer becomes `web-2`.
         let imported =
             import(&[&web(), &service("web", "", "type: LoadBalancer"), &namespace(label), &binding(group, spec)]);
         imported.expect("load_balancers", "web", &[IP, expected[0], expected[1]]);
@@ -157,22 +157,23 @@ fn gateway_has_the_defaults_of_the_controller_and_merges_its_configurations() {
         |kind: &str| gateway_api(kind, "web", "parentRefs: [{name: public}], rules: [{backendRefs: [{name: web}]}]");
     let (web, service) = (web(), service("web", "", "type: NodePort"));
     let defaults = [INSTANCE, "check_interval = \"15s\"", "\nhealthy_threshold = 3", "unhealthy_threshold = 3"];
-    for (kind, of_route, expected) in [("alb", "HTTPRoute", ALB), ("alb", "GRPCRoute", ALB), ("nlb", "TCPRoute", NLB)] {
-        let imported = import(&[&web, &service, &class(kind), &gateway, &route(of_route)]);
+    for (kind, route_kind, expected) in [("alb", "HTTPRoute", ALB), ("alb", "GRPCRoute", ALB), ("nlb", "TCPRoute", NLB)]
+    {
+        let imported = import(&[&web, &service, &class(kind), &gateway, &route(route_kind)]);
         imported.expect("load_balancers", "web", &[&defaults[..], &[expected]].concat());
     }
     let configuration =
         |kind: &str, name: &str, spec: &str| object("gateway.k8s.aws/v1", kind, &format!("name: {name}"), spec);
     let balancer = configuration("LoadBalancerConfiguration", "lb", "defaultTargetGroupConfiguration: {name: all}");
     let for_all = "defaultConfiguration: {targetType: ip, healthCheckConfig: {healthCheckTimeout: 2}}";
-    let own = "targetReference: {name: web}, defaultConfiguration: {healthCheckConfig: {healthCheckInterval: 7}}, routeConfigurations: \
+    let specific = "targetReference: {name: web}, defaultConfiguration: {healthCheckConfig: {healthCheckInterval: 7}}, routeConfigurations: \
         [{routeIdentifier: {kind: HTTPRoute}, targetGroupProps: {targetGroupAttributes: [{key: deregistration_delay.timeout_seconds, value: '9'}]}}]";
-    let (for_all, own) = (
+    let (for_all, specific) = (
         configuration("TargetGroupConfiguration", "all", for_all),
-        configuration("TargetGroupConfiguration", "own", own),
+        configuration("TargetGroupConfiguration", "own", specific),
     );
     let expected = [IP, "check_interval = \"7s\"", "check_timeout = \"5s\"", "deregistration_delay = \"9s\""];
-    import(&[&web, &service, &class("alb"), &gateway, &route("HTTPRoute"), &balancer, &for_all, &own]).expect(
+    import(&[&web, &service, &class("alb"), &gateway, &route("HTTPRoute"), &balancer, &for_all, &specific]).expect(
         "load_balancers",
         "web",
         &expected,
@@ -180,7 +181,7 @@ fn gateway_has_the_defaults_of_the_controller_and_merges_its_configurations() {
 }
 
 #[test]
-fn entry_that_is_not_modelled_is_named_beside_the_verdict() {
+fn unmodelled_entry_point_gets_a_warning() {
     let route = gateway_api("HTTPRoute", "web", "parentRefs: [{name: public}], rules: [{backendRefs: [{name: web}]}]");
     let gateway = gateway_api("Gateway", "public", "gatewayClassName: cilium");
     for (objects, entry) in [

@@ -19,15 +19,16 @@ fn controller_takes_its_settings_from_flags_config_map_and_annotations() {
     let controller = controller("edge", "'--configmap=$(POD_NAMESPACE)/settings', --shutdown-grace-period=40");
     let config = "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {proxy-connect-timeout: '2', \
         proxy-next-upstream-tries: '5', worker-shutdown-timeout: 90s, upstream-keepalive-connections: '0'}}";
-    let own =
+    let overrides =
         annotations(&["proxy-read-timeout: '10'", "proxy-next-upstream: error http_503", "service-upstream: 'true'"]);
-    let imported = import(&[&app("web"), &controller, config, &ingress("shop", &own, CLASS, "web")]);
-    let of_proxy = ["preset = \"ingress-nginx\"", "shutdown_delay = \"40s\"", "drain_time = \"1m30s\"", "retries = 4"];
-    imported.expect("proxies", "edge", &of_proxy);
+    let imported = import(&[&app("web"), &controller, config, &ingress("shop", &overrides, CLASS, "web")]);
+    let proxy_keys =
+        ["preset = \"ingress-nginx\"", "shutdown_delay = \"40s\"", "drain_time = \"1m30s\"", "retries = 4"];
+    imported.expect("proxies", "edge", &proxy_keys);
     imported.expect("proxies", "edge", &["connect_timeout = \"2s\"", "keep_alive = \"0s\""]);
-    let of_route =
+    let route_keys =
         ["proxy = \"default/edge\"", "try_timeout = \"10s\"", "\"503\"", "!\"timeout\"", "upstream = \"cluster-ip\""];
-    imported.expect("routes", "web", &of_route);
+    imported.expect("routes", "web", &route_keys);
     import(&[&app("web"), &controller, &ingress("shop", "", CLASS, "web")])
         .expect_warning("ConfigMap settings: not in the input");
 }
@@ -50,7 +51,7 @@ fn each_controller_serves_its_own_class() {
 }
 
 #[test]
-fn of_two_controllers_of_a_class_the_larger_gets_the_traffic() {
+fn larger_of_two_controllers_of_a_class_gets_the_traffic() {
     let retired = controller("blue", "").replace("replicas: 2", "replicas: 0");
     let imported = import(&[&app("web"), &retired, &controller("green", ""), &ingress("web", "", CLASS, "web")]);
     imported.expect("routes", "web", &["proxy = \"default/green\""]);
@@ -58,7 +59,7 @@ fn of_two_controllers_of_a_class_the_larger_gets_the_traffic() {
 }
 
 #[test]
-fn canary_takes_its_weight_of_the_same_location() {
+fn canary_ingress_splits_traffic_by_weight() {
     let canary = ingress("next", &annotations(&["canary: 'true'", "canary-weight: '20'"]), CLASS, "next");
     let others = [app("web"), app("next"), controller("edge", "")].join("\n---\n");
     let imported = import(&[&others, &ingress("web", "", CLASS, "web"), &canary]);

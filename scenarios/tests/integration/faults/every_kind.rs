@@ -1,4 +1,4 @@
-//! Each kind of step in the format, on a cluster that is busy enough to notice it.
+//! Runs each kind of step on a cluster that is busy enough to be affected by it.
 
 use super::{fault, model, run, times, value_at};
 use crate::step_kinds::{KINDS, StepKind};
@@ -33,7 +33,7 @@ fn with(kind: &StepKind, lasts: &str, more: &str) -> Record {
     run(busy(&(kind.typical(&format!("at = '61s'\nlasts = '{lasts}'")) + more)))
 }
 
-/// The kinds that accept `lasts`. Only nodes that are not Ready can be put out of service, which has a test of its own.
+/// Returns the kinds that accept `lasts`. `nodes.out_of_service` needs NotReady nodes, so it has its own test.
 fn lasting_kinds() -> impl Iterator<Item = &'static StepKind> {
     KINDS.iter().filter(|kind| kind.accepts_lasts && kind.name != "nodes.out_of_service")
 }
@@ -65,11 +65,11 @@ fn every_fault_finds_its_target_and_is_the_first_fault() {
 }
 
 #[test]
-fn every_fault_acts_until_its_own_end_whatever_ends_before() {
-    let mut wrong = Vec::new();
+fn every_fault_outlasts_a_shorter_overlapping_one() {
+    let mut failures = Vec::new();
     for kind in lasting_kinds() {
-        // The same fault twice. The reader refuses some overlaps, so the first is moved afterwards: it then begins
-        // with the second, and ends two microseconds into it.
+        // The same fault twice. The reader rejects some overlaps, so the first is moved after loading: it then starts
+        // with the second and ends two microseconds later.
         let first = kind.typical("at = '30s'\nlasts = '2us'");
         let mut twice = busy(&(first + &kind.typical("at = '61s'\nlasts = '2m'")));
         let together = SimTime::ZERO + SimDuration::from_secs(61);
@@ -77,21 +77,21 @@ fn every_fault_acts_until_its_own_end_whatever_ends_before() {
             Some(fault) => fault.at = together,
             None => twice.steps[0].at = together,
         }
-        // A step without an effect takes the place of the first, since the position of a step keys its draws.
+        // A no-op step replaces the first, because a step's index keys its random draws.
         let idle =
             "\n[[changes]]\nkind = 'deployment.priority'\ndeployment = 'worker'\npriority = '0'\nat = '60.999999s'\n";
         let idle = if twice.objects.faults.is_empty() { idle } else { "" };
         let once = with(kind, "2m", idle);
-        // A second client that fills etcd has draws of its own, and AWS refuses a second shift of the cluster.
+        // A second etcd-filling client has its own random stream, and AWS rejects a second zonal shift.
         let is_comparable = !["etcd.fill", "cluster.zonal_shift"].contains(&kind.name.as_str());
         if let Some(difference) = is_comparable.then(|| difference(&once, &run(twice))).flatten() {
-            wrong.push(format!("{} is changed by a short one: {difference}", kind.name));
+            failures.push(format!("{} is changed by a short one: {difference}", kind.name));
         }
         if difference(&once, &with(kind, "1h", idle)).is_none() {
-            wrong.push(format!("{} does not end", kind.name));
+            failures.push(format!("{} does not end", kind.name));
         }
     }
-    assert!(wrong.is_empty(), "{wrong:#?}");
+    assert!(failures.is_empty(), "{failures:#?}");
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 const STEPS: Purpose = Purpose::new("fuzz/steps");
 
-/// Each scenario has so many kinds in the order of the format, and as many drawn ones.
+/// Each scenario takes this many kinds in schema order, and as many again at random.
 const KINDS_IN_TURN: usize = 4;
 const ROUNDS: usize = 4;
 
@@ -19,10 +19,10 @@ const RULE: &str = "\n[[changes]]\nkind = 'security_group.allow'\ngroup = 'Contr
                     rule = '443 from 10.9.0.0/16'\nat = '1s'\n";
 
 #[test]
-fn random_steps_of_every_kind_run_to_the_end_and_balance() {
+fn random_steps_of_every_kind_complete_and_pass_conservation_checks() {
     let mut unseen: BTreeSet<&str> = KINDS.iter().map(|kind| kind.name.as_str()).collect();
-    let turns = (0..ROUNDS).flat_map(|round| KINDS.chunks(KINDS_IN_TURN).map(move |kinds| (round, kinds)));
-    for (number, (round, kinds)) in (0..).zip(turns) {
+    let batches = (0..ROUNDS).flat_map(|round| KINDS.chunks(KINDS_IN_TURN).map(move |kinds| (round, kinds)));
+    for (number, (round, kinds)) in (0..).zip(batches) {
         let mut draw = RunKey::new(1, 0).draw(STEPS, number, 0);
         let autoscaler = [KARPENTER, "", KARPENTER, CLUSTER_AUTOSCALER][round % 4];
         let mut text = format!("duration = '6m'\n{CLUSTER}{autoscaler}{RULE}");

@@ -1,4 +1,4 @@
-//! Faults that mean the same give the same result, and all select their targets by one rule.
+//! Equivalent faults give the same result, and all faults select their targets by the same rule.
 
 use super::{fault, model, run, times, value_at};
 use sim_eks::plan::{Change, MemberChoice, Step, StorageChange, ZoneId};
@@ -15,7 +15,7 @@ fn at(seconds: u64) -> SimTime {
 
 #[track_caller]
 fn assert_same(one: &Record, other: &Record, what: &str) {
-    // The released names of the same two events, for a share of one zone.
+    // Stopping a fraction of one zone uses released names for these two events.
     let kind = |kind: &str| kind.replace("node/loss", "fault/begins").replace("node/return", "fault/ends");
     let events = |record: &Record| -> Vec<_> { record.timeline.iter().map(|it| (it.first, kind(&it.kind))).collect() };
     assert_eq!(events(one), events(other), "{what}");
@@ -23,7 +23,7 @@ fn assert_same(one: &Record, other: &Record, what: &str) {
 }
 
 #[test]
-fn two_spellings_of_a_fault_give_the_same_run() {
+fn equivalent_faults_give_the_same_run() {
     for (one, other) in [
         (
             "node.stop zone = 'a', share = '50%', node_group = 'general'",
@@ -43,7 +43,7 @@ fn two_spellings_of_a_fault_give_the_same_run() {
 }
 
 #[test]
-fn a_stop_of_a_share_of_a_zone_keeps_its_stored_form_and_events() {
+fn partial_zone_stop_keeps_its_stored_form_and_events() {
     let model = model(3, &fault(&format!("node.stop zone = 'a', share = '50%', {TIMING}")));
     assert!(matches!(model.steps[0].change, Change::NodeLoss { zone: ZoneId(0), .. }));
     let record = run(model);
@@ -58,13 +58,13 @@ fn six_nodes(minutes: u32, faults: &[&str]) -> Model {
     model
 }
 
-/// How many nodes fewer are Ready at a second than at the start.
+/// Returns how many fewer nodes are Ready at `second` than at the start.
 fn nodes_lost(record: &Record, second: f64) -> f64 {
     value_at(record, "nodes.ready", 0.0) - value_at(record, "nodes.ready", second)
 }
 
 #[test]
-fn every_effect_takes_the_same_number_of_nodes() {
+fn every_node_fault_selects_the_same_number_of_nodes() {
     for kind in ["node.stop", "kubelet.stop", "network.partition"] {
         for (amount, nodes) in [("share = '1%'", 1.0), ("share = '45%'", 3.0), ("count = 2", 2.0), ("count = 99", 6.0)]
         {
@@ -75,7 +75,7 @@ fn every_effect_takes_the_same_number_of_nodes() {
 }
 
 #[test]
-fn a_fault_on_all_nodes_includes_those_that_another_holds_down() {
+fn fault_on_all_nodes_includes_those_already_down() {
     let second = "zone = 'b', node_group = 'general', at = '60s', lasts = '5m'";
     for first in ["node.stop zone = 'b'", "zone.power_loss zone = 'b'"] {
         for kind in ["node.stop", "network.partition"] {
@@ -89,7 +89,7 @@ fn a_fault_on_all_nodes_includes_those_that_another_holds_down() {
 }
 
 #[test]
-fn a_repeated_fault_takes_running_nodes_first() {
+fn repeated_fault_prefers_running_nodes() {
     let record =
         run(six_nodes(3, &["node.stop node_group = 'general', count = 1, at = '15s', repeat = 4, every = '5s'"]));
     assert_eq!(nodes_lost(&record, 175.0), 4.0);
@@ -108,11 +108,11 @@ fn a_fault_that_is_applied_to_a_run_ends_like_a_planned_one() {
     let lasts = Some(SimDuration::from_secs(30));
     let what = StorageChange::StalledDisk { member: MemberChoice::Leader };
     for change in [Change::ZonePowerLoss { zone: ZoneId(0), lasts }, Change::EtcdStorage { what, lasts }] {
-        let calm = Arc::new(model(2, ""));
-        let mut applied = Run::of_model(&calm, 1, 0);
+        let baseline = Arc::new(model(2, ""));
+        let mut applied = Run::of_model(&baseline, 1, 0);
         applied.run_until(at(20)).expect("the run goes on");
         applied.apply(&change);
-        applied.run_until(calm.end()).expect("the run ends");
+        applied.run_until(baseline.end()).expect("the run ends");
         let record = applied.finish();
         assert_eq!([times(&record, "zone/lit"), times(&record, "etcd/disk-well")].concat(), [50.0]);
     }

@@ -31,7 +31,7 @@ pub struct Case {
     name: String,
     header: Value,
     pub manifests: Vec<Value>,
-    /// What Kubernetes did, once for each time that the case was recorded.
+    /// The outcome on real Kubernetes, once per recording.
     pub recordings: Vec<Value>,
 }
 

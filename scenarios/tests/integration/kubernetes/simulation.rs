@@ -18,7 +18,7 @@ pod.endpoint_propagation = "0s"
 image.size_mib = 1
 "#;
 const REPLICATIONS: u32 = 3;
-/// The seconds that a rollout is given.
+/// The time allowed for a rollout, in seconds.
 const UPDATE_SECONDS: u32 = 300;
 const ZONES: [char; 3] = ['a', 'b', 'c'];
 

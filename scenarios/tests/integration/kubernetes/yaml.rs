@@ -5,7 +5,7 @@ use serde_json::{Map, Value};
 
 /// Every document of a text.
 pub fn documents(text: &str) -> Vec<Value> {
-    // The items of each open collection, innermost last. A mapping has its keys and values in turn.
+    // The items of each open collection, innermost last. A mapping's keys and values alternate.
     let mut open: Vec<Vec<Value>> = vec![Vec::new()];
     for event in Parser::new_from_str(text) {
         let value = match event.expect("valid YAML").0 {

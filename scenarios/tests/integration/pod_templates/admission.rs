@@ -1,4 +1,4 @@
-//! What admission, release tools and operators make of manifests.
+//! The effect of admission controllers, release tools and operators on manifests.
 
 use super::*;
 
@@ -119,7 +119,7 @@ fn postgres_affinity_terms_that_are_left_out_get_a_warning() {
 }
 
 #[test]
-fn unknown_operator_gets_a_warning_unless_its_pods_are_there() {
+fn unknown_operator_gets_a_warning_unless_its_pods_are_imported() {
     let text = web("") + &object("example.com/v1", "Cache", "name: main", "spec: {replicas: 3}");
     assert_eq!(warnings(&model(&text), "its operator creates pods"), 1);
     let with_pod = text + &pod("main-0", "Cache main", "", "phase: Pending");

@@ -72,13 +72,13 @@ fn single_container_is_listed_only_if_the_workload_keys_cannot_describe_it() {
 
 #[test]
 fn set_keeps_container_requests_and_pod_totals_consistent() {
-    let of_container = model_after(&with_logs(), &["deployments.web.containers.logs.cpu=50m"]);
-    assert_eq!(requests(&of_container, "web"), (150, 160));
+    let container_changed = model_after(&with_logs(), &["deployments.web.containers.logs.cpu=50m"]);
+    assert_eq!(requests(&container_changed, "web"), (150, 160));
 
     assert_eq!(requests(&model_after(&with_logs(), &["deployments.web.containers=null"]), "web"), (600, 160));
 
-    let of_pod = model_after(&with_logs(), &["deployments.web.cpu=650m"]);
-    assert_eq!((requests(&of_pod, "web").0, main_container(&of_pod).milli_cpu), (650, Some(150)));
+    let pod_changed = model_after(&with_logs(), &["deployments.web.cpu=650m"]);
+    assert_eq!((requests(&pod_changed, "web").0, main_container(&pod_changed).milli_cpu), (650, Some(150)));
 
     let init = "initContainers: [{name: migrate, resources: {requests: {cpu: 400m}}}], overhead: {cpu: 10m}";
     let text = web(&format!("containers: [{LOGS}, {SERVER}], {init}"));
@@ -98,7 +98,7 @@ fn set_of_workload_keys_reaches_the_main_container() {
 }
 
 #[test]
-fn resources_that_the_api_server_rejects_are_refused() {
+fn resources_that_the_api_server_rejects_are_rejected() {
     let above_limit = web("containers: [{name: app, resources: {requests: {cpu: 2}, limits: {cpu: 1}}}]");
     let proxy = web("").replace("{labels:", "{annotations: {sidecar.istio.io/proxyMemory: 1GB}, labels:");
     for (text, problem) in [(above_limit, "expected at most the limit of 1"), (proxy, "expected a quantity")] {
@@ -109,7 +109,7 @@ fn resources_that_the_api_server_rejects_are_refused() {
 }
 
 #[test]
-fn inconsistent_containers_are_refused() {
+fn inconsistent_containers_are_rejected() {
     for (set, problem) in [
         ("deployments.web.containers.logs.main=true", "exactly one container with main = true, found 2"),
         ("deployments.web.containers.server.cpu=1", "200m is less than the container's request (1)"),

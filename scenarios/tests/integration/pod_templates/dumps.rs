@@ -1,4 +1,4 @@
-//! The pods of a dump.
+//! Pods imported from a cluster dump.
 
 use super::volumes::{claim, claims, mounts};
 use super::*;
@@ -51,7 +51,7 @@ fn node_autoscaler_starts_on_its_observed_node() {
 }
 
 #[test]
-fn changed_manifest_beside_a_dump_replaces_the_pods() {
+fn changed_manifest_replaces_the_pods_of_a_dump() {
     let changed = web(&format!("containers: [{}]", APP.replace("100m", "700m")));
     let model = model(&(dump() + &nodes() + &changed));
     assert_eq!((requests(&model, "web").0, observed(&model)), (700, vec![]));

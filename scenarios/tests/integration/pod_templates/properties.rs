@@ -33,15 +33,15 @@ fn any_workload() -> impl Strategy<Value = (&'static str, String, Vec<&'static s
     })
 }
 
-/// Documents, and the same with shuffled documents and containers.
+/// Generates manifests, and a copy with the documents and containers shuffled.
 fn any_documents() -> impl Strategy<Value = (Vec<String>, Vec<String>)> {
     prop::collection::vec(any_workload(), 1..4).prop_flat_map(|workloads| {
-        let of_web = |suffix: &str, cpu: &str, node: &str| {
+        let web_pod = |suffix: &str, cpu: &str, node: &str| {
             let fields = format!("nodeName: {node}, containers: [{}]", APP.replace("100m", cpu));
             pod(&format!("web-5d8f-{suffix}"), "ReplicaSet web-5d8f", &fields, "phase: Running")
         };
         let mut documents = vec![nodes(), claim("data", "volumeName: pv"), ebs_volume("pv", 'b')];
-        documents.extend([of_web("a", "100m", "node-b"), of_web("b", "200m", "node-a")]);
+        documents.extend([web_pod("a", "100m", "node-b"), web_pod("b", "200m", "node-a")]);
         let mut others = documents.clone();
         for (index, (kind, fields, containers, shuffled)) in workloads.into_iter().enumerate() {
             for (list, containers) in [(&mut documents, containers), (&mut others, shuffled)] {
@@ -53,7 +53,7 @@ fn any_documents() -> impl Strategy<Value = (Vec<String>, Vec<String>)> {
     })
 }
 
-/// The top-level tables of an import, sorted, and without the notes, which have lines.
+/// Returns an import's sorted top-level tables. Notes are omitted because they contain line numbers.
 fn tables(imported: &Imported) -> Vec<String> {
     let mut tables: Vec<String> = Vec::new();
     for block in imported.scenario().split("\n\n").map(str::trim) {

@@ -57,8 +57,8 @@ fn node_name_pins_the_pods_and_bypasses_no_schedule_taints() {
 
 #[test]
 fn spread_is_shorthand_only_on_own_pods_with_default_options() {
-    let own = model(&web(&spread("app: web", "whenUnsatisfiable: DoNotSchedule")));
-    assert!(planned(&own, "web").spread_zones && own.objects.is_empty());
+    let shorthand = model(&web(&spread("app: web", "whenUnsatisfiable: DoNotSchedule")));
+    assert!(planned(&shorthand, "web").spread_zones && shorthand.objects.is_empty());
 
     let shared = model(&(web(&spread("tier: front", "")) + &workload("Job", "batch", "")));
     assert!(!planned(&shared, "web").spread_zones);
@@ -199,7 +199,7 @@ fn annotations_and_local_storage_protect_a_node() {
 }
 
 #[test]
-fn invalid_constraints_are_refused() {
+fn invalid_constraints_are_rejected() {
     for (fields, field) in [
         (spread("app: web", "whenUnsatisfiable: Never"), "whenUnsatisfiable"),
         (spread("app: web", "").replace("maxSkew: 1", "maxSkew: 0"), "maxSkew"),

@@ -36,7 +36,8 @@ fn of_json(plan: &Value, shared: &[&str]) -> Comparison {
     compare(&[], &[&plan.to_string()], shared).unwrap_or_else(|errors| panic!("{errors}"))
 }
 
-/// A plan's comparison, each of whose changes gives a valid model alone, and all of them that of the side after.
+/// Compares a plan's two sides, and asserts that each change is valid alone and that all together give the `after`
+/// model.
 fn of_plan(plan: &Plan, shared: &[&str]) -> Comparison {
     checked(of_json(&plan.json(), shared))
 }
@@ -91,7 +92,7 @@ fn with_any_shared(plan: &Plan, check: impl Fn(&Comparison)) {
 const FEWER_GATEWAYS: &str = "module.vpc.aws_nat_gateway.this[1] and module.vpc.aws_nat_gateway.this[2] are deleted";
 
 #[test]
-fn three_nat_gateways_to_one_is_one_change_whatever_else_describes_the_cluster() {
+fn switch_to_a_single_nat_gateway_is_one_change_with_any_shared_files() {
     let check = |comparison: &Comparison| {
         assert_eq!((summaries(comparison), unsimulated(comparison)), (vec![FEWER_GATEWAYS], vec![]));
         assert_eq!(nat_zones(&model(comparison.before())), ["a", "b", "c"]);
@@ -106,7 +107,7 @@ fn three_nat_gateways_to_one_is_one_change_whatever_else_describes_the_cluster()
 }
 
 #[test]
-fn a_route_to_a_deleted_gateway_or_from_a_gateway_without_a_route_leads_nowhere() {
+fn route_through_a_deleted_or_unrouted_gateway_has_no_egress() {
     let route = "module.vpc.aws_route.private[1]";
     let cut_off = Plan::new().set("module.vpc.aws_route_table.public", "/route", json!([]));
     for (plan, zones) in [
@@ -199,16 +200,17 @@ fn tags_moves_imports_drift_and_forgotten_or_untargeted_resources_are_no_change(
         Plan::new().with_change(nat, json!({ "importing": { "id": "nat-b" } })),
     ];
     plans.iter().for_each(|plan| with_any_shared(plan, assert_is_harmless));
-    let mut of_move = Plan::new().delete(GROUP).create(moved, Plan::new().values(GROUP));
-    let [before, after] = of_move.states();
+    let mut move_plan = Plan::new().delete(GROUP).create(moved, Plan::new().values(GROUP));
+    let [before, after] = move_plan.states();
     assert_is_harmless(&compare(&[&before], &[&after], &[]).expect("two states"));
-    of_move = of_move.with_change(moved, json!({ "actions": ["no-op"], "previous_address": GROUP }));
-    let (mut of_move, mut targeted, mut drifted) = (of_move.json(), Plan::new().delete(nat).json(), Plan::new().json());
-    for (plan, address) in [(&mut of_move, GROUP), (&mut targeted, nat)] {
+    move_plan = move_plan.with_change(moved, json!({ "actions": ["no-op"], "previous_address": GROUP }));
+    let (mut move_plan, mut targeted, mut drifted) =
+        (move_plan.json(), Plan::new().delete(nat).json(), Plan::new().json());
+    for (plan, address) in [(&mut move_plan, GROUP), (&mut targeted, nat)] {
         plan["resource_changes"].as_array_mut().expect("a list").retain(|change| change["address"] != address);
     }
     drifted["resource_drift"] = Plan::new().single_nat().json()["resource_changes"].clone();
-    [of_move, targeted, drifted].iter().for_each(|plan| assert_is_harmless(&of_json(plan, &[])));
+    [move_plan, targeted, drifted].iter().for_each(|plan| assert_is_harmless(&of_json(plan, &[])));
 }
 
 #[test]
@@ -221,7 +223,7 @@ fn a_plan_needs_only_one_of_prior_state_and_resource_changes() {
 }
 
 #[test]
-fn a_first_plan_has_no_side_before_and_a_destroy_plan_none_after() {
+fn initial_plan_has_no_before_and_destroy_plan_has_no_after() {
     for shared in [&[][..], &[snapshot().as_str()]] {
         let destroyed = of_json(&Plan::new().delete("").json(), shared);
         assert!(destroyed.before().is_some() && destroyed.after().is_none());
@@ -235,7 +237,7 @@ fn a_first_plan_has_no_side_before_and_a_destroy_plan_none_after() {
 }
 
 #[test]
-fn what_could_matter_and_is_not_simulated_is_listed_by_its_address() {
+fn relevant_unsimulated_changes_are_listed_by_address() {
     let release =
         |values: &str| json!({ "id": "karpenter", "name": "karpenter", "chart": "karpenter", "values": [values] });
     let base = Plan::new().having("aws_iam_role_policy.nodes", json!({ "id": "a", "policy": "planted 1" }));
@@ -274,11 +276,11 @@ fn what_could_matter_and_is_not_simulated_is_listed_by_its_address() {
 #[test]
 fn a_change_that_is_simulated_only_in_part_is_listed_too() {
     let (database, rule, route) = ("aws_db_instance.orders", "aws_security_group_rule.dns", "aws_route.peering");
-    let of_rule = json!({ "id": "1", "security_group_id": "sg-cluster", "protocol": "tcp", "from_port": 53, "to_port": 53, "cidr_blocks": ["10.0.0.0/8"] });
-    let of_route = json!({ "id": "2", "route_table_id": "rtb-a", "destination_cidr_block": "10.0.0.0/8", "vpc_peering_connection_id": "pcx-1" });
-    let base = Plan::new().having(database, json!({ "id": "db-1", "identifier": "orders" })).having(rule, of_rule);
+    let rule_values = json!({ "id": "1", "security_group_id": "sg-cluster", "protocol": "tcp", "from_port": 53, "to_port": 53, "cidr_blocks": ["10.0.0.0/8"] });
+    let route_values = json!({ "id": "2", "route_table_id": "rtb-a", "destination_cidr_block": "10.0.0.0/8", "vpc_peering_connection_id": "pcx-1" });
+    let base = Plan::new().having(database, json!({ "id": "db-1", "identifier": "orders" })).having(rule, rule_values);
     let base =
-        base.having(route, of_route).single_nat().create("aws_iam_role.aws_lb_controller", json!({ "name": "a" }));
+        base.having(route, route_values).single_nat().create("aws_iam_role.aws_lb_controller", json!({ "name": "a" }));
     for (plan, address, reason) in [
         (base.clone().delete(database), database, "is deleted, and nothing is assumed to need it"),
         (base.clone().replace(database, ["delete", "create"]), database, "is replaced, and the time without it"),
@@ -333,7 +335,7 @@ fn an_upgrade_of_the_control_plane_is_listed() {
 }
 
 #[test]
-fn a_tag_that_is_a_resource_of_its_own_is_listed_only_if_controllers_read_it() {
+fn tag_resource_is_listed_only_if_controllers_read_it() {
     let address = "module.eks.aws_ec2_tag.security_group";
     for (key, listed) in [("team", vec![]), ("karpenter.sh/discovery", vec![address])] {
         let tag = json!({ "resource_id": "sg-cluster", "key": key, "value": "planted" });

@@ -1,4 +1,4 @@
-//! Terraform files as people save them, large ones, and those that are mistaken for a plan or a state.
+//! Terraform input files: encodings, large files, and files that are mistaken for a plan or a state.
 
 use super::{EKS, VPC, read, shown};
 use proptest::prelude::*;
@@ -7,7 +7,7 @@ use scenarios::{Filenames, import};
 use serde_json::{Value, json};
 
 #[test]
-fn near_misses_name_the_right_command_and_quote_nothing() {
+fn wrong_formats_suggest_the_right_command_and_quote_nothing() {
     let binary = format!("PK\x03\x04{}tfplan", "\0".repeat(26));
     let wrong_type = EKS.replace("\"desired_size\": 6", "\"desired_size\": \"planted\"");
     let wrong_range = VPC.replace("192.168.0.0/16", "planted");
@@ -67,13 +67,15 @@ fn encoding_layout_and_size_do_not_change_the_result() {
 }
 
 /// The JSON pointers of all values in a document.
-pub fn pointers(value: &Value, own: String, all: &mut Vec<String>) {
+pub fn pointers(value: &Value, prefix: String, all: &mut Vec<String>) {
     match value {
-        Value::Array(items) => items.iter().enumerate().for_each(|(at, it)| pointers(it, format!("{own}/{at}"), all)),
-        Value::Object(map) => map.iter().for_each(|(key, it)| pointers(it, format!("{own}/{key}"), all)),
+        Value::Array(items) => {
+            items.iter().enumerate().for_each(|(at, it)| pointers(it, format!("{prefix}/{at}"), all))
+        }
+        Value::Object(map) => map.iter().for_each(|(key, it)| pointers(it, format!("{prefix}/{key}"), all)),
         _ => {}
     }
-    all.push(own);
+    all.push(prefix);
 }
 
 proptest! {

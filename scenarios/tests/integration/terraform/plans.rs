@@ -16,7 +16,7 @@ type Resources = BTreeMap<String, Value>;
 pub struct Plan {
     before: Resources,
     after: Resources,
-    /// What an item of `resource_changes` has besides that which follows from the two sides.
+    /// Extra fields for the items of `resource_changes`, in addition to those derived from `before` and `after`.
     overrides: BTreeMap<String, Value>,
 }
 
@@ -176,7 +176,7 @@ pub fn deployment(name: &str, replicas: u32, cpu: &str) -> Value {
     })
 }
 
-/// The pod with an index of the Deployment `web`, on the node with that index.
+/// The `web` pod with this index, on the node with the same index.
 pub fn pod(index: usize) -> Value {
     let owner = json!([{ "kind": "ReplicaSet", "name": "web-abc", "controller": true }]);
     let labels = json!({ "app": "web", "pod-template-hash": "abc" });
@@ -199,7 +199,7 @@ pub fn dump() -> Vec<Value> {
     (0..6).map(node).chain((0..6).map(pod)).chain([deployment("web", 6, "100m")]).collect()
 }
 
-/// What `ekssim snapshot` saves of the cluster of [`Plan::new`].
+/// The output of `ekssim snapshot` for the cluster of [`Plan::new`].
 pub fn snapshot() -> String {
     let private = ZONES.map(|zone| format!("subnet-private-{zone}"));
     let subnet = |values: &Value| json!({ "SubnetId": values["id"], "VpcId": "vpc-1", "AvailabilityZone": values["availability_zone"], "CidrBlock": values["cidr_block"], "AvailableIpAddressCount": 8000 });
@@ -210,7 +210,7 @@ pub fn snapshot() -> String {
         let routes = json!([{ "DestinationCidrBlock": "192.168.0.0/16", "GatewayId": "local" }, { "DestinationCidrBlock": "0.0.0.0/0", key: target }]);
         json!({ "RouteTableId": id, "VpcId": "vpc-1", "Associations": associations, "Routes": routes })
     };
-    let of_zone = |zone: &str| {
+    let zonal_table = |zone: &str| {
         table(format!("rtb-{zone}"), vec![format!("subnet-private-{zone}")], "NatGatewayId", format!("nat-{zone}"))
     };
     let public = table(
@@ -227,7 +227,7 @@ pub fn snapshot() -> String {
         json!({ "cluster": { "name": "shop", "arn": "arn:aws:eks:eu-west-1:1:cluster/shop", "version": "1.34", "resourcesVpcConfig": access } }),
         json!({ "nodegroup": { "nodegroupName": "general-2026", "instanceTypes": ["m6i.large"], "subnets": private, "scalingConfig": sizes } }),
         json!({ "Subnets": subnets }),
-        json!({ "RouteTables": ZONES.map(of_zone).into_iter().chain([public]).collect::<Vec<_>>() }),
+        json!({ "RouteTables": ZONES.map(zonal_table).into_iter().chain([public]).collect::<Vec<_>>() }),
         json!({ "NatGateways": ZONES.map(gateway) }),
     ];
     stream(responses.into_iter().chain(dump()))

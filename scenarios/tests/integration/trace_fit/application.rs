@@ -40,7 +40,7 @@ impl Visit {
         self
     }
 
-    /// Its latency in milliseconds, if each call to a service takes `delay` of that service longer.
+    /// Returns the latency in milliseconds when each call is slowed by its service's `delay`.
     pub fn millis(&self, delay: &dyn Fn(&str) -> f64) -> f64 {
         let call = |callee: &Visit| callee.millis(delay) + NETWORK_MILLIS + delay(&callee.service);
         self.own_millis + self.stages.iter().map(|stage| stage.iter().map(call).fold(0.0, f64::max)).sum::<f64>()

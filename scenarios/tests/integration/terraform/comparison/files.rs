@@ -1,4 +1,4 @@
-//! Two sets of manifests, eksctl files and scenarios.
+//! Comparing two sets of manifests, eksctl files or scenarios.
 
 use super::super::plans::{Plan, deployment, dump, pod, snapshot, stream};
 use super::super::{EKSCTL, nat_zones};
@@ -21,8 +21,9 @@ fn each_workload_is_a_change_of_its_own() {
     );
     assert_eq!(comparison.changes()[2].place, "after-0:2");
     let workloads = model(Some(&comparison.with(&[2]))).plan.deployments;
-    let of = |name: &str| workloads.iter().find(|it| it.name == name).map(|it| (it.replicas, it.requests.milli_cpu));
-    assert_eq!(["web", "api", "old"].map(of), [Some((1, 100)), Some((2, 100)), Some((1, 100))]);
+    let size_of =
+        |name: &str| workloads.iter().find(|it| it.name == name).map(|it| (it.replicas, it.requests.milli_cpu));
+    assert_eq!(["web", "api", "old"].map(size_of), [Some((1, 100)), Some((2, 100)), Some((1, 100))]);
 }
 
 #[test]
@@ -90,8 +91,8 @@ fn a_change_that_a_shared_scenario_overrides_is_listed() {
     let [before, after] = [3, 1].map(|replicas| stream([deployment("web", replicas, "100m")]));
     let hidden = of_files(&before, &after, &[EKSCTL, scenario]);
     assert_eq!((summaries(&hidden), unsimulated(&hidden)), (vec![], vec!["deployments.shop/web.replicas"]));
-    let own = of_files(scenario, &scenario.replace('4', "2"), &[&stream(dump())]);
-    assert_eq!((summaries(&own), unsimulated(&own)), (vec!["shop/web: replicas 4 to 2"], vec![]));
+    let direct = of_files(scenario, &scenario.replace('4', "2"), &[&stream(dump())]);
+    assert_eq!((summaries(&direct), unsimulated(&direct)), (vec!["shop/web: replicas 4 to 2"], vec![]));
 }
 
 #[test]

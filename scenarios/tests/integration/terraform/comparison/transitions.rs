@@ -1,4 +1,4 @@
-//! What happens while a plan is applied.
+//! The disruption while a Terraform plan is being applied.
 
 use super::super::EKSCTL;
 use super::super::plans::{CLUSTER, GROUP, Plan, TEMPLATE, snapshot};
