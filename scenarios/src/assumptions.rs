@@ -6,9 +6,9 @@
 mod inputs;
 mod parameters;
 
+use crate::load::{self, Extras, Request};
 use crate::problem::InputErrors;
 use crate::scenario::specified::Specified;
-use crate::{Extras, Request};
 use sim_eks::Model;
 
 /// An uncertain parameter or an assumed input.
@@ -136,7 +136,7 @@ pub fn find(key: &str) -> Option<&'static Assumption> {
 /// # Errors
 /// If the scenario cannot be read.
 pub fn of_model(model: &Model, request: &Request<'_>, extras: Extras<'_>) -> Result<Vec<Assumed>, InputErrors> {
-    let specified = Specified::read(request, extras)?;
+    let specified = load::specified(request, extras)?;
     Ok(all().filter_map(|assumption| assumption.in_model(model, &specified)).collect())
 }
 

@@ -87,7 +87,7 @@ pub fn parse(file: &Path, text: &str) -> Result<ClusterFile, InputErrors> {
 pub(crate) fn text_of(path: &Path, variables: Option<Variables>) -> Result<String, InputErrors> {
     let text = source::read(path, MIB_MAX, "an eksctl ClusterConfig in YAML")
         .map_err(|problem| InputError::new(path, problem.line, "", problem.why))?;
-    if crate::import::is_terraform_output(&text) {
+    if source::terraform::is_json_output(&text) {
         let problem = "expected an eksctl ClusterConfig, found a Terraform plan or state; pass it with -f";
         return Err(InputError::new(path, 0, "", problem).into());
     }

@@ -12,23 +12,25 @@ mod fields;
 mod files;
 mod no_workload;
 mod summary;
-mod table;
 mod terraform;
 mod text;
 mod workloads;
 
+use crate::diagnostics::{Class, Diagnostics, Remark, Unread};
 use crate::eksctl;
 use crate::environment::{Variables, filled_in};
+use crate::imported::{ClusterText, Imported};
 use crate::library::Architecture;
-use crate::patch::{Manifest, Manifests};
+use crate::manifests::Manifests;
 use crate::problem::{InputError, InputErrors};
+use crate::scenario::addresses::Addresses;
+use crate::scenario::table::Table;
 use crate::scenario::tree::{self, Item, Line};
 use crate::scenario::{given, told};
 use crate::telemetry::Telemetry;
 use crate::yaml::Node;
 pub use comparison::{Change, Comparison, Course, Transition, Unsimulated};
 pub use fields::trim_object;
-use fields::{Class, Unread};
 use files::Piece;
 #[cfg(test)]
 pub(crate) use files::objects_of;
@@ -36,8 +38,6 @@ use no_workload::Hint;
 use sim_eks::plan::{Note, NoteKind};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-pub(crate) use table::Table;
-pub(crate) use terraform::{Addresses, is_json_output as is_terraform_output};
 pub use workloads::{AddressFinder, trim_istio_config};
 
 /// The most invalid values that are listed. A dump repeats a mistake in every pod.
@@ -54,103 +54,12 @@ pub struct Filenames<'a> {
     pub variables: Option<Variables>,
 }
 
-/// What people have, as tables of a scenario.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Imported {
-    /// The files that it comes from, in the order in which they were read.
-    files: Vec<PathBuf>,
-    /// The eksctl file among them.
-    cluster: Option<ClusterText>,
-    tables: Item,
-    notes: Vec<Note>,
-    objects: BTreeMap<String, u64>,
-    /// Why a scenario must not run on its example pods in place of the missing workloads.
-    no_workload: Option<InputError>,
-    addresses: Addresses,
-}
-
-/// An eksctl file that was read.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct ClusterText {
-    pub path: PathBuf,
-    /// Its text, with placeholders filled in.
-    pub text: String,
-}
-
-/// What is told of an import beside its result.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Told {
-    /// What no file says and the simulator needs, and what it has assumed.
-    pub assumed: Vec<Remark>,
-    /// What does not do what its author wants: a HorizontalPodAutoscaler whose target is missing.
-    pub warnings: Vec<Remark>,
-    /// What the model leaves out, by its name: `NetworkPolicy`, `Deployment.spec.strategy.rollingUpdate.maxSurge`. How often, and
-    /// where first.
-    pub not_modelled: BTreeMap<String, (u64, Line)>,
-    /// The fields and kinds that no importer has read, by their paths.
-    unread: BTreeMap<String, Unread>,
-    /// The entries of `not_modelled` that can change a verdict.
-    classes: BTreeMap<String, Class>,
-    /// The warnings, by their text, that lapse once a scenario lists enough dependencies: the note's key, and how many.
-    lapses: BTreeMap<String, (&'static str, u64)>,
-    /// The first file without any object, such as an empty list of kubectl.
-    empty_file: Option<u32>,
-    /// Invalid values, each with the path of its field. With any of them the import fails.
-    pub refused: Vec<Remark>,
-    /// Whole copies of the Kubernetes objects, if they are to be patched.
-    manifests: Option<Vec<Manifest>>,
-}
-
-/// A remark on a line.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Remark {
-    pub line: Line,
-    /// What it is about, as its author knows it: `Deployment shop/web`.
-    pub about: String,
-    /// What is to be known of it; no final period.
-    pub text: String,
-}
-
-impl Told {
-    /// Counts something that the model leaves out.
-    pub fn leave_out(&mut self, name: impl Into<String>, line: Line) {
-        self.not_modelled.entry(name.into()).or_insert((0, line)).0 += 1;
-    }
-
-    /// Counts something that the model leaves out and that can change a verdict, always or with traffic.
-    pub fn leave_out_as(&mut self, class: Class, name: impl Into<String>, line: Line) {
-        let name = name.into();
-        self.classes.insert(name.clone(), class);
-        self.leave_out(name, line);
-    }
-
-    /// Counts an occurrence of a field or a kind that was not read.
-    fn add_unread(&mut self, path: String, unread: Unread) {
-        self.unread.entry(path).and_modify(|known| known.count += unread.count).or_insert(unread);
-    }
-
-    /// Adds what others tell.
-    fn join(&mut self, others: Told) {
-        self.assumed.extend(others.assumed);
-        self.warnings.extend(others.warnings);
-        self.refused.extend(others.refused);
-        self.empty_file = self.empty_file.or(others.empty_file);
-        self.classes.extend(others.classes);
-        for (path, unread) in others.unread {
-            self.add_unread(path, unread);
-        }
-        for (name, (count, line)) in others.not_modelled {
-            self.not_modelled.entry(name).or_insert((0, line)).0 += count;
-        }
-    }
-}
-
 /// Reads what people have.
 ///
 /// # Errors
 /// All that cannot be read, each with its file and line.
 pub fn import(filenames: &Filenames<'_>) -> Result<Imported, InputErrors> {
-    import_telling(filenames, Told::default()).map(|(imported, _)| imported)
+    import_telling(filenames, Diagnostics::default()).map(|(imported, _)| imported)
 }
 
 /// Like [`import`], and keeps the Kubernetes objects for [`crate::patch`].
@@ -158,15 +67,18 @@ pub fn import(filenames: &Filenames<'_>) -> Result<Imported, InputErrors> {
 /// # Errors
 /// All that cannot be read, each with its file and line.
 pub fn import_with_manifests(filenames: &Filenames<'_>) -> Result<(Imported, Manifests), InputErrors> {
-    import_telling(filenames, Told { manifests: Some(Vec::new()), ..Told::default() })
+    import_telling(filenames, Diagnostics { manifests: Some(Vec::new()), ..Diagnostics::default() })
 }
 
-fn import_telling(filenames: &Filenames<'_>, mut told: Told) -> Result<(Imported, Manifests), InputErrors> {
+fn import_telling(
+    filenames: &Filenames<'_>,
+    mut diagnostics: Diagnostics,
+) -> Result<(Imported, Manifests), InputErrors> {
     let mut reading = Reading::default();
     let mut take = |file, piece| reading.take(file, piece);
-    let files = files::read(filenames.paths, filenames.recursive, &mut told, &mut take)?;
-    let manifests = Manifests::new(told.manifests.take().unwrap_or_default());
-    reading.told.join(told);
+    let files = files::read(filenames.paths, filenames.recursive, &mut diagnostics, &mut take)?;
+    let manifests = Manifests::new(diagnostics.manifests.take().unwrap_or_default());
+    reading.diagnostics.join(diagnostics);
     Ok((reading.finish(files, filenames.variables)?, manifests))
 }
 
@@ -176,15 +88,15 @@ fn import_telling(filenames: &Filenames<'_>, mut told: Told) -> Result<(Imported
 /// All that cannot be read, each with its file and line.
 pub fn import_into(architecture: &Architecture, filenames: &Filenames<'_>) -> Result<Imported, InputErrors> {
     let mut reading = Reading::default();
-    let mut told = Told::default();
+    let mut diagnostics = Diagnostics::default();
     let mut take = |file, piece| reading.take(file, piece);
     let mut files = match filenames.paths {
         [] => Vec::new(),
-        paths => files::read(paths, filenames.recursive, &mut told, &mut take)?,
+        paths => files::read(paths, filenames.recursive, &mut diagnostics, &mut take)?,
     };
     files.push(PathBuf::from(format!("{}.toml", architecture.name)));
     reading.take(files.len() as u32, Piece::Scenario(architecture.text.to_owned()));
-    reading.told.join(told);
+    reading.diagnostics.join(diagnostics);
     reading.finish(files, filenames.variables)
 }
 
@@ -198,7 +110,7 @@ struct Reading {
     /// The eksctl files.
     eksctl: Vec<Written>,
     scenarios: Vec<Written>,
-    told: Told,
+    diagnostics: Diagnostics,
     objects: BTreeMap<String, u64>,
     workload_hint: Option<Hint>,
 }
@@ -232,42 +144,42 @@ impl Reading {
         };
         if let Some(noun) = self.telemetry.metrics.take(file, &object) {
             Hint::update_with_load(&mut self.workload_hint, file);
-            fields::report_refused(file, &object, &mut self.told);
+            fields::report_refused(file, &object, &mut self.diagnostics);
             return *self.objects.entry(noun.to_owned()).or_default() += 1;
         }
         self.terraform.observe(&object);
         let kind = object.get("kind").and_then(|kind| kind.node.text()).unwrap_or("response of the AWS CLI").to_owned();
         if self.take_object(file, &object) {
-            fields::report_unread(file, &object, &mut self.told);
+            fields::report_unread(file, &object, &mut self.diagnostics);
         } else {
-            fields::report_untaken(file, &object, &mut self.told);
+            fields::report_untaken(file, &object, &mut self.diagnostics);
         }
         Hint::update(&mut self.workload_hint, file, &object);
-        fields::report_refused(file, &object, &mut self.told);
+        fields::report_refused(file, &object, &mut self.diagnostics);
         *self.objects.entry(kind).or_default() += 1;
     }
 
     /// Offers an object to both importers. Returns whether one of them has taken it.
     fn take_object(&mut self, file: u32, object: &Node) -> bool {
-        let is_of_nodes = self.nodes.take(file, object, &mut self.told);
-        self.workloads.take(file, object, &mut self.told) || is_of_nodes
+        let is_of_nodes = self.nodes.take(file, object, &mut self.diagnostics);
+        self.workloads.take(file, object, &mut self.diagnostics) || is_of_nodes
     }
 
     /// Takes the objects that Terraform's resources stand for. They come last, because what other files describe replaces them.
     fn take_terraform(&mut self) -> Addresses {
         let terraform = std::mem::take(&mut self.terraform);
         self.objects.extend(Some(("Terraform file".to_owned(), terraform.count())).filter(|(_, count)| *count > 0));
-        let (objects, addresses) = terraform.finish(&mut self.told);
+        let (objects, addresses) = terraform.finish(&mut self.diagnostics);
         for (file, object) in objects {
             match (self.take_object(file, &object), object.peek("kind")) {
                 (true, None) => {}
-                (true, Some(_)) => fields::report_unread(file, &object, &mut self.told),
-                (false, _) => fields::report_untaken(file, &object, &mut self.told),
+                (true, Some(_)) => fields::report_unread(file, &object, &mut self.diagnostics),
+                (false, _) => fields::report_untaken(file, &object, &mut self.diagnostics),
             }
-            let known = self.told.refused.len();
-            fields::report_refused(file, &object, &mut self.told);
+            let known = self.diagnostics.refused.len();
+            fields::report_refused(file, &object, &mut self.diagnostics);
             // The value may be a secret.
-            for Remark { text, .. } in &mut self.told.refused[known..] {
+            for Remark { text, .. } in &mut self.diagnostics.refused[known..] {
                 if let Some((expected, _)) = text.split_once(", found ") {
                     *text = format!("{expected}, found another value");
                 }
@@ -279,14 +191,14 @@ impl Reading {
     fn finish(mut self, files: Vec<PathBuf>, variables: Option<Variables>) -> Result<Imported, InputErrors> {
         let addresses = self.take_terraform();
         let mut table = Table::new(Line { file: 1, number: 1 });
-        let databases = self.nodes.finish(&mut table, &mut self.told);
-        let hosts = self.workloads.finish(&mut table, &mut self.told);
-        if !self.told.refused.is_empty() {
-            return Err(refusals(self.told.refused, &files, &addresses));
+        let databases = self.nodes.finish(&mut table, &mut self.diagnostics);
+        let hosts = self.workloads.finish(&mut table, &mut self.diagnostics);
+        if !self.diagnostics.refused.is_empty() {
+            return Err(refusals(self.diagnostics.refused, &files, &addresses));
         }
         let mut cluster = cluster_file(self.eksctl, &files, variables)?;
         let mut tables = Item::from(table);
-        let dependencies = databases.tables(&hosts, &tables, &mut self.told);
+        let dependencies = databases.tables(&hosts, &tables, &mut self.diagnostics);
         tables = given::together(&tables, &dependencies.into());
         let scenario_files = self.scenarios.iter().map(|written| written.file).collect();
         for Written { file, text } in self.scenarios {
@@ -297,33 +209,33 @@ impl Reading {
             for (key, line) in left_out {
                 let text =
                     "ignored, because only the cluster and workloads of a scenario file are read with -f".to_owned();
-                self.told.warnings.push(Remark { line, about: key, text });
+                self.diagnostics.warnings.push(Remark { line, about: key, text });
             }
             if let Some(named) = given::resolve_paths(&mut own, path.parent().unwrap_or(Path::new(""))) {
                 cluster = Some(ClusterText { text: eksctl::text_of(&named, variables)?, path: named });
             }
             tables = given::together(&tables, &own);
         }
-        tables = self.telemetry.complete(tables, scenario_files, &mut self.told);
+        tables = self.telemetry.complete(tables, scenario_files, &mut self.diagnostics);
         if let Some(line) = cluster.as_ref().and_then(|_| given::leave_to_file(&mut tables)) {
             let text =
                 "ignored, because the eksctl file sets the version, zones and node groups, including their sizes and \
                  update settings. Omit the eksctl file to use the values of the running cluster"
                     .to_owned();
-            self.told.warnings.push(Remark { line, about: "cluster".to_owned(), text });
+            self.diagnostics.warnings.push(Remark { line, about: "cluster".to_owned(), text });
         }
         let hint = self
             .workload_hint
-            .or(self.told.empty_file.map(Hint::of_empty_file))
+            .or(self.diagnostics.empty_file.map(Hint::of_empty_file))
             .filter(|_| !no_workload::has_workloads(&tables));
         if let Some(hint) = &hint {
-            self.told
+            self.diagnostics
                 .warnings
                 .insert(0, Remark { line: hint.line, about: "workloads".to_owned(), text: hint.problem() });
         }
         let no_workload =
             hint.filter(Hint::forbids_examples).map(|hint| error_at(&files, hint.line, "", hint.problem()));
-        let (notes, note_tables) = notes(self.told, &files, &addresses);
+        let (notes, note_tables) = notes(self.diagnostics, &files, &addresses);
         let mut noted = Table::new(Line { file: 1, number: 1 });
         noted.tables("notes", Line { file: 1, number: 1 }, note_tables);
         let tables = given::together(&tables, &noted.into());
@@ -366,11 +278,11 @@ fn cluster_file(
 }
 
 /// The notes for the reports of each run, and the same as tables of a scenario.
-fn notes(mut told: Told, files: &[PathBuf], addresses: &Addresses) -> (Vec<Note>, Vec<Table>) {
-    for (name, class) in std::mem::take(&mut told.classes) {
-        if let Some((count, line)) = told.not_modelled.remove(&name) {
+fn notes(mut diagnostics: Diagnostics, files: &[PathBuf], addresses: &Addresses) -> (Vec<Note>, Vec<Table>) {
+    for (name, class) in std::mem::take(&mut diagnostics.classes) {
+        if let Some((count, line)) = diagnostics.not_modelled.remove(&name) {
             let unread = Unread { count, ..Unread::not_modelled(&name, class, line) };
-            told.add_unread(name, unread);
+            diagnostics.add_unread(name, unread);
         }
     }
     let place = |line: Line| {
@@ -386,19 +298,21 @@ fn notes(mut told: Told, files: &[PathBuf], addresses: &Addresses) -> (Vec<Note>
             text: remark.text,
         })
     };
-    let left_out = told.not_modelled.into_iter().map(|(name, (count, line))| {
+    let left_out = diagnostics.not_modelled.into_iter().map(|(name, (count, line))| {
         let text = if count == 1 { "once".to_owned() } else { format!("{count} times") };
         Note { kind: NoteKind::NotModelled, place: place(line), field: name, text }
     });
-    let mut notes: Vec<Note> =
-        of(NoteKind::Warning, told.warnings).chain(of(NoteKind::Filled, told.assumed)).chain(left_out).collect();
+    let mut notes: Vec<Note> = of(NoteKind::Warning, diagnostics.warnings)
+        .chain(of(NoteKind::Filled, diagnostics.assumed))
+        .chain(left_out)
+        .collect();
     let mut tables: Vec<Table> = notes.iter().map(told::table).collect();
     for (note, table) in notes.iter().zip(&mut tables) {
-        if let Some(&(key, count)) = told.lapses.get(&note.text) {
+        if let Some(&(key, count)) = diagnostics.lapses.get(&note.text) {
             table.count(key, Line::default(), count);
         }
     }
-    for (field, Unread { class, text, count, line }) in told.unread {
+    for (field, Unread { class, text, count, line }) in diagnostics.unread {
         let kind = if class == Class::Warn { NoteKind::Warning } else { NoteKind::NotModelled };
         let text = if count == 1 { text } else { format!("{text} ({count} times)") };
         let note = Note { kind, place: place(line), field, text };
@@ -412,72 +326,6 @@ impl Imported {
     /// What was found, in a line: `6 nodes of m6i.xlarge in 3 zones, 14 Deployments`.
     pub fn summary(&self) -> String {
         summary::summary(self)
-    }
-
-    /// What was assumed, left out, and does not do what its author wants.
-    pub fn notes(&self) -> &[Note] {
-        &self.notes
-    }
-
-    /// The files that were read, as the user named them.
-    pub fn files(&self) -> &[PathBuf] {
-        &self.files
-    }
-
-    /// The argument of `-f` that reads the file with this index in [`Imported::files`] again. It has the `#ADDRESS` that chose a
-    /// cluster in a Terraform file.
-    pub fn argument_of(&self, index: usize) -> Option<PathBuf> {
-        let mut argument = self.files.get(index)?.clone().into_os_string();
-        if let Some(selector) = self.addresses.selectors.get(&(index as u32 + 1)) {
-            argument.push(format!("#{selector}"));
-        }
-        Some(argument.into())
-    }
-
-    /// The file and address of the Terraform resource that defines a node group, if one does.
-    pub fn resource_of_group(&self, group: &str) -> Option<String> {
-        let groups = self.tables.get("cluster")?.list("node_groups")?;
-        self.resource_at(groups.iter().find(|table| table.text("name") == Some(group))?.get("min")?.line)
-    }
-
-    /// The file and address of the Terraform resource that a line stands for.
-    pub(crate) fn resource_at(&self, line: Line) -> Option<String> {
-        let address = self.addresses.get(line)?;
-        Some(format!("{}: {address}", self.files.get((line.file as usize).checked_sub(1)?)?.display()))
-    }
-
-    pub(crate) fn addresses(&self) -> &Addresses {
-        &self.addresses
-    }
-
-    /// How many objects of each kind there were.
-    pub fn objects(&self) -> &BTreeMap<String, u64> {
-        &self.objects
-    }
-
-    /// Whether it has a cluster, and not only what runs on one.
-    pub fn has_cluster(&self) -> bool {
-        self.cluster.is_some() || self.tables.get("cluster").is_some()
-    }
-
-    /// The error for input whose workloads are missing, such as Argo CD Applications alone.
-    pub(crate) fn no_workload(&self) -> Option<&InputError> {
-        self.no_workload.as_ref()
-    }
-
-    /// The eksctl file that its cluster comes from.
-    pub(crate) fn cluster_file(&self) -> Option<&ClusterText> {
-        self.cluster.as_ref()
-    }
-
-    /// The path of that file.
-    pub fn eksctl_path(&self) -> Option<&PathBuf> {
-        self.cluster.as_ref().map(|cluster| &cluster.path)
-    }
-
-    /// The tables of a scenario that stand for it.
-    pub(crate) fn tables(&self) -> &Item {
-        &self.tables
     }
 
     /// Whether a scenario can stand for it.

@@ -32,17 +32,23 @@
 
 pub mod assumptions;
 pub mod catalogue;
+mod compat;
+mod diagnostics;
 pub mod eksctl;
 pub mod environment;
 mod explain;
 mod import;
+mod imported;
 mod library;
 mod lint;
+mod load;
+mod manifests;
 pub mod measured;
 pub mod patch;
 pub mod pod_trace;
 pub mod price_file;
 pub mod problem;
+mod quantity;
 mod reference;
 pub mod scenario;
 mod schema;
@@ -54,20 +60,22 @@ mod yaml;
 
 pub use explain::explain;
 pub use import::{
-    AddressFinder, Change, Comparison, Course, Filenames, Imported, Transition, Unsimulated, import, import_into,
+    AddressFinder, Change, Comparison, Course, Filenames, Transition, Unsimulated, import, import_into,
     import_with_manifests, trim_istio_config, trim_object,
 };
+pub use imported::Imported;
 pub use library::{
     ARCHITECTURES, Architecture, BuiltIn, SUITE, Suite, applications, change_of, fitted, is_application, library, suite,
 };
 pub use lint::{Finding, findings};
+pub use load::{
+    Extras, Request, check_at_rest, check_scenario, load, load_at_rest, load_creation, load_creation_model,
+    load_creation_of, load_creation_with, load_model, load_model_at_rest, load_with, load_with_pods, load_with_trace,
+    support_warning,
+};
 pub use problem::{InputError, InputErrors};
 pub use reference::{Page, reference};
-pub use scenario::{
-    Extras, Request, TraceRequest, check_at_rest, check_scenario, load, load_at_rest, load_creation,
-    load_creation_model, load_creation_of, load_creation_with, load_model, load_model_at_rest, load_with,
-    load_with_pods, load_with_trace, share_default_warm_up, support_warning,
-};
+pub use scenario::{TraceRequest, share_default_warm_up};
 pub use schema::schema;
 pub use show::{show, show_model};
 pub use written::{Written, place_of_pool_key, size_of_group};

@@ -69,12 +69,3 @@ fn limited(mut warnings: Vec<Note>) -> Vec<Note> {
     }
     warnings
 }
-
-/// Lists the first `shown` names and counts the rest: `a, b, c and 4 more`.
-pub(crate) fn some_of(names: &[impl AsRef<str>], shown: usize) -> String {
-    let first: Vec<&str> = names.iter().take(shown).map(AsRef::as_ref).collect();
-    match names.len() - first.len() {
-        0 => first.join(", "),
-        more => format!("{} and {more} more", first.join(", ")),
-    }
-}

@@ -14,21 +14,18 @@ mod editor;
 mod eksctl;
 mod kustomize;
 mod load_balancers;
-mod manifests;
 mod manual;
 mod policies;
 mod secrets;
 mod terraform;
-mod value;
 mod workload;
 
-use crate::Imported;
-use crate::scenario::{Extras, Request};
+use crate::imported::Imported;
+use crate::load::{Extras, Request};
+pub use crate::manifests::Manifests;
 use editor::Editor;
 use eksctl::ClusterFile;
 pub use kustomize::ObjectPatch;
-pub(crate) use manifests::Manifest;
-pub use manifests::Manifests;
 use sim_eks::Model;
 use std::path::PathBuf;
 

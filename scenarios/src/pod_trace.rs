@@ -9,7 +9,7 @@
 //! its earliest pod.
 
 use crate::problem::{InputError, InputErrors, did_you_mean};
-use crate::scenario::quantity::{parse_cpu, parse_memory, show_cpu, show_memory};
+use crate::quantity::{parse_cpu, parse_memory, show_cpu, show_memory};
 use crate::source;
 use crate::source::table::{
     Clock, Decimal, ERRORS_MAX, Numbers, Remark, Row, Table, TimeSurvey, elapsed_nanos, is_null, is_total,

@@ -2,8 +2,7 @@
 //! (`nat_gateway_hour,0.04`). The prices override the scenario's parameters, and `--set` overrides them.
 
 use crate::catalogue::{instance_type, instance_type_names};
-use crate::problem::{InputError, InputErrors, did_you_mean};
-use crate::scenario::tree::{quoted, shortened};
+use crate::problem::{InputError, InputErrors, did_you_mean, quoted, shortened};
 use crate::source;
 use crate::source::table::{ERRORS_MAX, Numbers, Remark, Row, Table, skipped_totals};
 use sim_eks::plan::{Note, NoteKind};

@@ -139,6 +139,28 @@ pub(crate) fn legible(text: &str) -> String {
     first.chain(" ... ".chars()).chain(last).collect()
 }
 
+/// A user's text in quotes, on one line, and not longer than a reader wants it.
+pub(crate) fn quoted(text: &str) -> String {
+    format!("{:?}", shortened(text))
+}
+
+/// A user's text, cut after 60 letters.
+pub(crate) fn shortened(text: &str) -> String {
+    match text.char_indices().nth(60) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+/// `a, b, c and 4 more`.
+pub(crate) fn some_of(names: &[impl AsRef<str>], shown: usize) -> String {
+    let first: Vec<&str> = names.iter().take(shown).map(AsRef::as_ref).collect();
+    match names.len() - first.len() {
+        0 => first.join(", "),
+        more => format!("{} and {more} more", first.join(", ")),
+    }
+}
+
 fn letters(name: &str) -> Vec<char> {
     name.chars().take(80).flat_map(char::to_lowercase).collect()
 }

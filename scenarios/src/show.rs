@@ -7,8 +7,8 @@ mod proxies;
 mod traffic;
 
 use crate::explain::{in_words, origin};
+use crate::quantity::{show_cpu, show_memory};
 use crate::scenario::network::show_rule;
-use crate::scenario::quantity::{show_cpu, show_memory};
 use crate::scenario::settings::group_of;
 use sim_eks::plan::{
     Amount, Cluster, Connection, Deployment, DisruptionBudget, NodeGroup, Note, NoteKind, RouteTarget, Selection,

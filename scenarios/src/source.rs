@@ -2,6 +2,7 @@
 
 pub(crate) mod stream;
 pub(crate) mod table;
+pub(crate) mod terraform;
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};

@@ -4,7 +4,7 @@ mod fit;
 pub(crate) mod metrics;
 pub(crate) mod traces;
 
-use crate::import::Told;
+use crate::diagnostics::Diagnostics;
 use crate::scenario::tree::{Item, Line};
 use std::sync::Arc;
 use traces::Traces;
@@ -23,11 +23,11 @@ impl Telemetry {
     }
 
     /// Completes the tables of the other files. The keys that come from `scenario_files` stay as they are.
-    pub fn complete(self, tables: Item, scenario_files: Vec<u32>, told: &mut Told) -> Item {
+    pub fn complete(self, tables: Item, scenario_files: Vec<u32>, diagnostics: &mut Diagnostics) -> Item {
         let (of_metrics, metrics) = self.metrics.finish().unzip();
         let (of_traces, traces) = self.traces.unzip();
         let Some(file) = of_traces.or(of_metrics) else { return tables };
         let editor = fit::Editor { line: Line { file, number: 0 }, scenario_files };
-        fit::fit(&metrics.unwrap_or_default(), traces.as_deref(), tables, editor, told)
+        fit::fit(&metrics.unwrap_or_default(), traces.as_deref(), tables, editor, diagnostics)
     }
 }

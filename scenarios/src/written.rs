@@ -1,8 +1,8 @@
 //! Locates a node group's size and instance type in the user's files, so that a report can say which lines to edit.
 
 use crate::library::built_in;
+use crate::load::{Extras, Request};
 use crate::scenario::tree::{self, Item};
-use crate::scenario::{Extras, Request};
 use crate::source;
 use crate::yaml::{Node, documents};
 use std::path::{Path, PathBuf};

@@ -20,8 +20,8 @@ mod pools;
 mod snapshot;
 mod vpc_cni;
 
-use super::Told;
-use super::table::Table;
+use crate::diagnostics::Diagnostics;
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use crate::yaml::Node;
 use answers::Answers;
@@ -45,18 +45,18 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     /// Takes an object of a file, if it tells of the cluster; otherwise says no.
-    pub fn take(&mut self, file: u32, object: &Node, told: &mut Told) -> bool {
+    pub fn take(&mut self, file: u32, object: &Node, diagnostics: &mut Diagnostics) -> bool {
         let object = Object { file, node: object };
         self.network.observe(object);
         match object.text(&["kind"]) {
             None => {
-                self.dependencies.take_output(object, told)
-                    || self.network.take_output(object, told)
-                    || self.answers.take(object, &mut self.fargate, told)
+                self.dependencies.take_output(object, diagnostics)
+                    || self.network.take_output(object, diagnostics)
+                    || self.answers.take(object, &mut self.fargate, diagnostics)
             }
-            Some("Snapshot") => snapshot::take(object, told),
+            Some("Snapshot") => snapshot::take(object, diagnostics),
             Some("DaemonSet") => {
-                self.answers.vpc_cni.take_daemon_set(object, told);
+                self.answers.vpc_cni.take_daemon_set(object, diagnostics);
                 false
             }
             Some("Node") if object.text(&["metadata", "labels", nodes::COMPUTE_TYPE]) == Some("fargate") => {
@@ -64,14 +64,14 @@ impl Cluster {
                 true
             }
             Some("Node") => {
-                self.nodes.take(object, told);
+                self.nodes.take(object, diagnostics);
                 true
             }
             Some("Pod") => {
                 self.fargate.take_pod(object);
                 false
             }
-            Some(kind) => self.pools.take(kind, object, told),
+            Some(kind) => self.pools.take(kind, object, diagnostics),
         }
     }
 
@@ -82,8 +82,8 @@ impl Cluster {
 
     /// Sets `cluster`, `network`, `autoscaler` and `node_pools` of a scenario, as far as the files tell of them. Returns the
     /// databases and caches, which the workloads are still to be linked to.
-    pub fn finish(self, scenario: &mut Table, told: &mut Told) -> Candidates {
-        finish::finish(self, scenario, told)
+    pub fn finish(self, scenario: &mut Table, diagnostics: &mut Diagnostics) -> Candidates {
+        finish::finish(self, scenario, diagnostics)
     }
 }
 

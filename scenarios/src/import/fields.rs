@@ -10,12 +10,12 @@ mod trim;
 mod unread;
 
 pub(super) use kinds::{is_harmless_kind, render_command, report_untaken};
-pub(super) use known::Class;
 pub(super) use refused::report_refused;
 pub(crate) use trim::node_of;
 pub use trim::trim_object;
-pub(super) use unread::{Unread, report_unread};
+pub(super) use unread::report_unread;
 
+use crate::diagnostics::Class;
 use crate::yaml::Node;
 use known::{Field, Type};
 

@@ -14,7 +14,8 @@ mod reading;
 mod traces;
 mod yaml;
 
-use super::{Told, terraform};
+use super::terraform;
+use crate::diagnostics::Diagnostics;
 use crate::problem::{InputError, InputErrors};
 use crate::source;
 use crate::telemetry::metrics::{self, Reading};
@@ -65,10 +66,10 @@ pub(crate) enum Piece {
 pub(crate) fn read(
     paths: &[PathBuf],
     recursive: bool,
-    told: &mut Told,
+    diagnostics: &mut Diagnostics,
     take: &mut dyn FnMut(u32, Piece),
 ) -> Result<Vec<PathBuf>, InputErrors> {
-    read_from(&mut io::stdin().lock(), paths, recursive, told, take)
+    read_from(&mut io::stdin().lock(), paths, recursive, diagnostics, take)
 }
 
 /// The same, with what stands for the standard input: a test gives a text.
@@ -76,14 +77,14 @@ fn read_from(
     stdin: &mut dyn Read,
     paths: &[PathBuf],
     recursive: bool,
-    told: &mut Told,
+    diagnostics: &mut Diagnostics,
     take: &mut dyn FnMut(u32, Piece),
 ) -> Result<Vec<PathBuf>, InputErrors> {
     let (inputs, mut errors) = paths::inputs(paths, recursive);
     let (mut bytes, mut count) = (0, 0);
     let mut traces = TraceFiles::default();
     for (file, input) in (1..).zip(&inputs) {
-        let mut objects = Objects::new(file, &input.path, count, told, take);
+        let mut objects = Objects::new(file, &input.path, count, diagnostics, take);
         if let Err(error) = read_input(input, stdin, &mut bytes, &mut objects, &mut traces) {
             errors.push(error);
         }
@@ -91,7 +92,7 @@ fn read_from(
         count = objects.count;
         errors.append(&mut objects.errors);
         if is_empty {
-            told.empty_file.get_or_insert(file);
+            diagnostics.empty_file.get_or_insert(file);
         }
         if bytes > BYTES_MAX || count > OBJECTS_MAX || traces.is_full() {
             break;
@@ -100,7 +101,7 @@ fn read_from(
     if !errors.is_empty() {
         return Err(InputErrors::new(errors));
     }
-    if let Some((file, traces)) = traces.finish(told)? {
+    if let Some((file, traces)) = traces.finish(diagnostics)? {
         take(file, Piece::Traces(Arc::new(traces)));
     }
     Ok(inputs.into_iter().map(|input| input.path).collect())
@@ -147,7 +148,7 @@ fn read_input(
 
 /// Whether a file is a Terraform plan or state, by its start. Other output of Terraform is an error.
 fn is_terraform(input: &Input, start: &str) -> Result<bool, InputError> {
-    if terraform::is_json_output(start) {
+    if source::terraform::is_json_output(start) {
         return Ok(true);
     }
     let has_selector =
@@ -241,7 +242,7 @@ pub(crate) fn objects_of(text: &str) -> Vec<Node> {
             objects.push(object);
         }
     };
-    let read = read_from(&mut text.as_bytes(), &[PathBuf::from("-")], false, &mut Told::default(), &mut take);
+    let read = read_from(&mut text.as_bytes(), &[PathBuf::from("-")], false, &mut Diagnostics::default(), &mut take);
     read.unwrap_or_else(|errors| panic!("{errors}\n{text}"));
     objects
 }

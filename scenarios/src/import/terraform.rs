@@ -10,7 +10,6 @@
 //!
 //! These files hold secrets. Only the attributes in [`allowed`] are kept, and no error quotes a value.
 
-mod addresses;
 mod allowed;
 mod changes;
 mod clusters;
@@ -33,12 +32,11 @@ mod routes;
 mod security_groups;
 mod user_data;
 
-use super::{Remark, Told};
+use crate::diagnostics::{Diagnostics, Remark};
+use crate::scenario::addresses::Addresses;
 use crate::scenario::tree::Line;
 use crate::yaml::Node;
-pub(crate) use addresses::Addresses;
 pub(super) use changes::{NewNodes, ResourceChange, compare, leave_to_sides};
-pub(crate) use formats::is_json_output;
 pub(super) use formats::{BINARY_PLAN, SOURCE, is_source, near_miss};
 use inventory::Inventory;
 use observed::Observed;
@@ -91,7 +89,7 @@ impl Terraform {
 
     /// The objects of all resources, also of those that other files describe. There are none if no cluster can be chosen.
     pub fn declared(self) -> BTreeMap<Identity, Declared> {
-        let (objects, addresses) = self.translate(&mut Told::default());
+        let (objects, addresses) = self.translate(&mut Diagnostics::default());
         let declared = |(file, object): Translated| {
             let line = Line { file, ..Line::from(object.line) };
             Some((identities(&object).pop()?, Declared { address: addresses.get(line)?.to_owned(), line, object }))
@@ -100,15 +98,15 @@ impl Terraform {
     }
 
     /// The objects of all files, and the address behind each of their lines.
-    pub fn finish(mut self, told: &mut Told) -> (Vec<Translated>, Addresses) {
+    pub fn finish(mut self, diagnostics: &mut Diagnostics) -> (Vec<Translated>, Addresses) {
         self.observed.wins = true;
-        self.translate(told)
+        self.translate(diagnostics)
     }
 
-    fn translate(self, told: &mut Told) -> (Vec<Translated>, Addresses) {
+    fn translate(self, diagnostics: &mut Diagnostics) -> (Vec<Translated>, Addresses) {
         let Some((first, _)) = self.documents.first() else { return Default::default() };
         let whole_file = Line { file: *first, number: 0 };
-        let mut output = Output::new(&self.observed, told);
+        let mut output = Output::new(&self.observed, diagnostics);
         let inventory = Inventory::new(self.documents, &mut output);
         let is_compared = self.merged.is_some();
         self.merged.into_iter().flatten().for_each(|declared| output.add_merged(declared));
@@ -123,13 +121,17 @@ impl Terraform {
                 helm::translate(&inventory, &cluster, &mut output);
             }
             Err((file, text)) => {
-                output.told.refused.push(Remark { line: Line { file, number: 0 }, about: String::new(), text });
+                output.diagnostics.refused.push(Remark { line: Line { file, number: 0 }, about: String::new(), text });
             }
         }
-        if !is_compared && output.is_empty() && output.told.refused.is_empty() {
+        if !is_compared && output.is_empty() && output.diagnostics.refused.is_empty() {
             let text = "expected an EKS cluster, a VPC or a database, found none of them; pass the plan or state of the \
                         root module that has aws_eks_cluster";
-            let remarks = if self.observed.is_empty() { &mut output.told.refused } else { &mut output.told.warnings };
+            let remarks = if self.observed.is_empty() {
+                &mut output.diagnostics.refused
+            } else {
+                &mut output.diagnostics.warnings
+            };
             remarks.push(Remark { line: whole_file, about: "resources".to_owned(), text: text.to_owned() });
         }
         output.finish(is_compared)

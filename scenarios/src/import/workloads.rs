@@ -39,10 +39,9 @@ mod writing;
 #[cfg(test)]
 mod tests;
 
-use super::Told;
 use super::cluster::ExternalHost;
-use super::fields::Class;
-use super::table::Table;
+use crate::diagnostics::{Class, Diagnostics};
+use crate::scenario::table::Table;
 use crate::yaml::Node;
 use addresses::AddressBook;
 pub use addresses::AddressFinder;
@@ -105,16 +104,16 @@ const BUILT_IN: [&str; 2] = ["aws-node", "kube-proxy"];
 
 impl Workloads {
     /// Takes an object of a file, if it tells of what runs on the cluster; otherwise says no.
-    pub fn take(&mut self, file: u32, object: &Node, told: &mut Told) -> bool {
+    pub fn take(&mut self, file: u32, object: &Node, diagnostics: &mut Diagnostics) -> bool {
         let object = Part::new(file, object);
         let kind = object.text("kind").unwrap_or_default();
-        if self.templates.take(kind, object, told) {
+        if self.templates.take(kind, object, diagnostics) {
             return true;
         }
         if is_of(&ADDRESSES, kind, object) {
             self.address_book.note(kind, object);
         }
-        if self.traffic.take(kind, object, told) {
+        if self.traffic.take(kind, object, diagnostics) {
             return true;
         }
         if !is_of(&GROUPS, kind, object) {
@@ -130,7 +129,7 @@ impl Workloads {
             "CronJob" => jobs::cron_job(&mut self.owners, object, namespace, name),
             "HorizontalPodAutoscaler" | "ScaledObject" => self.scalers.take(kind, namespace, name, object),
             "PodDisruptionBudget" => self.budgets.take(namespace, name, object),
-            "ResourceQuota" => self.quotas.take(namespace, name, object, told),
+            "ResourceQuota" => self.quotas.take(namespace, name, object, diagnostics),
             "Rollout" if object.at("spec.workloadRef").is_some() => {
                 self.referring_rollouts.take(namespace, name, object)
             }
@@ -138,11 +137,11 @@ impl Workloads {
                 self.quotas.take_priority_class(&name, object);
                 self.priorities.take(name, object);
             }
-            "CapacityBuffer" => told.leave_out_as(Class::Warn, kind, object.line()),
+            "CapacityBuffer" => diagnostics.leave_out_as(Class::Warn, kind, object.line()),
             "Namespace" => {}
             _ => match object.at("spec.template") {
                 Some(template) => self.controller(kind, (object, template), namespace, name),
-                None => told.leave_out_as(Class::Warn, format!("{kind} without a template"), object.line()),
+                None => diagnostics.leave_out_as(Class::Warn, format!("{kind} without a template"), object.line()),
             },
         }
         true
@@ -197,28 +196,28 @@ impl Workloads {
 
     /// Sets `deployments`, `jobs`, `daemon_sets` and `autoscaler` of a scenario, as far as the files tell of them. Returns the
     /// hosts outside the cluster that the workloads name.
-    pub fn finish(mut self, scenario: &mut Table, told: &mut Told) -> Vec<ExternalHost> {
-        self.referring_rollouts.finish(&mut self.owners, told);
+    pub fn finish(mut self, scenario: &mut Table, diagnostics: &mut Diagnostics) -> Vec<ExternalHost> {
+        self.referring_rollouts.finish(&mut self.owners, diagnostics);
         self.templates.add_workloads(&mut self.owners);
         self.traffic.entries.take_cluster(scenario);
-        for (file, object) in self.traffic.entries.generated_objects(&self.owners, told) {
-            self.take(file, &object, told);
+        for (file, object) in self.traffic.entries.generated_objects(&self.owners, diagnostics) {
+            self.take(file, &object, diagnostics);
         }
         self.bare.finish(&mut self.owners);
         self.runs.finish(&mut self.owners);
         self.owners.assign_names();
-        let claims = self.templates.finish(&mut self.owners, told);
+        let claims = self.templates.finish(&mut self.owners, diagnostics);
         for (key, workload) in &mut self.owners.workloads {
             self.priorities.apply(&mut workload.pod);
             self.traffic.give_credentials(key, workload);
             serving::resolve_addresses(key, &mut workload.pod, &self.address_book);
         }
-        self.scalers.apply(&mut self.owners, told);
-        let budgets = self.budgets.finish(&mut self.owners, told);
-        node_autoscaler::set(&mut self.owners, &self.templates.namespaces, scenario, told);
-        affinity::write(&mut self.owners, &self.templates.namespaces, told);
-        self.traffic.write_webhooks(&self.owners, scenario, told);
-        let hosts = writing::write(self.owners, &self.traffic, scenario, told);
+        self.scalers.apply(&mut self.owners, diagnostics);
+        let budgets = self.budgets.finish(&mut self.owners, diagnostics);
+        node_autoscaler::set(&mut self.owners, &self.templates.namespaces, scenario, diagnostics);
+        affinity::write(&mut self.owners, &self.templates.namespaces, diagnostics);
+        self.traffic.write_webhooks(&self.owners, scenario, diagnostics);
+        let hosts = writing::write(self.owners, &self.traffic, scenario, diagnostics);
         for (list, tables) in
             [("volume_claims", claims), ("disruption_budgets", budgets), ("resource_quotas", self.quotas.finish())]
         {

@@ -1,6 +1,6 @@
 //! Groups equal notes and ranks the groups.
 
-use super::some_of;
+use crate::problem::some_of;
 use sim_eks::plan::{Note, NoteKind};
 use std::collections::BTreeMap;
 

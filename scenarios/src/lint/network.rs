@@ -4,6 +4,7 @@
 
 use super::warning;
 use crate::scenario::Places;
+use crate::scenario::network::routing::{can_reach, default_route};
 use sim_eks::Model;
 use sim_eks::parameters::VpcCniParameters;
 use sim_eks::plan::{
@@ -59,7 +60,7 @@ impl Setup<'_> {
         if are_locked_out(self.vpc, group_subnets().chain(profile_subnets)) {
             problems.push(Problem::LockedOut);
         }
-        if self.has_cluster_autoscaler && !reach(self.vpc, group_subnets(), AwsService::Autoscaling) {
+        if self.has_cluster_autoscaler && !can_reach(self.vpc, group_subnets(), AwsService::Autoscaling) {
             problems.push(Problem::AutoscalerCutOff);
         }
         for (index, group) in self.groups.iter().enumerate() {
@@ -129,7 +130,7 @@ fn are_locked_out(vpc: &Network, subnets: impl IntoIterator<Item = usize>) -> bo
     if !access.public || access.private || access.admits_all() {
         return false;
     }
-    let is_admitted = |subnet: &Subnet| match way_out(subnet) {
+    let is_admitted = |subnet: &Subnet| match default_route(subnet) {
         Some(RouteTarget::Nat(nat)) => {
             access.public_cidrs.iter().any(|cidr| cidr.contains(&vpc.nat_gateways[nat].address))
         }
@@ -137,17 +138,6 @@ fn are_locked_out(vpc: &Network, subnets: impl IntoIterator<Item = usize>) -> bo
         None => true, // without an egress route, the CIDR blocks are not the cause
     };
     !subnets.into_iter().all(|subnet| is_admitted(&vpc.subnets[subnet]))
-}
-
-/// Whether pods in any of these subnets reach an AWS service, through a VPC endpoint or the internet.
-pub(crate) fn reach(vpc: &Network, subnets: impl IntoIterator<Item = usize>, service: AwsService) -> bool {
-    vpc.vpc_endpoints.contains(&service) || subnets.into_iter().any(|subnet| way_out(&vpc.subnets[subnet]).is_some())
-}
-
-/// Returns the target of a subnet's default IPv4 route.
-fn way_out(subnet: &Subnet) -> Option<RouteTarget> {
-    let is_default = |cidr: &ipnet::IpNet| cidr.addr().is_ipv4() && cidr.prefix_len() == 0;
-    subnet.routes.iter().find(|route| is_default(&route.destination)).map(|route| route.target)
 }
 
 /// Returns the index and a message for each node group whose subnets have too few addresses for its maximum size.

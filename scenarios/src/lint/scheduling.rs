@@ -3,8 +3,8 @@
 use super::workloads::runs_on_nodes;
 use super::{limited, warning};
 use crate::catalogue::{self, InstanceType, OnDemand};
+use crate::quantity::{show_cpu, show_memory};
 use crate::scenario::Places;
-use crate::scenario::quantity::{show_cpu, show_memory};
 use sim_eks::plan::{Deployment, Note, ZoneId};
 use sim_eks::quantity::{Resources, counted};
 use sim_eks::{Model, Obstacle, Unschedulable};

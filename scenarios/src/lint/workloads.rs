@@ -1,6 +1,7 @@
 //! Workloads that block node drains or do not survive the loss of a node.
 
-use super::{limited, some_of, warning};
+use super::{limited, warning};
+use crate::problem::some_of;
 use crate::scenario::Places;
 use sim_eks::Model;
 use sim_eks::plan::{Amount, Deployment, DisruptionBudget, Note};

@@ -2,8 +2,8 @@
 
 use super::rates::Flows;
 use super::{AT_PEAK, workloads};
-use crate::lint::some_of;
-use crate::scenario::quantity::show_memory;
+use crate::problem::some_of;
+use crate::quantity::show_memory;
 use sim_eks::Model;
 use sim_eks::objects::{CpuBasis, MeasuredLoad, MeasuredWorkload};
 use sim_eks::plan::{Change, Disturbance, Note, NoteKind, Victims};

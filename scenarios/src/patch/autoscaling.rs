@@ -1,7 +1,7 @@
 //! Edits of a workload's number of replicas, which belongs to its HorizontalPodAutoscaler or ScaledObject if it has one.
 
 use super::editor::{Edit, Editor, Setting, Target, Unpatched};
-use super::value::{Value, map};
+use crate::manifests::value::{Value, map};
 
 /// The default of KEDA's `maxReplicaCount`. Source: kedacore/keda-docs, reference/scaledobject-spec.md.
 const KEDA_MAX: u64 = 100;

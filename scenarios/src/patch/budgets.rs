@@ -1,7 +1,7 @@
 //! Edits of PodDisruptionBudgets.
 
 use super::editor::{Edit, Editor, Setting, Target, Unpatched};
-use super::value::{Value, map};
+use crate::manifests::value::{Value, map};
 
 const KIND: &str = "PodDisruptionBudget";
 

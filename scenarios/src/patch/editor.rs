@@ -2,8 +2,8 @@
 //!
 //! The tables of the import are changed alongside. They say what an index or a shorthand in a setting refers to.
 
-use super::manifests::Manifests;
-use super::value::{Value, map};
+use crate::manifests::Manifests;
+use crate::manifests::value::{Value, map};
 use crate::scenario::sets::{self, is_named, segments};
 use crate::scenario::tree::{Item, Line, Node};
 use sim_eks::Model;

@@ -3,11 +3,12 @@
 mod text;
 
 use super::editor::Setting;
-use super::value::Value;
 use super::{EKSCTL_DIFF, SIGNATURE};
 use crate::environment::{Variables, filled_in};
 use crate::library::built_in;
-use crate::scenario::{Extras, Request, tree};
+use crate::load::{Extras, Request};
+use crate::manifests::value::Value;
+use crate::scenario::tree;
 use crate::source;
 use sim_eks::Model;
 use similar::TextDiff;

@@ -2,10 +2,10 @@
 //!
 //! Kustomize reads no file outside its folder, so the folder also gets a copy of the manifests to apply the Component to.
 
-use super::manifests::Manifests;
 use super::secrets::redact;
-use super::value::{Value, map};
 use super::{COMPONENT, COPY, Patches, SIGNATURE};
+use crate::manifests::Manifests;
+use crate::manifests::value::{Value, map};
 use sim_eks::quantity::counted;
 
 /// The API groups whose merge keys kustomize and kubectl know. Other objects get a JSON patch, since a merge patch would replace

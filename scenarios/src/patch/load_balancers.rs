@@ -4,7 +4,7 @@
 //! docs/deploy/pod_readiness_gate.md; kubernetes/cloud-provider-aws, pkg/providers/v1/aws.go.
 
 use super::editor::{Edit, Editor, Setting, Target, Unpatched};
-use super::value::{Value, map};
+use crate::manifests::value::{Value, map};
 
 const ALB: &str = "alb.ingress.kubernetes.io/";
 const SERVICE: &str = "service.beta.kubernetes.io/aws-load-balancer-";

@@ -1,7 +1,7 @@
 //! Edits of ResourceQuotas, admission webhooks and Karpenter's NodePools.
 
 use super::editor::{Edit, Editor, Target, Unpatched};
-use super::value::{Value, map};
+use crate::manifests::value::{Value, map};
 use sim_eks::objects::{ZONE_LABEL, canonical_label};
 
 const REQUIREMENTS: [&str; 4] = ["spec", "template", "spec", "requirements"];

@@ -1,6 +1,6 @@
 //! Finds the secret values that manifests hold outside of Secrets, by the names they have or by their form.
 
-use super::value::Value;
+use crate::manifests::value::Value;
 
 const REDACTED: &str = "REDACTED";
 
@@ -170,7 +170,7 @@ fn secret_at(before: &str, rest: &str) -> Option<(usize, usize)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::patch::value::map;
+    use crate::manifests::value::map;
 
     #[test]
     fn binary_data_is_replaced() {

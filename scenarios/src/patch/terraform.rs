@@ -2,7 +2,7 @@
 
 use super::ManualStep;
 use super::editor::Setting;
-use crate::Imported;
+use crate::imported::Imported;
 use crate::scenario::tree::{Item, Line};
 
 /// The step with the address of its resource, if it has one. A command is dropped, because the next apply would undo it.

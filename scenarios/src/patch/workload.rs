@@ -4,7 +4,7 @@ mod containers;
 mod scheduling;
 
 use super::editor::{Edit, Editor, Target, Unpatched};
-use super::value::Value;
+use crate::manifests::value::Value;
 use crate::scenario::tree::Item;
 
 const KINDS: [&str; 5] = ["Deployment", "StatefulSet", "Rollout", "ReplicaSet", "ReplicationController"];

@@ -1,10 +1,9 @@
 //! What the nodes of a group give to pods, where that is known better than from their instance type.
 
 use super::fields::{Errors, Fields, Leaf};
-use super::quantity::{parse_cpu, parse_memory};
-use super::tree::quoted;
 use crate::catalogue;
-use crate::problem::did_you_mean;
+use crate::problem::{did_you_mean, quoted};
+use crate::quantity::{parse_cpu, parse_memory};
 use sim_eks::plan::Offering;
 
 /// What is known, by instance type.

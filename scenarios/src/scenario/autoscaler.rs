@@ -2,10 +2,10 @@
 
 use super::cluster::text_map;
 use super::fields::{Errors, Fields, not_one_of};
+use super::network::routing::can_reach;
 use super::placing::placing;
-use super::tree::quoted;
 use super::workload::{budget, tolerations};
-use crate::lint::network::reach;
+use crate::problem::quoted;
 use sim_eks::Model;
 use sim_eks::plan::{
     AutoscalerKind, AwsService, Cluster, Control, Deployment, Expander, NodeAutoscaler, NodeRequirement, Note,
@@ -182,7 +182,7 @@ pub(super) fn warn_of_endpoints(model: &mut Model) {
     let subnets = || model.cluster.node_groups.iter().flat_map(|group| group.subnets.iter().copied());
     let mut without_endpoints = model.cluster.network.clone();
     without_endpoints.vpc_endpoints.clear();
-    if reach(&without_endpoints, subnets(), AwsService::Eks) {
+    if can_reach(&without_endpoints, subnets(), AwsService::Eks) {
         return;
     }
     let settings = &model.objects.node_autoscaling.karpenter;

@@ -1,9 +1,9 @@
 //! CapacityBuffers: room that Karpenter keeps ready for pods that are not there yet.
 
 use super::fields::{Errors, Fields};
-use super::quantity::{show_cpu, show_memory};
 use super::steps;
-use super::tree::quoted;
+use crate::problem::quoted;
+use crate::quantity::{show_cpu, show_memory};
 use sim_eks::plan::{CapacityBuffer, Deployment};
 
 /// Reads the CapacityBuffers; what is wrong is noted.

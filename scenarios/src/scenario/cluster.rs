@@ -5,9 +5,9 @@ use super::fargate;
 use super::fields::{Errors, Fields};
 use super::network;
 use super::settings::CONTROL_PLANE_ZONES;
-use super::tree::{Line, quoted};
+use super::tree::Line;
 use crate::catalogue::{self, InstanceType, Region, VERSIONS, VERSIONS_OF_EKS};
-use crate::problem::did_you_mean;
+use crate::problem::{did_you_mean, quoted};
 use sim_eks::parameters::VersionRule;
 use sim_eks::plan::{
     AmiFamily, Cluster, FargateProfile, KubernetesVersion, Mix, Network, NodeGroup, NodeSecurity, Note, NoteKind,

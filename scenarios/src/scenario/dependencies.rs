@@ -3,8 +3,7 @@
 use super::fields::{Errors, Fields, not_one_of};
 use super::settings::zone_names;
 use super::traffic::values::{HOUR, MONTH, law, refuse, time};
-use super::tree::{quoted, shortened};
-use crate::problem::did_you_mean;
+use crate::problem::{did_you_mean, quoted, shortened};
 use sim_eks::Model;
 use sim_eks::objects::{Dependency, DependencyKind, InstanceZone};
 use sim_eks::plan::{Cluster, Note, NoteKind};

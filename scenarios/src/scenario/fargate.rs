@@ -2,7 +2,7 @@
 
 use super::cluster::{group_zones, text_map};
 use super::fields::{Errors, Fields};
-use super::tree::quoted;
+use crate::problem::quoted;
 use sim_eks::plan::{Cluster, FargateProfile, FargateSelector};
 
 /// Reads a Fargate profile; what is wrong is noted.

@@ -1,11 +1,11 @@
 //! Checks a tree against the format: every unknown key, missing key and wrong type is noted, and what is right is kept
 //! as typed fields.
 
+use super::addresses::Addresses;
 use super::format::{Absent, Key, Kind, STEP, Shape};
-use super::quantity::{parse_cpu, parse_memory};
-use super::tree::{Entry, Item, Line, Node, quoted, shortened};
-use crate::import::Addresses;
-use crate::problem::{InputError, InputErrors, did_you_mean, expected, nearest};
+use super::tree::{Entry, Item, Line, Node};
+use crate::problem::{InputError, InputErrors, did_you_mean, expected, nearest, quoted, shortened};
+use crate::quantity::{parse_cpu, parse_memory};
 use sim_eks::quantity::{counted, parse_duration};
 use sim_kernel::SimDuration;
 use std::path::{Path, PathBuf};

@@ -2,9 +2,8 @@
 
 use super::fields::{Errors, Fields};
 use super::traffic::values::{HOUR, rate, refuse, time};
-use super::tree::quoted;
 use crate::measured;
-use crate::problem::did_you_mean;
+use crate::problem::{did_you_mean, quoted};
 use sim_eks::Model;
 use sim_eks::objects::{CpuBasis, LatencyObserver, LatencySummary, MeanAndPeak, MeasuredLoad, MeasuredWorkload};
 use sim_eks::plan::{Note, NoteKind};

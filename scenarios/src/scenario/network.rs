@@ -1,12 +1,13 @@
 //! The network of a scenario: what it changes of the VPC that the cluster has, where its clients are, and the rules of
 //! security groups as users write them.
 
+pub(crate) mod routing;
 pub(crate) mod subnets;
 pub(crate) mod unknown;
 
 use super::cluster::own_zone_names;
 use super::fields::{Errors, Fields, Placed, not_one_of};
-use super::tree::quoted;
+use crate::problem::quoted;
 use ipnet::{IpNet, Ipv4Net, Ipv6Net};
 use sim_eks::plan::{
     AwsService, Client, ClientPlace, Cluster, ConnectedNetwork, Connection, EndpointAccess, Family, NatMode, Network,

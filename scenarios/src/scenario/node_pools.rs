@@ -5,8 +5,8 @@ pub(super) mod requirements;
 use super::cluster::{group_zones, taints, text_map};
 use super::fields::{Errors, Fields};
 use super::placing;
-use super::tree::quoted;
 use crate::catalogue;
+use crate::problem::quoted;
 use requirements::{Subject, allow_zone, instance_filter, subject};
 use sim_eks::objects::{LOCAL_NVME_LABEL, canonical_label};
 use sim_eks::plan::{

@@ -1,8 +1,8 @@
 //! What a run must reach: `"api.availability" = ">= 99.95%"`.
 
 use super::fields::{Errors, Leaf};
-use super::tree::{Item, Node, quoted, shortened};
-use crate::problem::did_you_mean;
+use super::tree::{Item, Node};
+use crate::problem::{did_you_mean, quoted, shortened};
 use sim_eks::plan::{Bound, Client, Deployment, Objective, WorkloadClient};
 use sim_eks::quantity::parse_duration;
 use sim_eks::record::{

@@ -4,10 +4,9 @@
 use super::cluster::{taints, text_map};
 use super::fields::{Errors, Fields};
 use super::node_pools;
-use super::quantity::parse;
-use super::tree::quoted;
 use crate::catalogue;
-use crate::problem::did_you_mean;
+use crate::problem::{did_you_mean, quoted};
+use crate::quantity::parse;
 use sim_eks::objects::Node;
 use sim_eks::plan::{Cluster, NodeGroup, Note, NoteKind, Offering};
 use sim_eks::quantity::{Resources, counted};

@@ -1,8 +1,7 @@
 //! Where the pods of a deployment may and would rather run: node affinity, affinity between pods, spread, GPUs, gates.
 
 use super::fields::{Errors, Fields, Placed};
-use super::tree::quoted;
-use crate::problem::did_you_mean;
+use crate::problem::{did_you_mean, quoted};
 use sim_eks::plan::{Deployment, NodeRequirement, Operator, Placing, PodTerm, Topology};
 use std::str::FromStr;
 

@@ -1,8 +1,8 @@
 //! How the pods of a workload start and end: their images, init containers, readiness probe and grace.
 
 use super::fields::{Errors, Fields};
-use super::quantity::{parse_memory, show_memory};
-use super::tree::quoted;
+use crate::problem::quoted;
+use crate::quantity::{parse_memory, show_memory};
 use sim_eks::plan::{Deployment, Image, InitContainer, PodStart, PodStop, Readiness, Registry};
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_kernel::SimDuration;

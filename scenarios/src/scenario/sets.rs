@@ -8,8 +8,8 @@ mod path;
 pub(super) mod related;
 
 use super::format::{Key, Kind, SCENARIO, Shape};
-use super::tree::{self, Entry, Item, Line, Node, quoted};
-use crate::problem::{did_you_mean, nearest};
+use super::tree::{self, Entry, Item, Line, Node};
+use crate::problem::{did_you_mean, nearest, quoted};
 pub(crate) use path::segments;
 use sim_eks::parameters::declaration;
 

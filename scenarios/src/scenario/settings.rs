@@ -3,8 +3,8 @@
 
 use super::fields::{Errors, Leaf};
 use super::sets;
-use super::tree::{Line, quoted, shortened};
-use crate::problem::{did_you_mean, nearest};
+use super::tree::Line;
+use crate::problem::{did_you_mean, nearest, quoted, shortened};
 use sim_eks::parameters::{declaration, tier_settings};
 use sim_eks::plan::{Cluster, KubernetesVersion, Note, NoteKind, Setting};
 use sim_eks::quantity::Placement;

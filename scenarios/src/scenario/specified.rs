@@ -2,8 +2,7 @@
 //! value that was set to it.
 
 use super::tree::{self, Item, Line};
-use super::{Asked, Extras, Request, find, given, sets, traffic};
-use crate::import::Imported;
+use super::{Overrides, Source, given, sets, traffic};
 use crate::problem::{InputError, InputErrors};
 use std::collections::BTreeMap;
 
@@ -19,15 +18,14 @@ pub(crate) struct Specified {
 
 impl Specified {
     /// For a request that loads without errors.
-    pub fn read(request: &Request<'_>, extras: Extras<'_>) -> Result<Specified, InputErrors> {
-        let (source, mut asked) = (find(request.scenario)?, Asked::of(request, extras));
+    pub fn read(source: &Source, mut overrides: Overrides<'_>) -> Result<Specified, InputErrors> {
         let mut own = tree::parse(&source.text).map_err(|it| InputError::new(&source.file, it.line, "", it.why))?;
-        let imported = extras.imported.map(Imported::tables);
-        sets::additions::prepare(&mut asked.keys, &own, &mut Vec::new());
-        traffic::stand_in::retarget(&mut own, imported, &asked.keys, &mut Vec::new());
+        let imported = overrides.imported.map(|imported| imported.tables);
+        sets::additions::prepare(&mut overrides.keys, &own, &mut Vec::new());
+        traffic::stand_in::retarget(&mut own, imported, &overrides.keys, &mut Vec::new());
         let mut tree = imported.map_or_else(|| own.clone(), |imported| given::under(&own, imported));
-        asked.sort_keys(&tree);
-        sets::apply(&mut tree, &asked.keys, Line::default());
+        overrides.sort_keys(&tree);
+        sets::apply(&mut tree, &overrides.keys, Line::default());
 
         let mut workloads: BTreeMap<String, BTreeMap<String, usize>> = BTreeMap::new();
         for (index, table) in tree.list("deployments").unwrap_or_default().iter().enumerate() {
@@ -35,8 +33,8 @@ impl Specified {
                 (table.text("name").unwrap_or_default(), table.text("namespace").unwrap_or("default"));
             workloads.entry(name.to_owned()).or_default().insert(namespace.to_owned(), index);
         }
-        let has_known_node_groups = asked.cluster.is_some() || source.is_built_in() && !asked.brings_cluster;
-        Ok(Specified { tree, parameters: asked.parameters, workloads, has_known_node_groups })
+        let has_known_node_groups = overrides.cluster.is_some() || source.is_built_in() && !overrides.brings_cluster;
+        Ok(Specified { tree, parameters: overrides.parameters, workloads, has_known_node_groups })
     }
 
     /// Whether a top-level table has a key.

@@ -13,12 +13,12 @@ pub(super) mod stop_conditions;
 mod targets;
 
 use super::fields::{Errors, Fields, not_one_of};
-use super::quantity::show_memory;
 use super::settings::CONTROL_PLANE_ZONES;
 use super::times;
-use super::tree::{Line, quoted};
+use super::tree::Line;
 use super::variants::Column;
-use crate::problem::did_you_mean;
+use crate::problem::{did_you_mean, quoted};
+use crate::quantity::show_memory;
 use control_plane::{cut_off, member, storage};
 use network::{change_of_network, interface_loss, latency, loss, nat_loss, service_endpoint_loss, shift_cluster};
 use sequence::{keep_ranges, refuse_lost_rules, refuse_overlaps};

@@ -1,7 +1,7 @@
 //! When steps happen: at a time, or some time after the beginning of another step.
 
 use super::fields::{Errors, Fields, not_one_of};
-use super::tree::quoted;
+use crate::problem::quoted;
 use sim_kernel::SimDuration;
 
 /// What is known of a step's time.

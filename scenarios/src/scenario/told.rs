@@ -1,8 +1,8 @@
 //! Notes that a scenario's file has from its import, to be repeated in every report.
 
 use super::fields::Fields;
+use super::table::Table;
 use super::tree::Line;
-use crate::import::Table;
 use sim_eks::plan::{Note, NoteKind};
 
 /// What a file calls the kinds of notes.

@@ -17,8 +17,7 @@ mod tails;
 pub(super) mod values;
 
 use super::fields::{Errors, Fields, Leaf};
-use super::tree::{quoted, shortened};
-use crate::problem::did_you_mean;
+use crate::problem::{did_you_mean, quoted, shortened};
 use names::Directory;
 use operations::Operations;
 use proxies::{Paths, Proxies};

@@ -1,7 +1,7 @@
 //! A TOML text as a tree whose every part knows its line, in the order of the file.
 
 use super::format::other_name;
-use crate::problem::hint_of_copy;
+use crate::problem::{hint_of_copy, quoted, shortened};
 use std::collections::{BTreeMap, BTreeSet};
 use toml::de::{DeTable, DeValue};
 
@@ -169,19 +169,6 @@ impl Node {
             Node::List(_) => "a list".to_owned(),
             Node::Table(_) => "a table".to_owned(),
         }
-    }
-}
-
-/// A user's text in quotes, on one line, and not longer than a reader wants it.
-pub(crate) fn quoted(text: &str) -> String {
-    format!("{:?}", shortened(text))
-}
-
-/// A user's text, cut after 60 letters.
-pub(crate) fn shortened(text: &str) -> String {
-    match text.char_indices().nth(60) {
-        Some((end, _)) => format!("{}...", &text[..end]),
-        None => text.to_owned(),
     }
 }
 

@@ -4,8 +4,8 @@
 use super::fields::{Errors, Fields};
 use super::overlay::{LeftOut, completed, left_out};
 use super::sets::{self, Set};
-use super::tree::{Item, Line, Node, quoted};
-use crate::problem::InputError;
+use super::tree::{Item, Line, Node};
+use crate::problem::{InputError, quoted};
 use sim_eks::plan::{Network, Note, NoteKind, Plan, Variant};
 
 /// Most variants of a scenario: more are a sweep, and no reader compares them side by side.

@@ -1,7 +1,7 @@
 //! The warm-up must not hide what a run is about: a fault, a change, a spike, a ramp or recorded rates.
 
 use super::fields::{Errors, Fields};
-use super::tree::quoted;
+use crate::problem::quoted;
 use sim_eks::Plan;
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::show_duration;

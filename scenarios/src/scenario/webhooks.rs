@@ -2,7 +2,7 @@
 
 use super::fields::{Errors, Fields};
 use super::steps;
-use super::tree::quoted;
+use crate::problem::quoted;
 use sim_eks::plan::{Deployment, Webhook, WebhookRules};
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;

@@ -7,8 +7,8 @@ use super::fields::{Errors, Fields, not_one_of};
 use super::network;
 use super::placing;
 use super::pod_start;
-use super::quantity::show_memory;
-use super::tree::quoted;
+use crate::problem::quoted;
+use crate::quantity::show_memory;
 use sim_eks::plan::{
     Amount, AutoscalerBounds, Client, ClientPlace, Cluster, Control, DaemonSet, Deployment, DisruptionBudget,
     ExternalClient, NodeGroup, Note, NoteKind, Placing, PodMemory, PodStart, PodTerm, SYSTEM_CLUSTER_CRITICAL,

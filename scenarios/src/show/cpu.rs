@@ -1,7 +1,7 @@
 //! Shows the background CPU usage of pods, and the CPU credit and bandwidth limits of node groups.
 
 use super::Page;
-use crate::scenario::quantity::show_cpu;
+use crate::quantity::show_cpu;
 use sim_eks::Model;
 use sim_eks::quantity::show_duration;
 

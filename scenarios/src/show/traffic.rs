@@ -1,7 +1,7 @@
 //! Shows traffic sources, load balancers and servers, with defaults applied.
 
 use super::Page;
-use crate::scenario::quantity::show_cpu;
+use crate::quantity::show_cpu;
 use sim_eks::plan::traffic::TargetType;
 use sim_eks::quantity::{counted, show_duration};
 use sim_eks::{Model, Plan};

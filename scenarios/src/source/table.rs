@@ -13,8 +13,7 @@ pub(crate) use decimal::Decimal;
 pub(crate) use number::Numbers;
 pub(crate) use time::{Clock, TimeSurvey, elapsed_nanos, is_date, is_time_of_day};
 
-use crate::problem::{InputError, expected};
-use crate::scenario::tree::{quoted, shortened};
+use crate::problem::{InputError, expected, quoted, shortened};
 use csv::{ReaderBuilder, StringRecord};
 use sim_eks::plan::NoteKind;
 use std::path::Path;

@@ -31,7 +31,7 @@ mod visits;
 
 use super::metrics::Metrics;
 use super::traces::{ServiceKind, Traces};
-use crate::import::Told;
+use crate::diagnostics::Diagnostics;
 use crate::scenario::tree::Item;
 use findings::Findings;
 use graph::{Graph, Node};
@@ -50,7 +50,13 @@ use visits::Visits;
 const QUOTA_USED_MAX: f64 = 0.95;
 
 /// The tables of a scenario, completed from the telemetry.
-pub(super) fn fit(metrics: &Metrics, traces: Option<&Traces>, tables: Item, editor: Editor, told: &mut Told) -> Item {
+pub(super) fn fit(
+    metrics: &Metrics,
+    traces: Option<&Traces>,
+    tables: Item,
+    editor: Editor,
+    diagnostics: &mut Diagnostics,
+) -> Item {
     let (mut inventory, mut findings) = (Inventory::new(tables, editor), Findings::default());
     metrics.warnings.iter().for_each(|text| findings.warn("metrics", text));
     let mut matcher = Matcher::new(&measured_names(metrics, traces), &inventory, &mut findings);
@@ -83,7 +89,7 @@ pub(super) fn fit(metrics: &Metrics, traces: Option<&Traces>, tables: Item, edit
     let periods = Periods { of_metrics: metrics.window, seconds_of_traces: traces.map(|it| it.window.as_secs_f64()) };
     write_measured(&usages, &graph, &periods, &mut inventory);
     api::add_clients(&metrics.api, &mut inventory, &mut findings);
-    findings.tell(&graph, &inventory, told);
+    findings.tell(&graph, &inventory, diagnostics);
     inventory.into_tables()
 }
 

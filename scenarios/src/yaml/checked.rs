@@ -5,7 +5,7 @@
 
 use super::{Node, Value};
 use crate::problem::did_you_mean;
-use crate::scenario::quantity;
+use crate::quantity;
 use std::cell::{Cell, OnceCell};
 
 /// What the importer has done with a value. Marks do not count when values are compared.

@@ -14,6 +14,7 @@ mod image_pulls;
 mod import;
 mod import_files;
 mod kubernetes;
+mod layering;
 mod load_balancer_targets;
 mod manifests;
 mod many;

@@ -3,8 +3,8 @@
 use super::fargate::Fargate;
 use super::vpc_cni::VpcCni;
 use super::{Object, coredns, taint};
-use crate::import::table::Table;
-use crate::import::{Remark, Told};
+use crate::diagnostics::{Diagnostics, Remark};
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -81,21 +81,21 @@ pub(super) struct DescribedSubnet {
 
 impl Answers {
     /// Takes an answer; says no to what it does not know.
-    pub fn take(&mut self, answer: Object<'_>, fargate: &mut Fargate, told: &mut Told) -> bool {
+    pub fn take(&mut self, answer: Object<'_>, fargate: &mut Fargate, diagnostics: &mut Diagnostics) -> bool {
         if let Some(cluster) = answer.get(&["cluster"]) {
-            self.take_cluster(cluster, told);
+            self.take_cluster(cluster, diagnostics);
         } else if let Some(group) = answer.get(&["nodegroup"]) {
             let name = group.text(&["nodegroupName"]).unwrap_or("general").to_owned();
-            self.groups.insert(name, described_group(group, told));
+            self.groups.insert(name, described_group(group, diagnostics));
         } else if let Some(profile) = answer.get(&["fargateProfile"]) {
             fargate.take_answer(profile);
         } else if let Some(addon) = answer.get(&["addon"]) {
             match addon.text(&["addonName"]) {
-                Some("coredns") => self.coredns = coredns::table(addon, told),
-                _ => self.vpc_cni.take_addon(addon, told),
+                Some("coredns") => self.coredns = coredns::table(addon, diagnostics),
+                _ => self.vpc_cni.take_addon(addon, diagnostics),
             }
         } else {
-            return is_list_of_names(answer, told);
+            return is_list_of_names(answer, diagnostics);
         }
         true
     }
@@ -113,13 +113,13 @@ impl Answers {
         group.subnets.is_empty() || !group.subnets.iter().all(is_public)
     }
 
-    fn take_cluster(&mut self, cluster: Object<'_>, told: &mut Told) {
+    fn take_cluster(&mut self, cluster: Object<'_>, diagnostics: &mut Diagnostics) {
         let described = described(cluster);
         if let Some(first) = self.cluster.as_ref().filter(|first| first.name != described.name) {
             let name = first.name.as_deref().unwrap_or("the first");
             let text = format!("this second cluster is ignored, and only {name} is simulated");
             let about = described.name.unwrap_or_default();
-            told.warnings.push(Remark { line: described.line, about, text });
+            diagnostics.warnings.push(Remark { line: described.line, about, text });
             return;
         }
         self.cluster = Some(described);
@@ -127,7 +127,7 @@ impl Answers {
 }
 
 /// Answers that hold names alone do not help, but it is told what does.
-fn is_list_of_names(answer: Object<'_>, told: &mut Told) -> bool {
+fn is_list_of_names(answer: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
     let lists = [
         ("clusters", "describe-cluster --name"),
         ("nodegroups", "describe-nodegroup --cluster-name CLUSTER --nodegroup-name"),
@@ -137,7 +137,7 @@ fn is_list_of_names(answer: Object<'_>, told: &mut Told) -> bool {
     let found = lists.iter().find(|(key, _)| answer.get(&[key]).is_some());
     if let Some((key, command)) = found {
         let text = format!("contains only names; for each of them, add the output of aws eks {command} NAME");
-        told.warnings.push(Remark { line: answer.line(), about: (*key).to_owned(), text });
+        diagnostics.warnings.push(Remark { line: answer.line(), about: (*key).to_owned(), text });
     }
     found.is_some()
 }
@@ -179,7 +179,7 @@ fn parameters(cluster: Object<'_>) -> Vec<(String, String)> {
     known.into_iter().filter_map(|(path, value)| Some((path.to_owned(), value?.to_owned()))).collect()
 }
 
-fn described_group(group: Object<'_>, told: &mut Told) -> DescribedGroup {
+fn described_group(group: Object<'_>, diagnostics: &mut Diagnostics) -> DescribedGroup {
     let size = |key| group.count(&["scalingConfig", key]);
     let desired = size("desiredSize").or(size("minSize")).unwrap_or(2);
     // Terraform may change the bounds alone, and Auto Scaling then moves the size within them.
@@ -187,7 +187,7 @@ fn described_group(group: Object<'_>, told: &mut Told) -> DescribedGroup {
     let update = |key| group.count(&["updateConfig", key]);
     let of_percentage = update("maxUnavailablePercentage").map(|percent| desired.saturating_mul(percent).div_ceil(100));
     if group.text(&["updateConfig", "updateStrategy"]) == Some("MINIMAL") {
-        told.leave_out("nodegroup.updateConfig.updateStrategy: MINIMAL", group.line());
+        diagnostics.leave_out("nodegroup.updateConfig.updateStrategy: MINIMAL", group.line());
     }
     let share = |key| group.count(&["instancesDistribution", key]);
     DescribedGroup {

@@ -1,20 +1,20 @@
 //! The configuration values of the CoreDNS add-on.
 
 use super::Object;
-use crate::import::Told;
-use crate::import::table::Table;
+use crate::diagnostics::Diagnostics;
+use crate::scenario::table::Table;
 use crate::yaml::documents_of_part;
 use std::path::Path;
 
 const READ: [&str; 3] = ["replicaCount", "tolerations", "nodeSelector"];
 
 /// The table `cluster.coredns`, if the add-on has configuration values.
-pub(super) fn table(addon: Object<'_>, told: &mut Told) -> Option<Table> {
+pub(super) fn table(addon: Object<'_>, diagnostics: &mut Diagnostics) -> Option<Table> {
     let line = addon.line();
     let text = addon.text(&["configurationValues"]).filter(|values| !values.trim().is_empty())?;
     let root = documents_of_part(Path::new(""), text, 0).ok().and_then(|read| read.roots.into_iter().next());
     if root.as_ref().is_none_or(|root| root.peek_entries().iter().any(|entry| !READ.contains(&entry.key.as_str()))) {
-        told.leave_out("configurationValues of the add-on coredns", line);
+        diagnostics.leave_out("configurationValues of the add-on coredns", line);
     }
     let values = Object { node: root.as_ref()?, ..addon };
     let mut table = Table::new(line);

@@ -10,7 +10,7 @@ mod links;
 mod rds;
 
 use super::Object;
-use crate::import::{Remark, Told};
+use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::tree::Line;
 pub(crate) use links::{Candidates, ExternalHost};
 use sim_eks::objects::DependencyKind;
@@ -47,9 +47,10 @@ const LISTS: [&str; 6] =
 
 impl Dependencies {
     /// Takes a list. Returns false for any other object.
-    pub fn take_output(&mut self, output: Object<'_>, told: &mut Told) -> bool {
+    pub fn take_output(&mut self, output: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
         let Some(list) = LISTS.into_iter().find(|list| output.get(&[list]).is_some()) else { return false };
-        let mut warn = |line, text: &str| told.warnings.push(Remark { line, about: list.into(), text: text.into() });
+        let mut warn =
+            |line, text: &str| diagnostics.warnings.push(Remark { line, about: list.into(), text: text.into() });
         if ["Marker", "NextToken"].iter().any(|key| text(output, &[key]).is_some()) {
             warn(output.line(), "this is only one page of the list; run the command without --max-items");
         }
@@ -70,9 +71,9 @@ impl Dependencies {
     }
 
     /// Everything that was described. `vpc` is that of the cluster.
-    pub fn finish(self, vpc: Option<String>, told: &mut Told) -> Candidates {
+    pub fn finish(self, vpc: Option<String>, diagnostics: &mut Diagnostics) -> Candidates {
         let mut all = self.rds.candidates();
-        all.extend(self.elasticache.candidates(told));
+        all.extend(self.elasticache.candidates(diagnostics));
         Candidates::new(all, vpc)
     }
 }

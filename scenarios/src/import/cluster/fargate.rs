@@ -1,8 +1,8 @@
 //! Fargate profiles: as AWS describes them, or as the pods on Fargate tell of theirs.
 
 use super::Object;
-use crate::import::table::Table;
-use crate::import::{Remark, Told};
+use crate::diagnostics::{Diagnostics, Remark};
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -56,7 +56,7 @@ impl Fargate {
     }
 
     /// Its tables in the scenario.
-    pub fn tables(self, told: &mut Told) -> Vec<Table> {
+    pub fn tables(self, diagnostics: &mut Diagnostics) -> Vec<Table> {
         let is_assumed = self.described.is_empty();
         let profiles = if is_assumed { self.of_pods } else { self.described };
         if let Some((count, line)) = self.nodes.filter(|_| profiles.is_empty()) {
@@ -64,13 +64,13 @@ impl Fargate {
                 "{count} on Fargate are ignored, because the input does not say which pods run there; add the pods, \
                  or the output of aws eks describe-fargate-profile"
             );
-            told.warnings.push(Remark { line, about: "Node".to_owned(), text });
+            diagnostics.warnings.push(Remark { line, about: "Node".to_owned(), text });
         }
         let mut tables = Vec::new();
         for (name, Profile { line, selectors }) in profiles {
             if is_assumed {
                 let text = "assumed to select all pods in the namespaces that have pods on Fargate".to_owned();
-                told.assumed.push(Remark { line, about: format!("Fargate profile {name}"), text });
+                diagnostics.assumed.push(Remark { line, about: format!("Fargate profile {name}"), text });
             }
             let selectors: Vec<Table> = selectors.into_iter().map(|it| selector(line, it)).collect();
             for (at, selectors) in selectors.chunks(SELECTORS_MAX).enumerate() {

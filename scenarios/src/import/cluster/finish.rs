@@ -5,42 +5,42 @@ use super::answers::Answers;
 use super::nodes::{Node, Nodes};
 use super::{node_groups, observed_nodes};
 use crate::catalogue::{self, Region};
-use crate::import::table::Table;
-use crate::import::{Remark, Told};
+use crate::diagnostics::{Diagnostics, Remark};
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use std::collections::BTreeSet;
 
 /// Sets what is known.
-pub(super) fn finish(cluster: Cluster, scenario: &mut Table, told: &mut Told) -> super::Candidates {
+pub(super) fn finish(cluster: Cluster, scenario: &mut Table, diagnostics: &mut Diagnostics) -> super::Candidates {
     let Cluster { mut answers, mut network, mut nodes, mut pools, fargate, dependencies } = cluster;
-    let vpc = network.select_vpc(&mut answers, told);
+    let vpc = network.select_vpc(&mut answers, diagnostics);
     node_groups::assign_self_managed(&answers, &mut nodes);
-    node_groups::assume_capacity_types(&answers, &mut nodes, told);
+    node_groups::assume_capacity_types(&answers, &mut nodes, diagnostics);
     let described = answers.cluster.as_ref();
     pools.auto_mode |= nodes.auto_mode || described.is_some_and(|cluster| cluster.auto_mode);
     let is_known =
         described.is_some() || !answers.groups.is_empty() || !nodes.by_name.is_empty() || !fargate.is_empty();
-    let pool_members = pools.adopt(&nodes, told);
+    let pool_members = pools.adopt(&nodes, diagnostics);
     let mut observed = Vec::new();
     let line = first_line(&answers, &nodes);
-    let zones = is_known.then(|| Zones::of(&answers, &nodes, line, told));
+    let zones = is_known.then(|| Zones::of(&answers, &nodes, line, diagnostics));
     if let Some(zones) = &zones {
         let mut table = Table::new(line);
         about_cluster(&answers, &nodes, zones, line, &mut table);
-        let (groups, mut members) = node_groups::tables(&answers, &nodes, pools.names(), zones, told);
+        let (groups, mut members) = node_groups::tables(&answers, &nodes, pools.names(), zones, diagnostics);
         table.tables("node_groups", line, groups);
         members.extend(pool_members);
         observed = observed_nodes::tables(&members, zones);
-        table.tables("fargate_profiles", line, fargate.tables(told));
+        table.tables("fargate_profiles", line, fargate.tables(diagnostics));
         answers.coredns.iter().for_each(|coredns| _ = table.table("coredns", coredns.clone()));
         scenario.table("cluster", table);
     }
-    scenario.table("network", network.table(&answers, zones.as_ref().map(|zones| &zones.names), told));
+    scenario.table("network", network.table(&answers, zones.as_ref().map(|zones| &zones.names), diagnostics));
     let of_cluster = described.into_iter().flat_map(|cluster| cluster.parameters.clone());
     scenario.text_map("parameters", line, of_cluster.chain(answers.vpc_cni.settings()));
     pools.set(scenario);
     scenario.tables("observed_nodes", line, observed);
-    dependencies.finish(vpc, told)
+    dependencies.finish(vpc, diagnostics)
 }
 
 /// Where the cluster is told of first.
@@ -60,8 +60,8 @@ pub(super) struct Zones {
 }
 
 impl Zones {
-    fn of(answers: &Answers, nodes: &Nodes, line: Line, told: &mut Told) -> Zones {
-        let mut assume = |text: String| told.assumed.push(Remark { line, about: "cluster".to_owned(), text });
+    fn of(answers: &Answers, nodes: &Nodes, line: Line, diagnostics: &mut Diagnostics) -> Zones {
+        let mut assume = |text: String| diagnostics.assumed.push(Remark { line, about: "cluster".to_owned(), text });
         let used = answers.subnets_in_use();
         let of_subnets = answers.subnets.iter().filter(|(id, _)| used.is_empty() || used.contains(id));
         let mut names: BTreeSet<String> = of_subnets.map(|(_, subnet)| subnet.zone.clone()).collect();

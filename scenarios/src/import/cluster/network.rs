@@ -14,10 +14,10 @@ mod subnets;
 
 use super::Object;
 use super::answers::{Answers, Described, DescribedSubnet};
-use crate::import::table::Table;
-use crate::import::{Remark, Told};
+use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::network::NAT_GATEWAYS;
 use crate::scenario::network::unknown;
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use crate::yaml::{Node, Value, documents_of_part};
 use egress::Egress;
@@ -40,8 +40,8 @@ pub(super) struct Network {
 
 impl Network {
     /// Takes the output of an `aws ec2` command. Returns false for any other object.
-    pub fn take_output(&mut self, output: Object<'_>, told: &mut Told) -> bool {
-        self.resources.take(output, told)
+    pub fn take_output(&mut self, output: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
+        self.resources.take(output, diagnostics)
     }
 
     /// Notes which subnets and addresses an object uses.
@@ -62,7 +62,7 @@ impl Network {
 
     /// Drops everything outside the cluster's VPC, follows the routes, and gives `answers` the subnets that remain.
     /// Returns the id of that VPC, if it is known.
-    pub fn select_vpc(&mut self, answers: &mut Answers, told: &mut Told) -> Option<String> {
+    pub fn select_vpc(&mut self, answers: &mut Answers, diagnostics: &mut Diagnostics) -> Option<String> {
         let candidates = self.resources.vpc_ids();
         let vpc = self.cluster_vpc(answers, &candidates);
         match vpc.clone() {
@@ -70,7 +70,7 @@ impl Network {
                 if let Some(line) = self.resources.line.filter(|_| !candidates.is_empty() && !candidates.contains(&id))
                 {
                     warn(
-                        told,
+                        diagnostics,
                         line,
                         "VPC",
                         format!("the EC2 output has no resources in the cluster's VPC {id}, so it is ignored"),
@@ -85,7 +85,7 @@ impl Network {
                      output of aws eks describe-cluster",
                     candidates.len()
                 );
-                warn(told, self.resources.line.unwrap_or_default(), "VPC", text);
+                warn(diagnostics, self.resources.line.unwrap_or_default(), "VPC", text);
                 self.resources = Resources::default();
             }
         }
@@ -130,24 +130,29 @@ impl Network {
     }
 
     /// The table `network`. `zones` is `None` if no file but an eksctl file describes the cluster.
-    pub fn table(&self, answers: &Answers, zones: Option<&BTreeSet<String>>, told: &mut Told) -> Table {
+    pub fn table(&self, answers: &Answers, zones: Option<&BTreeSet<String>>, diagnostics: &mut Diagnostics) -> Table {
         let cluster = answers.cluster.as_ref();
         let line = cluster.map(|cluster| cluster.line).or(self.resources.line).or(self.hosts.line).unwrap_or_default();
         let zones = zones.filter(|_| self.eksctl.is_none());
         let mut table = Table::new(line);
-        let layout = subnets::Layout::of(self, answers, zones, told);
+        let layout = subnets::Layout::of(self, answers, zones, diagnostics);
         if let Some(cidr) = self.resources.range_of(&layout.ids) {
             table.text("cidr", line, cidr.to_string());
         }
-        let gateways = egress::Gateways::of(self, &layout.ids, &layout.used, zones.map_or(3, BTreeSet::len), told);
+        let gateways =
+            egress::Gateways::of(self, &layout.ids, &layout.used, zones.map_or(3, BTreeSet::len), diagnostics);
         let is_assumed = zones.is_some() && !gateways.is_known();
         if let Some(cluster) = cluster {
             access(cluster, self.eksctl.is_some(), gateways.has_addresses(), &mut table);
         }
         gateways.write(line, &mut table);
-        endpoints::write(&self.resources, &layout.used, &mut table, told);
-        table.tables("subnets", line, layout.tables(self, answers, &gateways, &answers.vpc_cni.parameters(), told));
-        table.tables("security_groups", line, security_groups::tables(self, answers, told));
+        endpoints::write(&self.resources, &layout.used, &mut table, diagnostics);
+        table.tables(
+            "subnets",
+            line,
+            layout.tables(self, answers, &gateways, &answers.vpc_cni.parameters(), diagnostics),
+        );
+        table.tables("security_groups", line, security_groups::tables(self, answers, diagnostics));
         if zones.is_some() {
             let parts = [is_assumed.then_some("nat"), cluster.is_none().then_some("access")];
             table.texts("unknown", line, parts.into_iter().flatten().map(str::to_owned));
@@ -156,7 +161,7 @@ impl Network {
                 false => self.hosts.has_private_node(),
             };
             if is_assumed && has_private_nodes {
-                warn(told, line, unknown::NAT, unknown::NAT_WARNING.to_owned());
+                warn(diagnostics, line, unknown::NAT, unknown::NAT_WARNING.to_owned());
             }
         }
         table
@@ -195,12 +200,12 @@ fn collect_texts(node: &Node, texts: &mut BTreeSet<String>) {
     }
 }
 
-fn warn(told: &mut Told, line: Line, about: &str, text: String) {
-    told.warnings.push(Remark { line, about: about.to_owned(), text });
+fn warn(diagnostics: &mut Diagnostics, line: Line, about: &str, text: String) {
+    diagnostics.warnings.push(Remark { line, about: about.to_owned(), text });
 }
 
-fn assume(told: &mut Told, line: Line, about: &str, text: String) {
-    told.assumed.push(Remark { line, about: about.to_owned(), text });
+fn assume(diagnostics: &mut Diagnostics, line: Line, about: &str, text: String) {
+    diagnostics.assumed.push(Remark { line, about: about.to_owned(), text });
 }
 
 /// Names for a message.

@@ -5,8 +5,8 @@ use super::finish::Zones;
 use super::nodes::{Node, Nodes, Origin, common_labels, common_taints, is_spot, is_temporary};
 use super::observed_nodes::Members;
 use crate::catalogue;
-use crate::import::table::Table;
-use crate::import::{Remark, Told};
+use crate::diagnostics::{Diagnostics, Remark};
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use sim_eks::plan::Mix;
 use std::cmp::Reverse;
@@ -46,7 +46,7 @@ pub(super) fn assign_self_managed(answers: &Answers, nodes: &mut Nodes) {
 }
 
 /// Gives the nodes of a self-managed group the capacity types that it launches. No label shows these unless its user data adds one.
-pub(super) fn assume_capacity_types(answers: &Answers, nodes: &mut Nodes, told: &mut Told) {
+pub(super) fn assume_capacity_types(answers: &Answers, nodes: &mut Nodes, diagnostics: &mut Diagnostics) {
     for (name, group) in answers.groups.iter().filter(|(_, group)| group.spot || group.mix.is_some()) {
         let origin = Origin::SelfManaged(name.clone());
         let mut own: Vec<&mut Node> = nodes.by_name.values_mut().filter(|node| node.origin == origin).collect();
@@ -66,7 +66,7 @@ pub(super) fn assume_capacity_types(answers: &Answers, nodes: &mut Nodes, told: 
             own.len().saturating_sub(on_demand),
             own.len()
         );
-        told.assumed.push(Remark { line: group.line, about: format!("node group {name}"), text });
+        diagnostics.assumed.push(Remark { line: group.line, about: format!("node group {name}"), text });
     }
 }
 
@@ -76,7 +76,7 @@ pub(super) fn tables<'n>(
     nodes: &'n Nodes,
     mut names: BTreeSet<String>,
     zones: &Zones,
-    told: &mut Told,
+    diagnostics: &mut Diagnostics,
 ) -> (Vec<Table>, Vec<Members<'n>>) {
     let mut groups: BTreeMap<GroupKey<'_>, Vec<&Node>> = BTreeMap::new();
     for node in nodes.by_name.values().filter(|node| !matches!(node.origin, Origin::Pool(_))) {
@@ -110,10 +110,10 @@ pub(super) fn tables<'n>(
             // A taint that AWS does not list was added to the nodes, and their replacements lack it.
             members.taints.retain(|taint| own.taints.contains(taint));
         }
-        tables.push(of_nodes(&members, own, answers, zones, told));
+        tables.push(of_nodes(&members, own, answers, zones, diagnostics));
         all_members.push(members);
     }
-    tables.extend(described.into_iter().map(|(name, group)| of_answer(name, group, answers, zones, told)));
+    tables.extend(described.into_iter().map(|(name, group)| of_answer(name, group, answers, zones, diagnostics)));
     (tables, all_members)
 }
 
@@ -133,7 +133,7 @@ fn of_nodes(
     described: Option<&DescribedGroup>,
     answers: &Answers,
     zones: &Zones,
-    told: &mut Told,
+    diagnostics: &mut Diagnostics,
 ) -> Table {
     let (name, nodes) = (&members.group, &members.nodes);
     let (line, count, is_managed) = (nodes[0].line, nodes.len() as u64, matches!(nodes[0].origin, Origin::Managed(_)));
@@ -153,7 +153,7 @@ fn of_nodes(
             if is_managed {
                 let text = "the minimum and maximum size are assumed to equal the current node count; add the output of aws \
                      eks describe-nodegroup";
-                told.assumed.push(Remark { line, about: format!("node group {name}"), text: text.to_owned() });
+                diagnostics.assumed.push(Remark { line, about: format!("node group {name}"), text: text.to_owned() });
             }
         }
     }
@@ -206,7 +206,13 @@ fn allocatable(nodes: &[&Node], table: &mut Table) {
 }
 
 /// A group of which no node stands, or none was handed over.
-fn of_answer(name: &str, group: &DescribedGroup, answers: &Answers, zones: &Zones, told: &mut Told) -> Table {
+fn of_answer(
+    name: &str,
+    group: &DescribedGroup,
+    answers: &Answers,
+    zones: &Zones,
+    diagnostics: &mut Diagnostics,
+) -> Table {
     let line = group.line;
     let mut table = Table::new(line);
     table.text("name", line, name);
@@ -222,7 +228,7 @@ fn of_answer(name: &str, group: &DescribedGroup, answers: &Answers, zones: &Zone
                 "{found} is unknown, so m5.large is assumed, which determines how many pods fit and what the nodes \
                  cost"
             );
-            told.warnings.push(Remark { line, about: format!("node group {name}"), text });
+            diagnostics.warnings.push(Remark { line, about: format!("node group {name}"), text });
         }
         [one] => _ = table.text("instance_type", line, one),
         _ => _ = table.texts("instance_types", line, known),
@@ -244,7 +250,7 @@ fn of_answer(name: &str, group: &DescribedGroup, answers: &Answers, zones: &Zone
     flags(&mut table, line, group.spot, group.is_managed, answers.is_private(group));
     if subnets.is_empty() {
         let text = "its subnets are not in the input, so they were assumed to be private".to_owned();
-        told.assumed.push(Remark { line, about: format!("node group {name}"), text });
+        diagnostics.assumed.push(Remark { line, about: format!("node group {name}"), text });
     }
     group.write_settings(answers, &mut table);
     table

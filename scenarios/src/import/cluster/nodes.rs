@@ -2,8 +2,7 @@
 
 use super::{Object, taint};
 use crate::catalogue::{self, InstanceType};
-use crate::import::fields::Class;
-use crate::import::{Remark, Told};
+use crate::diagnostics::{Class, Diagnostics, Remark};
 use crate::scenario::tree::Line;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL, canonical_label, instance_label};
 use std::collections::{BTreeMap, BTreeSet};
@@ -70,12 +69,12 @@ pub(super) struct Allocatable {
 }
 
 impl Nodes {
-    pub fn take(&mut self, object: Object<'_>, told: &mut Told) {
+    pub fn take(&mut self, object: Object<'_>, diagnostics: &mut Diagnostics) {
         let labels = object.text_map(&["metadata", "labels"]).map(|(key, value)| (key.to_owned(), value));
         let labels: BTreeMap<String, String> = labels.collect();
         let label = |key: &str| labels.get(key).map(String::as_str);
         if label(COMPUTE_TYPE) == Some("hybrid") {
-            told.leave_out_as(Class::Warn, "Node (EKS Hybrid Nodes)", object.line());
+            diagnostics.leave_out_as(Class::Warn, "Node (EKS Hybrid Nodes)", object.line());
             return;
         }
         self.auto_mode |= label(COMPUTE_TYPE) == Some("auto");
@@ -89,7 +88,7 @@ impl Nodes {
             line: object.line(),
             origin: origin(&labels),
             zone: label(ZONE_LABEL).or(label("failure-domain.beta.kubernetes.io/zone")).map(str::to_owned),
-            instance_type: instance_type(object, &name, &labels, told),
+            instance_type: instance_type(object, &name, &labels, diagnostics),
             spot: is_spot(&labels).unwrap_or(false),
             labels: BTreeMap::new(),
             taints: object.items(&["spec", "taints"]).filter_map(taint).filter(|taint| !is_derived(taint)).collect(),
@@ -230,7 +229,7 @@ fn instance_type(
     node: Object<'_>,
     name: &str,
     labels: &BTreeMap<String, String>,
-    told: &mut Told,
+    diagnostics: &mut Diagnostics,
 ) -> &'static InstanceType {
     let label = |key: &str| labels.get(key).map(String::as_str);
     let named = label("node.kubernetes.io/instance-type").or_else(|| label("beta.kubernetes.io/instance-type"));
@@ -248,8 +247,8 @@ fn instance_type(
     };
     let text = format!("{what}, so {} is assumed, which is the closest in size", nearest.name);
     // Once for all nodes of a type.
-    if !told.assumed.iter().any(|remark| remark.text == text) {
-        told.assumed.push(Remark { line: node.line(), about: format!("Node {name}"), text });
+    if !diagnostics.assumed.iter().any(|remark| remark.text == text) {
+        diagnostics.assumed.push(Remark { line: node.line(), about: format!("Node {name}"), text });
     }
     nearest
 }

@@ -2,7 +2,7 @@
 
 use super::finish::Zones;
 use super::nodes::{Allocatable, Node};
-use crate::import::table::Table;
+use crate::scenario::table::Table;
 use sim_eks::objects::ZONE_LABEL;
 use std::collections::BTreeMap;
 

@@ -6,8 +6,8 @@ mod node_class;
 use super::nodes::{DO_NOT_DISRUPT, Node, Nodes, Origin, common_labels, common_taints};
 use super::observed_nodes::Members;
 use super::{Object, taint};
-use crate::import::table::Table;
-use crate::import::{Remark, Told};
+use crate::diagnostics::{Diagnostics, Remark};
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use node_class::NodeClass;
 use sim_eks::objects::canonical_label;
@@ -39,7 +39,7 @@ struct Pool {
 
 impl Pools {
     /// Takes an object of Karpenter, and returns false for any other.
-    pub fn take(&mut self, kind: &str, object: Object<'_>, told: &mut Told) -> bool {
+    pub fn take(&mut self, kind: &str, object: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
         let version = object.text(&["apiVersion"]).unwrap_or_default();
         let name = || object.text(&["metadata", "name"]).unwrap_or("default").to_owned();
         match kind {
@@ -47,21 +47,21 @@ impl Pools {
                 let class = object.text(&["spec", "template", "spec", "nodeClassRef", "group"]);
                 self.auto_mode |= class == Some("eks.amazonaws.com");
                 if let Some(spec) = object.get(&["spec"]) {
-                    self.pools.insert(name(), pool(&name(), object.line(), spec, told));
+                    self.pools.insert(name(), pool(&name(), object.line(), spec, diagnostics));
                 }
             }
             "NodeClass" if version.starts_with("eks.amazonaws.com/") => {
                 self.auto_mode = true;
-                self.classes.insert(name(), NodeClass::read(kind, &name(), object, told));
+                self.classes.insert(name(), NodeClass::read(kind, &name(), object, diagnostics));
             }
             "EC2NodeClass" if version.starts_with("karpenter.") => {
-                self.classes.insert(name(), NodeClass::read(kind, &name(), object, told));
+                self.classes.insert(name(), NodeClass::read(kind, &name(), object, diagnostics));
             }
             // Its Node says the same.
             "NodeClaim" if version.starts_with("karpenter.sh/") => object.node.skip(),
             "Provisioner" | "AWSNodeTemplate" if version.starts_with("karpenter.") => {
                 object.node.skip();
-                told.leave_out(kind, object.line());
+                diagnostics.leave_out(kind, object.line());
             }
             _ => return false,
         }
@@ -69,7 +69,7 @@ impl Pools {
     }
 
     /// Assigns nodes to their pools. A pool that no file has is inferred from its nodes.
-    pub fn adopt<'n>(&mut self, nodes: &'n Nodes, told: &mut Told) -> Vec<Members<'n>> {
+    pub fn adopt<'n>(&mut self, nodes: &'n Nodes, diagnostics: &mut Diagnostics) -> Vec<Members<'n>> {
         let mut by_pool: BTreeMap<&String, Vec<&Node>> = BTreeMap::new();
         for node in nodes.by_name.values() {
             if let Origin::Pool(name) = &node.origin {
@@ -84,7 +84,7 @@ impl Pools {
                 all.push(Members { group: name.clone(), nodes, labels: BTreeMap::new(), taints });
                 continue;
             }
-            let pool = self.pools.entry(name.clone()).or_insert_with(|| inferred(name, &nodes, told));
+            let pool = self.pools.entry(name.clone()).or_insert_with(|| inferred(name, &nodes, diagnostics));
             pool.table.flag("private", nodes[0].line, !nodes.iter().any(|node| node.has_public_address));
             all.push(Members { group: name.clone(), nodes, labels: pool.labels.clone(), taints: pool.taints.clone() });
         }
@@ -120,7 +120,7 @@ impl Pools {
 }
 
 /// A pool that launches what its nodes are.
-fn inferred(name: &str, nodes: &[&Node], told: &mut Told) -> Pool {
+fn inferred(name: &str, nodes: &[&Node], diagnostics: &mut Diagnostics) -> Pool {
     let line = nodes[0].line;
     let one_of = |key: &str, values: BTreeSet<&str>| format!("{key} in {}", Vec::from_iter(values).join(","));
     let requirements = [
@@ -136,21 +136,21 @@ fn inferred(name: &str, nodes: &[&Node], told: &mut Told) -> Pool {
          to have no limits, and to remove only empty nodes. Add the output of kubectl get nodepools -o yaml",
         counted(nodes.len(), "node")
     );
-    told.warnings.push(Remark { line, about: format!("NodePool {name}"), text });
+    diagnostics.warnings.push(Remark { line, about: format!("NodePool {name}"), text });
     Pool { table, labels, taints, class: None }
 }
 
-fn pool(name: &str, line: Line, spec: Object<'_>, told: &mut Told) -> Pool {
+fn pool(name: &str, line: Line, spec: Object<'_>, diagnostics: &mut Diagnostics) -> Pool {
     let about = format!("NodePool {name}");
     let mut table = Table::new(line);
-    table.text("name", line, name).texts("requirements", spec.line(), requirements(spec, told));
+    table.text("name", line, name).texts("requirements", spec.line(), requirements(spec, diagnostics));
     if let Some(weight) = spec.count(&["weight"]) {
         table.count("weight", line, weight.min(100));
     }
     if let Some(replicas) = spec.count(&["replicas"]) {
         table.count("replicas", line, replicas);
     }
-    limits(spec, &about, &mut table, told);
+    limits(spec, &about, &mut table, diagnostics);
     let labels = spec.text_map(&["template", "metadata", "labels"]).map(|(key, value)| (key.to_owned(), value));
     let labels: BTreeMap<String, String> = labels.collect();
     let taints: Vec<String> = spec.items(&["template", "spec", "taints"]).filter_map(taint).collect();
@@ -165,14 +165,14 @@ fn pool(name: &str, line: Line, spec: Object<'_>, told: &mut Told) -> Pool {
              later than simulated",
             startup.join(", ")
         );
-        told.warnings.push(Remark { line, about, text });
+        diagnostics.warnings.push(Remark { line, about, text });
     }
     disruption::read(spec, &mut table);
     let class = spec.text(&["template", "spec", "nodeClassRef", "name"]).map(str::to_owned);
     Pool { table, labels, taints, class }
 }
 
-fn limits(spec: Object<'_>, about: &str, table: &mut Table, told: &mut Told) {
+fn limits(spec: Object<'_>, about: &str, table: &mut Table, diagnostics: &mut Diagnostics) {
     let line = spec.get(&["limits"]).unwrap_or(spec).line();
     for (resource, text) in spec.text_map(&["limits"]) {
         let Some(thousandths) = spec.quantity(&["limits", resource]) else { continue };
@@ -185,21 +185,22 @@ fn limits(spec: Object<'_>, about: &str, table: &mut Table, told: &mut Told) {
             _ => {
                 let text =
                     format!("its {resource} limit of {text} is ignored, so the simulation may launch too many nodes");
-                told.warnings.push(Remark { line, about: about.to_owned(), text });
+                diagnostics.warnings.push(Remark { line, about: about.to_owned(), text });
             }
         }
     }
 }
 
 /// The requirements in the syntax of a scenario.
-fn requirements(spec: Object<'_>, told: &mut Told) -> Vec<String> {
+fn requirements(spec: Object<'_>, diagnostics: &mut Diagnostics) -> Vec<String> {
     let mut texts = Vec::new();
     for requirement in spec.items(&["template", "spec", "requirements"]) {
         let key = canonical_label(requirement.text(&["key"]).unwrap_or_default());
         let operator = requirement.one_of(&["operator"], &OPERATORS).unwrap_or_default();
         let mut values = requirement.texts(&["values"]);
         if key == CAPACITY_TYPE && operator == "In" && values.iter().any(|value| value == "reserved") {
-            told.leave_out("NodePool capacity type reserved, which is simulated as on-demand", requirement.line());
+            diagnostics
+                .leave_out("NodePool capacity type reserved, which is simulated as on-demand", requirement.line());
             values.iter_mut().filter(|value| *value == "reserved").for_each(|value| "on-demand".clone_into(value));
         }
         let bound = values.first().and_then(|value| value.parse::<i64>().ok());

@@ -1,11 +1,11 @@
 //! The index that `ekssim snapshot` writes: what it could not collect.
 
 use super::Object;
-use crate::import::{Remark, Told};
+use crate::diagnostics::{Diagnostics, Remark};
 use std::collections::BTreeMap;
 
 /// Takes the index of a snapshot. Returns false for any other object.
-pub(super) fn take(object: Object<'_>, told: &mut Told) -> bool {
+pub(super) fn take(object: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
     if object.text(&["apiVersion"]) != Some("ekssim/v1") {
         return false;
     }
@@ -20,11 +20,13 @@ pub(super) fn take(object: Object<'_>, told: &mut Told) -> bool {
     if !by_reason.is_empty() {
         let parts: Vec<String> =
             by_reason.iter().map(|(reason, what)| format!("{} ({reason})", what.join(", "))).collect();
-        told.warnings.push(remark(format!("could not collect {}", parts.join("; "))));
+        diagnostics.warnings.push(remark(format!("could not collect {}", parts.join("; "))));
     }
     let absent = object.texts(&["notInstalled"]);
     if !absent.is_empty() {
-        told.assumed.push(remark(format!("the cluster does not have these resource types: {}", absent.join(", "))));
+        diagnostics
+            .assumed
+            .push(remark(format!("the cluster does not have these resource types: {}", absent.join(", "))));
     }
     true
 }

@@ -1,18 +1,19 @@
 use super::*;
-use crate::import::{Remark, files, text};
-use crate::scenario::{Request, load};
+use crate::diagnostics::Remark;
+use crate::import::{files, text};
+use crate::load::{Request, load};
 use sim_eks::Plan;
 use std::fs;
 
 /// What the objects of a text become: the tables of a scenario, and what is told beside them.
-fn import(objects: &str) -> (String, Told) {
-    let (mut cluster, mut told) = (Cluster::default(), Told::default());
+fn import(objects: &str) -> (String, Diagnostics) {
+    let (mut cluster, mut diagnostics) = (Cluster::default(), Diagnostics::default());
     for object in &files::objects_of(objects) {
-        cluster.take(1, object, &mut told);
+        cluster.take(1, object, &mut diagnostics);
     }
     let mut scenario = Table::new(Line { file: 1, number: 1 });
-    cluster.finish(&mut scenario, &mut told);
-    (text::written(&scenario.into()).trim_start().to_owned(), told)
+    cluster.finish(&mut scenario, &mut diagnostics);
+    (text::written(&scenario.into()).trim_start().to_owned(), diagnostics)
 }
 
 /// The plan of a scenario on it.
@@ -57,7 +58,7 @@ const GENERAL: &str = "    eks.amazonaws.com/nodegroup: general\n    eks.amazona
 #[test]
 fn nodes_that_are_alike_are_a_node_group() {
     let nodes = ["a", "b", "c", "a2"].map(|name| node(&format!("n-{name}"), "m5.large", &name[..1], GENERAL)).concat();
-    let (scenario, told) = import(&nodes);
+    let (scenario, diagnostics) = import(&nodes);
     let wanted = r#"[cluster]
 region = "eu-west-1"
 version = "1.34"
@@ -82,7 +83,7 @@ instance_type = "m5.large"
 allocatable = { cpu = "1930m", memory = "7050Mi", pods = "29" }
 "#;
     assert!(scenario.starts_with(wanted), "{scenario}");
-    assert_eq!(said(&told.assumed).len(), 1, "{:?}", told.assumed);
+    assert_eq!(said(&diagnostics.assumed).len(), 1, "{:?}", diagnostics.assumed);
     let plan = plan(&scenario);
     let offering = &plan.cluster.node_groups[0].offerings[0];
     assert_eq!(
@@ -96,7 +97,7 @@ fn aws_knows_the_sizes_of_a_group_and_its_nodes_their_room() {
     let answer = "---\nnodegroup:\n  nodegroupName: general\n  scalingConfig: {minSize: 2, maxSize: 9, desiredSize: 3}\n  instanceTypes: [m5.large, m5a.large]\n  subnets: [subnet-1, subnet-2]\n";
     let subnets = "---\nSubnets:\n- {SubnetId: subnet-1, AvailabilityZone: eu-west-1a, CidrBlock: 10.0.0.0/24}\n- {SubnetId: subnet-2, AvailabilityZone: eu-west-1b, CidrBlock: 10.0.32.0/19}\n- {SubnetId: subnet-3, AvailabilityZone: eu-west-1c, CidrBlock: 10.0.64.0/19}\n";
     let nodes = ["a", "b"].map(|zone| node(&format!("n-{zone}"), "m5.large", zone, GENERAL)).concat();
-    let (scenario, told) = import(&format!("{answer}{subnets}{nodes}"));
+    let (scenario, diagnostics) = import(&format!("{answer}{subnets}{nodes}"));
     for line in [
         "zones = [\"eu-west-1a\", \"eu-west-1b\"]",
         "instance_types = [\"m5.large\", \"m5a.large\"]",
@@ -108,7 +109,7 @@ fn aws_knows_the_sizes_of_a_group_and_its_nodes_their_room() {
     ] {
         assert!(scenario.contains(line), "{line} is missing in\n{scenario}");
     }
-    assert_eq!(said(&told.assumed), [""; 0]);
+    assert_eq!(said(&diagnostics.assumed), [""; 0]);
     assert_eq!(plan(&scenario).cluster.node_groups.len(), 1);
     let alone = import(answer).0;
     assert_eq!(plan(&alone).cluster.node_groups[0].max, 9, "{alone}");
@@ -142,7 +143,7 @@ fn node_group_is_split_only_by_capacity_type() {
 
 #[test]
 fn a_described_cluster_is_the_scenarios() {
-    let (scenario, told) = import(
+    let (scenario, diagnostics) = import(
         r#"{"cluster": {"name": "shop", "arn": "arn:aws:eks:eu-central-1:111122223333:cluster/shop", "version": "1.34",
         "resourcesVpcConfig": {"subnetIds": ["subnet-1"], "endpointPublicAccess": true, "endpointPrivateAccess": true,
         "publicAccessCidrs": ["203.0.113.0/24"]}, "kubernetesNetworkConfig": {"ipFamily": "ipv4"},
@@ -156,7 +157,7 @@ version = "1.34"
 zonal_shift = true
 "#;
     assert!(scenario.contains(wanted), "{scenario}");
-    assert!(said(&told.assumed)[0].contains("the zones of the subnets are unknown"));
+    assert!(said(&diagnostics.assumed)[0].contains("the zones of the subnets are unknown"));
     let plan = plan(&scenario);
     assert_eq!((plan.cluster.network.access.public, plan.cluster.network.access.private), (true, true));
     assert_eq!(plan.cluster.network.access.public_cidrs[0].to_string(), "203.0.113.0/24");
@@ -166,22 +167,25 @@ zonal_shift = true
 #[test]
 fn nodes_elsewhere_and_of_new_types_get_the_nearest_type() {
     let kind = "kind: Node\nmetadata: {name: kind-control-plane}\nspec: {providerID: \"kind://docker/kind/a\"}\nstatus: {capacity: {cpu: \"8\", memory: 32000000Ki}, allocatable: {cpu: \"8\", memory: 32000000Ki, pods: \"110\"}}\n";
-    let (scenario, told) = import(kind);
-    let told = said(&told.assumed);
-    assert!(told[0].starts_with("Node kind-control-plane: the node runs on kind, not on AWS, so "), "{told:?}");
+    let (scenario, diagnostics) = import(kind);
+    let diagnostics = said(&diagnostics.assumed);
     assert!(
-        told[1].starts_with("cluster: the input has no region, so eu-west-1 with three zones is assumed"),
-        "{told:?}"
+        diagnostics[0].starts_with("Node kind-control-plane: the node runs on kind, not on AWS, so "),
+        "{diagnostics:?}"
+    );
+    assert!(
+        diagnostics[1].starts_with("cluster: the input has no region, so eu-west-1 with three zones is assumed"),
+        "{diagnostics:?}"
     );
     assert_eq!(plan(&scenario).cluster.node_groups[0].preferred().vcpu(), 8);
-    let (scenario, told) = import(&node("a", "m99x.large", "a", GENERAL));
-    assert!(said(&told.assumed)[0].contains("the instance type m99x.large is unknown"));
+    let (scenario, diagnostics) = import(&node("a", "m99x.large", "a", GENERAL));
+    assert!(said(&diagnostics.assumed)[0].contains("the instance type m99x.large is unknown"));
     assert_eq!(plan(&scenario).cluster.node_groups[0].preferred().vcpu(), 2);
 }
 
 #[test]
 fn the_examples_of_karpenter_give_node_pools() {
-    let (scenario, told) = import(include_str!("../../../tests/data/manifests/karpenter-nodepools.yaml"));
+    let (scenario, diagnostics) = import(include_str!("../../../tests/data/manifests/karpenter-nodepools.yaml"));
     let wanted = r#"[autoscaler]
 kind = "karpenter"
 
@@ -191,7 +195,7 @@ requirements = ["kubernetes.io/arch in amd64", "kubernetes.io/os in linux", "kar
 cpu_limit = 100
 "#;
     assert!(scenario.starts_with(wanted), "{scenario}");
-    assert_eq!(told.not_modelled.keys().collect::<Vec<_>>(), [""; 0]);
+    assert_eq!(diagnostics.not_modelled.keys().collect::<Vec<_>>(), [""; 0]);
     let system = "[[cluster.node_groups]]\nname = \"system\"\ndesired = 2\n";
     assert_eq!(plan(&format!("{scenario}\n{system}")).cluster.node_groups.len(), 3);
 }
@@ -220,7 +224,7 @@ spec:
       - {key: karpenter.k8s.aws/instance-memory, operator: Gt, values: [\"4096\"]}
       - {key: example.com/team, operator: In, values: [shop]}
 ";
-    let (scenario, told) = import(pool);
+    let (scenario, diagnostics) = import(pool);
     let wanted = r#"[[node_pools]]
 name = "spot"
 requirements = ["topology.kubernetes.io/zone in eu-west-1a", "karpenter.k8s.aws/instance-memory gt 4096", "example.com/team in shop", "karpenter.sh/capacity-type in spot,on-demand"]
@@ -241,7 +245,7 @@ nodes = "0"
 schedule = "0 9 * * * for 8h"
 "#;
     assert!(scenario.ends_with(wanted), "{scenario}");
-    assert!(told.not_modelled.is_empty());
+    assert!(diagnostics.not_modelled.is_empty());
     assert_eq!(plan(&format!("{scenario}\n[cluster]\n")).cluster.node_groups.len(), 1);
 }
 
@@ -249,13 +253,13 @@ schedule = "0 9 * * * for 8h"
 fn nodes_of_a_pool_tell_what_it_launches() {
     let of_pool = "    karpenter.sh/nodepool: batch\n    karpenter.sh/capacity-type: spot\n";
     let nodes = node("a", "m5.large", "a", GENERAL) + &node("b", "c5.xlarge", "b", of_pool);
-    let (scenario, told) = import(&nodes);
+    let (scenario, diagnostics) = import(&nodes);
     assert!(
         scenario.contains("\"node.kubernetes.io/instance-type in c5.xlarge\", \"karpenter.sh/capacity-type in spot\""),
         "{scenario}"
     );
     assert!(
-        said(&told.warnings)
+        said(&diagnostics.warnings)
             .iter()
             .any(|it| it.starts_with("NodePool batch: the NodePool has 1 node but is not in the input"))
     );
@@ -270,10 +274,10 @@ fn nodes_of_a_pool_tell_what_it_launches() {
 fn pods_on_fargate_tell_of_their_profile() {
     let node = node("fargate-ip-1", "", "a", "    eks.amazonaws.com/compute-type: fargate\n");
     let pod = "---\nkind: Pod\nmetadata:\n  namespace: jobs\n  labels: {eks.amazonaws.com/fargate-profile: batch}\n";
-    let (scenario, told) = import(&format!("{node}{pod}"));
+    let (scenario, diagnostics) = import(&format!("{node}{pod}"));
     assert!(scenario.contains("[[cluster.fargate_profiles]]\nname = \"batch\""), "{scenario}");
-    assert_eq!(told.assumed.len(), 2, "{:?}", told.assumed);
+    assert_eq!(diagnostics.assumed.len(), 2, "{:?}", diagnostics.assumed);
     assert_eq!(plan(&scenario).cluster.fargate_profiles[0].selectors[0].namespace, "jobs");
-    let (_, told) = import(&node);
-    assert!(said(&told.warnings)[0].contains("does not say which pods run there"));
+    let (_, diagnostics) = import(&node);
+    assert!(said(&diagnostics.warnings)[0].contains("does not say which pods run there"));
 }

@@ -1,8 +1,8 @@
 //! The settings of the VPC CNI, from its DaemonSet or from `aws eks describe-addon`.
 
 use super::Object;
+use crate::diagnostics::{Diagnostics, Remark};
 use crate::eksctl::VPC_CNI;
-use crate::import::{Remark, Told};
 use crate::scenario::tree::Line;
 use crate::yaml::documents_of_part;
 use sim_eks::Parameters;
@@ -18,25 +18,25 @@ pub(super) struct VpcCni {
 
 impl VpcCni {
     /// Takes an add-on. The configuration of the others shows in their Deployments and DaemonSets.
-    pub fn take_addon(&mut self, addon: Object<'_>, told: &mut Told) {
+    pub fn take_addon(&mut self, addon: Object<'_>, diagnostics: &mut Diagnostics) {
         let name = addon.text(&["addonName"]).unwrap_or_default();
         let Some(values) = addon.text(&["configurationValues"]).filter(|values| !values.trim().is_empty()) else {
             return;
         };
         if name != "vpc-cni" {
-            return told.leave_out(format!("configurationValues of the add-on {name}"), addon.line());
+            return diagnostics.leave_out(format!("configurationValues of the add-on {name}"), addon.line());
         }
         let Ok(read) = documents_of_part(Path::new(""), values, 0) else {
-            return warn(addon.line(), "configurationValues is not valid JSON or YAML".to_owned(), told);
+            return warn(addon.line(), "configurationValues is not valid JSON or YAML".to_owned(), diagnostics);
         };
         let env = read.roots.first().and_then(|root| root.get("env")).map_or(&[][..], |env| env.node.entries());
         for entry in env {
-            self.of_addon.extend(setting(&entry.key, entry.node.as_string(), addon.line(), told));
+            self.of_addon.extend(setting(&entry.key, entry.node.as_string(), addon.line(), diagnostics));
         }
     }
 
     /// Takes a DaemonSet, if it is `aws-node`.
-    pub fn take_daemon_set(&mut self, set: Object<'_>, told: &mut Told) {
+    pub fn take_daemon_set(&mut self, set: Object<'_>, diagnostics: &mut Diagnostics) {
         let name = (set.text(&["metadata", "namespace"]), set.text(&["metadata", "name"]));
         if name != (Some("kube-system"), Some("aws-node")) {
             return;
@@ -45,7 +45,7 @@ impl VpcCni {
         set.node.skip();
         for variable in set.items(&["spec", "template", "spec", "containers"]).flat_map(|it| it.items(&["env"])) {
             if let (Some(name), Some(value)) = (variable.text(&["name"]), variable.get(&["value"])) {
-                self.of_daemon_set.extend(setting(name, value.node.as_string(), variable.line(), told));
+                self.of_daemon_set.extend(setting(name, value.node.as_string(), variable.line(), diagnostics));
             }
         }
     }
@@ -73,16 +73,16 @@ impl VpcCni {
 }
 
 /// The parameter that a variable sets, if the model has one and the value is valid.
-fn setting(name: &str, value: String, line: Line, told: &mut Told) -> Option<(&'static str, String)> {
+fn setting(name: &str, value: String, line: Line, diagnostics: &mut Diagnostics) -> Option<(&'static str, String)> {
     let (_, path) = VPC_CNI.iter().find(|(variable, _)| *variable == name)?;
     let value = value.to_ascii_lowercase();
     if Parameters::default().set(path, &value).is_err() {
-        warn(line, format!("the value of {name} is not valid for {path}, so the default is used"), told);
+        warn(line, format!("the value of {name} is not valid for {path}, so the default is used"), diagnostics);
         return None;
     }
     Some((*path, value))
 }
 
-fn warn(line: Line, text: String, told: &mut Told) {
-    told.warnings.push(Remark { line, about: "VPC CNI".to_owned(), text });
+fn warn(line: Line, text: String, diagnostics: &mut Diagnostics) {
+    diagnostics.warnings.push(Remark { line, about: "VPC CNI".to_owned(), text });
 }

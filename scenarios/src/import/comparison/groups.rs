@@ -7,7 +7,7 @@ use super::edits::Edit;
 use super::trees::{EKSCTL, Trees};
 use super::{Change, sentences};
 use crate::import::terraform::ResourceChange;
-use crate::scenario::{Extras, Request, load_model};
+use crate::load::{Extras, Request, load_model};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most models that are resolved to check groups.

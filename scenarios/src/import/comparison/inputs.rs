@@ -1,8 +1,9 @@
 //! Keeps what the files hold, so that each is read once and a pipe can serve both sides.
 
+use crate::diagnostics::Diagnostics;
+use crate::import::Filenames;
 use crate::import::files::{self, Piece, STDIN};
 use crate::import::terraform::Document;
-use crate::import::{Filenames, Told};
 use crate::problem::{InputError, InputErrors};
 use crate::yaml::Node;
 use std::path::{Path, PathBuf};
@@ -18,7 +19,7 @@ pub(super) struct Input {
     pub documents: Vec<(u32, Document)>,
     /// eksctl files, scenarios and all else.
     pub others: Vec<(u32, Piece)>,
-    pub told: Told,
+    pub diagnostics: Diagnostics,
 }
 
 /// Reads the shared files and those of each side.
@@ -47,14 +48,14 @@ pub(super) fn read<const N: usize>(
 impl Input {
     fn read(paths: &[PathBuf], recursive: bool, offset: u32) -> Result<Input, InputErrors> {
         let mut input = Input::default();
-        let Input { objects, documents, others, told, .. } = &mut input;
+        let Input { objects, documents, others, diagnostics, .. } = &mut input;
         let mut take = |file: u32, piece| match piece {
             Piece::Object(object) => objects.push((file + offset, object)),
             Piece::Terraform(document) => documents.push((file + offset, *document)),
             other => others.push((file + offset, other)),
         };
-        input.files = files::read(paths, recursive, told, &mut take)?;
-        let Told { assumed, warnings, refused, not_modelled, empty_file, .. } = &mut input.told;
+        input.files = files::read(paths, recursive, diagnostics, &mut take)?;
+        let Diagnostics { assumed, warnings, refused, not_modelled, empty_file, .. } = &mut input.diagnostics;
         let of_remarks = assumed.iter_mut().chain(warnings).chain(refused).map(|remark| &mut remark.line);
         let lines = of_remarks.chain(not_modelled.values_mut().map(|(_, line)| line));
         lines.map(|line| &mut line.file).chain(empty_file).for_each(|file| *file += offset);
@@ -80,7 +81,12 @@ impl Input {
                 "other input"
             }
             Some(documents) => {
-                return Ok(Input { files: self.files.clone(), documents, told: self.told.clone(), ..Input::default() });
+                return Ok(Input {
+                    files: self.files.clone(),
+                    documents,
+                    diagnostics: self.diagnostics.clone(),
+                    ..Input::default()
+                });
             }
         };
         let problem = format!(

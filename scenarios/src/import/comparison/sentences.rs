@@ -6,8 +6,8 @@ use super::groups::{Topic, topics};
 use super::sides::{AFTER, BEFORE, Sides};
 use super::trees::{EKSCTL, Trees, WORKLOADS};
 use crate::import::terraform::{Action, ResourceChange};
-use crate::lint::some_of;
-use crate::scenario::tree::{Item, Node, shortened};
+use crate::problem::{shortened, some_of};
+use crate::scenario::tree::{Item, Node};
 
 /// The most values or names in one sentence.
 const SHOWN_MAX: usize = 3;
@@ -50,13 +50,13 @@ pub(super) fn change(trees: &Trees, mut edits: Vec<Edit>, resources: &[ResourceC
         (is_derived(edit), !(is_deleted && matches!(topic, Topic::Nodes(_))), topic, rank)
     });
     let has_own = edits.iter().any(|edit| !is_derived(edit));
-    let (mut details, mut told, mut subjects) = (Vec::new(), Vec::new(), Vec::<(String, Vec<Phrase>)>::new());
+    let (mut details, mut diagnostics, mut subjects) = (Vec::new(), Vec::new(), Vec::<(String, Vec<Phrase>)>::new());
     for edit in edits.iter().filter(|edit| !has_own || !is_derived(edit)) {
         let topic = topics(edit).remove(0);
-        let of_resources = if told.contains(&topic) { continue } else { of_resources(&topic, resources) };
+        let of_resources = if diagnostics.contains(&topic) { continue } else { of_resources(&topic, resources) };
         if !of_resources.is_empty() {
             details.extend(of_resources);
-            told.push(topic);
+            diagnostics.push(topic);
             continue;
         }
         let (subject, phrase) = describe(trees, edit);
@@ -67,7 +67,7 @@ pub(super) fn change(trees: &Trees, mut edits: Vec<Edit>, resources: &[ResourceC
     }
     let of_tables = subjects.into_iter().map(|(subject, phrases)| sentence(&subject, phrases, resources));
     let first = topics(&edits[0]).remove(0);
-    let at = if told.first() == Some(&first) { details.len() } else { 0 };
+    let at = if diagnostics.first() == Some(&first) { details.len() } else { 0 };
     details.splice(at..at, of_tables);
     let summary = match (&details[..], &first) {
         (_, Topic::Source) => "the cluster is described by another kind of file".to_owned(),

@@ -227,7 +227,7 @@ fn feed(reading: &mut Reading, input: &Input, objects: &[(u32, Node)]) {
         .documents
         .iter()
         .for_each(|(file, document)| reading.take(*file, Piece::Terraform(Box::new(document.clone()))));
-    reading.told.join(input.told.clone());
+    reading.diagnostics.join(input.diagnostics.clone());
 }
 
 fn without_note(mut imported: Imported, text: &str) -> Imported {

@@ -8,10 +8,10 @@ use super::sides::Sides;
 use super::trees::{Trees, key};
 use super::unsimulated::gap;
 use super::{Comparison, Unsimulated};
-use crate::import::Imported;
 use crate::import::terraform::{Action, ResourceChange};
+use crate::imported::Imported;
+use crate::load::{Extras, Request, load_model, load_model_at_rest};
 use crate::problem::InputErrors;
-use crate::scenario::{Extras, Request, load_model, load_model_at_rest};
 use serde_json::Value;
 use sim_eks::Model;
 

@@ -7,9 +7,10 @@ use super::sentences::types_of;
 use super::sides::{AFTER, BEFORE, Sides, is_same};
 use super::trees::{EKSCTL, Trees, key};
 use super::{Comparison, Unsimulated};
-use crate::import::fields::{self, Class};
+use crate::diagnostics::{Class, Diagnostics};
+use crate::import::Reading;
+use crate::import::fields::{self};
 use crate::import::terraform::{Action, NewNodes, ResourceChange};
-use crate::import::{Reading, Told};
 use crate::scenario::network::NAT_GATEWAYS;
 use crate::scenario::tree::Node as Toml;
 use crate::yaml::Node;
@@ -135,9 +136,10 @@ fn has_same_content(old: &Node, new: &Node) -> bool {
 
 /// The fields of an object that are not read and can change a result. `None` if no importer takes it.
 fn unread_fields(object: &Node) -> Option<BTreeSet<String>> {
-    let (object, mut told) = (object.clone(), Told::default());
-    Reading::default().take_object(1, &object).then(|| fields::report_unread(1, &object, &mut told))?;
-    let matters = told.unread.into_iter().filter(|(_, unread)| matches!(unread.class, Class::Warn | Class::Traffic));
+    let (object, mut diagnostics) = (object.clone(), Diagnostics::default());
+    Reading::default().take_object(1, &object).then(|| fields::report_unread(1, &object, &mut diagnostics))?;
+    let matters =
+        diagnostics.unread.into_iter().filter(|(_, unread)| matches!(unread.class, Class::Warn | Class::Traffic));
     Some(matters.map(|(path, _)| path).collect())
 }
 

@@ -1,8 +1,8 @@
 //! Reports the objects that no importer has taken.
 
-use super::known::{self, Class};
-use super::{Unread, kind_of};
-use crate::import::Told;
+use super::kind_of;
+use super::known::{self};
+use crate::diagnostics::{Class, Diagnostics, Unread};
 use crate::problem::nearest;
 use crate::scenario::tree::Line;
 use crate::yaml::Node;
@@ -46,19 +46,19 @@ pub(crate) fn render_command(object: &Node) -> Option<&'static str> {
 }
 
 /// Counts an object under its kind, or refuses the kind if it is a misspelt one of Kubernetes.
-pub(crate) fn report_untaken(file: u32, object: &Node, told: &mut Told) {
+pub(crate) fn report_untaken(file: u32, object: &Node, diagnostics: &mut Diagnostics) {
     let line = Line { file, ..Line::from(object.line) };
-    let Some(kind) = kind_of(object) else { return told.leave_out("output of the AWS CLI", line) };
+    let Some(kind) = kind_of(object) else { return diagnostics.leave_out("output of the AWS CLI", line) };
     if let Some(command) = render_command(object) {
         let text = format!("its workloads are not in the input; render them with {command}, and pass the output to -f");
-        return told.add_unread(kind.to_owned(), Unread { class: Class::Warn, text, count: 1, line });
+        return diagnostics.add_unread(kind.to_owned(), Unread { class: Class::Warn, text, count: 1, line });
     }
     if known::kinds().listed(&full_kind(object)).is_none() && refuse_misspelt(object, kind) {
         return;
     }
     match class_of(object) {
-        Class::Ignore | Class::Note => told.leave_out(kind, line),
-        class => told.add_unread(kind.to_owned(), Unread::not_modelled(kind, class, line)),
+        Class::Ignore | Class::Note => diagnostics.leave_out(kind, line),
+        class => diagnostics.add_unread(kind.to_owned(), Unread::not_modelled(kind, class, line)),
     }
 }
 

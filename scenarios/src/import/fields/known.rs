@@ -1,21 +1,9 @@
 //! The known kinds and fields of `known.txt`, whose first lines describe its format.
 
+use crate::diagnostics::Class;
 use crate::yaml::Node;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
-
-/// What it means when a field or a kind is not read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Class {
-    /// It has no effect on what is simulated.
-    Ignore,
-    /// It is unlikely to change a verdict.
-    Note,
-    /// It can change a verdict if requests are simulated.
-    Traffic,
-    /// It can change a verdict.
-    Warn,
-}
 
 /// A known field.
 #[derive(Clone, Copy, Debug)]

@@ -1,7 +1,7 @@
 //! Finds the values of an object that an accessor has refused.
 
 use super::kind_of;
-use crate::import::{Remark, Told};
+use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::tree::Line;
 use crate::yaml::{Node, Usage, Value};
 use std::fmt::Write;
@@ -14,11 +14,11 @@ enum Step<'a> {
 }
 
 /// Reports every value of `object` that an accessor has refused, and a missing name.
-pub(crate) fn report_refused(file: u32, object: &Node, told: &mut Told) {
+pub(crate) fn report_refused(file: u32, object: &Node, diagnostics: &mut Diagnostics) {
     let line = Line { file, ..Line::from(object.line) };
-    collect_refused(object, line, &mut Vec::new(), &mut told.refused);
+    collect_refused(object, line, &mut Vec::new(), &mut diagnostics.refused);
     if lacks_name(object) {
-        told.refused.push(Remark {
+        diagnostics.refused.push(Remark {
             line,
             about: "metadata.name".to_owned(),
             text: "missing required field".to_owned(),

@@ -1,8 +1,8 @@
 //! Trims an object to what an import makes use of.
 
 use super::Scope;
-use super::known::Class;
 use super::unread::is_only_counted;
+use crate::diagnostics::Class;
 use crate::import::Reading;
 use crate::import::files::strip_object;
 use crate::yaml::{Entry, Node, Usage, Value};

@@ -1,41 +1,16 @@
 //! Reports the fields of an object that the importer did not read.
 
-use super::known::Class;
 use super::{Scope, kind_of};
-use crate::import::Told;
+use crate::diagnostics::{Class, Diagnostics, Unread};
 use crate::problem::{did_you_mean, nearest};
 use crate::scenario::tree::Line;
 use crate::yaml::{Entry, Node, Usage, Value, shortened};
 
-/// A field or a kind that was not read, with all its occurrences.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Unread {
-    pub class: Class,
-    /// What to say about it; no final period.
-    pub text: String,
-    pub count: u64,
-    /// The first occurrence.
-    pub line: Line,
-}
-
-impl Unread {
-    /// The first occurrence of a field or a kind that the API has and the model lacks. The text of a warning repeats its `name`,
-    /// because warnings with equal texts are merged.
-    pub(crate) fn not_modelled(name: &str, class: Class, line: Line) -> Unread {
-        let text = match class {
-            Class::Ignore | Class::Note => "not modeled".to_owned(),
-            Class::Traffic => format!("not modeled, and {name} can change the result if traffic is simulated"),
-            Class::Warn => format!("not modeled, and {name} can change the result"),
-        };
-        Unread { class, text, count: 1, line }
-    }
-}
-
 /// Reports the unread fields of an object that the importer has taken, by their paths.
-pub(crate) fn report_unread(file: u32, object: &Node, told: &mut Told) {
+pub(crate) fn report_unread(file: u32, object: &Node, diagnostics: &mut Diagnostics) {
     if object.usage() != Usage::Skipped && !is_only_counted(object) {
         let path = kind_of(object).unwrap_or_default().to_owned();
-        Walk { file, path, told }.visit(object, Scope::of_object(object));
+        Walk { file, path, diagnostics }.visit(object, Scope::of_object(object));
     }
 }
 
@@ -53,7 +28,7 @@ struct Walk<'a> {
     file: u32,
     /// The path to the current value, without list indices.
     path: String,
-    told: &'a mut Told,
+    diagnostics: &'a mut Diagnostics,
 }
 
 impl Walk<'_> {
@@ -103,7 +78,7 @@ impl Walk<'_> {
             // A key that is no field name can be any text.
             format!("{parent}.{}", shortened(key))
         });
-        self.told.add_unread(path, unread);
+        self.diagnostics.add_unread(path, unread);
     }
 }
 

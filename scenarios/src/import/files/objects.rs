@@ -2,8 +2,8 @@
 
 use super::reading::strip_object;
 use super::{OBJECTS_MAX, Piece, content};
-use crate::import::{Remark, Told};
-use crate::patch::Manifest;
+use crate::diagnostics::{Diagnostics, Remark};
+use crate::manifests::Manifest;
 use crate::problem::InputError;
 use crate::scenario::tree::Line;
 use crate::yaml::{Entry, Node, Value};
@@ -18,7 +18,7 @@ pub(super) struct Objects<'a> {
     /// Whether one of them is an eksctl `ClusterConfig`, whose text is wanted in place of it.
     pub has_eksctl: bool,
     pub errors: Vec<InputError>,
-    told: &'a mut Told,
+    diagnostics: &'a mut Diagnostics,
     take: &'a mut dyn FnMut(u32, Piece),
 }
 
@@ -27,10 +27,10 @@ impl<'a> Objects<'a> {
         file: u32,
         path: &'a Path,
         count: usize,
-        told: &'a mut Told,
+        diagnostics: &'a mut Diagnostics,
         take: &'a mut dyn FnMut(u32, Piece),
     ) -> Self {
-        Objects { file, path, count, has_eksctl: false, errors: Vec::new(), told, take }
+        Objects { file, path, count, has_eksctl: false, errors: Vec::new(), diagnostics, take }
     }
 
     /// Takes a whole document: an object, or a list of them.
@@ -102,7 +102,7 @@ impl<'a> Objects<'a> {
         match content::check_object(self.path, &node) {
             Ok(()) if is_eksctl(&node) => self.has_eksctl = true,
             Ok(()) => {
-                if let Some(manifests) = &mut self.told.manifests {
+                if let Some(manifests) = &mut self.diagnostics.manifests {
                     manifests.extend(Manifest::new(self.file, &node));
                 }
                 strip_object(&mut node);
@@ -115,7 +115,7 @@ impl<'a> Objects<'a> {
 
     /// Whether the parsers must not drop bulky fields.
     pub fn keeps_all_fields(&self) -> bool {
-        self.told.manifests.is_some()
+        self.diagnostics.manifests.is_some()
     }
 
     /// Hands over what is no object.
@@ -129,7 +129,7 @@ impl<'a> Objects<'a> {
         let line = Line { file: self.file, ..Line::from(line) };
         let text =
             "duplicate key. The last value is used, as in kubectl, but Kustomize and Flux reject the file".to_owned();
-        self.told.warnings.push(Remark { line, about: key.to_owned(), text });
+        self.diagnostics.warnings.push(Remark { line, about: key.to_owned(), text });
     }
 }
 

@@ -5,20 +5,26 @@ use std::fs;
 use tempfile::TempDir;
 
 /// What a file in a folder of its own gives, and what is told of it.
-fn read_file(name: &str, content: impl AsRef<[u8]>) -> (Result<Vec<Piece>, String>, Told) {
+fn read_file(name: &str, content: impl AsRef<[u8]>) -> (Result<Vec<Piece>, String>, Diagnostics) {
     let folder = TempDir::new().expect("a folder for tests");
     fs::write(folder.path().join(name), content).expect("a file for tests");
     read_all(&folder, &[name], false, "")
 }
 
-fn read_all(folder: &TempDir, names: &[&str], recursive: bool, stdin: &str) -> (Result<Vec<Piece>, String>, Told) {
+fn read_all(
+    folder: &TempDir,
+    names: &[&str],
+    recursive: bool,
+    stdin: &str,
+) -> (Result<Vec<Piece>, String>, Diagnostics) {
     let in_folder = |name: &&str| if *name == "-" { PathBuf::from("-") } else { folder.path().join(name) };
     let paths: Vec<PathBuf> = names.iter().map(in_folder).collect();
-    let (mut pieces, mut told) = (Vec::new(), Told::default());
-    let read = read_from(&mut stdin.as_bytes(), &paths, recursive, &mut told, &mut |_, piece| pieces.push(piece));
+    let (mut pieces, mut diagnostics) = (Vec::new(), Diagnostics::default());
+    let read =
+        read_from(&mut stdin.as_bytes(), &paths, recursive, &mut diagnostics, &mut |_, piece| pieces.push(piece));
     let place = format!("{}/", folder.path().display());
     let read = read.map(|_| pieces).map_err(|errors| errors.to_string().replace(&place, ""));
-    (read, told)
+    (read, diagnostics)
 }
 
 /// The kinds and names of objects with the lines on which they begin.
@@ -150,8 +156,8 @@ fn what_cannot_be_read_is_told_with_the_way_to_read_it() {
             "a.yaml:1: kind: the list has no kind",
         ),
     ] {
-        let told = error_of(name, content);
-        assert!(told.starts_with(message), "{content:?} gives {told}");
+        let diagnostics = error_of(name, content);
+        assert!(diagnostics.starts_with(message), "{content:?} gives {diagnostics}");
     }
     assert!(error_of("a", b"\x1f\x8b\x08\0\0").starts_with("a: unexpected end of gzip data"));
     assert!(error_of("a", b"PK\x03\x04\0").starts_with("a: the file is a ZIP archive"));
@@ -173,10 +179,10 @@ fn of_a_key_that_stands_twice_the_last_counts() {
         ("a.yaml", "kind: Pod\nmetadata:\n  name: a\n  name: b\n"),
         ("a.json", "{\"kind\": \"Pod\",\n\"metadata\": {\"name\": \"a\",\n\"b\": 1,\n\"name\": \"b\"}}"),
     ] {
-        let (read, told) = read_file(name, content);
+        let (read, diagnostics) = read_file(name, content);
         assert_eq!(shown(&read.expect("kubectl takes it")), ["1: Pod b"]);
         assert_eq!(
-            (told.warnings.len(), told.warnings[0].line.number, told.warnings[0].about.as_str()),
+            (diagnostics.warnings.len(), diagnostics.warnings[0].line.number, diagnostics.warnings[0].about.as_str()),
             (1, 4, "name")
         );
     }
@@ -214,9 +220,9 @@ const DUMP: &str = include_str!("../../../tests/data/dump.yaml");
 
 /// The objects of a text, with lists taken apart item by item from a length on.
 fn taken_apart(text: &str, document_max: usize) -> Result<Vec<Piece>, InputError> {
-    let (mut pieces, mut told) = (Vec::new(), Told::default());
+    let (mut pieces, mut diagnostics) = (Vec::new(), Diagnostics::default());
     let mut take = |_, piece| pieces.push(piece);
-    let mut objects = Objects::new(1, Path::new("a.yaml"), 0, &mut told, &mut take);
+    let mut objects = Objects::new(1, Path::new("a.yaml"), 0, &mut diagnostics, &mut take);
     yaml::read_with(text.as_bytes(), document_max, &mut objects)?;
     Ok(pieces)
 }

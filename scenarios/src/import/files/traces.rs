@@ -1,6 +1,6 @@
 //! Collects the spans of all trace files, and reports what was dropped from them.
 
-use crate::import::{Remark, Told};
+use crate::diagnostics::{Diagnostics, Remark};
 use crate::problem::InputError;
 use crate::scenario::tree::Line;
 use crate::telemetry::traces::{Counts, Spans, Traces};
@@ -39,14 +39,14 @@ impl TraceFiles {
     }
 
     /// The summary of all files, if there were any, with the number of the first.
-    pub fn finish(self, told: &mut Told) -> Result<Option<(u32, Traces)>, InputError> {
+    pub fn finish(self, diagnostics: &mut Diagnostics) -> Result<Option<(u32, Traces)>, InputError> {
         let Some((file, path)) = self.first else { return Ok(None) };
         let traces = self.spans.summarize();
         if traces.requests.is_empty() {
             return Err(InputError::new(&path, 0, "", no_request(&traces.counts)));
         }
-        told.warnings.extend(self.warnings);
-        report(&traces, Line { file, number: 0 }, told);
+        diagnostics.warnings.extend(self.warnings);
+        report(&traces, Line { file, number: 0 }, diagnostics);
         Ok(Some((file, traces)))
     }
 }
@@ -65,7 +65,7 @@ fn no_request(counts: &Counts) -> String {
 }
 
 /// Reports each count that is not zero. Those that can distort the fit are warnings, unless they are rare.
-fn report(traces: &Traces, line: Line, told: &mut Told) {
+fn report(traces: &Traces, line: Line, diagnostics: &mut Diagnostics) {
     let Counts { spans, duplicate_spans, detached_spans, unfinished_spans, probes, unnamed_calls, gaps, .. } =
         traces.counts;
     let calls = traces.visits.len() - traces.requests.len() + unnamed_calls;
@@ -80,7 +80,8 @@ fn report(traces: &Traces, line: Line, told: &mut Told) {
         ),
     ];
     for (count, total, text) in distortions.into_iter().filter(|(count, ..)| *count > 0) {
-        let remarks = if count * TOLERATED_ONE_IN > total { &mut told.warnings } else { &mut told.assumed };
+        let remarks =
+            if count * TOLERATED_ONE_IN > total { &mut diagnostics.warnings } else { &mut diagnostics.assumed };
         remarks.push(remark(line, format!("{count} of {total} {text}")));
     }
     let exclusions = [
@@ -89,6 +90,6 @@ fn report(traces: &Traces, line: Line, told: &mut Told) {
         (gaps, "long gaps between requests were taken for breaks in the recording, and excluded from the rates"),
     ];
     for (count, text) in exclusions.into_iter().filter(|(count, _)| *count > 0) {
-        told.assumed.push(remark(line, format!("{text} ({count} in total)")));
+        diagnostics.assumed.push(remark(line, format!("{text} ({count} in total)")));
     }
 }

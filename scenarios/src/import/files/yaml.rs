@@ -135,7 +135,7 @@ impl Document {
         self.is_long = true;
         self.bytes = 0;
         for documents in parsed(objects.path, &self.items, objects.keeps_all_fields()) {
-            for list in told(documents?, objects) {
+            for list in diagnostics(documents?, objects) {
                 let Value::List(items) = list.value else { continue };
                 for item in items {
                     self.unnamed.extend(objects.item(item)?);
@@ -181,11 +181,11 @@ impl Document {
 
 /// Parses lines of the file that begin at one of its lines.
 fn nodes(text: &str, line: usize, objects: &mut Objects<'_>) -> Result<Vec<Node>, InputError> {
-    documents_of_part(objects.path, text, line - 1).map(|documents| told(documents, objects))
+    documents_of_part(objects.path, text, line - 1).map(|documents| diagnostics(documents, objects))
 }
 
 /// The documents, once it is told which keys stand twice.
-fn told(documents: Documents, objects: &mut Objects<'_>) -> Vec<Node> {
+fn diagnostics(documents: Documents, objects: &mut Objects<'_>) -> Vec<Node> {
     documents.repeated.iter().for_each(|error| objects.repeated(error.line, &error.field));
     documents.roots
 }

@@ -5,7 +5,7 @@ use super::network;
 use super::observed::Observed;
 use super::output::Output;
 use crate::catalogue::{self, Region};
-use crate::lint::some_of;
+use crate::problem::some_of;
 use crate::yaml::documents_of_part;
 use serde_json::json;
 use std::collections::BTreeSet;

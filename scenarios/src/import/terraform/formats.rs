@@ -1,55 +1,11 @@
-//! Recognizes Terraform's JSON output, and explains the files that are mistaken for it.
+//! Error messages for Terraform files that are not a plan or state in JSON.
 
-use serde::de::{Deserializer, Error, IgnoredAny, MapAccess, Visitor};
-use std::fmt;
 use std::path::Path;
 
 pub(in crate::import) const SOURCE: &str = "expected a Terraform plan or state in JSON, found Terraform source code; run: \
     terraform plan -out=tfplan && terraform show -json tfplan > plan.json";
 pub(in crate::import) const BINARY_PLAN: &str = "expected a Terraform plan in JSON, found a binary plan; convert it in its \
     working directory: terraform show -json FILE > plan.json";
-
-/// Top-level keys that only Terraform writes. One of them comes early, even if the keys are sorted.
-const OWN_KEYS: [&str; 9] = [
-    "format_version",
-    "terraform_version",
-    "planned_values",
-    "resource_changes",
-    "applyable",
-    "lineage",
-    "check_results",
-    "encrypted_data",
-    "@module",
-];
-
-/// Whether the start of a file is that of a plan, a state or other JSON from Terraform.
-pub(crate) fn is_json_output(start: &str) -> bool {
-    let mut is_found = false;
-    // The search ends with an error, either on purpose or where the start of the file ends.
-    _ = serde_json::Deserializer::from_str(start).deserialize_map(KeySearch(&mut is_found));
-    is_found
-}
-
-struct KeySearch<'a>(&'a mut bool);
-
-impl<'de> Visitor<'de> for KeySearch<'_> {
-    type Value = ();
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
-        while let Some(key) = map.next_key::<String>()? {
-            *self.0 = OWN_KEYS.contains(&key.as_str());
-            if *self.0 || ["apiVersion", "kind", "items"].contains(&key.as_str()) {
-                return Err(A::Error::custom("decided"));
-            }
-            map.next_value::<IgnoredAny>()?;
-        }
-        Ok(())
-    }
-}
 
 /// Whether a file is named like Terraform source code or variables.
 pub(in crate::import) fn is_source(path: &Path) -> bool {

@@ -12,7 +12,7 @@ use super::inventory::{Entry, Inventory};
 use super::observed::is_workload;
 use super::output::Output;
 use super::resources::Resource;
-use crate::lint::some_of;
+use crate::problem::some_of;
 use serde_json::{Value, json};
 use values::Values;
 

@@ -4,7 +4,7 @@ use super::output::Output;
 use super::reading::Document;
 use super::references;
 use super::resources::{Index, Mode, Resource};
-use crate::import::Remark;
+use crate::diagnostics::Remark;
 use crate::scenario::tree::Line;
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -83,7 +83,11 @@ impl Inventory {
             }
             if document.is_partial {
                 let text = "the plan is incomplete, as with -target, so resources may be missing".to_owned();
-                output.told.warnings.push(Remark { line: Line { file, number: 0 }, about: "plan".to_owned(), text });
+                output.diagnostics.warnings.push(Remark {
+                    line: Line { file, number: 0 },
+                    about: "plan".to_owned(),
+                    text,
+                });
             }
             for resource in document.root.resources {
                 number += 1;

@@ -2,16 +2,17 @@
 
 use super::inventory::Entry;
 use super::observed::{self, Observed};
-use super::{Addresses, Declared, Translated};
+use super::{Declared, Translated};
+use crate::diagnostics::{Diagnostics, Remark};
 use crate::import::fields::node_of;
-use crate::import::{Remark, Told};
+use crate::scenario::addresses::Addresses;
 use crate::yaml::Node;
 use serde_json::{Value, json};
 use sim_eks::quantity::counted;
 
 pub(super) struct Output<'a> {
     pub observed: &'a Observed,
-    pub told: &'a mut Told,
+    pub diagnostics: &'a mut Diagnostics,
     pub addresses: Addresses,
     /// The numbers of the files that are plans.
     pub plans: Vec<u32>,
@@ -21,9 +22,9 @@ pub(super) struct Output<'a> {
 }
 
 impl<'a> Output<'a> {
-    pub fn new(observed: &'a Observed, told: &'a mut Told) -> Self {
+    pub fn new(observed: &'a Observed, diagnostics: &'a mut Diagnostics) -> Self {
         let (addresses, plans, objects, replaced) = Default::default();
-        Output { observed, told, addresses, plans, objects, replaced }
+        Output { observed, diagnostics, addresses, plans, objects, replaced }
     }
 
     /// Adds an AWS CLI response or a Kubernetes object.
@@ -48,12 +49,12 @@ impl<'a> Output<'a> {
     /// Reports a guess or a mistake that can change a verdict.
     pub fn warn(&mut self, source: &Entry, about: &str, text: impl Into<String>) {
         let remark = self.remark(source, about, text.into());
-        self.told.warnings.push(remark);
+        self.diagnostics.warnings.push(remark);
     }
 
     pub fn assume(&mut self, source: &Entry, about: &str, text: impl Into<String>) {
         let remark = self.remark(source, about, text.into());
-        self.told.assumed.push(remark);
+        self.diagnostics.assumed.push(remark);
     }
 
     fn remark(&mut self, source: &Entry, about: &str, text: String) -> Remark {
@@ -91,7 +92,8 @@ impl<'a> Output<'a> {
             if planned.is_some() {
                 text.push_str(". To simulate the planned changes, omit those files");
             }
-            let remarks = if planned.is_some() { &mut self.told.warnings } else { &mut self.told.assumed };
+            let remarks =
+                if planned.is_some() { &mut self.diagnostics.warnings } else { &mut self.diagnostics.assumed };
             remarks.push(Remark { line, about: "Terraform".to_owned(), text });
         }
         (self.objects, self.addresses)

@@ -4,13 +4,13 @@ mod behavior;
 mod keda;
 mod metrics;
 
-use super::super::Told;
-use super::super::table::Table;
 use super::owners::{Key, Kind, Owners, Workload, controller};
 use super::part::Part;
 use super::remarks::{Remarks, about};
 use super::resources::in_units;
-use crate::scenario::quantity::{show_cpu, show_memory};
+use crate::diagnostics::Diagnostics;
+use crate::quantity::{show_cpu, show_memory};
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 pub(super) use behavior::within;
 use metrics::{Amount, Metric, ResourceMetric};
@@ -39,7 +39,7 @@ impl Scalers {
     }
 
     /// Writes the keys of each into its target's table.
-    pub fn apply(self, owners: &mut Owners, told: &mut Told) {
+    pub fn apply(self, owners: &mut Owners, diagnostics: &mut Diagnostics) {
         let mut by_target: BTreeMap<Key, Vec<Scaler>> = BTreeMap::new();
         for mut scaler in self.0.into_values() {
             let (kind, name) = (&scaler.target_kind, &scaler.target.name);
@@ -52,7 +52,7 @@ impl Scalers {
                 continue;
             };
             scaler.remarks.warn(scaler.line, problem);
-            scaler.remarks.tell(told);
+            scaler.remarks.tell(diagnostics);
         }
         for (target, mut scalers) in by_target {
             // In a dump, KEDA's own HorizontalPodAutoscaler says the same as its ScaledObject, and has a status.
@@ -75,7 +75,7 @@ impl Scalers {
             if let Some(workload) = owners.workloads.get_mut(&target) {
                 scaler.scale(workload);
             }
-            scaler.remarks.tell(told);
+            scaler.remarks.tell(diagnostics);
         }
     }
 }

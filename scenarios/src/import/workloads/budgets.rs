@@ -1,11 +1,11 @@
 //! PodDisruptionBudgets.
 
-use super::super::table::Table;
-use super::super::{Remark, Told};
 use super::owners::{Key, Kind, Owners};
 use super::part::Part;
 use super::remarks::about;
 use super::selectors::Selector;
+use crate::diagnostics::{Diagnostics, Remark};
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use std::collections::BTreeMap;
 
@@ -44,7 +44,7 @@ impl Budgets {
     }
 
     /// Writes each budget as a key of its workload where that is equivalent, and returns the tables of the others.
-    pub fn finish(self, owners: &mut Owners, told: &mut Told) -> Vec<Table> {
+    pub fn finish(self, owners: &mut Owners, diagnostics: &mut Diagnostics) -> Vec<Table> {
         let select = |((namespace, _), budget): (&(String, String), &Budget)| {
             budget.selector.as_ref().map_or_else(Vec::new, |selector| owners.selected(namespace, selector))
         };
@@ -60,7 +60,7 @@ impl Budgets {
                 ([], _) => {
                     let about = about("PodDisruptionBudget", &namespace, &name);
                     let text = "selects no pod in the input, so it has no effect".to_owned();
-                    told.warnings.push(Remark { line: budget.line, about, text });
+                    diagnostics.warnings.push(Remark { line: budget.line, about, text });
                 }
                 ([only], Some((key, amount))) if is_sole_budget_of(only) && !budget.always_evicts_unhealthy => {
                     let workload = owners.workloads.get_mut(only).expect("a selected workload exists");

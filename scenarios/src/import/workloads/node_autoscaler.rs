@@ -2,13 +2,13 @@
 
 mod settings;
 
-use super::super::table::Table;
-use super::super::{Remark, Told};
 use super::affinity;
 use super::namespaces::Namespaces;
 use super::owners::{Key, Kind, Owners, Workload};
 use super::part::Part;
 use super::start::without_tag;
+use crate::diagnostics::{Diagnostics, Remark};
+use crate::scenario::table::Table;
 use settings::Setting;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -40,7 +40,7 @@ impl Program {
 }
 
 /// Takes the node autoscalers out of the workloads, and sets them. One that is scaled to zero does nothing.
-pub(super) fn set(owners: &mut Owners, namespaces: &Namespaces, scenario: &mut Table, told: &mut Told) {
+pub(super) fn set(owners: &mut Owners, namespaces: &Namespaces, scenario: &mut Table, diagnostics: &mut Diagnostics) {
     let of_nodes = |(key, workload): (&Key, &Workload)| Some((key.clone(), kind(key, workload)?));
     let found: Vec<(Key, &'static str)> = owners.workloads.iter().filter_map(of_nodes).collect();
     let mut tables: BTreeMap<&str, Table> = BTreeMap::new();
@@ -49,7 +49,7 @@ pub(super) fn set(owners: &mut Owners, namespaces: &Namespaces, scenario: &mut T
         if workload.replicas == Some(0) {
             continue;
         }
-        let mut workload = with_constraints(&key, workload, namespaces, told);
+        let mut workload = with_constraints(&key, workload, namespaces, diagnostics);
         match tables.entry(kind) {
             Entry::Vacant(entry) => _ = entry.insert(table(&key, kind, &mut workload, scenario)),
             Entry::Occupied(_) => {
@@ -57,7 +57,7 @@ pub(super) fn set(owners: &mut Owners, namespaces: &Namespaces, scenario: &mut T
                 workload.pod.remarks.warn(line, format!("a second {kind} is not simulated"));
             }
         }
-        workload.pod.remarks.tell(told);
+        workload.pod.remarks.tell(diagnostics);
     }
     match tables.remove("karpenter") {
         // Its NodePools have already implied Karpenter, but its Deployment says more.
@@ -65,7 +65,7 @@ pub(super) fn set(owners: &mut Owners, namespaces: &Namespaces, scenario: &mut T
             scenario.remove("autoscaler");
             scenario.table("autoscaler", karpenter);
         }
-        None => note_assumed_karpenter(scenario, told),
+        None => note_assumed_karpenter(scenario, diagnostics),
     }
     if let Some(table) = tables.remove("cluster-autoscaler") {
         scenario.table(if scenario.has("autoscaler") { "second_autoscaler" } else { "autoscaler" }, table);
@@ -74,10 +74,10 @@ pub(super) fn set(owners: &mut Owners, namespaces: &Namespaces, scenario: &mut T
 
 /// Writes an autoscaler's affinity and spread constraints by selector. The shorthand would name it, but only listed
 /// Deployments have a name, so it is written as a kind that has no shorthand.
-fn with_constraints(key: &Key, workload: Workload, namespaces: &Namespaces, told: &mut Told) -> Workload {
+fn with_constraints(key: &Key, workload: Workload, namespaces: &Namespaces, diagnostics: &mut Diagnostics) -> Workload {
     let mut alone = Owners::default();
     alone.workloads.insert(Key { kind: Kind::DaemonSet, ..key.clone() }, workload);
-    affinity::write(&mut alone, namespaces, told);
+    affinity::write(&mut alone, namespaces, diagnostics);
     alone.workloads.into_values().next().expect("it was just inserted")
 }
 
@@ -94,13 +94,13 @@ fn table(key: &Key, kind: &str, workload: &mut Workload, scenario: &mut Table) -
 }
 
 /// Says that Karpenter was added for NodePools. In a dump, where it should have been, that is a warning.
-fn note_assumed_karpenter(scenario: &Table, told: &mut Told) {
+fn note_assumed_karpenter(scenario: &Table, diagnostics: &mut Diagnostics) {
     let Some(implied) = scenario.child("autoscaler").filter(|table| table.text("kind") == Some("karpenter")) else {
         return;
     };
     let text = "the input has no running Karpenter Deployment, so the Helm chart's defaults are assumed: 2 replicas with 1 \
          CPU and 1Gi each, on the node groups";
-    let remarks = if scenario.has("observed_nodes") { &mut told.warnings } else { &mut told.assumed };
+    let remarks = if scenario.has("observed_nodes") { &mut diagnostics.warnings } else { &mut diagnostics.assumed };
     remarks.push(Remark { line: implied.line, about: "Karpenter".to_owned(), text: text.to_owned() });
 }
 

@@ -1,11 +1,11 @@
 //! The pods of a dump: where they run, and what admission has added to their templates.
 
-use super::super::table::Table;
 use super::owners::{Age, Key, Kind, Owners, Source, Workload, controller, without_hash};
 use super::part::Part;
 use super::pod::Pod;
 use super::remarks::Remarks;
 use super::resources::fill;
+use crate::scenario::table::Table;
 use crate::scenario::tree::Item;
 use std::collections::{BTreeMap, BTreeSet};
 

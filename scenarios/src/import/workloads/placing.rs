@@ -1,11 +1,11 @@
 //! The nodes that a pod may and prefers to run on: node selector, node affinity, `nodeName` and tolerations.
 
-use super::super::table::Table;
 use super::owners::Kind;
 use super::part::Part;
 use super::pod::Origin;
 use super::selectors::{Labels, requirements, shown};
 use super::start::seconds;
+use crate::scenario::table::Table;
 use sim_eks::objects::LOST_NODE_TAINTS;
 use sim_eks::plan::{NodeRequirement, Operator};
 

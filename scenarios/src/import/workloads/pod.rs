@@ -1,7 +1,5 @@
 //! A pod, or the pod template of a workload.
 
-use super::super::fields::Class;
-use super::super::table::Table;
 use super::affinity::Constraints;
 use super::containers::Containers;
 use super::node_autoscaler::Program;
@@ -16,6 +14,8 @@ use super::serving::{Links, serving};
 use super::start::end;
 use super::storage::Volumes;
 use super::traffic::EntryProgram;
+use crate::diagnostics::Class;
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use std::collections::BTreeMap;
 

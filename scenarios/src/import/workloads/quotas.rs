@@ -1,10 +1,9 @@
 //! ResourceQuotas.
 
-use super::super::Told;
-use super::super::fields::Class;
-use super::super::table::Table;
 use super::part::Part;
-use crate::scenario::quantity::{show_cpu, show_memory};
+use crate::diagnostics::{Class, Diagnostics};
+use crate::quantity::{show_cpu, show_memory};
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use std::collections::BTreeMap;
 
@@ -50,7 +49,7 @@ impl Quotas {
     }
 
     /// Takes a ResourceQuota, if it limits pods.
-    pub fn take(&mut self, namespace: String, name: String, object: Part<'_>, told: &mut Told) {
+    pub fn take(&mut self, namespace: String, name: String, object: Part<'_>, diagnostics: &mut Diagnostics) {
         let mut quota = Quota { table: Table::new(object.line()), classes: BTreeMap::new() };
         let limits_pods = object.at("spec.hard").is_some_and(|hard| read_hard(hard, &mut quota.table));
         let listed = object.items("spec.scopes").map(|scope| (scope, scope.one_of("", &SCOPES), Some("Exists")));
@@ -67,7 +66,7 @@ impl Quotas {
                 // No simulated pod has `activeDeadlineSeconds`.
                 Some("BestEffort" | "NotBestEffort" | "NotTerminating") | None => {}
                 Some(other) => {
-                    told.leave_out_as(Class::Warn, format!("ResourceQuota with the scope {other}"), part.line());
+                    diagnostics.leave_out_as(Class::Warn, format!("ResourceQuota with the scope {other}"), part.line());
                     return object.skip();
                 }
             }

@@ -1,7 +1,6 @@
 //! What is to be told of one workload, kept until it is sure that the workload is part of the scenario.
 
-use super::super::fields::Class;
-use super::super::{Remark, Told};
+use crate::diagnostics::{Class, Diagnostics, Remark};
 use crate::scenario::tree::Line;
 
 /// Remarks on a workload.
@@ -9,36 +8,36 @@ use crate::scenario::tree::Line;
 pub(super) struct Remarks {
     /// The workload as its author knows it: `Deployment shop/web`.
     pub about: String,
-    told: Told,
+    diagnostics: Diagnostics,
 }
 
 impl Remarks {
     /// None so far of a workload.
     pub fn new(about: impl Into<String>) -> Remarks {
-        Remarks { about: about.into(), told: Told::default() }
+        Remarks { about: about.into(), diagnostics: Diagnostics::default() }
     }
 
     /// Something that no file says.
     pub fn assume(&mut self, line: Line, text: impl Into<String>) {
         let remark = self.remark(line, text);
-        self.told.assumed.push(remark);
+        self.diagnostics.assumed.push(remark);
     }
 
     /// Something that does not do what its author wants.
     pub fn warn(&mut self, line: Line, text: impl Into<String>) {
         let remark = self.remark(line, text);
-        self.told.warnings.push(remark);
+        self.diagnostics.warnings.push(remark);
     }
 
     /// Something that the model leaves out, once for the workload.
     pub fn leave_out(&mut self, name: impl Into<String>, line: Line) {
-        self.told.not_modelled.entry(name.into()).or_insert((1, line));
+        self.diagnostics.not_modelled.entry(name.into()).or_insert((1, line));
     }
 
     /// Something that the model leaves out and that can change a verdict, once for the workload.
     pub fn leave_out_as(&mut self, class: Class, name: impl Into<String>, line: Line) {
         let name = name.into();
-        self.told.classes.insert(name.clone(), class);
+        self.diagnostics.classes.insert(name.clone(), class);
         self.leave_out(name, line);
     }
 
@@ -47,8 +46,8 @@ impl Remarks {
     }
 
     /// Tells them.
-    pub fn tell(self, told: &mut Told) {
-        told.join(self.told);
+    pub fn tell(self, diagnostics: &mut Diagnostics) {
+        diagnostics.join(self.diagnostics);
     }
 }
 

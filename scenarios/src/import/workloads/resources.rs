@@ -2,7 +2,7 @@
 
 use super::part::Part;
 use super::remarks::Remarks;
-use crate::scenario::quantity::show_cpu;
+use crate::quantity::show_cpu;
 use crate::yaml::shortened;
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! Label selectors of Kubernetes.
 
-use super::super::table::Table;
 use super::part::Part;
+use crate::scenario::table::Table;
 use crate::scenario::tree::{Line, Node};
 use sim_eks::plan::{NodeRequirement, Operator};
 use std::collections::BTreeMap;

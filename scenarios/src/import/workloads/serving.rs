@@ -1,11 +1,11 @@
 //! What a pod's spec says of it as a server: its credentials, and the addresses that it is configured with.
 
-use super::super::fields::Class;
-use super::super::table::Table;
 use super::addresses::{Address, AddressBook, Configuration};
 use super::owners::Key;
 use super::part::Part;
 use super::pod::Pod;
+use crate::diagnostics::Class;
+use crate::scenario::table::Table;
 
 /// What links a pod to other objects.
 #[derive(Debug, Default)]

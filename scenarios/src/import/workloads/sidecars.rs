@@ -4,7 +4,7 @@ use super::containers::Container;
 use super::namespaces::Namespaces;
 use super::pod::{Origin, Pod};
 use super::resources::{Resources, fill};
-use crate::scenario::quantity::parse;
+use crate::quantity::parse;
 
 const ISTIO_INJECT: &str = "sidecar.istio.io/inject";
 const LINKERD_INJECT: &str = "linkerd.io/inject";

@@ -1,10 +1,10 @@
 //! How pods start and end: their images, init containers, probes, hooks and grace.
 
-use super::super::table::Table;
 use super::containers::{Containers, PROBE_PERIOD_S, Role};
 use super::part::Part;
 use super::remarks::Remarks;
 use super::times::seconds_between;
+use crate::scenario::table::Table;
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 

@@ -2,12 +2,12 @@
 
 mod objects;
 
-use super::super::table::Table;
 use super::owners::{Key, Kind, Workload};
 use super::part::Part;
 use super::pod::{Origin, Pod, annotation};
 use super::resources::show_bytes;
 use super::summaries::Summaries;
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 pub(super) use objects::{Claim, Storage};
 use sim_eks::objects::ZONE_LABEL;

@@ -1,13 +1,12 @@
 //! The update strategies of Deployments, StatefulSets, DaemonSets and Argo Rollouts.
 
-use super::super::fields::Class;
-use super::super::table::Table;
-use super::super::{Remark, Told};
 use super::owners::{Key, Kind, Owners, Source};
 use super::part::Part;
 use super::pod::Pod;
 use super::remarks::Remarks;
 use super::start::seconds;
+use crate::diagnostics::{Class, Diagnostics, Remark};
+use crate::scenario::table::Table;
 use crate::scenario::tree::{Item, Node};
 use crate::yaml::IntOrPercent;
 
@@ -208,13 +207,13 @@ impl ReferringRollouts {
     }
 
     /// Puts each Rollout in the place of its Deployment, which a finished migration has scaled to zero.
-    pub fn finish(&mut self, owners: &mut Owners, told: &mut Told) {
+    pub fn finish(&mut self, owners: &mut Owners, diagnostics: &mut Diagnostics) {
         for rollout in std::mem::take(&mut self.0) {
             let referenced = Key { name: rollout.deployment, ..rollout.key.clone() };
             let Some(mut workload) = owners.workloads.remove(&referenced) else {
                 let text =
                     format!("its workloadRef, {}, is not in the input, so the Rollout is ignored", referenced.about());
-                told.warnings.push(Remark { line: rollout.table.line(), about: rollout.remarks.about, text });
+                diagnostics.warnings.push(Remark { line: rollout.table.line(), about: rollout.remarks.about, text });
                 continue;
             };
             DEPLOYMENT_KEYS.iter().for_each(|key| workload.pod.table.remove(key));
@@ -225,7 +224,7 @@ impl ReferringRollouts {
             }
             (workload.source, workload.replicas) = (Source::Itself, rollout.replicas);
             owners.workloads.insert(rollout.key, workload);
-            rollout.remarks.tell(told);
+            rollout.remarks.tell(diagnostics);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Notes that may hold for many objects, reported once with the number of the others.
 
-use super::super::{Remark, Told};
+use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::tree::Line;
 use std::collections::BTreeMap;
 
@@ -20,14 +20,14 @@ impl Summaries {
     }
 
     /// Reports each note, at the first of its objects by name.
-    pub fn report(self, told: &mut Told) {
+    pub fn report(self, diagnostics: &mut Diagnostics) {
         for ((is_warning, text), objects) in self.0 {
             let Some((first, line)) = objects.first_key_value() else { continue };
             let about = match objects.len() {
                 1 => first.clone(),
                 count => format!("{first} and {} more", count - 1),
             };
-            let list = if is_warning { &mut told.warnings } else { &mut told.assumed };
+            let list = if is_warning { &mut diagnostics.warnings } else { &mut diagnostics.assumed };
             list.push(Remark { line: *line, about, text });
         }
     }

@@ -1,7 +1,5 @@
 //! Completes the pod templates once all objects are known: observed pods, admission, containers and volumes.
 
-use super::super::Told;
-use super::super::table::Table;
 use super::containers::TargetPort;
 use super::limit_ranges::LimitRanges;
 use super::namespaces::Namespaces;
@@ -17,6 +15,8 @@ use super::selectors::Labels;
 use super::storage::{Binder, Storage};
 use super::summaries::Summaries;
 use super::{hooks, is_of, sidecars};
+use crate::diagnostics::Diagnostics;
+use crate::scenario::table::Table;
 use sim_eks::objects::ZONE_LABEL;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -58,7 +58,7 @@ pub(super) struct Templates {
 
 impl Templates {
     /// Looks at any object. Returns whether no other part of the importer needs to.
-    pub fn take(&mut self, kind: &str, object: Part<'_>, told: &mut Told) -> bool {
+    pub fn take(&mut self, kind: &str, object: Part<'_>, diagnostics: &mut Diagnostics) -> bool {
         let namespace = object.text("metadata.namespace").filter(|name| !name.is_empty()).unwrap_or("default");
         let name = object.text("metadata.name").unwrap_or_default();
         if hooks::is_idle_hook(kind, object) {
@@ -95,7 +95,7 @@ impl Templates {
                 self.services.entry(namespace.to_owned()).or_default().push((object.texts("spec.selector"), ports));
             }
         }
-        remarks.tell(told);
+        remarks.tell(diagnostics);
         !["Namespace", "Node", "Service"].contains(&kind)
     }
 
@@ -106,7 +106,7 @@ impl Templates {
     }
 
     /// Writes each workload's template into its table, but for the constraints on other pods. Returns `volume_claims`.
-    pub fn finish(&mut self, owners: &mut Owners, told: &mut Told) -> Vec<Table> {
+    pub fn finish(&mut self, owners: &mut Owners, diagnostics: &mut Diagnostics) -> Vec<Table> {
         label_jobs(owners);
         let names: Vec<String> = owners.workloads.keys().map(|key| owners.name(key).to_owned()).collect();
         let mut binder = Binder::new(&self.storage, &self.node_zones, &mut self.summaries);
@@ -120,7 +120,7 @@ impl Templates {
             }
             self.write(key, &mut workload.pod);
         }
-        std::mem::take(&mut self.summaries).report(told);
+        std::mem::take(&mut self.summaries).report(diagnostics);
         claims
     }
 

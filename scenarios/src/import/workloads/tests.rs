@@ -1,9 +1,9 @@
-use super::super::Told;
-use super::super::table::Table;
 use super::Workloads;
+use crate::diagnostics::Diagnostics;
 use crate::import::files::objects_of;
+use crate::load::{Request, load};
+use crate::scenario::table::Table;
 use crate::scenario::tree::{Item, Line, Node};
-use crate::scenario::{Request, load};
 use sim_eks::plan::Plan;
 
 mod fields;
@@ -13,19 +13,19 @@ mod samples;
 /// What comes of manifests: the lists of a scenario as TOML, and what is told.
 struct Imported {
     toml: String,
-    told: Told,
+    diagnostics: Diagnostics,
 }
 
 fn import(texts: &[&str]) -> Imported {
-    let (mut workloads, mut told) = (Workloads::default(), Told::default());
+    let (mut workloads, mut diagnostics) = (Workloads::default(), Diagnostics::default());
     for (file, text) in texts.iter().enumerate() {
         for object in objects_of(text) {
             let kind = object.get("kind").and_then(|kind| kind.node.text()).unwrap_or_default().to_owned();
-            assert!(workloads.take(file as u32 + 1, &object, &mut told) || kind == "ServiceAccount", "{kind}");
+            assert!(workloads.take(file as u32 + 1, &object, &mut diagnostics) || kind == "ServiceAccount", "{kind}");
         }
     }
     let mut scenario = Table::new(Line::default());
-    workloads.finish(&mut scenario, &mut told);
+    workloads.finish(&mut scenario, &mut diagnostics);
     let Node::Table(entries) = Item::from(scenario).node else { unreachable!("a table is one") };
     let mut toml = String::new();
     for entry in entries {
@@ -36,7 +36,7 @@ fn import(texts: &[&str]) -> Imported {
             _ => toml.push_str(&table(&format!("[{}]", entry.key), entry.item)),
         }
     }
-    Imported { toml, told }
+    Imported { toml, diagnostics }
 }
 
 fn table(header: &str, item: Item) -> String {
@@ -70,11 +70,11 @@ impl Imported {
     }
 
     /// All remarks and what is left out, one a line.
-    fn told(&self) -> String {
-        let remarks = self.told.assumed.iter().chain(&self.told.warnings);
+    fn diagnostics(&self) -> String {
+        let remarks = self.diagnostics.assumed.iter().chain(&self.diagnostics.warnings);
         let remarks = remarks.map(|remark| format!("{}: {}: {}", remark.line.number, remark.about, remark.text));
         let left_out =
-            self.told.not_modelled.iter().map(|(name, (count, _))| format!("not modelled: {name} ({count})"));
+            self.diagnostics.not_modelled.iter().map(|(name, (count, _))| format!("not modelled: {name} ({count})"));
         remarks.chain(left_out).collect::<Vec<_>>().join("\n")
     }
 

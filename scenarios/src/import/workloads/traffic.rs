@@ -5,14 +5,13 @@ mod config_maps;
 mod entry;
 mod webhooks;
 
-use super::super::Told;
-use super::super::table::Table;
 use super::owners::{Key, Kind, Workload};
 use super::part::Part;
 use super::remarks::{Remarks, about};
 use super::selectors::Labels;
 use super::writing::{Home, Neighbourhood};
-use crate::import::fields::Class;
+use crate::diagnostics::{Class, Diagnostics};
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use config_maps::ConfigMaps;
 pub(super) use entry::EntryProgram;
@@ -73,7 +72,7 @@ pub(super) struct Tables {
 
 impl Traffic {
     /// Takes an object if it tells of traffic alone.
-    pub fn take(&mut self, kind: &str, object: Part<'_>, told: &mut Told) -> bool {
+    pub fn take(&mut self, kind: &str, object: Part<'_>, diagnostics: &mut Diagnostics) -> bool {
         let is_known = super::is_of(&KINDS, kind, object);
         if is_known && kind.ends_with("WebhookConfiguration") {
             if kind.starts_with("Mutating") {
@@ -92,8 +91,8 @@ impl Traffic {
         match kind {
             _ if !is_known => return self.entries.take(kind, &name, object),
             "Service" => {
-                self.entries.take_service(&name, object, told);
-                self.services.insert(name.clone(), Service::read(object, &name, told));
+                self.entries.take_service(&name, object, diagnostics);
+                self.services.insert(name.clone(), Service::read(object, &name, diagnostics));
             }
             "ConfigMap" => self.config_maps.take(name, object),
             "ServiceAccount" => match entry("metadata.annotations", "eks.amazonaws.com/role-arn") {
@@ -114,19 +113,19 @@ impl Traffic {
     }
 
     /// The lists of a scenario from `services` to `calls`.
-    pub fn tables(&self, workloads: &[(Key, Workload)], all: &Neighbourhood, told: &mut Told) -> Tables {
+    pub fn tables(&self, workloads: &[(Key, Workload)], all: &Neighbourhood, diagnostics: &mut Diagnostics) -> Tables {
         let served =
-            self.services.iter().filter_map(|(name, service)| Some((name, service.workloads(name, all, told)?)));
+            self.services.iter().filter_map(|(name, service)| Some((name, service.workloads(name, all, diagnostics)?)));
         let served: Served<'_> = served.collect();
-        self.note_daemon_endpoints(&served, workloads, told);
+        self.note_daemon_endpoints(&served, workloads, diagnostics);
         let services = self.service_tables(&served);
         let cluster = entry::Cluster { traffic: self, served: &served, workloads, homes: all };
-        let mut tables = self.entries.tables(&cluster, told);
-        let calls = calls::tables(self, &served, (workloads, all), &tables.proxies, told);
+        let mut tables = self.entries.tables(&cluster, diagnostics);
+        let calls = calls::tables(self, &served, (workloads, all), &tables.proxies, diagnostics);
         tables.lists.extend([("services", services), ("calls", calls)]);
         for (list, tables) in &mut tables.lists {
             for table in tables.drain(tables.len().min(TABLES_MAX)..) {
-                told.leave_out_as(Class::Traffic, format!("{list} beyond the first {TABLES_MAX}"), table.line());
+                diagnostics.leave_out_as(Class::Traffic, format!("{list} beyond the first {TABLES_MAX}"), table.line());
             }
             *tables = tables.drain(..).map(|table| table.shaped(list).0).collect();
         }
@@ -145,12 +144,12 @@ impl Traffic {
     }
 
     /// Reports the Services whose endpoints include the pods of a DaemonSet, which get no requests in a run.
-    fn note_daemon_endpoints(&self, served: &Served<'_>, workloads: &[(Key, Workload)], told: &mut Told) {
+    fn note_daemon_endpoints(&self, served: &Served<'_>, workloads: &[(Key, Workload)], diagnostics: &mut Diagnostics) {
         for (key, workload) in workloads.iter().filter(|(key, _)| key.kind == Kind::DaemonSet) {
             for name in served.keys().filter(|name| name.0 == key.namespace) {
                 let service = &self.services[*name];
                 if service.selector.iter().all(|(label, value)| workload.pod.labels.get(label) == Some(value)) {
-                    told.leave_out_as(Class::Traffic, "Service with DaemonSet pods as endpoints", service.line);
+                    diagnostics.leave_out_as(Class::Traffic, "Service with DaemonSet pods as endpoints", service.line);
                 }
             }
         }
@@ -176,7 +175,7 @@ fn target_port(port: Part<'_>) -> Option<(u64, String)> {
 }
 
 impl Service {
-    fn read(object: Part<'_>, (namespace, name): &Name, told: &mut Told) -> Service {
+    fn read(object: Part<'_>, (namespace, name): &Name, diagnostics: &mut Diagnostics) -> Service {
         let mut remarks = Remarks::new(about("Service", namespace, name));
         for (path, value) in [
             ("spec.sessionAffinity", "ClientIP"),
@@ -202,15 +201,20 @@ impl Service {
             distribution: object.text("spec.trafficDistribution").filter(is_known).map(str::to_owned),
             is_grpc: protocol.is_some_and(|protocol| protocol.starts_with("grpc") || protocol.ends_with("h2c")),
         };
-        remarks.tell(told);
+        remarks.tell(diagnostics);
         service
     }
 
     /// The workloads whose pods it selects, if there are any.
-    fn workloads<'h>(&self, name: &Name, all: &'h Neighbourhood, told: &mut Told) -> Option<Vec<&'h Home>> {
+    fn workloads<'h>(
+        &self,
+        name: &Name,
+        all: &'h Neighbourhood,
+        diagnostics: &mut Diagnostics,
+    ) -> Option<Vec<&'h Home>> {
         let selected = all.selected(&name.0, &self.selector);
         if selected.is_empty() {
-            told.leave_out("Service without a Deployment or StatefulSet in the input", self.line);
+            diagnostics.leave_out("Service without a Deployment or StatefulSet in the input", self.line);
             return None;
         }
         Some(selected)

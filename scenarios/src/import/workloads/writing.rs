@@ -1,11 +1,11 @@
 //! Writes the workloads as tables of a scenario.
 
-use super::super::Told;
 use super::super::cluster::ExternalHost;
-use super::super::table::Table;
 use super::owners::{Key, Kind, Owners, Source, Workload};
 use super::selectors::Labels;
 use super::traffic::{Tables, Traffic};
+use crate::diagnostics::Diagnostics;
+use crate::scenario::table::Table;
 use crate::scenario::tree::Entry;
 use std::collections::BTreeMap;
 
@@ -32,13 +32,18 @@ const LISTS: [&str; 10] = [
 ];
 
 /// Writes all workloads, in the order of the files. Returns the hosts outside the cluster that they name.
-pub(super) fn write(mut owners: Owners, traffic: &Traffic, scenario: &mut Table, told: &mut Told) -> Vec<ExternalHost> {
+pub(super) fn write(
+    mut owners: Owners,
+    traffic: &Traffic,
+    scenario: &mut Table,
+    diagnostics: &mut Diagnostics,
+) -> Vec<ExternalHost> {
     let mut workloads: Vec<(Key, Workload)> = std::mem::take(&mut owners.workloads).into_iter().collect();
     workloads.sort_by_key(|(_, workload)| workload.pod.table.line());
     let names: Vec<String> = workloads.iter().map(|(key, _)| owners.name(key).to_owned()).collect();
     let neighbourhood = Neighbourhood::of(&workloads, &names);
     let hosts = external_hosts(&workloads, &neighbourhood);
-    let Tables { lists, sidecars, proxies } = traffic.tables(&workloads, &neighbourhood, told);
+    let Tables { lists, sidecars, proxies } = traffic.tables(&workloads, &neighbourhood, diagnostics);
     let mut lists = BTreeMap::from_iter(lists);
     // A proxy ends when it has drained, not at the end of its grace period.
     proxies.into_iter().for_each(|index| workloads[index].1.pod.table.remove("ends_after"));
@@ -49,7 +54,7 @@ pub(super) fn write(mut owners: Owners, traffic: &Traffic, scenario: &mut Table,
     for ((key, mut workload), name) in workloads.into_iter().zip(names) {
         let table = table(&key, name, &mut workload);
         lists.entry(key.kind.list()).or_default().push(table);
-        workload.pod.remarks.tell(told);
+        workload.pod.remarks.tell(diagnostics);
     }
     for list in LISTS {
         if let Some(tables) = lists.remove(list).filter(|tables| !tables.is_empty()) {

@@ -3,7 +3,7 @@
 //! It makes one edit at a time and parses the text again, until that says what is wanted. So an edit of an anchored value, which
 //! also changes its aliases, is followed by edits that give those their old values back.
 
-use crate::patch::value::{Value, map};
+use crate::manifests::value::{Value, map};
 use crate::yaml::documents_of_part;
 use granit_parser::{Event, Parser, ScalarStyle, Span, StructureStyle};
 use std::ops::Range;

@@ -1,10 +1,10 @@
 //! Edits of a pod's containers: resources, probes and termination.
 
 use super::POD_SPEC;
+use crate::manifests::value::{Value, map};
 use crate::patch::editor::{Edit, Editor, Setting, Target, Unpatched, text_of};
 use crate::patch::secrets::holds_secret;
-use crate::patch::value::{Value, map};
-use crate::scenario::quantity::{parse_cpu, parse_memory, show_cpu, show_memory};
+use crate::quantity::{parse_cpu, parse_memory, show_cpu, show_memory};
 use crate::scenario::tree::Item;
 
 /// The keys of a workload that are edited here.

@@ -1,8 +1,8 @@
 //! Edits of where a pod may run: tolerations, node selection, affinity and topology spread.
 
 use super::POD_SPEC;
+use crate::manifests::value::{Value, map};
 use crate::patch::editor::{Edit, Editor, Target, Unpatched, text_of};
-use crate::patch::value::{Value, map};
 use crate::scenario::tree::Item;
 use sim_eks::objects::LOST_NODE_TAINTS;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL};

@@ -1,9 +1,9 @@
 //! The subnets and NAT gateways that a scenario lists, in place of those that eksctl would create.
 
 use super::super::fields::{Errors, Fields, not_one_of};
-use super::super::tree::quoted;
 use super::{lists, lists_group, warn};
 use crate::catalogue;
+use crate::problem::quoted;
 use ipnet::{IpNet, Ipv4Net};
 use sim_eks::plan::{Cluster, NatGateway, NatMode, Network, NodeGroup, Note, Route, RouteTarget, Subnet, Zone, ZoneId};
 use std::net::{IpAddr, Ipv4Addr};

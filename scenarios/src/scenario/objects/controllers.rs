@@ -5,9 +5,9 @@ mod quotas;
 mod rollouts;
 
 use super::WorkloadTable;
+use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::steps;
-use crate::scenario::tree::quoted;
 use sim_eks::Model;
 use sim_eks::plan::Amount;
 use std::collections::BTreeSet;

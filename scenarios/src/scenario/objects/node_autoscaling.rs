@@ -2,9 +2,9 @@
 
 use super::WorkloadTable;
 use crate::catalogue;
+use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields, not_one_of};
 use crate::scenario::node_pools::requirements::{Subject, subject};
-use crate::scenario::tree::quoted;
 use crate::scenario::{autoscaler, placing};
 use sim_eks::Model;
 use sim_eks::objects::{

@@ -1,8 +1,8 @@
 //! Resolves the pods that exist when the simulation starts.
 
 use super::WorkloadTable;
+use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields};
-use crate::scenario::tree::quoted;
 use sim_eks::Model;
 use sim_eks::objects::Pod;
 use sim_eks::plan::{Deployment, Note, NoteKind, WorkloadKind};

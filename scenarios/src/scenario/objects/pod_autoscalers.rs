@@ -2,10 +2,10 @@
 
 use super::WorkloadTable;
 use super::findings::Findings;
+use crate::problem::quoted;
+use crate::quantity::{parse_cpu, parse_memory};
 use crate::scenario::fields::{Errors, Fields};
-use crate::scenario::quantity::{parse_cpu, parse_memory};
 use crate::scenario::traffic::values::{HOUR, SECOND, parsed, refuse, time};
-use crate::scenario::tree::quoted;
 use sim_eks::Model;
 use sim_eks::objects::{
     HorizontalPodAutoscaler, Metric, MetricProblem, MetricResource, MetricTarget, ScalingBehavior, ScalingPolicy,

@@ -2,11 +2,11 @@
 
 use super::findings::Findings;
 use super::{WorkloadTable, pod_selector};
+use crate::problem::quoted;
+use crate::quantity::parse;
 use crate::scenario::cluster::text_map;
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::placing::requirements;
-use crate::scenario::quantity::parse;
-use crate::scenario::tree::quoted;
 use crate::scenario::workload::containers::{containers, limited_container};
 use crate::scenario::workload::toleration;
 use sim_eks::Model;

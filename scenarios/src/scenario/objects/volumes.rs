@@ -1,10 +1,9 @@
 //! Resolves the claims of zonal volumes, and the workloads that mount them.
 
 use super::WorkloadTable;
-use crate::problem::did_you_mean;
+use crate::problem::{did_you_mean, quoted};
 use crate::scenario::cluster::own_zone_names;
 use crate::scenario::fields::{Errors, Fields};
-use crate::scenario::tree::quoted;
 use sim_eks::Model;
 use sim_eks::objects::VolumeClaim;
 use sim_eks::plan::{Note, NoteKind};

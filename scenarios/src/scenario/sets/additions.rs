@@ -4,8 +4,9 @@
 //! They only build the tables that a scenario file would have. What the kinds and keys mean is left to the format.
 
 use super::{Set, child, child_or_new, move_to, put, typed};
+use crate::problem::{quoted, shortened};
 use crate::scenario::format::{Absent, CHANGES, FAULTS, Key, STEP, Shape};
-use crate::scenario::tree::{Item, Line, Node, quoted, shortened};
+use crate::scenario::tree::{Item, Line, Node};
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_kernel::SimDuration;

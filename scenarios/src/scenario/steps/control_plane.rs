@@ -1,9 +1,9 @@
 //! Faults of API servers and of etcd.
 
 use super::targets::zone;
+use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::settings::{CONTROL_PLANE_ZONES, zone_names};
-use crate::scenario::tree::quoted;
 use sim_eks::Parameters;
 use sim_eks::plan::{Cluster, MemberChoice, PartitionTarget, StorageChange, ZoneId};
 use sim_kernel::Law;

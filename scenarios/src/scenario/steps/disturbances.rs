@@ -2,8 +2,8 @@
 
 use super::Stage;
 use super::targets::{deployment, instances, share, webhook, zone};
+use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields, not_one_of};
-use crate::scenario::tree::quoted;
 use sim_eks::plan::{AwsService, Client, Disturbance, NodeChoice, PodChoice, ZoneId};
 
 /// Reads such a fault; what is wrong is noted.

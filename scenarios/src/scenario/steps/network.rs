@@ -2,9 +2,9 @@
 
 use super::Stage;
 use super::targets::{percent, zone};
+use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields, not_one_of};
 use crate::scenario::network;
-use crate::scenario::tree::quoted;
 use sim_eks::parameters::Value as _;
 use sim_eks::plan::{AwsService, Change, Cluster, NatGateway, Note, NoteKind};
 use sim_kernel::{Law, SimDuration};

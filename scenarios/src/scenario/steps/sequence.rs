@@ -1,9 +1,9 @@
 //! What depends on several steps together: overlapping faults, and changes that build on earlier ones.
 
 use super::Written;
+use crate::problem::quoted;
 use crate::scenario::fields::Errors;
 use crate::scenario::network;
-use crate::scenario::tree::quoted;
 use sim_eks::plan::{Change, Cluster, Note, NoteKind, Step, ZoneId};
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;

@@ -1,9 +1,9 @@
 //! What a step is aimed at: a zone, a node group, a workload, a webhook, or a share of them.
 
 use super::every_zone;
+use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields, not_one_of};
 use crate::scenario::settings::zone_names;
-use crate::scenario::tree::quoted;
 use sim_eks::plan::{Cluster, Deployment, NodeGroup, Webhook, WorkloadClient, ZoneId};
 
 /// The instances of a zone, of a node group, or of both; of all where neither is given.

@@ -2,9 +2,9 @@
 
 use super::tables;
 use super::values::{HOUR, MILLISECOND, MONTH, ZERO, law, parsed, refuse, time, word};
-use crate::problem::did_you_mean;
+use crate::problem::{did_you_mean, quoted};
 use crate::scenario::fields::{Errors, Fields};
-use crate::scenario::tree::{Line, quoted};
+use crate::scenario::tree::Line;
 use sim_eks::Model;
 use sim_eks::objects::{ClassCost, TerminationStep};
 use sim_eks::plan::traffic::{OnSigterm, Server};

@@ -5,9 +5,9 @@
 
 use super::tables;
 use super::values::{refuse, word};
+use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields, not_one_of};
 use crate::scenario::objects::pod_selector;
-use crate::scenario::tree::quoted;
 use sim_eks::Model;
 use sim_eks::objects::{PodSelector, Service};
 use sim_eks::plan::Deployment;

@@ -3,9 +3,8 @@
 use super::names::Directory;
 use super::values::{count, law, refuse, share};
 use super::{servers, tables};
-use crate::problem::did_you_mean;
+use crate::problem::{did_you_mean, quoted};
 use crate::scenario::fields::{Errors, Fields};
-use crate::scenario::tree::quoted;
 use sim_eks::Model;
 use sim_eks::objects::{Operation, OperationStep};
 use sim_eks::plan::traffic::Call;

@@ -3,9 +3,9 @@
 use super::names::{Directory, SharedService};
 use super::values::{HOUR, MILLISECOND, MONTH, SECOND, ZERO, count, law, refuse, time, word};
 use super::{assume, tables};
+use crate::quantity::show_cpu;
 use crate::scenario::fields::{Errors, Fields};
 use crate::scenario::objects::pod_autoscalers::follows;
-use crate::scenario::quantity::show_cpu;
 use sim_eks::objects::MetricResource;
 use sim_eks::plan::Deployment;
 use sim_eks::plan::traffic::{Credentials, OnSigterm, Probe, Server};

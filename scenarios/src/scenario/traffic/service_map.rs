@@ -3,9 +3,8 @@
 use super::names::Directory;
 use super::proxies::Proxies;
 use super::tables;
-use crate::problem::did_you_mean;
+use crate::problem::{did_you_mean, shortened};
 use crate::scenario::fields::{Errors, Fields};
-use crate::scenario::tree::shortened;
 use sim_eks::Model;
 use sim_eks::record::{service_measures_of, service_metric};
 use std::collections::BTreeSet;

@@ -1,7 +1,7 @@
 //! The values that the tables of traffic share: rates, shares, laws, bounded times, and a client's policy.
 
+use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields};
-use crate::scenario::tree::quoted;
 use sim_eks::parameters::Value;
 use sim_eks::plan::traffic::{ClientPolicy, Demand, Reuse};
 use sim_eks::quantity::show_duration;

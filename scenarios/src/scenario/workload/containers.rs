@@ -1,8 +1,8 @@
 //! The containers of a pod, and how their requests and limits relate to those of the whole pod.
 
+use crate::problem::quoted;
+use crate::quantity::{show_cpu, show_memory};
 use crate::scenario::fields::{Errors, Fields};
-use crate::scenario::quantity::{show_cpu, show_memory};
-use crate::scenario::tree::quoted;
 use sim_eks::objects::{Container, Probe};
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;

@@ -1,8 +1,7 @@
 //! Numbers with the decimal and thousands separators of any locale: `1,234.5`, `1.234,5`, `1 234,5`.
 
 use super::{Remark, Row, Table, is_digits};
-use crate::problem::InputError;
-use crate::scenario::tree::{quoted, shortened};
+use crate::problem::{InputError, quoted, shortened};
 use sim_eks::plan::NoteKind;
 use std::borrow::Cow;
 

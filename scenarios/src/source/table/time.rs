@@ -2,8 +2,7 @@
 
 use super::date::{DAY, DateTime, SECOND, time_of_day};
 use super::{Decimal, Numbers, Remark, Row, Table};
-use crate::problem::InputError;
-use crate::scenario::tree::quoted;
+use crate::problem::{InputError, quoted};
 use sim_eks::plan::NoteKind;
 use sim_eks::quantity::parse_duration;
 use std::ops::RangeInclusive;

@@ -3,7 +3,7 @@
 use super::format::{names, percent, rate, rounded};
 use super::graph::{Graph, Node, NodeId};
 use super::inventory::{Inventory, Target, is_set};
-use crate::import::{Remark, Told};
+use crate::diagnostics::{Diagnostics, Remark};
 use crate::scenario::tree::Line;
 use sim_eks::Parameters;
 use sim_eks::quantity::show_duration;
@@ -49,19 +49,19 @@ impl Findings {
         }
     }
 
-    pub fn tell(mut self, graph: &Graph, inventory: &Inventory, told: &mut Told) {
+    pub fn tell(mut self, graph: &Graph, inventory: &Inventory, diagnostics: &mut Diagnostics) {
         self.of_names(graph, inventory);
         self.of_usage();
         self.of_calls(graph, inventory);
         self.of_background_calls(graph, inventory);
         self.of_traffic(graph, inventory);
         if !inventory.calls.iter().any(|call| is_set(call, "guessed")) {
-            told.assumed.retain(|remark| remark.about != "calls");
+            diagnostics.assumed.retain(|remark| remark.about != "calls");
         }
         let line: Line = inventory.editor.line;
         let remark = |(about, text): (&str, String)| Remark { line, about: about.to_owned(), text };
-        told.warnings.extend(self.warnings.into_iter().map(remark));
-        told.assumed.extend(self.assumed.into_iter().map(remark));
+        diagnostics.warnings.extend(self.warnings.into_iter().map(remark));
+        diagnostics.assumed.extend(self.assumed.into_iter().map(remark));
     }
 
     fn of_names(&mut self, graph: &Graph, inventory: &Inventory) {

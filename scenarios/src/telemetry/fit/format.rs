@@ -1,7 +1,7 @@
 //! Measured quantities as a scenario writes them, with no more digits than a measurement has.
 
-use crate::lint::some_of;
-use crate::scenario::quantity::{show_cpu, show_memory};
+use crate::problem::some_of;
+use crate::quantity::{show_cpu, show_memory};
 
 /// The most names in one message.
 const NAMED_MAX: usize = 3;

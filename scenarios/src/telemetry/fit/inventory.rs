@@ -1,9 +1,9 @@
 //! What the other files describe, taken out of the scenario's tables to be completed and put back.
 
-use crate::import::Table;
 use crate::library::OF_THE_CLUSTER;
+use crate::quantity::{parse_cpu, parse_memory};
 use crate::scenario::given;
-use crate::scenario::quantity::{parse_cpu, parse_memory};
+use crate::scenario::table::Table;
 use crate::scenario::tree::{Entry, Item, Line, Node};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -4,7 +4,7 @@ use super::format::{cpu, memory, millis, rate, seconds};
 use super::graph::Node;
 use super::inventory::{DAEMON_SETS, Inventory, WorkloadId};
 use super::usage;
-use crate::import::Table;
+use crate::scenario::table::Table;
 use crate::telemetry::metrics::{Series, Usage, Window};
 
 /// What is known of one workload.

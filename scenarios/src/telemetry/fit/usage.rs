@@ -7,9 +7,9 @@ use super::inventory::{
     DAEMON_SETS, DEFAULT_NAMESPACE, DEPLOYMENTS, Inventory, Workload, WorkloadId, count, is_set, list_mut,
 };
 use super::names::{Matcher, unique, valid_name};
-use crate::import::Table;
 use crate::library::OF_THE_CLUSTER;
-use crate::scenario::quantity::show_memory;
+use crate::quantity::show_memory;
+use crate::scenario::table::Table;
 use crate::scenario::tree::Item;
 use crate::telemetry::metrics::{Metrics, Name, Usage};
 use sim_eks::Parameters;

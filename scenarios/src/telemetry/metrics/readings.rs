@@ -2,7 +2,7 @@
 
 use super::saved::{list, required, text};
 use super::{Name, Series, Source, Usage};
-use crate::scenario::quantity;
+use crate::quantity;
 use crate::yaml::Node;
 use std::collections::BTreeMap;
 

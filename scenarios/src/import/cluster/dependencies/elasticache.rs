@@ -3,7 +3,7 @@
 //! Source: the ElastiCache API reference, data types ReplicationGroup, NodeGroup, CacheCluster and ServerlessCache.
 
 use super::{Candidate, Object, distinct, hosts, is_retired, text, zone};
-use crate::import::{Remark, Told};
+use crate::diagnostics::{Diagnostics, Remark};
 use sim_eks::objects::DependencyKind;
 use std::collections::BTreeMap;
 
@@ -90,7 +90,7 @@ impl ElastiCache {
         Some(())
     }
 
-    pub fn candidates(mut self, told: &mut Told) -> Vec<Candidate> {
+    pub fn candidates(mut self, diagnostics: &mut Diagnostics) -> Vec<Candidate> {
         let (mut all, mut undescribed) = (Vec::new(), BTreeMap::<String, Candidate>::new());
         for CacheCluster { mut nodes, replication_group, subnet_group } in self.clusters.into_values() {
             let vpc = subnet_group.and_then(|name| self.subnet_groups.get(&name).cloned());
@@ -114,7 +114,7 @@ impl ElastiCache {
                  output of aws elasticache describe-replication-groups",
                 first.name
             );
-            told.warnings.push(Remark { line: first.line, about: "CacheClusters".to_owned(), text });
+            diagnostics.warnings.push(Remark { line: first.line, about: "CacheClusters".to_owned(), text });
         }
         all.extend(self.groups.into_values().flatten());
         all.into_iter().chain(undescribed.into_values()).chain(self.serverless.into_values()).collect()

@@ -1,8 +1,8 @@
 //! Links workloads to databases and caches by the host names in their configuration, and writes the tables.
 
 use super::Candidate;
-use crate::import::table::Table;
-use crate::import::{Remark, Told};
+use crate::diagnostics::{Diagnostics, Remark};
+use crate::scenario::table::Table;
 use crate::scenario::told::UNTIL_LISTED;
 use crate::scenario::tree::{Item, Line};
 use sim_eks::objects::DependencyKind;
@@ -47,7 +47,7 @@ impl Candidates {
     }
 
     /// The lists `dependencies` and `calls`. `scenario` has the workloads, whose names are taken.
-    pub fn tables(self, hosts: &[ExternalHost], scenario: &Item, told: &mut Told) -> Table {
+    pub fn tables(self, hosts: &[ExternalHost], scenario: &Item, diagnostics: &mut Diagnostics) -> Table {
         let mut by_host: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
         for (index, candidate) in self.all.iter().enumerate() {
             candidate.hosts.iter().collect::<BTreeSet<_>>().into_iter().for_each(|host| {
@@ -56,12 +56,12 @@ impl Candidates {
         }
         let called: BTreeSet<usize> =
             hosts.iter().filter_map(|used| by_host.get(used.host.as_str())).flatten().copied().collect();
-        let names = self.names(&called, scenario, told);
+        let names = self.names(&called, scenario, diagnostics);
         let is_cache =
             |index: &&usize| matches!(self.all[**index].kind, DependencyKind::Elasticache | DependencyKind::Regional);
         let caches = names.keys().filter(is_cache).count();
         let unknown = hosts.iter().filter(|used| !by_host.contains_key(used.host.as_str()));
-        warn_of_unknown_hosts(unknown, [names.len() - caches, caches], told);
+        warn_of_unknown_hosts(unknown, [names.len() - caches, caches], diagnostics);
         let dependencies: Vec<Table> = names.iter().map(|(index, name)| table(&self.all[*index], name)).collect();
         let calls = calls(hosts, &by_host, &names, scenario);
         let uncalled = names.iter().filter(|(index, _)| !called.contains(index));
@@ -71,12 +71,12 @@ impl Candidates {
                  requests unless you add [[calls]]",
                 some_of(uncalled.map(|(_, name)| name.as_str()))
             );
-            told.assumed.push(Remark { line: self.all[*first].line, about: "dependencies".to_owned(), text });
+            diagnostics.assumed.push(Remark { line: self.all[*first].line, about: "dependencies".to_owned(), text });
         }
         if let Some(first) = calls.first() {
             let text = "with traffic, each request is assumed to call every database and cache in its pod's configuration \
                  once, and to fail if a call fails";
-            told.assumed.push(Remark { line: first.line(), about: "calls".to_owned(), text: text.to_owned() });
+            diagnostics.assumed.push(Remark { line: first.line(), about: "calls".to_owned(), text: text.to_owned() });
         }
         let mut lists = Table::new(Line { file: 1, number: 1 });
         for (list, tables) in [("dependencies", dependencies), ("calls", calls)] {
@@ -86,7 +86,12 @@ impl Candidates {
     }
 
     /// The candidates that become dependencies, each with a name that nothing else has.
-    fn names(&self, called: &BTreeSet<usize>, scenario: &Item, told: &mut Told) -> BTreeMap<usize, String> {
+    fn names(
+        &self,
+        called: &BTreeSet<usize>,
+        scenario: &Item,
+        diagnostics: &mut Diagnostics,
+    ) -> BTreeMap<usize, String> {
         let mut taken = names_in(scenario, &["deployments", "jobs", "services"]);
         let (mut names, mut elsewhere) = (BTreeMap::new(), Vec::new());
         for (index, candidate) in self.all.iter().enumerate() {
@@ -101,7 +106,7 @@ impl Candidates {
         if let Some(first) = elsewhere.first() {
             let names = some_of(elsewhere.iter().map(|candidate| candidate.name.as_str()));
             let text = format!("ignored, because they are in another VPC and no workload refers to them: {names}");
-            told.assumed.push(Remark { line: first.line, about: "dependencies".to_owned(), text });
+            diagnostics.assumed.push(Remark { line: first.line, about: "dependencies".to_owned(), text });
         }
         names
     }
@@ -155,7 +160,11 @@ fn calls(
 }
 
 /// One warning for each AWS service. `described` counts the dependencies that the files describe, by service.
-fn warn_of_unknown_hosts<'h>(hosts: impl Iterator<Item = &'h ExternalHost>, described: [usize; 2], told: &mut Told) {
+fn warn_of_unknown_hosts<'h>(
+    hosts: impl Iterator<Item = &'h ExternalHost>,
+    described: [usize; 2],
+    diagnostics: &mut Diagnostics,
+) {
     let mut by_advice: BTreeMap<String, (Line, usize, BTreeSet<&str>)> = BTreeMap::new();
     // The writer and the reader endpoint of one database share their first label.
     let mut unknown: [BTreeSet<&str>; 2] = Default::default();
@@ -179,8 +188,8 @@ fn warn_of_unknown_hosts<'h>(hosts: impl Iterator<Item = &'h ExternalHost>, desc
             some_of(hosts.into_iter())
         );
         let needed = (described[service] + unknown[service].len()) as u64;
-        told.lapses.insert(text.clone(), (UNTIL_LISTED[service], needed));
-        told.warnings.push(Remark { line, about: "dependencies".to_owned(), text });
+        diagnostics.lapses.insert(text.clone(), (UNTIL_LISTED[service], needed));
+        diagnostics.warnings.push(Remark { line, about: "dependencies".to_owned(), text });
     }
 }
 
@@ -207,5 +216,5 @@ fn unique(name: &str, suffix: &str, taken: &mut BTreeSet<String>) -> String {
 
 /// `a, b, c and 2 more`.
 fn some_of<'n>(names: impl Iterator<Item = &'n str>) -> String {
-    crate::lint::some_of(&names.collect::<Vec<_>>(), NAMED)
+    crate::problem::some_of(&names.collect::<Vec<_>>(), NAMED)
 }

@@ -2,9 +2,9 @@
 
 use super::resources::{NatGateway, Resources};
 use super::{Network, joined, warn};
-use crate::import::Told;
-use crate::import::table::Table;
+use crate::diagnostics::Diagnostics;
 use crate::scenario::network::subnets::NO_GATEWAY;
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -74,7 +74,7 @@ impl Gateways {
         subnets: &[&String],
         used: &BTreeSet<&String>,
         zones: usize,
-        told: &mut Told,
+        diagnostics: &mut Diagnostics,
     ) -> Gateways {
         let mut gateways = Gateways::default();
         let resources = &network.resources;
@@ -94,19 +94,19 @@ impl Gateways {
             gateways.of_subnets.insert((*id).clone(), name);
         }
         if !guesses.is_empty() {
-            warn(told, line, "default routes", guesses.into_iter().collect::<Vec<_>>().join(". "));
+            warn(diagnostics, line, "default routes", guesses.into_iter().collect::<Vec<_>>().join(". "));
         }
-        warn_of_closed_subnets(network, used, told);
+        warn_of_closed_subnets(network, used, diagnostics);
         let is_unknown = |id: &&String| network.egress[*id] == Egress::Unknown;
         gateways.is_routed = !subnets.is_empty() && !resources.route_tables.is_empty() && !used.iter().any(is_unknown);
         if !gateways.is_routed {
-            gateways.add_unrouted(resources, !subnets.is_empty(), zones, told);
+            gateways.add_unrouted(resources, !subnets.is_empty(), zones, diagnostics);
         }
         gateways
     }
 
     /// Makes the best of gateways whose subnets or routes no file has.
-    fn add_unrouted(&mut self, resources: &Resources, has_subnets: bool, zones: usize, told: &mut Told) {
+    fn add_unrouted(&mut self, resources: &Resources, has_subnets: bool, zones: usize, diagnostics: &mut Diagnostics) {
         let line = resources.line.unwrap_or_default();
         let targets = resources.route_tables.values().filter_map(|table| table.default_target.as_ref());
         let mut ids: BTreeSet<&String> = targets.filter(|target| target.starts_with("nat-")).collect();
@@ -141,7 +141,7 @@ impl Gateways {
                 joined(&ids)
             )
         };
-        warn(told, line, "NAT gateways", text);
+        warn(diagnostics, line, "NAT gateways", text);
     }
 
     /// Whether the files say which gateways there are.
@@ -176,7 +176,7 @@ impl Gateways {
 }
 
 /// Warns of node subnets that have neither a default route nor an endpoint of ECR, as after the deletion of a gateway.
-fn warn_of_closed_subnets(network: &Network, used: &BTreeSet<&String>, told: &mut Told) {
+fn warn_of_closed_subnets(network: &Network, used: &BTreeSet<&String>, diagnostics: &mut Diagnostics) {
     let mut endpoints = network.resources.endpoints.iter().flat_map(BTreeMap::values);
     if endpoints.any(|endpoint| endpoint.is_usable && endpoint.service == "ecr.dkr") {
         return;
@@ -186,7 +186,7 @@ fn warn_of_closed_subnets(network: &Network, used: &BTreeSet<&String>, told: &mu
         let line = network.resources.subnets[*first].line;
         let text =
             format!("the nodes in {} have no working default route and no VPC endpoint for ECR", joined(&closed));
-        warn(told, line, "subnets", text);
+        warn(diagnostics, line, "subnets", text);
     }
 }
 

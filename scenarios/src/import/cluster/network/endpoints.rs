@@ -2,15 +2,20 @@
 
 use super::resources::{Endpoint, Resources};
 use super::{joined, warn};
-use crate::import::Told;
-use crate::import::table::Table;
+use crate::diagnostics::Diagnostics;
 use crate::scenario::network::OTHER_ENDPOINTS;
+use crate::scenario::table::Table;
 use crate::scenario::tree::{Item, Node};
 use sim_eks::plan::AwsService;
 use std::collections::BTreeSet;
 
 /// Writes `vpc_endpoints`, also if there are none: that overrides an eksctl file. `used` are the subnets of the nodes.
-pub(super) fn write(resources: &Resources, used: &BTreeSet<&String>, network: &mut Table, told: &mut Told) {
+pub(super) fn write(
+    resources: &Resources,
+    used: &BTreeSet<&String>,
+    network: &mut Table,
+    diagnostics: &mut Diagnostics,
+) {
     let Some(endpoints) = &resources.endpoints else { return };
     let line = endpoints.values().map(|endpoint| endpoint.line).min().unwrap_or(network.line());
     let (mut services, mut in_one_zone) = (Vec::new(), Vec::new());
@@ -39,7 +44,7 @@ pub(super) fn write(resources: &Resources, used: &BTreeSet<&String>, network: &m
             "{}: each is in only one subnet and would fail with that zone, but the simulation keeps it available",
             joined(in_one_zone)
         );
-        warn(told, line, "VPC endpoints", text);
+        warn(diagnostics, line, "VPC endpoints", text);
     }
     network.set("vpc_endpoints", line, Node::List(services));
 }

@@ -5,7 +5,7 @@
 use super::super::Object;
 use super::security_groups::SecurityGroup;
 use super::warn;
-use crate::import::Told;
+use crate::diagnostics::Diagnostics;
 use crate::scenario::tree::Line;
 use ipnet::Ipv4Net;
 use std::collections::{BTreeMap, BTreeSet};
@@ -81,11 +81,11 @@ const KINDS: [&str; 7] =
 
 impl Resources {
     /// Takes a list. Returns false for any other object.
-    pub fn take(&mut self, output: Object<'_>, told: &mut Told) -> bool {
+    pub fn take(&mut self, output: Object<'_>, diagnostics: &mut Diagnostics) -> bool {
         let Some(kind) = KINDS.into_iter().find(|kind| output.get(&[kind]).is_some()) else { return false };
         if output.text(&["NextToken"]).is_some() {
             warn(
-                told,
+                diagnostics,
                 output.line(),
                 kind,
                 "this is only one page of the list; run the command without --max-items".to_owned(),
@@ -98,7 +98,7 @@ impl Resources {
         for item in output.items(&[kind]) {
             if self.take_item(kind, item).is_none() {
                 let text = "an item has no ID, zone or CIDR block, and is ignored".to_owned();
-                warn(told, item.line(), kind, text);
+                warn(diagnostics, item.line(), kind, text);
             }
         }
         true

@@ -5,9 +5,9 @@ use super::super::answers::Answers;
 use super::hosts::User;
 use super::resources::owned;
 use super::{Network, assume, joined};
-use crate::import::Told;
-use crate::import::table::Table;
+use crate::diagnostics::Diagnostics;
 use crate::scenario::network::BUILT_IN_GROUPS;
+use crate::scenario::table::Table;
 use crate::scenario::tree::{Item, Line, Node};
 use ipnet::IpNet;
 use std::collections::{BTreeMap, BTreeSet};
@@ -95,7 +95,7 @@ impl Rule {
 }
 
 /// The tables of `network.security_groups`.
-pub(super) fn tables(network: &Network, answers: &Answers, told: &mut Told) -> Vec<Table> {
+pub(super) fn tables(network: &Network, answers: &Answers, diagnostics: &mut Diagnostics) -> Vec<Table> {
     let groups = &network.resources.security_groups;
     let Some(line) = groups.values().map(|group| group.line).min() else { return Vec::new() };
     let cluster = answers.cluster.as_ref();
@@ -103,11 +103,11 @@ pub(super) fn tables(network: &Network, answers: &Answers, told: &mut Told) -> V
     let (Some(cluster), Some(primary)) = (cluster, primary) else {
         let text = "the EKS defaults were assumed, because no output of aws eks describe-cluster identifies the cluster \
              security group";
-        assume(told, line, "security groups", text.to_owned());
+        assume(diagnostics, line, "security groups", text.to_owned());
         return Vec::new();
     };
     let additional: Vec<&String> = cluster.additional_security_groups.iter().filter(|id| *id != primary).collect();
-    let attached = attachments(network, answers, primary, &additional, told);
+    let attached = attachments(network, answers, primary, &additional, diagnostics);
     let mut wanted: Vec<&String> =
         [primary].into_iter().chain(additional.iter().copied()).chain(attached.keys().copied()).collect();
     let (mut tables, mut seen) = (Vec::new(), BTreeSet::new());
@@ -128,7 +128,7 @@ pub(super) fn tables(network: &Network, answers: &Answers, told: &mut Told) -> V
             table.add_text(key, line, name);
         }
         if let Some(group) = group {
-            write_rules(group, &mut table, told);
+            write_rules(group, &mut table, diagnostics);
             wanted.extend(group.rules().filter_map(Rule::group));
         }
         tables.push(table);
@@ -142,7 +142,7 @@ pub(super) fn tables(network: &Network, answers: &Answers, told: &mut Told) -> V
     tables
 }
 
-fn write_rules(group: &SecurityGroup, table: &mut Table, told: &mut Told) {
+fn write_rules(group: &SecurityGroup, table: &mut Table, diagnostics: &mut Diagnostics) {
     let line = group.line;
     table.texts("inbound", line, group.inbound.iter().filter_map(|rule| rule.text("from")));
     if let Some(rules) = &group.outbound {
@@ -150,7 +150,7 @@ fn write_rules(group: &SecurityGroup, table: &mut Table, told: &mut Told) {
         table.set("outbound", line, Node::List(items.collect()));
     }
     if group.rules().any(|rule| rule.peer == Peer::PrefixList) {
-        told.leave_out("prefix lists in security group rules", line);
+        diagnostics.leave_out("prefix lists in security group rules", line);
     }
 }
 
@@ -163,7 +163,7 @@ fn attachments<'n>(
     answers: &'n Answers,
     primary: &'n String,
     additional: &[&'n String],
-    told: &mut Told,
+    diagnostics: &mut Diagnostics,
 ) -> BTreeMap<&'n String, Vec<User>> {
     let groups = &network.resources.security_groups;
     let of_control_plane = additional.iter().copied().chain([primary]).filter_map(|id| groups.get(id));
@@ -197,7 +197,7 @@ fn attachments<'n>(
             joined(guessed),
             joined(admitted)
         );
-        assume(told, groups[primary].line, "security groups", text);
+        assume(diagnostics, groups[primary].line, "security groups", text);
     }
     attached
 }

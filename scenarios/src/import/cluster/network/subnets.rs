@@ -8,8 +8,8 @@ use super::egress::{Egress, Gateways};
 use super::hosts::{self, User};
 use super::{Network, assume, joined, warn};
 use crate::catalogue;
-use crate::import::Told;
-use crate::import::table::Table;
+use crate::diagnostics::Diagnostics;
+use crate::scenario::table::Table;
 use sim_eks::Parameters;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +30,7 @@ impl<'n> Layout<'n> {
         network: &'n Network,
         answers: &Answers,
         zones: Option<&BTreeSet<String>>,
-        told: &mut Told,
+        diagnostics: &mut Diagnostics,
     ) -> Layout<'n> {
         let resources = &network.resources;
         let is_relevant = |id: &&String| {
@@ -50,7 +50,7 @@ impl<'n> Layout<'n> {
                 }
             }
         }
-        report_crowded(&crowded, network, told);
+        report_crowded(&crowded, network, diagnostics);
         layout.used = layout.places.values().copied().collect();
         let mut firsts: BTreeMap<(bool, &String), &String> = BTreeMap::new();
         let relevant = || resources.subnets.keys().filter(is_relevant);
@@ -116,9 +116,9 @@ impl<'n> Layout<'n> {
         answers: &Answers,
         gateways: &Gateways,
         parameters: &Parameters,
-        told: &mut Told,
+        diagnostics: &mut Diagnostics,
     ) -> Vec<Table> {
-        self.report_left_out(network, parameters, told);
+        self.report_left_out(network, parameters, diagnostics);
         let node_addresses = self.node_addresses(network, answers, parameters);
         let mut taken: BTreeMap<String, u32> = BTreeMap::new();
         let mut tables = Vec::new();
@@ -184,22 +184,22 @@ impl<'n> Layout<'n> {
         addresses
     }
 
-    fn report_left_out(&self, network: &Network, parameters: &Parameters, told: &mut Told) {
+    fn report_left_out(&self, network: &Network, parameters: &Parameters, diagnostics: &mut Diagnostics) {
         let resources = &network.resources;
         let mut route_tables = self.ids.iter().filter_map(|id| resources.route_table_of(id));
         if let Some((_, table)) = route_tables.find(|(_, table)| table.has_private_routes) {
-            told.leave_out("routes to other private networks (see network.connected)", table.line);
+            diagnostics.leave_out("routes to other private networks (see network.connected)", table.line);
         }
         if let Some(id) = self.ids.first().filter(|_| parameters.vpc_cni.custom_networking) {
             let text = "with custom networking, pods have their own subnets, but the simulation assigns pod IP addresses \
                  from the node subnets";
-            warn(told, resources.subnets[*id].line, "subnets", text.to_owned());
+            warn(diagnostics, resources.subnets[*id].line, "subnets", text.to_owned());
         }
     }
 }
 
 /// Reports the users that have several subnets in one zone, each with whether the routes of those differ.
-fn report_crowded(crowded: &BTreeSet<(bool, String)>, network: &Network, told: &mut Told) {
+fn report_crowded(crowded: &BTreeSet<(bool, String)>, network: &Network, diagnostics: &mut Diagnostics) {
     if crowded.is_empty() {
         return;
     }
@@ -210,7 +210,7 @@ fn report_crowded(crowded: &BTreeSet<(bool, String)>, network: &Network, told: &
     );
     let line = network.resources.line.unwrap_or_default();
     match crowded.iter().any(|(routes_differ, _)| *routes_differ) {
-        true => warn(told, line, "subnets", format!("{text}, although their default routes differ")),
-        false => assume(told, line, "subnets", text),
+        true => warn(diagnostics, line, "subnets", format!("{text}, although their default routes differ")),
+        false => assume(diagnostics, line, "subnets", text),
     }
 }

@@ -1,7 +1,7 @@
 //! When a NodePool removes nodes, and how many at a time.
 
 use super::Object;
-use crate::import::table::Table;
+use crate::scenario::table::Table;
 
 /// Longer than any run: what Karpenter calls `Never`.
 const NEVER: &str = "87600h";

@@ -1,9 +1,9 @@
 //! An EC2NodeClass of Karpenter, or a NodeClass of EKS Auto Mode.
 
 use super::Object;
-use crate::import::table::Table;
-use crate::import::{Remark, Told};
-use crate::scenario::quantity::parse_memory;
+use crate::diagnostics::{Diagnostics, Remark};
+use crate::quantity::parse_memory;
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 
 /// Kubelet settings that change a node's allocatable resources.
@@ -19,7 +19,7 @@ pub(super) struct NodeClass {
 }
 
 impl NodeClass {
-    pub fn read(kind: &str, name: &str, class: Object<'_>, told: &mut Told) -> NodeClass {
+    pub fn read(kind: &str, name: &str, class: Object<'_>, diagnostics: &mut Diagnostics) -> NodeClass {
         let line = class.line();
         let is_set = |key: &&str| class.get(&["spec", "kubelet", key]).is_some();
         let ignored: Vec<&str> = RESERVATIONS.into_iter().filter(is_set).collect();
@@ -28,7 +28,7 @@ impl NodeClass {
                 "the kubelet setting {} is ignored, so real nodes may fit fewer pods than simulated",
                 ignored.join(", ")
             );
-            told.warnings.push(Remark { line, about: format!("{kind} {name}"), text });
+            diagnostics.warnings.push(Remark { line, about: format!("{kind} {name}"), text });
         }
         let terms = || class.items(&["spec", "amiSelectorTerms"]);
         NodeClass {

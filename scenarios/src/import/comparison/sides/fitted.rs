@@ -3,9 +3,9 @@
 //! The measurements are of the side before. Fitted to them again, a workload with fewer replicas or a lower CPU limit would get
 //! more workers or shorter service times, until it performs as well as it was measured to.
 
-use crate::import::Imported;
 use crate::import::comparison::edits::{self, Edit, Step};
 use crate::import::comparison::trees::WORKLOADS;
+use crate::imported::Imported;
 use std::collections::BTreeSet;
 use std::ops::Bound;
 

@@ -3,11 +3,11 @@
 
 use super::merge::{self, are_same, items};
 use super::objects::drop_group_nodes;
-use crate::import::Imported;
 use crate::import::cluster::effect_of_taint;
 use crate::import::comparison::inputs::Objects;
 use crate::import::fields::node_of;
 use crate::import::terraform::{Declared, text_in};
+use crate::imported::Imported;
 use crate::scenario::tree::Node as Toml;
 use crate::yaml::Node;
 use serde_json::json;

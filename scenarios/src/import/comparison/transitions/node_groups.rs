@@ -10,7 +10,7 @@ use crate::import::comparison::groups::Topic;
 use crate::import::comparison::sides::{AFTER, BEFORE};
 use crate::import::comparison::trees::{EKSCTL, key};
 use crate::import::terraform::{Action, NewNodes};
-use crate::lint::some_of;
+use crate::problem::some_of;
 use crate::scenario::tree::{Item, Node};
 use sim_eks::plan::{Cluster, NodeGroup};
 

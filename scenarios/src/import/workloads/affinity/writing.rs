@@ -1,19 +1,19 @@
 //! Writes affinity and spread constraints: as shorthand where that means exactly the same, else with their selectors.
 
-use super::super::super::table::Table;
 use super::super::namespaces::Namespaces;
 use super::super::owners::{Key, Kind, Owners};
 use super::super::pod::Pod;
 use super::super::selectors::{Labels, Selector};
 use super::super::summaries::Summaries;
 use super::{Scope, Selected, Spread, Term};
-use crate::import::Told;
+use crate::diagnostics::Diagnostics;
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use sim_eks::objects::{HOSTNAME_LABEL, ZONE_LABEL};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Sets the keys of all workloads' constraints.
-pub(in super::super) fn write(owners: &mut Owners, namespaces: &Namespaces, told: &mut Told) {
+pub(in super::super) fn write(owners: &mut Owners, namespaces: &Namespaces, diagnostics: &mut Diagnostics) {
     let mut summaries = Summaries::default();
     let index = Index::of(owners);
     for (key, workload) in &mut owners.workloads {
@@ -24,7 +24,7 @@ pub(in super::super) fn write(owners: &mut Owners, namespaces: &Namespaces, told
         let spread: Vec<Table> = constraints.spread.iter().filter_map(|spread| writer.spread(spread)).collect();
         workload.pod.table.tables("pod_affinity_terms", line, terms).tables("topology_spread", line, spread);
     }
-    summaries.report(told);
+    summaries.report(diagnostics);
 }
 
 /// A workload that a selector may match.

@@ -1,7 +1,7 @@
 //! The `behavior` of a HorizontalPodAutoscaler. The limits are those of upstream's pkg/apis/autoscaling/validation.
 
-use crate::import::table::Table;
 use crate::import::workloads::part::Part;
+use crate::scenario::table::Table;
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 

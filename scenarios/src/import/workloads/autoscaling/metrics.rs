@@ -1,8 +1,8 @@
 //! The metrics of a HorizontalPodAutoscaler, in its spec and in its status.
 
-use crate::import::table::Table;
 use crate::import::workloads::part::Part;
-use crate::scenario::quantity::{show_cpu, show_memory};
+use crate::quantity::{show_cpu, show_memory};
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use sim_eks::objects::MetricResource;
 

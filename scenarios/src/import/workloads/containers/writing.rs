@@ -1,11 +1,11 @@
 //! Writes the containers of a pod as keys of a scenario.
 
-use super::super::super::table::Table;
 use super::super::owners::Kind;
 use super::super::remarks::Remarks;
 use super::super::resources::{GPU, in_units, show};
 use super::super::start::{seconds, write_start};
 use super::{Container, Containers, PROBE_FAILURES, PROBE_PERIOD_S, PROBE_TIMEOUT_S, Probe};
+use crate::scenario::table::Table;
 use std::collections::BTreeSet;
 
 /// The resources that a container's table has, with the keys of their limits.

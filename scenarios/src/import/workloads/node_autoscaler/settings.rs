@@ -2,7 +2,7 @@
 
 use super::super::part::Part;
 use super::super::remarks::Remarks;
-use crate::import::table::Table;
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use sim_eks::Parameters;
 

@@ -13,13 +13,13 @@ fn with(fields: &str) -> Imported {
 
 /// Checks what is said beside the requests, and that a scenario can say it.
 fn check(cases: &[(&str, &str, &str)]) {
-    for (fields, said, told) in cases {
+    for (fields, said, diagnostics) in cases {
         let imported = with(fields);
         let lines = imported.said();
         let lines: Vec<&str> = lines.lines().filter(|line| !line.starts_with("namespace")).collect();
         let lines = lines.join("\n").replace("cpu = \"100m\"\nmemory = \"64Mi\"", "");
         assert_eq!(lines.trim(), *said, "{fields}");
-        assert_eq!(imported.told(), *told, "{fields}");
+        assert_eq!(imported.diagnostics(), *diagnostics, "{fields}");
         imported.plan();
     }
 }
@@ -73,15 +73,15 @@ fn amounts_that_are_hardly_meant_are_told() {
         )
     };
     let about = "Deployment shop/web";
-    for (requests, told) in [
+    for (requests, diagnostics) in [
         ("cpu: 1, memory: 100m", "memory: 100m is less than 1Mi; did you mean 100Mi"),
         ("cpu: 1, memory: 512", "memory: 512 is less than 1Mi; did you mean 512Mi"),
         ("cpu: 1", "a container has no request for memory, so the scheduler counts 0"),
         ("", "a container has no request for CPU and memory, so the scheduler counts 0"),
     ] {
         let imported = with(&with_requests(requests));
-        let expected = format!("{about}: {told}");
-        let said = imported.told();
+        let expected = format!("{about}: {diagnostics}");
+        let said = imported.diagnostics();
         assert!(said.ends_with(&expected) && said.lines().count() <= 2, "{requests}: {said}");
         imported.plan();
     }

@@ -78,7 +78,7 @@ fn pods_of_daemon_sets_have_what_their_controller_adds() {
         "{}",
         imported.toml
     );
-    assert_eq!(imported.told(), "");
+    assert_eq!(imported.diagnostics(), "");
     imported.plan();
 }
 
@@ -87,9 +87,9 @@ fn of_two_objects_of_one_name_the_last_one_counts() {
     let (first, last) = (workload("Deployment", "web", ""), workload("Deployment", "web", "").replace(": 2", ": 5"));
     let imported = import(&[&first, &last]);
     assert_eq!(listed(&imported), ["deployments web 5"]);
-    let told = "Deployment web: defined twice; the last definition is used, as with kubectl apply";
-    assert!(imported.told().ends_with(told), "{}", imported.told());
-    assert_eq!(import(&[&first, &first]).told(), "");
+    let diagnostics = "Deployment web: defined twice; the last definition is used, as with kubectl apply";
+    assert!(imported.diagnostics().ends_with(diagnostics), "{}", imported.diagnostics());
+    assert_eq!(import(&[&first, &first]).diagnostics(), "");
 }
 
 #[test]
@@ -97,7 +97,7 @@ fn what_every_cluster_has_is_there_once() {
     let system = |text: String| text.replace("metadata: {name", "metadata: {namespace: kube-system, name");
     let text = system(workload("DaemonSet", "aws-node", "") + &workload("DaemonSet", "kube-proxy", ""));
     assert_eq!(import(&[&text]).toml, "");
-    assert_eq!(import(&[&workload("DaemonSet", "agent", "")]).told(), "");
+    assert_eq!(import(&[&workload("DaemonSet", "agent", "")]).diagnostics(), "");
     let coredns = import(&[&system(workload("Deployment", "coredns", "")).replace("replicas: 2", "replicas: 4")]);
     assert!(coredns.toml.contains("pdb_max_unavailable"), "{}", coredns.toml);
     assert_eq!(coredns.plan().deployments.iter().map(|deployment| deployment.replicas).collect::<Vec<_>>(), [4]);
@@ -125,7 +125,7 @@ fn autoscalers_and_budgets_find_their_workloads() {
     let now = "currentReplicas: 2, currentMetrics: [{type: Resource, resource: {name: cpu, current: {averageValue: 400m, averageUtilization: 80}}}]";
     let assumed =
         "8: HorizontalPodAutoscaler h: the CPU usage of the pods is unknown, so it is assumed to be at the target";
-    for (more, said, told) in [
+    for (more, said, diagnostics) in [
         (hpa("web", cpu, now), "load = \"800m\"\nhpa_max = 9\nhpa_target = \"50%\"", ""),
         (hpa("web", cpu, ""), "load = \"500m\"\nhpa_max = 9\nhpa_target = \"50%\"", assumed),
         (
@@ -159,14 +159,14 @@ fn autoscalers_and_budgets_find_their_workloads() {
         let lines = imported.said();
         let lines: Vec<&str> =
             lines.lines().filter(|line| ["load", "hpa", "pdb"].iter().any(|key| line.starts_with(key))).collect();
-        assert_eq!((lines.join("\n").as_str(), imported.told().as_str()), (said, told), "{more}");
+        assert_eq!((lines.join("\n").as_str(), imported.diagnostics().as_str()), (said, diagnostics), "{more}");
         imported.plan();
     }
 }
 
 #[test]
 fn updates_go_as_the_strategy_says() {
-    for (kind, spec, said, told) in [
+    for (kind, spec, said, diagnostics) in [
         ("Deployment", "strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 25%, maxUnavailable: 25%}}", "", ""),
         (
             "Deployment",
@@ -185,7 +185,7 @@ fn updates_go_as_the_strategy_says() {
             .lines()
             .filter(|line| ["max_", "min_", "pod_", "strategy"].iter().any(|key| line.starts_with(key)))
             .collect();
-        assert_eq!((lines.join("\n").as_str(), imported.told().as_str()), (said, told), "{spec}");
+        assert_eq!((lines.join("\n").as_str(), imported.diagnostics().as_str()), (said, diagnostics), "{spec}");
         imported.plan();
     }
 }

@@ -1,7 +1,7 @@
 //! Files that others have published, and what `jq` finds in them.
 
 use super::import;
-use crate::scenario::quantity::{parse, parse_cpu};
+use crate::quantity::{parse, parse_cpu};
 
 const BOUTIQUE: &str = include_str!("../../../../tests/data/manifests/online-boutique.yaml");
 const KARPENTER: &str = include_str!("../../../../tests/data/manifests/karpenter-workloads.yaml");
@@ -57,7 +57,7 @@ cpu_limit = "300m"
 readiness_probe = { "period" = "15s", "timeout" = "1s" }"#;
     assert_eq!(first, expected);
     assert_eq!(
-        imported.told(),
+        imported.diagnostics(),
         "198: Deployment loadgenerator: the run time of the init containers is unknown, so 1s each is assumed"
     );
 }
@@ -81,5 +81,5 @@ fn what_the_examples_of_karpenter_ask_for_is_kept() {
         internet,
     ];
     assert_eq!(lines, expected);
-    assert_eq!(imported.told(), "");
+    assert_eq!(imported.diagnostics(), "");
 }

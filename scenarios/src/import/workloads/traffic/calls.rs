@@ -4,7 +4,7 @@
 
 use super::super::addresses::Address;
 use super::super::writing::Neighbourhood;
-use super::{Class, Key, Name, Remarks, Served, TABLES_MAX, Table, Told, Traffic, Workload, reference, unique};
+use super::{Class, Diagnostics, Key, Name, Remarks, Served, TABLES_MAX, Table, Traffic, Workload, reference, unique};
 use std::collections::BTreeSet;
 
 /// A workload that knows more HTTP backends than this is taken for a router, which sends each request to one of them.
@@ -29,7 +29,7 @@ pub(super) fn tables(
     served: &Served<'_>,
     (workloads, all): (&[(Key, Workload)], &Neighbourhood),
     proxies: &BTreeSet<usize>,
-    told: &mut Told,
+    diagnostics: &mut Diagnostics,
 ) -> Vec<Table> {
     let callers = workloads.iter().enumerate().filter_map(|(index, (_, workload))| {
         let home = all.home(index).filter(|_| !proxies.contains(&index))?;
@@ -44,7 +44,7 @@ pub(super) fn tables(
     let (mut tables, mut taken) = (Vec::new(), BTreeSet::new());
     for (from, backends) in callers {
         if let Some(first) = backends.get(most) {
-            told.leave_out_as(
+            diagnostics.leave_out_as(
                 Class::Traffic,
                 format!("inferred calls beyond the first {most} of a workload"),
                 first.address.line,
@@ -62,7 +62,7 @@ pub(super) fn tables(
              one of them"
         );
         remarks.assume(first.line(), text);
-        remarks.tell(told);
+        remarks.tell(diagnostics);
     }
     tables
 }

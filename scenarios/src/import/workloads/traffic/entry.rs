@@ -17,7 +17,7 @@ mod settings;
 use super::super::is_of;
 use super::super::owners::{Key, Owners, Workload};
 use super::super::writing::{Home, Neighbourhood};
-use super::{Name, Part, Served, Table, Tables, Told, Traffic};
+use super::{Diagnostics, Name, Part, Served, Table, Tables, Traffic};
 use crate::yaml::{Node, documents_of_part};
 pub use istio::trim_istio_config;
 use paths::Paths;
@@ -76,8 +76,8 @@ impl Entries {
         true
     }
 
-    pub(super) fn take_service(&mut self, name: &Name, object: Part<'_>, told: &mut Told) {
-        self.aws.take_service(name, object, told);
+    pub(super) fn take_service(&mut self, name: &Name, object: Part<'_>, diagnostics: &mut Diagnostics) {
+        self.aws.take_service(name, object, diagnostics);
     }
 
     pub(super) fn take_webhooks(&mut self, object: Part<'_>) {
@@ -98,11 +98,11 @@ impl Entries {
     }
 
     /// The objects that a controller would create and that no file has, each with the file of its origin.
-    pub fn generated_objects(&self, owners: &Owners, told: &mut Told) -> Vec<(u32, Node)> {
-        istio::generated_objects(&self.gateway_api, owners, told)
+    pub fn generated_objects(&self, owners: &Owners, diagnostics: &mut Diagnostics) -> Vec<(u32, Node)> {
+        istio::generated_objects(&self.gateway_api, owners, diagnostics)
     }
 
-    pub(super) fn tables(&self, cluster: &Cluster<'_>, told: &mut Told) -> Tables {
+    pub(super) fn tables(&self, cluster: &Cluster<'_>, diagnostics: &mut Diagnostics) -> Tables {
         let mut paths = Paths::default();
         let controllers = Controllers {
             aws: aws::Controllers::find(&self.aws, &self.ingresses, cluster, &mut paths.notes),
@@ -114,7 +114,7 @@ impl Entries {
         self.gateway_api.add_paths(&controllers, cluster, &mut paths);
         controllers.aws.add_bindings(&mut paths);
         controllers.istio.add_paths(&mut paths);
-        paths.into_tables(told)
+        paths.into_tables(diagnostics)
     }
 }
 

@@ -6,7 +6,7 @@ use super::super::autoscaling::within;
 use super::super::namespaces::Namespaces;
 use super::super::owners::{Key, Owners};
 use super::super::selectors::{Labels, Selector};
-use super::{BTreeSet, Line, Name, Part, Remarks, Table, Told, Traffic, is_name, unique};
+use super::{BTreeSet, Diagnostics, Line, Name, Part, Remarks, Table, Traffic, is_name, unique};
 
 /// The most webhooks that a scenario takes.
 const WEBHOOKS_MAX: usize = 100;
@@ -101,7 +101,7 @@ fn rule_matches(rule: Part<'_>, (operation, group, resource, is_namespaced): Wri
 
 impl Traffic {
     /// Sets the list `webhooks` of a scenario, once the workloads are final.
-    pub fn write_webhooks(&self, owners: &Owners, scenario: &mut Table, told: &mut Told) {
+    pub fn write_webhooks(&self, owners: &Owners, scenario: &mut Table, diagnostics: &mut Diagnostics) {
         let (mut tables, mut taken) = (Vec::new(), BTreeSet::new());
         for webhook in self.webhooks.values().flatten() {
             let mut remarks = Remarks::new(&webhook.about);
@@ -113,9 +113,9 @@ impl Traffic {
                     remarks.warn(webhook.line, format!("only the first {WEBHOOKS_MAX} webhooks are simulated"));
                 }
             }
-            remarks.tell(told);
+            remarks.tell(diagnostics);
         }
-        self.note_unknown_namespaces(owners, told);
+        self.note_unknown_namespaces(owners, diagnostics);
         if let Some(line) = tables.first().map(Table::line) {
             scenario.tables("webhooks", line, tables);
         }
@@ -206,7 +206,7 @@ impl Traffic {
     }
 
     /// A namespace's labels decide whether a webhook intercepts its pods, and manifests often leave the Namespace out.
-    fn note_unknown_namespaces(&self, owners: &Owners, told: &mut Told) {
+    fn note_unknown_namespaces(&self, owners: &Owners, diagnostics: &mut Diagnostics) {
         let mut webhooks = self.webhooks.values().flatten();
         let decides = |webhook: &&Webhook| webhook.fails_closed && webhook.namespace_selector != Selector::default();
         let Some(webhook) = webhooks.find(decides) else { return };
@@ -219,7 +219,7 @@ impl Traffic {
                 webhook.line,
                 format!("no labels are assumed for the Namespace {first}{more}, which the input does not include"),
             );
-            remarks.tell(told);
+            remarks.tell(diagnostics);
         }
     }
 }

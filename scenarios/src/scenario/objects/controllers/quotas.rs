@@ -1,8 +1,8 @@
 //! The list `resource_quotas`.
 
 use super::{first_few, named_tables};
+use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields};
-use crate::scenario::tree::quoted;
 use sim_eks::Model;
 use sim_eks::objects::{QuotaResource, QuotaScope, ResourceQuota};
 use sim_eks::plan::{Note, NoteKind, SYSTEM_CLUSTER_CRITICAL, SYSTEM_NODE_CRITICAL};

@@ -5,7 +5,7 @@
 //! workload at most once per request and close no cycle. Ties go by name, never by the order of the files.
 
 use super::Listed;
-use crate::lint::some_of;
+use crate::problem::some_of;
 use crate::scenario::fields::Errors;
 use crate::scenario::traffic::assume;
 use crate::scenario::traffic::names::Directory;

@@ -1,8 +1,7 @@
 //! Which columns of a rates file hold the time, the rates and the names of series.
 
 use super::units::{self, Unit};
-use crate::problem::{InputError, expected};
-use crate::scenario::tree::quoted;
+use crate::problem::{InputError, expected, quoted};
 use crate::source::table::{Clock, Numbers, Remark, Row, Table, TimeSurvey, is_date, is_null, is_time_of_day, listed};
 use sim_eks::plan::NoteKind;
 use std::borrow::Cow;

@@ -1,7 +1,7 @@
 //! One series of a rates file: the order of its rows, its gaps, and the sum of several.
 
 use super::units::Unit;
-use crate::scenario::tree::shortened;
+use crate::problem::shortened;
 use crate::source::table::{Remark, Table};
 use sim_eks::plan::NoteKind;
 use sim_eks::plan::traffic::Demand;

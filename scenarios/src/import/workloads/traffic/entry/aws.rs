@@ -15,7 +15,7 @@ use super::paths::{Balancer, Origin, Paths};
 use super::program::Software;
 use super::settings::{Keys, Reader, Settings};
 use super::{Cluster, Host, ingress};
-use crate::import::Told;
+use crate::diagnostics::Diagnostics;
 use crate::import::workloads::part::Part;
 use crate::import::workloads::remarks::about;
 use crate::import::workloads::selectors::Selector;
@@ -56,8 +56,8 @@ impl Objects {
         }
     }
 
-    pub fn take_service(&mut self, name: &Name, object: Part<'_>, told: &mut Told) {
-        self.services.insert(name.clone(), services::Service::read(name, object, told));
+    pub fn take_service(&mut self, name: &Name, object: Part<'_>, diagnostics: &mut Diagnostics) {
+        self.services.insert(name.clone(), services::Service::read(name, object, diagnostics));
     }
 
     /// Looks for the controller's webhooks in a MutatingWebhookConfiguration.

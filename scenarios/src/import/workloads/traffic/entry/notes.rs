@@ -1,7 +1,6 @@
 //! Collects notes about entries, so that each is reported once however many routes it concerns.
 
-use crate::import::Told;
-use crate::import::fields::{Class, Unread};
+use crate::diagnostics::{Class, Diagnostics, Unread};
 use crate::import::workloads::summaries::Summaries;
 use crate::scenario::tree::Line;
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,10 +34,10 @@ impl Notes {
         self.caveat(feature, line, &Unread::not_modelled(feature, Class::Traffic, line).text);
     }
 
-    pub fn report(self, told: &mut Told) {
-        self.summaries.report(told);
+    pub fn report(self, diagnostics: &mut Diagnostics) {
+        self.summaries.report(diagnostics);
         for (subject, (text, line, lines)) in self.caveats {
-            told.add_unread(subject, Unread { class: Class::Traffic, text, count: lines.len() as u64, line });
+            diagnostics.add_unread(subject, Unread { class: Class::Traffic, text, count: lines.len() as u64, line });
         }
     }
 }

@@ -4,9 +4,9 @@ use super::super::{Name, reference, unique};
 use super::notes::Notes;
 use super::settings::Keys;
 use super::{Cluster, Host, Tables};
-use crate::import::Told;
-use crate::import::table::Table;
+use crate::diagnostics::Diagnostics;
 use crate::import::workloads::remarks::about;
+use crate::scenario::table::Table;
 use crate::scenario::tree::Line;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -153,7 +153,7 @@ impl Paths {
         }
     }
 
-    pub fn into_tables(mut self, told: &mut Told) -> Tables {
+    pub fn into_tables(mut self, diagnostics: &mut Diagnostics) -> Tables {
         let balancers = self.balancer_tables();
         let mut taken = BTreeSet::new();
         let routes = self.routes.into_iter().map(|(RouteKey { name: (namespace, name), proxy, .. }, mut table)| {
@@ -168,7 +168,7 @@ impl Paths {
             ("mesh_policies", self.mesh_policies),
             ("unknown_entries", self.unknown.into_values().collect()),
         ];
-        self.notes.report(told);
+        self.notes.report(diagnostics);
         Tables { lists, sidecars: self.sidecars, proxies: self.proxy_workloads }
     }
 

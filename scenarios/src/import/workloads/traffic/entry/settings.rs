@@ -1,9 +1,10 @@
 //! Settings that controllers take as text (annotations, flags and ConfigMaps), and the scenario keys that they become.
 
 use super::notes::Notes;
-use crate::import::table::Table;
 use crate::import::workloads::part::Part;
-use crate::scenario::tree::{Item, Line, Node, quoted};
+use crate::problem::quoted;
+use crate::scenario::table::Table;
+use crate::scenario::tree::{Item, Line, Node};
 use crate::yaml::{self, Value};
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_kernel::SimDuration;

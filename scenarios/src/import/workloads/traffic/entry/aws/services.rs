@@ -5,12 +5,13 @@ use super::super::paths::{Origin, Paths};
 use super::super::settings::{Reader, Settings, annotations};
 use super::annotations::{ALB, SERVICE, SERVICE_CHECKS, keys, with_attributes};
 use super::{Controllers, Name, Owner, TargetGroup, about_service, finalizers};
-use crate::import::Told;
+use crate::diagnostics::Diagnostics;
 use crate::import::workloads::namespaces::Namespaces;
 use crate::import::workloads::part::Part;
 use crate::import::workloads::remarks::Remarks;
 use crate::import::workloads::selectors::Labels;
-use crate::scenario::tree::{Line, quoted};
+use crate::problem::quoted;
+use crate::scenario::tree::Line;
 
 const TYPES: [&str; 4] = ["ClusterIP", "NodePort", "LoadBalancer", "ExternalName"];
 const AUTO_MODE_CLASS: &str = "eks.amazonaws.com/nlb";
@@ -44,7 +45,7 @@ struct Observed {
 }
 
 impl Service {
-    pub fn read(name: &Name, object: Part<'_>, told: &mut Told) -> Service {
+    pub fn read(name: &Name, object: Part<'_>, diagnostics: &mut Diagnostics) -> Service {
         let (line, kind) =
             (object.at("spec.type").unwrap_or(object).line(), object.text("spec.type").unwrap_or_default());
         if !kind.is_empty() && !TYPES.contains(&kind) {
@@ -53,7 +54,7 @@ impl Service {
                 line,
                 format!("type: expected one of {}, found {}; ClusterIP is assumed", TYPES.join(", "), quoted(kind)),
             );
-            remarks.tell(told);
+            remarks.tell(diagnostics);
         }
         let is_plain_tcp = |port: Part<'_>| {
             let protocol = port.text("appProtocol").or(port.text("name")).unwrap_or_default();

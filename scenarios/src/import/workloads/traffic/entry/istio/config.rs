@@ -6,7 +6,7 @@ use super::super::program::{NATIVE_SIDECAR, PROXY_CONFIG, Software};
 use super::super::settings::{HOUR, Keys, Reader, embedded_document};
 use super::super::{Cluster, Host};
 use super::policy::{OPTIONAL, POSITIVE, TrafficPolicy, retry_policy};
-use crate::import::Told;
+use crate::diagnostics::Diagnostics;
 use crate::import::fields::report_refused;
 use crate::import::workloads::part::Part;
 use crate::import::workloads::remarks::about;
@@ -161,9 +161,9 @@ fn read_embedded<T>(text: &str, line: Line, title: &str, notes: &mut Notes, read
         notes.warn(title, line, "invalid YAML, so the defaults are used");
         return None;
     };
-    let (value, mut told) = (read(Part::new(line.file, &document)), Told::default());
-    report_refused(line.file, &document, &mut told);
-    for problem in told.refused {
+    let (value, mut diagnostics) = (read(Part::new(line.file, &document)), Diagnostics::default());
+    report_refused(line.file, &document, &mut diagnostics);
+    for problem in diagnostics.refused {
         let field = if problem.about.is_empty() { String::new() } else { format!("{}: ", problem.about) };
         notes.warn(title, line, &format!("{field}{}; the default is used", problem.text));
     }

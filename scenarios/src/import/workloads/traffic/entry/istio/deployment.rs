@@ -5,13 +5,17 @@
 use super::super::gateway_api::{GATEWAY_LABEL, Gateway, Objects};
 use super::super::notes::Notes;
 use super::super::settings::embedded_document;
-use crate::import::Told;
+use crate::diagnostics::Diagnostics;
 use crate::import::workloads::owners::Owners;
 use crate::yaml::Node;
 use serde_json::{Map, Value, json};
 
 /// The objects for the Gateways whose pods are in no file, each with the file of its Gateway.
-pub(in super::super) fn generated_objects(objects: &Objects, owners: &Owners, told: &mut Told) -> Vec<(u32, Node)> {
+pub(in super::super) fn generated_objects(
+    objects: &Objects,
+    owners: &Owners,
+    diagnostics: &mut Diagnostics,
+) -> Vec<(u32, Node)> {
     let (mut generated, mut notes) = (Vec::new(), Notes::default());
     // With an address, a Gateway refers to a Service that was deployed by hand.
     for gateway in objects.gateways.values().filter(|it| objects.is_of_istio(it) && it.address.is_none()) {
@@ -27,7 +31,7 @@ pub(in super::super) fn generated_objects(objects: &Objects, owners: &Owners, to
         let nodes = manifests(gateway).map(|object| embedded_document(&object.to_string(), gateway.line));
         generated.extend(nodes.into_iter().flatten().map(|node| (gateway.line.file, node)));
     }
-    notes.report(told);
+    notes.report(diagnostics);
     generated
 }
 

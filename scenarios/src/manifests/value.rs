@@ -5,7 +5,7 @@ use crate::yaml::{self, Node};
 use std::fmt::Write;
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Value {
+pub(crate) enum Value {
     Null,
     Text(String),
     /// An unquoted scalar that may be a number or a Boolean, as it was written: `1.30`, `0644`, `yes`.
@@ -15,7 +15,7 @@ pub(super) enum Value {
 }
 
 /// A mapping of these entries.
-pub(super) fn map<const N: usize>(entries: [(&str, Value); N]) -> Value {
+pub(crate) fn map<const N: usize>(entries: [(&str, Value); N]) -> Value {
     Value::Map(entries.into_iter().map(|(key, value)| (key.to_owned(), value)).collect())
 }
 

@@ -1,14 +1,16 @@
 //! The user's Kubernetes objects with all their fields, which an ordinary import does not keep.
 
-use super::value::Value;
+pub(crate) mod value;
+
 use crate::scenario::tree::Line;
 use crate::yaml::Node;
 use std::collections::BTreeMap;
+use value::Value;
 
 /// The Kubernetes objects among the inputs. See [`crate::import_with_manifests`].
 #[derive(Clone, Debug, Default)]
 pub struct Manifests {
-    pub(super) objects: Vec<Manifest>,
+    pub(crate) objects: Vec<Manifest>,
     /// The numbers of the files that hold any, from 1.
     files: Vec<u32>,
 }
@@ -16,8 +18,8 @@ pub struct Manifests {
 /// An object, and where it begins.
 #[derive(Clone, Debug)]
 pub(crate) struct Manifest {
-    pub(super) line: Line,
-    pub(super) object: Value,
+    pub(crate) line: Line,
+    pub(crate) object: Value,
 }
 
 impl Manifest {

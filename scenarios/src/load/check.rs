@@ -1,9 +1,10 @@
 //! Loads a model for `ekssim check`, with the lint rules that cost too much for every load.
 
-use super::{Extras, Request, Source, load_named, load_source};
-use crate::import::Imported;
+use super::{Extras, Request, load_named, load_source};
+use crate::imported::Imported;
 use crate::lint::Depth;
 use crate::problem::InputErrors;
+use crate::scenario::Source;
 use sim_eks::Model;
 
 /// An hour in which nothing happens.

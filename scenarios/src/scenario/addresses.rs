@@ -13,7 +13,7 @@ pub(crate) struct Addresses {
 }
 
 impl Addresses {
-    pub(super) fn insert(&mut self, line: Line, address: &str) {
+    pub fn insert(&mut self, line: Line, address: &str) {
         self.by_line.entry(line).or_insert_with(|| address.to_owned());
     }
 

@@ -1,7 +1,7 @@
 //! Builds a table of a scenario, key by key.
 
-use crate::scenario::format::{Absent, Kind, SCENARIO, Shape};
-use crate::scenario::tree::{Entry, Item, Line, Node};
+use super::format::{Absent, Kind, SCENARIO, Shape};
+use super::tree::{Entry, Item, Line, Node};
 
 /// A table of a scenario so far. Each key has the line of the file that it is taken from.
 #[derive(Clone, Debug, PartialEq)]

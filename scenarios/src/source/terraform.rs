@@ -1,0 +1,46 @@
+//! Recognizes Terraform's JSON output from the start of a file.
+
+use serde::de::{Deserializer, Error, IgnoredAny, MapAccess, Visitor};
+use std::fmt;
+
+/// Top-level keys that only Terraform writes. One of them comes early, even if the keys are sorted.
+const OWN_KEYS: [&str; 9] = [
+    "format_version",
+    "terraform_version",
+    "planned_values",
+    "resource_changes",
+    "applyable",
+    "lineage",
+    "check_results",
+    "encrypted_data",
+    "@module",
+];
+
+/// Whether the start of a file is that of a plan, a state or other JSON from Terraform.
+pub(crate) fn is_json_output(start: &str) -> bool {
+    let mut is_found = false;
+    // The search ends with an error, either on purpose or where the start of the file ends.
+    _ = serde_json::Deserializer::from_str(start).deserialize_map(KeySearch(&mut is_found));
+    is_found
+}
+
+struct KeySearch<'a>(&'a mut bool);
+
+impl<'de> Visitor<'de> for KeySearch<'_> {
+    type Value = ();
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
+        while let Some(key) = map.next_key::<String>()? {
+            *self.0 = OWN_KEYS.contains(&key.as_str());
+            if *self.0 || ["apiVersion", "kind", "items"].contains(&key.as_str()) {
+                return Err(A::Error::custom("decided"));
+            }
+            map.next_value::<IgnoredAny>()?;
+        }
+        Ok(())
+    }
+}

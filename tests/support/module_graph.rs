@@ -1,0 +1,201 @@
+//! Finds import cycles between the top-level modules of a crate. Test crates include this file with `#[path]`.
+//!
+//! The graph follows every path that starts with `crate::` or `super::`. It leaves out test code, the crate root, and the imports
+//! of `compat`, which only re-exports moved items at their released paths.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::Path;
+
+/// The top-level modules that each top-level module imports.
+type Graph = BTreeMap<String, BTreeSet<String>>;
+
+/// Returns each group of top-level modules in the folder `src` that import each other, directly or indirectly.
+///
+/// # Panics
+/// If a module imports a re-export of the crate root, which would hide the module that defines the item.
+pub fn cycles(src: &Path) -> Vec<Vec<String>> {
+    let mut graph = Graph::new();
+    add_folder(src, &[], &mut graph);
+    assert!(graph.len() > 1, "{} has no modules", src.display());
+    for (module, imports) in &graph {
+        for name in imports {
+            assert!(graph.contains_key(name), "{module} imports crate::{name}; name the module that defines it");
+        }
+    }
+    cycles_in(&graph)
+}
+
+fn add_folder(folder: &Path, parent: &[&str], graph: &mut Graph) {
+    for entry in fs::read_dir(folder).expect("a readable source folder") {
+        let path = entry.expect("a readable folder entry").path();
+        let name = path.file_stem().and_then(|stem| stem.to_str()).expect("a UTF-8 file name");
+        if name == "tests" || parent.is_empty() && ["lib", "main"].contains(&name) {
+            continue;
+        }
+        let module = if name == "mod" { parent.to_vec() } else { [parent, &[name]].concat() };
+        if path.is_dir() {
+            add_folder(&path, &module, graph);
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            let imports = graph.entry(module[0].to_owned()).or_default();
+            if module[0] != "compat" {
+                let code = fs::read_to_string(&path).expect("a readable source file");
+                imports.extend(imports_of(&code, module.len()).into_iter().map(str::to_owned));
+            }
+        }
+    }
+}
+
+fn cycles_in(graph: &Graph) -> Vec<Vec<String>> {
+    let reachable: BTreeMap<_, _> = graph.keys().map(|module| (module, reachable_from(graph, module))).collect();
+    let mut cycles = BTreeSet::new();
+    for (module, others) in &reachable {
+        let members = others.iter().filter(|other| reachable[*other].contains(module));
+        cycles.insert(members.map(|member| member.to_string()).collect::<Vec<_>>());
+    }
+    cycles.into_iter().filter(|members| members.len() > 1).collect()
+}
+
+fn reachable_from<'a>(graph: &'a Graph, start: &'a String) -> BTreeSet<&'a String> {
+    let (mut reached, mut pending) = (BTreeSet::new(), vec![start]);
+    while let Some(module) = pending.pop() {
+        pending.extend(graph[module].iter().filter(|import| reached.insert(*import)));
+    }
+    reached
+}
+
+/// Returns the names in the crate root that a file refers to. `depth` is 1 for the file of a top-level module.
+fn imports_of(code: &str, depth: usize) -> BTreeSet<&str> {
+    let tokens = tokenize(code);
+    let mut imports = BTreeSet::new();
+    // For each open brace, whether it starts an inline module.
+    let mut braces: Vec<bool> = Vec::new();
+    let mut rest = &tokens[..];
+    loop {
+        rest = match rest {
+            [] => return imports,
+            ["#", "[", "cfg", "(", "test", ")", "]", item @ ..] => skip_item(item),
+            ["pub", "(", "in", path @ ..] => &path[path.iter().take_while(|token| **token != ")").count()..],
+            ["crate" | "super", "::", ..] => {
+                let inline_modules = braces.iter().filter(|is_module| **is_module).count();
+                read_path(rest, depth + inline_modules, &mut imports)
+            }
+            ["mod", _, "{", after @ ..] => {
+                braces.push(true);
+                after
+            }
+            ["{", after @ ..] => {
+                braces.push(false);
+                after
+            }
+            ["}", after @ ..] => {
+                braces.pop();
+                after
+            }
+            [_, after @ ..] => after,
+        };
+    }
+}
+
+/// Reads a path or a `use` tree that starts in a module at `depth`, and returns the tokens after it.
+fn read_path<'t, 'c>(tokens: &'t [&'c str], depth: usize, imports: &mut BTreeSet<&'c str>) -> &'t [&'c str] {
+    match tokens {
+        ["crate", "::", rest @ ..] => read_path(rest, 0, imports),
+        ["super", "::", rest @ ..] => read_path(rest, depth - 1, imports),
+        ["{", group @ ..] => {
+            let mut rest = group;
+            loop {
+                rest = match rest {
+                    ["}", after @ ..] => return after,
+                    ["as", _, after @ ..] | [",", after @ ..] => after,
+                    _ => read_path(rest, depth, imports),
+                };
+            }
+        }
+        [name, rest @ ..] => {
+            if depth == 0 {
+                imports.insert(name);
+            }
+            if let ["::", rest @ ..] = rest { read_path(rest, depth + 1, imports) } else { rest }
+        }
+        [] => panic!("a path is incomplete"),
+    }
+}
+
+/// Returns the tokens after the item, statement or field that `tokens` starts with.
+fn skip_item<'t, 'c>(tokens: &'t [&'c str]) -> &'t [&'c str] {
+    let mut nesting = 0;
+    for (index, token) in tokens.iter().enumerate() {
+        match *token {
+            "{" | "(" | "[" => nesting += 1,
+            "}" | ")" | "]" if nesting == 0 => return &tokens[index..],
+            "}" | ")" | "]" => nesting -= 1,
+            _ => {}
+        }
+        if nesting == 0 && ["}", ";", ","].contains(token) {
+            return &tokens[index + 1..];
+        }
+    }
+    &[]
+}
+
+/// Splits code into words, `::` and single punctuation marks. Drops comments and literals of strings and characters.
+fn tokenize(code: &str) -> Vec<&str> {
+    let mut tokens = Vec::new();
+    let mut rest = code.trim_start();
+    while let Some(first) = rest.chars().next() {
+        let length = ignored_length(rest).unwrap_or_else(|| {
+            let word = rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len());
+            let length = if rest.starts_with("::") { 2 } else { word.max(first.len_utf8()) };
+            tokens.push(&rest[..length]);
+            length
+        });
+        rest = rest[length..].trim_start();
+    }
+    tokens
+}
+
+/// Returns the length in bytes of the comment or literal that `code` starts with, if any.
+fn ignored_length(code: &str) -> Option<usize> {
+    let end_of = |closing: &str, from: usize| code[from..].find(closing).map(|at| from + at + closing.len());
+    if let Some(raw) = code.strip_prefix('r').or(code.strip_prefix("br")) {
+        let body = raw.trim_start_matches('#').strip_prefix('"')?;
+        return end_of(&format!("\"{}", "#".repeat(raw.len() - body.len() - 1)), code.len() - body.len());
+    }
+    match code.as_bytes() {
+        [b'/', b'/', ..] => end_of("\n", 2).or(Some(code.len())),
+        [b'/', b'*', ..] => end_of("*/", 2),
+        [b'\'', b'\\', ..] => end_of("'", 3),
+        // A lifetime has no closing quote.
+        [b'\'', ..] => code.char_indices().nth(2).filter(|(_, c)| *c == '\'').map(|(at, _)| at + 1),
+        [b'"', body @ ..] => {
+            let mut at = 0;
+            while body[at] != b'"' {
+                at += if body[at] == b'\\' { 2 } else { 1 };
+            }
+            Some(at + 2)
+        }
+        _ => None,
+    }
+}
+
+#[test]
+fn module_graph_follows_groups_and_super() {
+    for (code, depth, expected) in [
+        ("use crate::{a, b::{self, X as Y}, c::*};", 2, "a b c"),
+        ("use super::a::X; fn f() { super::b::g::<u8>() }", 1, "a b"),
+        ("use super::{sibling, super::a}; use super::super::{b, c::X};", 2, "a b c"),
+        ("mod inner { use super::X; use super::super::a; } use super::b;", 1, "a b"),
+        ("pub(in crate::a) fn f<'x>() { g('\"', \"crate::b \\\" {\", r#\"\"crate::c\"#) } // crate::d", 1, ""),
+        ("#[cfg(test)] use crate::a; use crate::b; #[cfg(test)] mod tests { use crate::c; }", 1, "b"),
+    ] {
+        assert_eq!(Vec::from_iter(imports_of(code, depth)).join(" "), expected, "{code}");
+    }
+}
+
+#[test]
+fn module_graph_finds_indirect_cycles() {
+    let edges = [("a", "b"), ("b", "c"), ("c", "a"), ("d", "a"), ("e", "e")];
+    let graph = edges.map(|(from, to)| (from.to_owned(), BTreeSet::from([to.to_owned()]))).into();
+    assert_eq!(cycles_in(&graph), [["a", "b", "c"]]);
+}
