@@ -1,5 +1,5 @@
-//! Studies of several plans: which is the cheapest that will do, what becomes of a cluster as one thing changes. Each takes
-//! plans and gives an [`Answer`], which every format tells.
+//! Studies that compare several plans, such as the search for the cheapest cluster size or a parameter sweep. Each
+//! returns an [`Answer`], which can be rendered in every output format.
 
 mod advice;
 mod availability;
@@ -39,17 +39,19 @@ use sim_study::StudyError;
 
 /// A study of several plans.
 pub trait Inquiry {
-    /// The runs that shards can carry out ahead. What depends on their results is left to [`Inquiry::answer`].
+    /// Returns the runs that shards can execute in advance. Runs that depend on their results are left to
+    /// [`Inquiry::answer`].
     fn work(&self, study: &Study<'_>) -> Work;
 
-    /// Runs what [`Study::finished`] does not hold yet, and answers. The answer does not depend on what it holds.
+    /// Executes the runs that are not yet in [`Study::finished`] and returns the result, which does not depend on what
+    /// was stored.
     ///
     /// # Errors
     /// As [`crate::study`].
     fn answer(&self, study: &Study<'_>) -> Result<Answer, StudyError>;
 }
 
-/// The T family: `t3.large`, but not `trn1.2xlarge`.
+/// Returns whether an instance type is in the burstable T family: `t3.large`, but not `trn1.2xlarge`.
 fn is_burstable(instance_type: &str) -> bool {
     matches!(instance_type.as_bytes(), [b't', b'0'..=b'9', ..])
 }

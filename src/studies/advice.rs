@@ -1,7 +1,7 @@
-//! `ekssim advise`: the changes with which a cluster meets its objectives and keeps its services up.
+//! `ekssim advise`: finds the changes that make a cluster meet its objectives and keep its services up.
 //!
-//! [`leads`] reads causes from the diagnosis, [`remedies`] turns each into changes, and [`search`] tries them on a few
-//! runs, scored by [`goals`]. [`advisor`] confirms the result on other runs, and [`answer`] puts it into words.
+//! [`leads`] extracts causes from the diagnosis, [`remedies`] maps each cause to changes, and [`search`] tests them on
+//! a few runs, scored by [`goals`]. [`advisor`] confirms the result on independent runs, and [`answer`] formats it.
 
 mod advisor;
 mod answer;

@@ -1,4 +1,4 @@
-//! How much of a year a cluster loses: how often each incident occurs, times what it costs in runs of this cluster.
+//! Yearly downtime of a cluster: the rate of each incident times its simulated downtime.
 
 mod answer;
 mod incidents;
@@ -16,14 +16,16 @@ use sim_study::years::Cause;
 use sim_study::{Better, StudyError};
 use std::sync::Arc;
 
-/// Works out the chance to keep an objective over a year, the time lost in an ordinary and in a bad one, and its causes.
+/// Estimates the probability of meeting an availability target over a year, the downtime in a typical and in a bad
+/// year, and its causes.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Availability {
-    /// The share of a year that is to be available, 0 to 1.
+    /// The availability target, as a fraction of the year from 0 to 1.
     pub keep: f64,
-    /// The measure whose loss counts: a share over time.
+    /// The metric that defines downtime. It must be a fraction averaged over time.
     pub measure: String,
-    /// What may happen. The first is a stretch without any incident: the others cost what they lose beyond that.
+    /// The possible incidents. The first is a baseline without any incident; the others count only their loss beyond
+    /// it.
     pub incidents: Vec<Incident>,
 }
 
@@ -48,12 +50,16 @@ impl OfPlans for Availability {
         let named = names.zip(warnings).flat_map(|(name, all)| all.into_iter().map(|it| it.in_configuration(name)));
         let warnings: Vec<RunWarning> = named.filter(|warning| !warning.is_about_verdict()).collect();
         let mut shares = shares.into_iter();
-        let usual = shares.as_slice().first().map_or(0.0, |runs| runs.iter().sum::<f64>() / runs.len().max(1) as f64);
+        let baseline_loss =
+            shares.as_slice().first().map_or(0.0, |runs| runs.iter().sum::<f64>() / runs.len().max(1) as f64);
         let mut causes = Vec::new();
         for (at, incident) in self.incidents.iter().enumerate() {
-            let usual = if at == 0 { 0.0 } else { usual };
+            let baseline_loss = if at == 0 { 0.0 } else { baseline_loss };
             let forms = incident.forms.iter().zip(&mut shares).map(|((chance, plan), shares)| {
-                (*chance, shares.iter().map(|share| (share - usual).max(0.0) * measured_minutes(plan)).collect())
+                (
+                    *chance,
+                    shares.iter().map(|share| (share - baseline_loss).max(0.0) * measured_minutes(plan)).collect(),
+                )
             });
             causes.push(Cause::from_runs(incident.rate, &forms.collect::<Vec<_>>()));
         }
@@ -62,8 +68,8 @@ impl OfPlans for Availability {
 }
 
 impl Availability {
-    /// The forms of an incident share [`Runs::FIRST`] runs, at least two each. Their costs are added up and not compared, so
-    /// each form has draws of its own.
+    /// Splits [`Runs::FIRST`] runs among the variants of each incident, at least two each. Their losses are summed and
+    /// not compared, so each variant gets its own seed.
     fn tasks(&self, models: &[Arc<Model>], study: &Study<'_>) -> Vec<Task> {
         let collection = Collection::for_metrics([self.measure.as_str()]);
         let (mut tasks, mut models) = (Vec::new(), models.iter());
@@ -80,9 +86,11 @@ impl Availability {
         tasks
     }
 
-    /// The share of its time that each run loses.
+    /// Returns the fraction of time that each run loses.
     fn shares_lost(&self, Trial { findings, .. }: &Trial) -> Vec<f64> {
-        let Some(column) = findings.total.iter().position(|of| of.name == self.measure) else { return Vec::new() };
+        let Some(column) = findings.total.iter().position(|estimate| estimate.name == self.measure) else {
+            return Vec::new();
+        };
         let lost = |value: f64| if findings.total[column].better == Better::Up { 1.0 - value } else { value };
         findings.runs.iter().filter_map(|run| Some(lost(run.values[column]?).clamp(0.0, 1.0))).collect()
     }

@@ -1,4 +1,5 @@
-//! Architectures side by side over a fixed suite of questions. A cell is a verdict and its figure; there is no total score.
+//! Compares architectures over a fixed suite of scenarios. Each cell has a verdict and its metric; there is no total
+//! score.
 
 use super::advice::remedies_for_misses;
 use super::runner::Runner;
@@ -14,48 +15,49 @@ use sim_eks::{Model, Plan};
 use sim_study::{Judged, StudyError};
 use std::sync::Arc;
 
-/// Asks each architecture every question of the suite, and looks for what would mend each miss.
+/// Runs every scenario of the suite on each architecture, and searches for a fix for each miss.
 pub struct Benchmark<'s> {
     suite: Suite,
     names: Vec<String>,
-    /// Question by question, each for all architectures.
+    /// The cases, ordered by scenario and then by architecture.
     cases: Vec<Case<'s>>,
 }
 
-/// One question about one architecture.
+/// One scenario on one architecture.
 struct Case<'s> {
     source: Source<'s>,
     question: &'static BuiltIn,
-    /// Its plan, or why the question does not apply.
+    /// The model, or the reason why the scenario does not apply.
     plan: Result<Arc<Model>, String>,
 }
 
-/// Most runs of a close call, by default.
+/// The default maximum number of runs for an inconclusive case.
 const RUNS_MAX: u32 = 2 * Runs::FIRST;
-/// Runs in which a remedy must keep every objective before it is tried in earnest, and remedies that are.
+/// The screening runs in which a remedy must meet every objective, and the number of remedies that then get a full
+/// test.
 const AUDITION: u32 = 2;
 const FINALISTS: usize = 3;
 
 impl<'s> Benchmark<'s> {
-    /// Suite 1 for some architectures, each by its name.
+    /// Creates a benchmark of suite 1 for named architectures.
     ///
     /// # Errors
-    /// All that is wrong with the first architecture that cannot be read.
+    /// Returns all errors of the first architecture that cannot be loaded.
     pub fn of(architectures: &[(String, Source<'s>)]) -> Result<Self, InputErrors> {
         Benchmark::of_suite(Suite::first(), architectures)
     }
 
-    /// Any suite for some architectures, each by its name.
+    /// Creates a benchmark of `suite` for named architectures.
     ///
     /// # Errors
-    /// All that is wrong with the first architecture that cannot be read.
+    /// Returns all errors of the first architecture that cannot be loaded.
     pub fn of_suite(suite: Suite, architectures: &[(String, Source<'s>)]) -> Result<Self, InputErrors> {
         let mut cases = Vec::new();
         for (at, question) in suite.questions.iter().enumerate() {
             for (_, source) in architectures {
                 let plan = match source.model(question.name, &[]) {
                     Ok(plan) => Ok(Arc::new(plan)),
-                    // The first question applies to every cluster, so an error there is one of the user's files.
+                    // The first scenario applies to every cluster, so an error in it must come from the user's files.
                     Err(errors) if at == 0 => return Err(errors),
                     Err(errors) => Err(errors.0.first().map(|error| error.problem.clone()).unwrap_or_default()),
                 };
@@ -69,17 +71,17 @@ impl<'s> Benchmark<'s> {
         self.cases.iter().filter_map(|case| Some(task(case.plan.as_ref().ok()?, study))).collect()
     }
 
-    /// The cell of each case, and the price of its architecture. It adds what the runs warn of to `warnings`.
+    /// Returns the result cell and the cost of each case, and appends the runs' warnings to `warnings`.
     fn cells(&self, runner: &Runner<'_>, warnings: &mut Vec<RunWarning>) -> Result<Vec<(Cell, Cell)>, StudyError> {
         let read = |task: &Task, trial: Trial| {
             let cells = (cell(&task.plan, &trial), reports::price(&trial.findings), remedies_for_misses(&trial));
             (cells, RunWarning::of(&task.plan, &trial.findings, &trial.records))
         };
         let (found, warned): (Vec<_>, Vec<_>) = runner.all(&self.tasks(runner.study), read)?.into_iter().unzip();
-        let asked = self.cases.iter().zip(self.names.iter().cycle()).filter(|(case, _)| case.plan.is_ok());
-        for ((case, architecture), own) in asked.zip(warned) {
+        let applicable = self.cases.iter().zip(self.names.iter().cycle()).filter(|(case, _)| case.plan.is_ok());
+        for ((case, architecture), case_warnings) in applicable.zip(warned) {
             let name = format!("{architecture} when {}", case.question.title);
-            warnings.extend(own.into_iter().map(|warning| warning.in_configuration(&name)));
+            warnings.extend(case_warnings.into_iter().map(|warning| warning.in_configuration(&name)));
         }
         let mut found = found.into_iter();
         let cells = self.cases.iter().map(|case| match &case.plan {
@@ -93,7 +95,7 @@ impl<'s> Benchmark<'s> {
         })
     }
 
-    /// The overall result, then the scenarios in which the architectures differ or miss.
+    /// Returns the overall result, then the scenarios in which the architectures differ or miss.
     fn sentences(&self, rows: &[Row]) -> Vec<Sentence> {
         let has = |row: &Row, outcome| row.cells.iter().any(|cell| cell.outcome == Some(outcome));
         let when = |label: &str, holds: &dyn Fn(&Row) -> bool| {
@@ -155,7 +157,8 @@ impl Inquiry for Benchmark<'_> {
         let title = format!("Scorecard, suite {number}");
         let tiles = |row: &Row| (row.name.clone(), row.cells.iter().map(|cell| Tile::of(cell, 0.25)).collect());
         let grid = Grid { title: title.clone(), columns: self.names.clone(), rows: rows.iter().map(tiles).collect() };
-        let asked = |of: &BuiltIn| row(of.title, &[Cell::words(of.question), Cell::words(of.name)]);
+        let suite_row =
+            |scenario: &BuiltIn| row(scenario.title, &[Cell::words(scenario.question), Cell::words(scenario.name)]);
         let answer = Answer {
             title,
             sentences,
@@ -166,7 +169,7 @@ impl Inquiry for Benchmark<'_> {
             details: vec![reports::Detail {
                 heading: "the suite".to_owned(),
                 columns: ["question", "scenario"].map(|name| Column::new(name, name)).into(),
-                rows: questions.iter().map(|question| Row { is_minor: true, ..asked(question) }).collect(),
+                rows: questions.iter().map(|question| Row { is_minor: true, ..suite_row(question) }).collect(),
             }],
             notes: vec![format!(
                 "✓ met, ✗ missed, ? inconclusive. Suite {number} has {}: {legend}. Each verdict uses its own 95 % \
@@ -176,14 +179,14 @@ impl Inquiry for Benchmark<'_> {
             pictures: vec![Diagram::Grid(grid)],
             ..study.answer("benchmark")
         };
-        // The first question runs every architecture as it is.
+        // The first scenario runs every architecture unmodified.
         let first = self.cases.iter().take(self.names.len()).filter_map(|case| case.plan.as_ref().ok());
         Ok(answer.with_run_warnings(&warnings).with_warnings(&first.map(|model| &model.plan).collect::<Vec<_>>()))
     }
 }
 
 impl Case<'_> {
-    /// The cheapest of the remedies with which the plan meets its objectives.
+    /// Describes the cheapest remedy with which the model meets its objectives.
     fn fix(&self, remedies: &[Remedy], usd_a_month: f64, runner: &Runner<'_>) -> Result<String, StudyError> {
         let with = |remedy: Remedy| {
             Some((Arc::new(self.source.model_variation(self.question.name, &remedy.sets).ok()?), remedy))
@@ -212,7 +215,7 @@ fn task(plan: &Arc<Model>, study: &Study<'_>) -> Task {
     Task { runs: study.runs.or_limit(RUNS_MAX), ..Task::new(plan, study) }
 }
 
-/// The figure of the first objective that decides the question, with the reason for a miss.
+/// Returns the cell of the first objective that decides the verdict, with the reason for a miss.
 fn cell(plan: &Plan, trial: &Trial) -> Cell {
     let row = trial.row(plan, &[]);
     let deciding = row.cells.iter().find(|cell| cell.outcome == trial.outcome).cloned().unwrap_or_default();

@@ -1,8 +1,9 @@
-//! How far the model is off a drill, and which uncertain parameters would explain that.
+//! Compares the model with a measured drill, and finds the uncertain parameters that would explain the difference.
 //!
-//! Few of some hundred parameters bear on one measure. So they are moved together, and only a group that moves the measure is
-//! halved and tried again (sequential bifurcation, Bettonvil and Kleijnen 1997). For each one that remains, the value that gives
-//! the drill's result is searched for, and run. If none is enough alone, as with two timers that race, they are moved together.
+//! Few of the hundreds of parameters affect any one metric. So they are scaled in groups, and only a group that moves
+//! the metric is split and tested again (sequential bifurcation, Bettonvil and Kleijnen 1997). For each remaining
+//! parameter, a search finds the value that reproduces the drill. If no single one is enough, as with two racing
+//! timers, they are scaled together.
 
 mod answer;
 mod scaling;
@@ -17,37 +18,38 @@ use sim_eks::{Confidence, Declaration, Model, Plan};
 use sim_study::{Findings, StudyError};
 use std::sync::Arc;
 
-/// Compares what a drill measured with the model, and finds the `--set` that would close the gap. It changes nothing.
+/// Compares a drill's measurement with the model, and finds the `--set` that would close the gap. It changes no files.
 #[derive(Clone, Debug)]
 pub struct Calibration<'s> {
     /// The cluster of the drill.
     pub source: Source<'s>,
-    /// The scenario that does what the drill did.
+    /// The scenario that reproduces the drill.
     pub scenario: &'s str,
-    /// Its plan as it is, without variants.
+    /// The scenario's unmodified plan, without variants.
     pub plan: Arc<Plan>,
-    /// The measure.
+    /// The name of the metric.
     pub measure: String,
-    /// What the drill measured, in the measure's unit.
+    /// The value that the drill measured, in the metric's unit.
     pub measured: f64,
 }
 
-/// A parameter that moves the measure towards the drill's, or several together.
+/// One or more parameters that move the metric toward the drill's value.
 struct Explanation {
     influences: Vec<Influence>,
-    /// The factors of the first that were run, 1 among them, each with its result; the closest to the drill first.
+    /// The tested factors of the first parameter, including 1, each with its result. The closest to the drill comes
+    /// first.
     tries: Vec<(f64, Cell)>,
 }
 
 /// The factors between which a parameter is varied.
 const FACTORS: [f64; 2] = [0.25, 4.0];
-/// Runs that show whether parameters matter, and the share of the gap by which they must move the measure.
+/// The screening runs per test, and the fraction of the gap by which parameters must move the metric.
 const SCREENING: u32 = 4;
 const MATTERS: f64 = 0.25;
-/// Parameters whose value is searched for, of uncertain ones and of documented ones, and the steps of that search.
+/// The numbers of uncertain and of documented parameters to search values for, and the steps per search.
 const SEARCHED: [usize; 2] = [5, 2];
 const STEPS: usize = 5;
-/// The share of the gap at which the search ends, and the share that an explanation may leave.
+/// The fraction of the gap at which the search stops, and the fraction that an explanation may leave.
 const CLOSE: f64 = 0.1;
 const EXPLAINED: f64 = 0.2;
 
@@ -63,7 +65,7 @@ impl Inquiry for Calibration<'_> {
         let base = self.model();
         let trial = runner.one(&in_full(&base, study))?;
         let mut warnings = reports::RunWarning::of(&base, &trial.findings, &trial.records);
-        // The scenario's objectives are not what this study judges.
+        // This study does not judge the scenario's objectives.
         warnings.retain(|warning| !warning.is_about_verdict());
         let findings = trial.findings;
         let model = Cell::measured(&findings, &self.measure);
@@ -74,13 +76,17 @@ impl Inquiry for Calibration<'_> {
                 Screen { asked: self, runner: &runner, gap, base: runner.one(&screening(&base, study))?.findings };
             let mut found = runner.each(&self.groups(), |group| screen.influential(group))?.concat();
             found.sort_by(|a, b| b.effect.total_cmp(&a.effect));
-            let (unsure, documented): (Vec<_>, Vec<_>) = found.into_iter().partition(|of| is_uncertain(of.parameter));
+            let (uncertain, documented): (Vec<_>, Vec<_>) =
+                found.into_iter().partition(|candidate| is_uncertain(candidate.parameter));
             let searched: Vec<_> =
-                unsure.into_iter().take(SEARCHED[0]).chain(documented.into_iter().take(SEARCHED[1])).collect();
+                uncertain.into_iter().take(SEARCHED[0]).chain(documented.into_iter().take(SEARCHED[1])).collect();
             explanations = runner.each(&searched, |influence| screen.search(vec![*influence], &model))?;
-            explanations.retain(|of| self.gap_left(of, gap) <= 1.0 - MATTERS);
-            if explanations.len() > 1 && explanations.iter().all(|of| self.gap_left(of, gap) > EXPLAINED) {
-                explanations.push(screen.search(explanations.iter().map(|of| of.influences[0]).collect(), &model)?);
+            explanations.retain(|candidate| self.gap_left(candidate, gap) <= 1.0 - MATTERS);
+            if explanations.len() > 1 && explanations.iter().all(|candidate| self.gap_left(candidate, gap) > EXPLAINED)
+            {
+                explanations.push(
+                    screen.search(explanations.iter().map(|candidate| candidate.influences[0]).collect(), &model)?,
+                );
             }
         }
         let answer = answer::answer(self, &findings, gap, explanations, study.answer("calibrate"));
@@ -89,42 +95,48 @@ impl Inquiry for Calibration<'_> {
 }
 
 impl Calibration<'_> {
-    /// The plan with the objects of its source, which all its variations have too.
+    /// Returns the plan with the objects of its source, which all its variations have too.
     fn model(&self) -> Arc<Model> {
         let objects = self.source.model_variation(self.scenario, &[]).map(|model| model.objects).unwrap_or_default();
         Arc::new(Model::new(Plan::clone(&self.plan), objects))
     }
 
-    /// The parameters that have a size and that the user has not set, by component.
+    /// Returns the scalable parameters that the user has not set, grouped by component.
     fn groups(&self) -> Vec<Vec<&'static Declaration>> {
         let is_set = |path: &str| self.plan.settings.iter().any(|setting| setting.path == path);
-        let is_open =
-            |of: &&Declaration| !of.path.starts_with("cost.") && !is_set(of.path) && self.set(of, 4.0).is_some();
+        let is_open = |parameter: &&Declaration| {
+            !parameter.path.starts_with("cost.") && !is_set(parameter.path) && self.set(parameter, 4.0).is_some()
+        };
         let open: Vec<&Declaration> = DECLARATIONS.iter().filter(is_open).collect();
-        // Longer times slow a component down and larger counts speed it up: moved together, they could cancel out.
-        let (times, others): (Vec<_>, Vec<_>) = open.into_iter().partition(|of| of.kind.contains("duration"));
+        // Longer durations slow a component down and larger counts speed it up, so they could cancel out in one group.
+        let (times, others): (Vec<_>, Vec<_>) =
+            open.into_iter().partition(|parameter| parameter.kind.contains("duration"));
         let is_together = |a: &&Declaration, b: &&Declaration| a.path.split('.').next() == b.path.split('.').next();
         times.chunk_by(is_together).chain(others.chunk_by(is_together)).map(<[_]>::to_vec).collect()
     }
 
-    /// The `--set` that multiplies a parameter.
+    /// Returns the `--set` that multiplies a parameter by `factor`.
     fn set(&self, parameter: &Declaration, factor: f64) -> Option<String> {
         let value = scaling::scaled(&self.plan.parameters.get(parameter.path)?, parameter.kind, factor)?;
         Some(format!("{}={value}", parameter.path))
     }
 
-    /// The `--set` of each of some parameters: the first is multiplied by `factor`, the others as far in their own directions.
+    /// Returns a `--set` for each parameter. The first is multiplied by `factor`, and the others by `factor` or its
+    /// inverse, depending on their direction.
     fn sets(&self, influences: &[Influence], factor: f64) -> Vec<String> {
-        let own = |of: &Influence| if of.factor == influences[0].factor { factor } else { 1.0 / factor };
-        influences.iter().filter_map(|of| self.set(of.parameter, own(of))).collect()
+        let factor_for =
+            |influence: &Influence| if influence.factor == influences[0].factor { factor } else { 1.0 / factor };
+        influences.iter().filter_map(|influence| self.set(influence.parameter, factor_for(influence))).collect()
     }
 
-    /// The plan with some parameters multiplied, as far as their ranges allow; `None` if they do not go together.
+    /// Returns the model with `group` scaled, skipping values that are out of range. Returns `None` if the combination
+    /// is invalid.
     fn scaled(&self, group: &[&Declaration], factor: f64) -> Option<Arc<Model>> {
         let mut parameters = self.plan.parameters.clone();
         let is_in_range =
             |set: &String| set.split_once('=').is_some_and(|(path, value)| parameters.set(path, value).is_ok());
-        let sets: Vec<String> = group.iter().filter_map(|of| self.set(of, factor)).filter(is_in_range).collect();
+        let sets: Vec<String> =
+            group.iter().filter_map(|parameter| self.set(parameter, factor)).filter(is_in_range).collect();
         self.source.model_variation(self.scenario, &sets).ok().map(Arc::new)
     }
 
@@ -132,13 +144,13 @@ impl Calibration<'_> {
         findings.total.iter().find(|estimate| estimate.name == self.measure)?.mean
     }
 
-    /// Whether the drill's result lies within the interval of a simulated mean.
+    /// Returns whether the drill's result is within the confidence interval of a simulated mean.
     fn agrees(&self, cell: &Cell) -> bool {
         let ends = cell.interval.or(cell.value.map(|value| [value; 2]));
         ends.is_some_and(|[low, high]| (low..=high).contains(&self.measured))
     }
 
-    /// The share of a gap that an explanation leaves.
+    /// Returns the fraction of `gap` that an explanation leaves.
     fn gap_left(&self, explanation: &Explanation, gap: f64) -> f64 {
         self.distance(&explanation.tries[0].1) / gap.abs()
     }
@@ -148,17 +160,17 @@ impl Calibration<'_> {
     }
 }
 
-/// The search for what closes a gap.
+/// The search for parameters that close a gap.
 struct Screen<'a> {
     asked: &'a Calibration<'a>,
     runner: &'a Runner<'a>,
     /// The drill's result minus the model's.
     gap: f64,
-    /// The screening runs of the plan as it is.
+    /// The screening runs of the unmodified plan.
     base: Findings,
 }
 
-/// A parameter, the factor with which it moves the measure towards the drill's, and by what share of the gap.
+/// A parameter, the factor that moves the metric toward the drill's value, and the fraction of the gap that it closes.
 #[derive(Clone, Copy)]
 struct Influence {
     parameter: &'static Declaration,
@@ -175,7 +187,7 @@ impl Screen<'_> {
                 .zip(effects)
                 .filter_map(|(factor, effect)| Some(Influence { parameter, factor, effect: effect? }));
             return Ok(both
-                .filter(|of| of.effect >= MATTERS)
+                .filter(|influence| influence.effect >= MATTERS)
                 .max_by(|a, b| a.effect.total_cmp(&b.effect))
                 .into_iter()
                 .collect());
@@ -187,27 +199,31 @@ impl Screen<'_> {
         Ok([self.influential(first)?, self.influential(second)?].concat())
     }
 
-    /// The share of the gap that some parameters close when they are multiplied; `None` if that cannot be run.
+    /// Returns the fraction of the gap that scaling `group` closes, or `None` if the scaled model cannot be run.
     fn effect(&self, group: &[&Declaration], factor: f64) -> Result<Option<f64>, StudyError> {
         let Some(plan) = self.asked.scaled(group, factor) else { return Ok(None) };
         let findings = self.runner.one(&screening(&plan, self.runner.study))?.findings;
         Ok(self.asked.mean(&findings).zip(self.asked.mean(&self.base)).map(|(moved, base)| (moved - base) / self.gap))
     }
 
-    /// Narrows down the factor that closes the gap, by false position.
+    /// Finds the factor that closes the gap, by the false position method.
     fn search(&self, influences: Vec<Influence>, model: &Cell) -> Result<Explanation, StudyError> {
-        let asked = self.asked;
-        let mut tries = vec![(1.0, model.clone())];
-        // Factors, each with the share of the gap that it closes.
+        let calibration = self.asked;
+        let mut attempts = vec![(1.0, model.clone())];
+        // Factors, each with the fraction of the gap that it closes.
         let (mut short, mut beyond, mut factor) = ((1.0, 0.0), None, influences[0].factor);
         for _ in 0..STEPS {
-            let Ok(plan) = asked.source.model_variation(asked.scenario, &asked.sets(&influences, factor)).map(Arc::new)
+            let Ok(plan) = calibration
+                .source
+                .model_variation(calibration.scenario, &calibration.sets(&influences, factor))
+                .map(Arc::new)
             else {
                 break;
             };
             let findings = self.runner.one(&in_full(&plan, self.runner.study))?.findings;
-            tries.push((factor, Cell::measured(&findings, &asked.measure)));
-            let Some(closed) = asked.mean(&findings).map(|mean| 1.0 + (mean - asked.measured) / self.gap) else {
+            attempts.push((factor, Cell::measured(&findings, &calibration.measure)));
+            let Some(closed) = calibration.mean(&findings).map(|mean| 1.0 + (mean - calibration.measured) / self.gap)
+            else {
                 break;
             };
             if closed < 1.0 {
@@ -218,8 +234,8 @@ impl Screen<'_> {
             let Some(beyond) = beyond.filter(|_| (closed - 1.0).abs() > CLOSE) else { break };
             factor = short.0 + (beyond.0 - short.0) * (1.0 - short.1) / (beyond.1 - short.1);
         }
-        tries.sort_by(|a, b| asked.distance(&a.1).total_cmp(&asked.distance(&b.1)));
-        Ok(Explanation { influences, tries })
+        attempts.sort_by(|a, b| calibration.distance(&a.1).total_cmp(&calibration.distance(&b.1)));
+        Ok(Explanation { influences, tries: attempts })
     }
 }
 
@@ -235,7 +251,7 @@ fn screening(plan: &Arc<Model>, study: &Study<'_>) -> Task {
     task(plan, study).exactly(SCREENING.min(in_full(plan, study).first_look()))
 }
 
-/// A measured incident struck one zone, so it is not compared with the worst of all.
+/// Creates a task for a single zone. A measured incident affected one zone, so it is not compared with the worst zone.
 fn task(plan: &Arc<Model>, study: &Study<'_>) -> Task {
     Task::new(&Arc::new(Model::clone(plan).in_this_zone()), study).with_all_metrics()
 }

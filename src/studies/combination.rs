@@ -1,22 +1,23 @@
-//! One plan of a study that varies something.
+//! One combination of settings in a sweep or sizing study.
 
 use reports::Row;
 use sim_eks::Plan;
 use std::sync::Arc;
 
-/// One plan of a study that varies something, and what is set in it.
+/// A plan, with the settings that distinguish it from the study's other plans.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Combination {
-    /// Its name in the answer.
+    /// The name in the study's result.
     pub name: String,
-    /// What is set, by path. All combinations of a study have the same paths, and objectives on the same measures.
+    /// The settings, as paths and values. All combinations of a study have the same paths and objectives on the same
+    /// metrics.
     pub settings: Vec<(String, String)>,
     /// The plan.
     pub plan: Arc<Plan>,
 }
 
 impl Combination {
-    /// A row with its name and settings.
+    /// Returns `row` with this combination's name and settings.
     pub(super) fn named(&self, row: Row) -> Row {
         Row { name: self.name.clone(), settings: self.settings.clone(), ..row }
     }

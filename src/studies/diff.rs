@@ -1,4 +1,4 @@
-//! A cluster before and after a change, over the same incidents and with the same random numbers.
+//! Compares a cluster before and after a change, over the same incidents and with common random numbers.
 //!
 //! ```text
 //!   Comparison --incidents--> two models for each row --runs, metrics, finding--> lines --causes--> Answer
@@ -33,29 +33,30 @@ use sim_study::StudyError;
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct DiffScenarios {
-    /// A suite of the benchmark. Questions that apply to neither side are left out.
+    /// A benchmark suite. Scenarios that apply to neither side are skipped.
     pub suite: Option<Suite>,
     /// Built-in scenarios and scenario files.
     pub named: Vec<String>,
-    /// The scenario file of each side, if the sides are such files. They are run too, if they have faults or changes.
+    /// The scenario file of each side, if the sides are scenario files. They are run too if they have faults or
+    /// changes.
     pub of_sides: Option<[String; 2]>,
 }
 
-/// Finds the incidents that a change makes worse or better, and the part of the change that does it.
+/// Finds the incidents that a change makes worse or better, and the part of the change that is responsible.
 pub struct Diff<'s> {
     comparison: &'s Comparison,
-    /// What both sides share. Its imported files are those of a side.
+    /// The settings that both sides share. Each side supplies its own imported files.
     source: Source<'s>,
     limits: Limits,
-    /// Normal operation first. Empty if neither side has anything to simulate.
+    /// The incidents, starting with normal operation. Empty if neither side has anything to simulate.
     incidents: Vec<Incident>,
 }
 
 impl<'s> Diff<'s> {
-    /// Loads every scenario for both sides. `source` has the settings that they share.
+    /// Loads every scenario for both sides. `source` has their shared settings.
     ///
     /// # Errors
-    /// All that is wrong with a side that no scenario loads for, or with a named scenario that loads for neither.
+    /// Returns all errors of a side for which no scenario loads, or of a named scenario that loads for neither side.
     pub fn new(
         comparison: &'s Comparison,
         source: Source<'s>,
@@ -65,7 +66,7 @@ impl<'s> Diff<'s> {
         Ok(Diff { comparison, source, limits, incidents: incidents::of(comparison, source, scenarios)? })
     }
 
-    /// Whether the change affects any model, so that the answer needs runs.
+    /// Returns whether the change affects any model, so that runs are needed.
     pub fn needs_runs(&self) -> bool {
         self.incidents.iter().any(Incident::is_simulated)
     }
@@ -83,8 +84,8 @@ impl Inquiry for Diff<'_> {
 
     fn answer(&self, study: &Study<'_>) -> Result<Answer, StudyError> {
         // Each interim analysis takes the earlier runs from a store.
-        let own = Store::default();
-        let runner_study = Study { finished: Some(study.finished.unwrap_or(&own)), ..*study };
+        let memory_store = Store::default();
+        let runner_study = Study { finished: Some(study.finished.unwrap_or(&memory_store)), ..*study };
         let runner = Runner::new(&runner_study)?;
         let rows = runner.each(&self.incidents, |incident| self.row(incident, &runner))?;
         Ok(self.answer_from(&rows, study))

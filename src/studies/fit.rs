@@ -1,4 +1,4 @@
-//! The run that shows how well a model reproduces the measurements of the real cluster.
+//! Checks how well a model reproduces the measurements of the real cluster.
 
 use super::{Answer, Source};
 use crate::Study;
@@ -12,31 +12,32 @@ use sim_study::{StudyError, Subject};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// The parts of the run between which it can be interrupted.
+/// The number of time slices of the run. It can be interrupted between them.
 const PARTS: u64 = 100;
 
-/// One run of the healthy cluster at the measured load, whatever the faults and the traffic of its scenario.
+/// One run of the healthy cluster at the measured load, ignoring the scenario's faults and traffic.
 #[derive(Clone, Debug, Default)]
 pub struct FitCheck {
-    /// `None` without measurements.
+    /// The model to run; `None` without measurements.
     healthy: Option<Arc<Model>>,
 }
 
 impl FitCheck {
-    /// The check of the `model` that a source gives for a scenario.
+    /// Creates the check for the `model` that `source` has loaded for `scenario`.
     ///
     /// # Errors
-    /// All that is wrong with the scenario, if it has to be loaded again.
+    /// Returns all errors of the scenario, if it has to be reloaded.
     pub fn new(source: Source<'_>, scenario: &str, model: &Model) -> Result<FitCheck, InputErrors> {
-        // Without jitter no model has the measured tail, and that is no fault of the model.
+        // Without jitter, no model can reproduce the measured tail latency, so the check always uses jitter.
         let reload = |sets: &[String]| Source { still: false, ..source }.model(scenario, sets);
         FitCheck::with_reload(model, source.still, reload)
     }
 
-    /// The same where `reload` gives the model with jitter, and with further settings.
+    /// Creates the check with a custom loader. `reload` loads the model with jitter and additional settings.
     ///
     /// # Errors
-    /// Those of `reload`, which is called if the model `is_still` or at its measured peak.
+    /// Returns the errors of `reload`, which is called if the model `is_still` (has no jitter) or is at its measured
+    /// peak.
     pub fn with_reload<E>(
         model: &Model,
         is_still: bool,
@@ -50,15 +51,15 @@ impl FitCheck {
         };
         // At the peak, usage that the scenario does not state comes from the measurements, and so is not missing.
         healthy.iter_mut().filter(|_| is_at_peak).for_each(raise_to_mean_cpu);
-        // One replication is compared with the measurements, so it must not have the error of a sample.
+        // A single replication is compared with the measurements, so it must be free of sampling error.
         healthy.iter_mut().for_each(|model| model.objects.exact = true);
         Ok(FitCheck { healthy: healthy.map(Arc::new) })
     }
 
-    /// Runs the cluster with the study's seed, and compares it with the measurements. `None` if there are none.
+    /// Runs the cluster with the study's seed and compares it with the measurements. Returns `None` if there are none.
     ///
     /// # Errors
-    /// [`StudyError::Interrupted`] if `stop` was raised, or [`StudyError::Stuck`] if the simulator fails.
+    /// [`StudyError::Interrupted`] if `stop` was set, or [`StudyError::Stuck`] if the simulator fails.
     pub fn run(&self, study: &Study<'_>) -> Result<Option<Fit>, StudyError> {
         let Some(model) = &self.healthy else { return Ok(None) };
         let mut run = Run::of_model(model, study.seed, 0);
@@ -72,7 +73,7 @@ impl FitCheck {
         Ok(Some(Fit::of(model, &run.workload_usage())))
     }
 
-    /// The answer of a study, with a warning if the model fits poorly.
+    /// Adds a warning to a study's result if the model fits poorly.
     ///
     /// # Errors
     /// As [`FitCheck::run`].

@@ -1,54 +1,55 @@
-//! How much more a cluster has to do than today.
+//! Scales a cluster's workloads and traffic for capacity planning.
 
 use scenarios::problem::did_you_mean;
 use sim_eks::Plan;
 use sim_eks::plan::{Change, Deployment};
 
-/// By how much workloads grow.
+/// The growth factors of the workloads.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Growth {
-    /// The factor of all applications; `None` if they stay as they are. What the cluster itself needs does not grow.
+    /// The factor for all applications; `None` leaves them unchanged. System workloads do not grow.
     pub all: Option<f64>,
-    /// Factors of single workloads by `name` or `namespace/name`, in the place of `all`.
+    /// Factors for individual workloads by `name` or `namespace/name`. They override `all`.
     pub single: Vec<(String, f64)>,
 }
 
-/// Why a plan cannot grow so.
+/// The reason why growth cannot be applied to a plan.
 #[derive(Debug, thiserror::Error)]
 pub enum GrowthError {
-    /// No workload has this name; with a hint at the nearest one.
+    /// No workload has this name. The second field suggests the closest match.
     #[error("--load {0}: the cluster has no workload with this name{1}")]
     Unknown(String, String),
-    /// It would have so many pods.
+    /// The grown cluster would have this many pods, which exceeds the limit.
     #[error("the workloads would grow to {0} pods, but the limit is {PODS_MAX}")]
     TooLarge(u64),
 }
 
-/// The most pods that Kubernetes supports in a cluster.
+/// The maximum number of pods that Kubernetes supports in a cluster.
 const PODS_MAX: u64 = 150_000;
 
 impl Growth {
-    /// Multiplies a plan's traffic, the replicas and load of its workloads, and what its changes scale them to. Returns the names of
-    /// those that a HorizontalPodAutoscaler's maximum holds back.
+    /// Multiplies a plan's traffic, the replicas and load of its workloads, and the targets of its scaling steps.
+    /// Returns the names of the workloads that are capped by their HorizontalPodAutoscaler's maximum.
     ///
     /// # Errors
-    /// [`GrowthError`]; the plan is of no use then.
+    /// Returns a [`GrowthError`], after which the plan must not be used.
     pub fn apply(&self, plan: &mut Plan) -> Result<Vec<String>, GrowthError> {
         if let Some((name, _)) =
-            self.single.iter().find(|(name, _)| !plan.deployments.iter().any(|of| is_called(of, name)))
+            self.single.iter().find(|(name, _)| !plan.deployments.iter().any(|workload| is_called(workload, name)))
         {
             return Err(GrowthError::Unknown(
                 name.clone(),
-                did_you_mean(name, plan.deployments.iter().map(|of| &*of.name)),
+                did_you_mean(name, plan.deployments.iter().map(|workload| &*workload.name)),
             ));
         }
         let factors: Vec<f64> = plan.deployments.iter().map(|deployment| self.of(deployment)).collect();
-        let (before, mut held_back) = (most_pods(plan), Vec::new());
+        let (before, mut capped) = (most_pods(plan), Vec::new());
         for (deployment, &factor) in plan.deployments.iter_mut().zip(&factors) {
-            let wanted = times(deployment.replicas.into(), factor) as u32;
-            let most = deployment.control.autoscaler.map_or(u32::MAX, |bounds| bounds.max.max(deployment.replicas));
-            held_back.extend((wanted > most).then(|| deployment.name.clone()));
-            deployment.replicas = wanted.min(most);
+            let desired = times(deployment.replicas.into(), factor) as u32;
+            let max_replicas =
+                deployment.control.autoscaler.map_or(u32::MAX, |bounds| bounds.max.max(deployment.replicas));
+            capped.extend((desired > max_replicas).then(|| deployment.name.clone()));
+            deployment.replicas = desired.min(max_replicas);
             deployment.control.load_milli_cpu = deployment.control.load_milli_cpu.map(|load| times(load, factor));
         }
         for step in &mut plan.steps {
@@ -62,24 +63,24 @@ impl Growth {
         }
         if let Some(factor) = self.all {
             plan.scale_traffic(factor);
-            // The requests cause as much more of the load, which must not count twice.
+            // The part of the load that requests cause grows too, and must not be counted twice.
             for server in &mut plan.traffic.servers {
                 server.replaces_load_milli = times(server.replaces_load_milli, factor);
             }
         }
         match most_pods(plan) {
             pods if pods > PODS_MAX.max(before) => Err(GrowthError::TooLarge(pods)),
-            _ => Ok(held_back),
+            _ => Ok(capped),
         }
     }
 
     fn of(&self, deployment: &Deployment) -> f64 {
-        let own = self.single.iter().rfind(|(name, _)| is_called(deployment, name)).map(|(_, factor)| *factor);
-        own.or(self.all.filter(|_| scenarios::is_application(deployment))).unwrap_or(1.0)
+        let single = self.single.iter().rfind(|(name, _)| is_called(deployment, name)).map(|(_, factor)| *factor);
+        single.or(self.all.filter(|_| scenarios::is_application(deployment))).unwrap_or(1.0)
     }
 }
 
-/// Rounds up, but not for the dust of a product: 1.1 times 50 is 55.
+/// Multiplies and rounds up, ignoring floating-point error: 1.1 times 50 is 55.
 fn times(amount: u64, factor: f64) -> u64 {
     (amount as f64 * factor - 1e-6).ceil() as u64
 }

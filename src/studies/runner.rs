@@ -1,4 +1,4 @@
-//! Runs the plans of a study side by side, and counts their runs for the progress bar.
+//! Runs the plans of a study in parallel, and counts their runs for the progress bar.
 
 use crate::Study;
 use crate::trial::{Task, Trial};
@@ -6,10 +6,10 @@ use rayon::prelude::*;
 use sim_study::StudyError;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
-/// The threads of a study, which its plans and their replications share.
+/// The thread pool that a study's plans and replications share.
 pub(crate) struct Runner<'s> {
     pub study: &'s Study<'s>,
-    /// `None` for a single thread, which is the caller's.
+    /// `None` if everything runs on the caller's thread.
     pool: Option<rayon::ThreadPool>,
     done: AtomicU32,
     expected: AtomicU32,
@@ -32,13 +32,14 @@ impl<'s> Runner<'s> {
         }
     }
 
-    /// Runs all tasks, and keeps what `read` makes of each, in their order.
+    /// Runs all tasks and returns the result of `read` for each, in order.
     pub fn all<T: Send>(&self, tasks: &[Task], read: impl Fn(&Task, Trial) -> T + Sync) -> Result<Vec<T>, StudyError> {
         self.expected.fetch_add(tasks.iter().map(Task::first_look).fold(0, u32::saturating_add), Relaxed);
         self.each(tasks, |task| Ok(read(task, self.counted(task)?)))
     }
 
-    /// Does something for each item, side by side. The error is that of the first item that has one, whatever the threads.
+    /// Calls `work` for each item in parallel. On failure, returns the error of the first item, regardless of
+    /// scheduling.
     pub fn each<I: Sync, T: Send>(
         &self,
         items: &[I],
@@ -58,7 +59,7 @@ impl<'s> Runner<'s> {
             (self.study.progress)(self.done.fetch_add(1, Relaxed) + 1, expected);
         };
         let trial = task.run(&Study { progress: &progress, ..*self.study }, usize::from(self.pool.is_none()))?;
-        // Runs that screening has saved count as done.
+        // Runs that screening has skipped count as done.
         self.done.fetch_add(first.saturating_sub(trial.findings.replications), Relaxed);
         Ok(trial)
     }

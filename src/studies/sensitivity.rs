@@ -1,7 +1,7 @@
-//! Tests whether a verdict holds at the ends of the plausible ranges of what the run assumes.
+//! Tests whether a verdict holds at both ends of the plausible range of each assumption.
 //!
-//! The short check spends at most half of the work of the original runs. Work is counted in events and requests, never on
-//! a clock, so the result is the same on every machine.
+//! The short check spends at most half of the work of the original runs. Work is counted in events and requests instead
+//! of wall-clock time, so the result is the same on every machine.
 
 mod relevance;
 mod reruns;
@@ -17,19 +17,19 @@ use sim_eks::Model;
 use sim_eks::record::DetailedRecord;
 use sim_study::{Findings, StudyError};
 
-/// The most assumptions that the short check tests at both ends.
+/// The maximum number of assumptions that the short check tests at both ends.
 const FEW: usize = 6;
-/// A user who asks for fewer replications wants a quick look, and gets no short check.
+/// The short check is skipped if the user asks for fewer replications than this.
 const QUICK_LOOK: u32 = 6;
-/// The part of the original work that the short check may plan to spend. It leaves a margin below one half, since the
+/// The fraction of the original work that the short check may plan to spend. It is a little below one half, because the
 /// work of a rerun is only known afterwards.
 const BUDGET_SHARE: f64 = 0.47;
 
-/// How many assumptions are tested.
+/// The number of assumptions to test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Depth {
-    /// The few on the causal path, within half of the work of the original runs.
+    /// Only the few assumptions on the causal path, within half of the work of the original runs.
     Short,
     /// Every assumption that the run makes, at both ends.
     Full,
@@ -41,13 +41,13 @@ pub enum Depth {
 pub struct Baseline<'a> {
     /// The model. If it is judged in every zone, its faults are in the zone that decides.
     pub model: &'a Model,
-    /// What its replications tell.
+    /// The findings of the model's replications.
     pub findings: &'a Findings,
     /// The diagnosis of each objective's metric.
     pub diagnoses: &'a [Diagnosis],
-    /// Some of its records.
+    /// The records of some of the runs.
     pub records: &'a [DetailedRecord],
-    /// The number of runs that the answer took in all, which sets the budget of the short check.
+    /// The total number of runs behind the verdict, which sets the budget of the short check.
     pub runs: u32,
 }
 
@@ -60,7 +60,7 @@ pub struct AssumptionCheck<'a> {
 }
 
 impl<'a> Baseline<'a> {
-    /// The runs of one model, in each zone in which it was judged.
+    /// Creates a baseline from the runs of one model, counting every zone in which it was judged.
     pub fn new(
         model: &'a Model,
         findings: &'a Findings,
@@ -71,13 +71,13 @@ impl<'a> Baseline<'a> {
         Baseline { model, findings, diagnoses, records, runs }
     }
 
-    /// The mean work of one run.
+    /// Returns the mean work of one run.
     fn work_per_run(&self) -> u64 {
         let total: u64 = self.records.iter().map(|record| record.details.work).sum();
         (total / self.records.len().max(1) as u64).max(1)
     }
 
-    /// The verdict, and the judgements with the deciding ones first.
+    /// Returns the verdict and the judgements, with the deciding ones first.
     fn judged(&self) -> Option<(Judged, Vec<Judgement>)> {
         let objectives = judge_all(&self.model.objectives, self.findings);
         let verdict = Verdict { missed: objectives.iter().any(|it| it.outcome == Judged::Missed), objectives };
@@ -86,7 +86,7 @@ impl<'a> Baseline<'a> {
         Some((outcome, verdict.deciding().into_iter().chain(others).cloned().collect()))
     }
 
-    /// The zone that fails, if the verdict is about every zone.
+    /// Returns the failed zone that decides the verdict, if every zone was judged.
     fn deciding_zone(&self) -> Option<String> {
         let zone = self.model.struck_zone().filter(|_| self.model.judges_every_zone())?;
         Some(self.model.cluster.zones[zone.index()].name.clone())
@@ -94,7 +94,7 @@ impl<'a> Baseline<'a> {
 }
 
 impl<'a> AssumptionCheck<'a> {
-    /// For the model that `source` gives for a scenario with further settings.
+    /// Creates a check for the model that `source` loads for `scenario` with the additional `sets`.
     pub fn new(source: Source<'a>, scenario: &'a str, sets: &'a [String]) -> Self {
         AssumptionCheck { source, scenario, sets }
     }
@@ -106,10 +106,10 @@ impl<'a> AssumptionCheck<'a> {
     pub fn add_to(&self, report: &mut Report, depth: Depth, study: &Study<'_>) -> Result<(), StudyError> {
         let (model, records) = (report.model().without_variants(), report.detailed_records());
         let mut baseline = Baseline::new(&model, &report.findings, &report.diagnoses, &records);
-        let of_variants = report.variants.iter().map(|variant| variant.findings.replications);
-        let of_other_zones = report.follow_up.other_zones.iter().map(|zone| zone.runs);
-        baseline.runs = of_variants.chain(of_other_zones).fold(report.findings.replications, u32::saturating_add);
-        // The verdict that a variant's own objective decides is not the one that is tested here.
+        let variant_runs = report.variants.iter().map(|variant| variant.findings.replications);
+        let other_zone_runs = report.follow_up.other_zones.iter().map(|zone| zone.runs);
+        baseline.runs = variant_runs.chain(other_zone_runs).fold(report.findings.replications, u32::saturating_add);
+        // The short check skips a verdict that is decided by a variant's own objective.
         let is_own_verdict = baseline.judged().map(|(outcome, _)| outcome) == reports::verdict(report).outcome();
         if is_own_verdict || depth == Depth::Full {
             report.sensitivity = self.run(&baseline, depth, study)?;
@@ -128,8 +128,8 @@ impl<'a> AssumptionCheck<'a> {
         depth: Depth,
         study: &Study<'_>,
     ) -> Result<Option<Sensitivity>, StudyError> {
-        let is_quick_look = study.runs != Runs::default() && baseline.findings.replications < QUICK_LOOK;
-        if baseline.model.modes.probes_off || depth == Depth::Short && is_quick_look {
+        let has_few_replications = study.runs != Runs::default() && baseline.findings.replications < QUICK_LOOK;
+        if baseline.model.modes.probes_off || depth == Depth::Short && has_few_replications {
             return Ok(None);
         }
         let Some((verdict, judgements)) = baseline.judged() else { return Ok(None) };
@@ -165,7 +165,8 @@ impl<'a> AssumptionCheck<'a> {
         Ok(Some(sensitivity))
     }
 
-    /// The model at one end, with its faults in the zone that matters; `None` if the cluster cannot have that value.
+    /// Loads the model at one end of an assumption, with its faults in the relevant zone. Returns `None` if the value
+    /// is invalid for the cluster.
     fn model_at(&self, assumed: &Assumed, sets: &[String], baseline: &Baseline<'_>) -> Option<Model> {
         let sets = [self.sets, sets, &["variants=null".to_owned()]].concat();
         let mut model = self.source.model_variation(self.scenario, &sets).ok()?;
@@ -173,7 +174,7 @@ impl<'a> AssumptionCheck<'a> {
         model.objectives.clone_from(&baseline.model.objectives);
         model.warm_up = baseline.model.warm_up;
         model.modes = baseline.model.modes;
-        // Nothing tells which zone a single NAT gateway would be in, so it is tested in the zone that fails.
+        // The zone of a single NAT gateway is unknown, so the fault is moved to the gateway's zone.
         let gateways = &model.cluster.network.nat_gateways;
         let has_lost_gateways = assumed.assumption.mechanism == Mechanism::Egress
             && gateways.len() < baseline.model.cluster.network.nat_gateways.len();
@@ -187,7 +188,7 @@ impl<'a> AssumptionCheck<'a> {
     }
 }
 
-/// An assumption as the report holds it before any rerun.
+/// Creates the report entry for an assumption before any rerun.
 fn untested(assumed: &Assumed, is_relevant: bool, verdict: Judged) -> TestedAssumption {
     let Assumed { assumption, value, ends, .. } = assumed;
     let mut tested = TestedAssumption::default();
@@ -207,10 +208,10 @@ fn untested(assumed: &Assumed, is_relevant: bool, verdict: Judged) -> TestedAssu
     tested
 }
 
-/// The ends to run, in the order in which they get the budget.
+/// Returns the ends to run, in the order in which they get the budget.
 ///
-/// A false MET is the worst answer, so every relevant end that could turn it is run, before any other. After another
-/// verdict the figure matters too, and the second end of an assumption only waits for the first ends of the next few.
+/// A false MET is the worst result, so every relevant end that could flip it runs first. For other verdicts the value
+/// matters too, so the second end of an assumption waits only for the first ends of the next few.
 fn candidates(sensitivity: &Sensitivity) -> Vec<Candidate> {
     let is_met = sensitivity.verdict == Judged::Met;
     let delay = if is_met { sensitivity.assumptions.len() } else { 3 };

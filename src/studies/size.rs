@@ -1,6 +1,6 @@
-//! The cheapest size of a cluster that meets every objective, and what limits it.
+//! Finds the cheapest cluster size that meets every objective, and the resource that limits it.
 //!
-//! [`Sizing`] makes the candidates from the user's files, and [`Size`] takes ready ones. Both hand them to one search.
+//! [`Sizing`] builds the candidates from the user's files, and [`Size`] takes prebuilt ones. Both use the same search.
 
 mod answer;
 mod bound;
@@ -33,35 +33,35 @@ use sim_eks::{Model, Plan};
 use sim_study::StudyError;
 use std::sync::Arc;
 
-/// A configuration that could do.
+/// A candidate configuration.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Candidate {
-    /// Its plan. The first of its settings is the number of nodes.
+    /// The plan and its settings. The first setting is the number of nodes.
     pub combination: Combination,
-    /// Nodes of the group that is sized.
+    /// The number of nodes in the sized group.
     pub nodes: u32,
-    /// Their instance type.
+    /// The instance type of those nodes.
     pub instance_type: String,
-    /// The values of `--set` that make it.
+    /// The `--set` arguments that produce the candidate.
     pub sets: Vec<String>,
-    /// What to change in the user's files to have it: `shop.toml:9: desired 6 → 9`.
+    /// The equivalent edits to the user's files, such as `shop.toml:9: desired 6 → 9`.
     pub changes: Vec<String>,
 }
 
-/// Finds the cheapest candidate that meets every objective of its plan, with a chance of at least 95 %.
+/// Finds the cheapest candidate that meets every objective of its plan, with at least 95 % confidence.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Size {
-    /// The question that each candidate must answer, as a title.
+    /// The title of the study.
     pub title: String,
     /// The candidates, in any order.
     pub candidates: Vec<Candidate>,
-    /// What a reader must know of how they were made.
+    /// Notes for the reader on how the candidates were built.
     pub notes: Vec<String>,
 }
 
 impl OfPlans for Size {
     fn plans(&self) -> Vec<&Plan> {
-        self.candidates.iter().map(|of| &*of.combination.plan).collect()
+        self.candidates.iter().map(|candidate| &*candidate.combination.plan).collect()
     }
 
     fn work_on(&self, models: &[Arc<Model>], study: &Study<'_>) -> Work {
@@ -74,7 +74,7 @@ impl OfPlans for Size {
 }
 
 impl Size {
-    /// A search that asks for nothing but the objectives of the plans.
+    /// Creates a search whose only requirements are the objectives of the plans.
     fn search(&self, models: &[Arc<Model>]) -> Search {
         let choice = |(candidate, model): (&Candidate, &Arc<Model>)| Choice {
             name: candidate.combination.name.clone(),
@@ -102,7 +102,7 @@ impl Size {
 }
 
 impl Candidate {
-    /// What it shares with the candidates that differ from it by their number of nodes alone.
+    /// Returns the settings that the candidate shares with those that differ only in their number of nodes.
     fn family(&self) -> &[(String, String)] {
         self.combination.settings.get(1..).unwrap_or_default()
     }

@@ -1,4 +1,4 @@
-//! Where the plans of a study come from: the user's files, read once, under any scenario and with further settings.
+//! The input of a study: the user's files, read once and loaded under any scenario with additional settings.
 
 use scenarios::assumptions::{self, Assumed};
 use scenarios::price_file::OwnPrices;
@@ -7,26 +7,26 @@ use sim_eks::plan::{Deployment, NoteKind};
 use sim_eks::{Model, Plan};
 use std::path::Path;
 
-/// A cluster and what runs on it. The default stands for the example cluster of each scenario.
+/// A cluster and its workloads. The default uses the example cluster of each scenario.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Source<'a> {
     /// An eksctl file (`--cluster`).
     pub cluster: Option<&'a Path>,
-    /// What `-f` has read, a pod trace, and where variables come from.
+    /// The files that `-f` has read, a pod trace, and the source of variables.
     pub extras: Extras<'a>,
-    /// What is set in every plan (`--set`).
+    /// The settings for every plan (`--set`).
     pub sets: &'a [String],
     /// The user's own prices (`--prices`).
     pub prices: Option<&'a OwnPrices>,
-    /// Whether every law is replaced by its median (`--still`).
+    /// Whether every distribution is replaced by its median (`--still`).
     pub still: bool,
 }
 
 impl Source<'_> {
-    /// The model of a scenario with further settings, each as `--set` takes it.
+    /// Loads the model of a scenario with additional settings in `--set` syntax.
     ///
     /// # Errors
-    /// All that is wrong with it.
+    /// Returns all errors in the input.
     pub fn model(&self, scenario: &str, sets: &[String]) -> Result<Model, InputErrors> {
         let plan = self.load(scenario, sets)?;
         match scenarios::fitted(scenario, &plan) {
@@ -35,47 +35,49 @@ impl Source<'_> {
         }
     }
 
-    /// The same without variants, and with the workloads that the cluster has as it is: pods that are made up in proportion to
-    /// a cluster would otherwise grow with its nodes.
+    /// Loads the model without variants, keeping the workloads of the unchanged cluster. Example pods are generated in
+    /// proportion to the cluster and would otherwise grow with its nodes.
     ///
     /// # Errors
-    /// All that is wrong with it.
+    /// Returns all errors in the input.
     pub fn model_variation(&self, scenario: &str, sets: &[String]) -> Result<Model, InputErrors> {
-        let alone = |sets: &[String]| match self.model(scenario, sets) {
+        let load_without_variants = |sets: &[String]| match self.model(scenario, sets) {
             Ok(model) => Ok(model.without_variants()),
-            // A variant may refuse what the scenario itself can have.
+            // A variant may reject a setting that is valid for the scenario itself.
             Err(errors) => self.model(scenario, &[sets, &["variants=null".to_owned()]].concat()).map_err(|_| errors),
         };
-        let plan = alone(sets);
-        let is_of_cluster =
+        let plan = load_without_variants(sets);
+        let is_cluster_setting =
             |set: &String| matches!(set.split(['.', '=']).next().map(str::trim), Some("nodes" | "cluster"));
-        if !sets.iter().any(is_of_cluster) || plan.as_ref().is_ok_and(|plan| !has_made_up_pods(plan)) {
+        if !sets.iter().any(is_cluster_setting) || plan.as_ref().is_ok_and(|plan| !has_made_up_pods(plan)) {
             return plan;
         }
-        let others: Vec<String> = sets.iter().filter(|set| !is_of_cluster(set)).cloned().collect();
+        let others: Vec<String> = sets.iter().filter(|set| !is_cluster_setting(set)).cloned().collect();
         match self.model(scenario, &others) {
-            Ok(as_it_is) if has_made_up_pods(&as_it_is) => alone(&[sets, &listed(&as_it_is)].concat()),
+            Ok(unchanged) if has_made_up_pods(&unchanged) => {
+                load_without_variants(&[sets, &listed(&unchanged)].concat())
+            }
             _ => plan,
         }
     }
 
-    /// Where the user's files say how large a node group is, and of which type.
+    /// Returns the positions in the user's files that set a node group's size and instance type.
     pub fn size_of_group(&self, scenario: &str, group: &str) -> Vec<Written> {
         size_of_group(&Request { scenario, cluster: self.cluster, sets: &[], still: false }, self.extras, group)
     }
 
-    /// The settings that give a changed cluster the pods that were made up in proportion to the earlier one, if they differ.
+    /// Returns the settings that give a changed cluster the example pods of the original one, if they differ.
     pub(super) fn sets_for_same_pods(before: &Plan, after: &Plan) -> Vec<String> {
         let differ = has_made_up_pods(before) && has_made_up_pods(after) && before.deployments != after.deployments;
         if differ { listed(before) } else { Vec::new() }
     }
 
-    /// The file and address of the Terraform resource that defines a node group, if one does.
+    /// Returns the file and address of the Terraform resource that defines a node group, if there is one.
     pub(crate) fn resource_of_group(&self, group: &str) -> Option<String> {
         self.extras.imported.filter(|_| self.cluster.is_none())?.resource_of_group(group)
     }
 
-    /// The assumptions of the model that a scenario gives with further settings.
+    /// Returns the assumptions of the model that `scenario` produces with the additional `sets`.
     pub(crate) fn assumptions(
         &self,
         scenario: &str,
@@ -87,7 +89,7 @@ impl Source<'_> {
         assumptions::of_model(model, &request, self.extras)
     }
 
-    /// The model of a scenario as it is written, without the settings that fit a suite to the cluster.
+    /// Loads a scenario as written, without the settings that adapt a suite to the cluster.
     pub(super) fn load(&self, scenario: &str, sets: &[String]) -> Result<Model, InputErrors> {
         let sets = [self.prices.map_or(&[][..], |prices| &prices.sets), self.sets, sets].concat();
         let request = Request { scenario, cluster: self.cluster, sets: &sets, still: self.still };
@@ -101,11 +103,14 @@ fn has_made_up_pods(plan: &Plan) -> bool {
     plan.pod_trace.is_none() && plan.notes.iter().any(|note| note.kind == NoteKind::Filled && note.field == "workload")
 }
 
-/// The settings that list the made-up Deployments of a plan.
+/// Returns the settings that list a plan's example Deployments explicitly.
 fn listed(plan: &Plan) -> Vec<String> {
-    let table = |of: &Deployment| {
-        let (cpu, memory) = (of.requests.milli_cpu, of.requests.memory_mib);
-        format!(r#"{{ name = "{}", replicas = {}, cpu = "{cpu}m", memory = "{memory}Mi" }}"#, of.name, of.replicas)
+    let table = |workload: &Deployment| {
+        let (cpu, memory) = (workload.requests.milli_cpu, workload.requests.memory_mib);
+        format!(
+            r#"{{ name = "{}", replicas = {}, cpu = "{cpu}m", memory = "{memory}Mi" }}"#,
+            workload.name, workload.replicas
+        )
     };
     let tables: Vec<String> = scenarios::applications(plan).map(table).collect();
     let unset = ["pods_per_node", "deployments", "cpu", "memory"].map(|key| format!("workload.{key}=null"));

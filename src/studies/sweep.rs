@@ -1,4 +1,4 @@
-//! How a cluster responds as one setting changes, or several, and where its verdict tips over.
+//! Sweeps one or more settings, and finds the values at which the verdict changes.
 
 mod cliffs;
 mod pictures;
@@ -16,23 +16,23 @@ use std::sync::Arc;
 /// Runs a plan for each combination of values, and names the values between which the verdict changes.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sweep {
-    /// The question that each must answer, as a title.
+    /// The title of the study.
     pub title: String,
     /// All combinations, the values of each path in their order.
     pub combinations: Vec<Combination>,
-    /// Measures that are shown beside those of the objectives.
+    /// Metrics to show in addition to those of the objectives.
     pub measures: Vec<String>,
 }
 
-/// What the runs of one combination gave.
+/// The results of one combination.
 struct Point {
     row: Row,
-    /// The measures of a summary.
+    /// The summary metrics.
     measures: Vec<Cell>,
     warnings: Vec<RunWarning>,
 }
 
-/// The points that differ in one path alone.
+/// The points that differ in only one path.
 struct Line<'p> {
     /// The values of the other paths: `network.nat=Single`; empty if there are none.
     given: String,
@@ -41,12 +41,12 @@ struct Line<'p> {
     points: Vec<(&'p str, &'p Point)>,
 }
 
-/// Measures that are shown where neither an objective nor the user names one.
+/// The number of metrics to show if neither an objective nor the user names one.
 const MEASURES: usize = 3;
 
 impl OfPlans for Sweep {
     fn plans(&self) -> Vec<&Plan> {
-        self.combinations.iter().map(|of| &*of.plan).collect()
+        self.combinations.iter().map(|combination| &*combination.plan).collect()
     }
 
     fn work_on(&self, models: &[Arc<Model>], study: &Study<'_>) -> Work {
@@ -59,7 +59,7 @@ impl OfPlans for Sweep {
             measures: reports::summary_cells(&task.plan, &trial.findings),
             warnings: RunWarning::of(&task.plan, &trial.findings, &trial.records),
         })?;
-        let named = |(of, point): (&Combination, Point)| Point { row: of.named(point.row), ..point };
+        let named = |(combination, point): (&Combination, Point)| Point { row: combination.named(point.row), ..point };
         let mut points: Vec<Point> = self.combinations.iter().zip(found).map(named).collect();
         let (mut columns, objectives) = self.columns();
         if columns.len() == 1 {
@@ -94,34 +94,38 @@ impl OfPlans for Sweep {
 
 impl Sweep {
     fn tasks(&self, models: &[Arc<Model>], study: &Study<'_>) -> Vec<Task> {
-        // As many verdicts place a cliff as a bisection takes: they share the error.
+        // Locating a threshold takes as many verdicts as a bisection, so that many share the error probability.
         let verdicts = (self.axis().1 + 1).next_power_of_two().ilog2().max(1);
         let among = Among { met: verdicts, missed: verdicts, settings: verdicts };
         models.iter().map(|model| Task { among, ..Task::new(model, study).with_all_metrics() }).collect()
     }
 
-    /// The first of the paths with most values, along which cliffs are looked for, and the number of its values.
+    /// Returns the first path with the most values, along which thresholds are searched, and its number of values.
     fn axis(&self) -> (usize, usize) {
         let paths = self.combinations.first().map_or(0, |first| first.settings.len());
         let values = |path: usize| {
-            self.combinations.iter().map(|of| &of.settings[path].1).collect::<std::collections::BTreeSet<_>>().len()
+            self.combinations
+                .iter()
+                .map(|combination| &combination.settings[path].1)
+                .collect::<std::collections::BTreeSet<_>>()
+                .len()
         };
         (0..paths).rev().map(|path| (path, values(path))).max_by_key(|(_, values)| *values).unwrap_or((0, 1))
     }
 
-    /// The columns, and the objectives unless their thresholds are what is varied.
+    /// Returns the columns, and the objectives unless the sweep varies their thresholds.
     fn columns(&self) -> (Vec<Column>, &[Objective]) {
         let objectives = self.combinations.first().map_or(&[][..], |first| &first.plan.objectives);
         let mut columns = reports::columns(objectives, &self.measures);
-        if self.combinations.iter().all(|of| of.plan.objectives == objectives) {
+        if self.combinations.iter().all(|item| item.plan.objectives == objectives) {
             return (columns, objectives);
         }
-        columns.splice(..objectives.len(), objectives.iter().map(|of| Column::of_measure(&of.measure)));
+        columns.splice(..objectives.len(), objectives.iter().map(|item| Column::of_measure(&item.measure)));
         (columns, &[])
     }
 }
 
-/// Gives each row the measures that differ most between the first point and the last.
+/// Adds to each row the metrics that differ most between the first and the last point.
 fn add_what_changes(points: &mut [Point]) -> Vec<Column> {
     let [first, .., last] = &*points else { return Vec::new() };
     let changes = cliffs::changes(&first.measures, &last.measures);

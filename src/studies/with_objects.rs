@@ -9,13 +9,13 @@ use std::sync::Arc;
 
 /// A study whose public fields hold plans. It runs on one model for each of them.
 pub(super) trait OfPlans {
-    /// Its plans, in order.
+    /// Returns the study's plans, in order.
     fn plans(&self) -> Vec<&Plan>;
 
-    /// [`Inquiry::work`] with a model in the place of each plan.
+    /// Like [`Inquiry::work`], with a model instead of each plan.
     fn work_on(&self, models: &[Arc<Model>], study: &Study<'_>) -> Work;
 
-    /// [`Inquiry::answer`] with a model in the place of each plan.
+    /// Like [`Inquiry::answer`], with a model instead of each plan.
     fn answer_on(&self, models: &[Arc<Model>], study: &Study<'_>) -> Result<Answer, StudyError>;
 }
 
@@ -46,7 +46,7 @@ impl Inquiry for WithObjects<'_> {
 macro_rules! inquiry_of_plans {
     ($($study:ident: $plans:literal),+) => {$(
         impl $study {
-            #[doc = concat!("The same study with the Kubernetes objects of each of its ", $plans, ", in order.")]
+            #[doc = concat!("Returns the study with the Kubernetes objects of each of its ", $plans, ", in order.")]
             pub fn with_objects(&self, objects: Vec<Objects>) -> impl Inquiry {
                 WithObjects::new(self, objects)
             }

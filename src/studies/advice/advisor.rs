@@ -1,4 +1,4 @@
-//! The library's entry to `ekssim advise`: the verdict, the search, and the confirmation on runs that it has not seen.
+//! The library entry point of `ekssim advise`: the initial verdict, the search, and a confirmation on independent runs.
 
 use super::sample::{Version, services_down};
 use super::search::{Evidence, Resolver, Search};
@@ -14,9 +14,10 @@ use sim_study::{Findings, StudyError};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// How often the search may run and have its result judged.
+/// The maximum number of search and confirmation rounds.
 const ATTEMPTS: u64 = 3;
-/// The distance between the seeds of a study's verdicts. It is far from the seeds that people try next.
+/// The offset between the seeds of successive verdicts. It is large so that they do not collide with seeds that users
+/// try.
 const SEED_STEP: u64 = 1_000_003;
 
 /// Searches for the changes with which a cluster meets its objectives and keeps its services up.
@@ -25,46 +26,46 @@ pub struct Advisor<'a> {
     resolve: Resolver<'a>,
 }
 
-/// The changes that an [`Advisor`] recommends, and what they achieve.
+/// The changes that an [`Advisor`] recommends, and their effect.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Advice {
-    /// The cluster as it is.
+    /// The assessment of the unchanged cluster.
     pub before: Assessment,
     /// The changes to make together, in the order in which their settings apply. Empty if none is needed or none helps.
     pub changes: Vec<Recommendation>,
-    /// The cluster with all changes, on runs that the search has not seen; `None` without any.
+    /// The assessment with all changes, on runs that the search did not use. `None` if there are no changes.
     pub after: Option<Assessment>,
-    /// What all changes add to the monthly bill, in US dollars.
+    /// The increase of the monthly cost with all changes, in US dollars.
     pub usd_a_month: f64,
     /// The services, as `namespace/name`, that go down without the changes and stay up with them.
     pub kept_up: Vec<String>,
-    /// The names of the changes that were tried and not taken.
+    /// The names of the changes that were tested and rejected.
     pub rejected: Vec<String>,
     answer: Answer,
 }
 
-/// The verdict on one version of the cluster, with its figures and their causes.
+/// The verdict on one version of the cluster, with its metrics and their diagnoses.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Assessment {
     /// The model that was run, with its faults in the worst zone.
     pub model: Arc<Model>,
-    /// The seed of its runs.
+    /// The random seed of the runs.
     pub seed: u64,
     /// The verdict on all objectives together.
     pub verdict: Option<Judged>,
-    /// The figures, in the worst zone.
+    /// The metrics of the worst zone.
     pub findings: Findings,
     /// The causes of each objective's metric, in the worst zone.
     pub diagnoses: Vec<Diagnosis>,
     /// The services that go down, over all zones.
     pub blast_radius: BlastRadius,
-    /// One record for each case.
+    /// One record for each control plane placement.
     pub records: Vec<DetailedRecord>,
     /// The diagnoses of the other zones.
     pub(super) elsewhere: Vec<Diagnosis>,
-    /// The indices of the objectives whose verdict is that of the cluster as it is, since no change can affect them.
+    /// The indices of the objectives that keep the unchanged cluster's verdict, because no change can affect them.
     pub(super) carried_over: Vec<usize>,
 }
 
@@ -72,25 +73,25 @@ pub struct Assessment {
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Recommendation {
-    /// In words: `add a NAT gateway in each zone`.
+    /// The description, such as `add a NAT gateway in each zone`.
     pub name: String,
-    /// The arguments of `--set` that make it.
+    /// The `--set` arguments that apply the change.
     pub sets: Vec<String>,
-    /// The diagnosed cause that it addresses.
+    /// The diagnosed cause that the change addresses.
     pub cause: Cause,
-    /// What it adds to the monthly bill, in US dollars.
+    /// The increase of the monthly cost, in US dollars.
     pub usd_a_month: f64,
-    /// Whether it also costs something that is not simulated, as a database's standby does.
+    /// Whether the change also has a cost that is not simulated, such as a database standby.
     pub has_other_costs: bool,
-    /// Its drawback, as a sentence without a final period.
+    /// The drawback, as a sentence without a final period.
     pub drawback: String,
-    /// Whether an objective needs it. If not, it keeps services from going down.
+    /// Whether an objective requires the change. If not, the change only prevents service outages.
     pub serves_objectives: bool,
 }
 
 impl<'a> Advisor<'a> {
-    /// `resolve` gives the model with further `--set` arguments, as [`crate::studies::Source::model_variation`] does, or
-    /// `None` if they are refused.
+    /// Creates an advisor. `resolve` loads the model with additional `--set` arguments, like
+    /// [`crate::studies::Source::model_variation`], and returns `None` if they are invalid.
     pub fn new(model: Model, resolve: &'a dyn Fn(&[String]) -> Option<Model>) -> Self {
         Advisor { model: Arc::new(model.without_variants()), resolve }
     }
@@ -118,12 +119,12 @@ impl<'a> Advisor<'a> {
             after =
                 (!search.current.changes.is_empty()).then(|| confirm(&search, &before, seed, &runner)).transpose()?;
         }
-        // The few runs of the search can overlook harm that the verdict shows.
+        // The search uses few runs, so it can overlook a regression that the full verdict shows.
         let is_missed = |assessment: &Assessment| assessment.verdict == Some(Judged::Missed);
         if after.take_if(|after| is_missed(after) && !is_missed(&before)).is_some() {
             search.discard_changes();
         }
-        let is_made = |title: &str| search.current.changes.iter().any(|change| change.kind.title == title);
+        let is_applied = |title: &str| search.current.changes.iter().any(|change| change.kind.title == title);
         let down_before: BTreeSet<String> =
             services_down(&before.blast_radius).chain(search.down_before.clone()).collect();
         let stays_up = |name: &String| {
@@ -135,7 +136,12 @@ impl<'a> Advisor<'a> {
             changes: recommendations(&search),
             usd_a_month: search.usd_a_month,
             kept_up: down_before.into_iter().filter(stays_up).collect(),
-            rejected: search.tried.iter().filter(|(title, _)| !is_made(title)).map(|(_, name)| name.clone()).collect(),
+            rejected: search
+                .tried
+                .iter()
+                .filter(|(title, _)| !is_applied(title))
+                .map(|(_, name)| name.clone())
+                .collect(),
             answer: Answer::default(),
             before,
             after,
@@ -145,25 +151,26 @@ impl<'a> Advisor<'a> {
     }
 }
 
-/// The seed on which the result of a search is judged. The search has selected on the runs of the earlier ones.
+/// Returns a fresh seed for confirming a search result. The earlier seeds are biased, because the search selected on
+/// them.
 pub(super) fn unseen_seed(seed: u64, attempt: u64) -> u64 {
     seed.wrapping_add(attempt * SEED_STEP)
 }
 
-/// The ordinary verdict on the current version. An objective that is decided and that no change can affect keeps its
-/// verdict, which saves the many runs that API availability often takes.
+/// Runs the full verdict on the current version. A decided objective that no change can affect keeps its verdict, which
+/// saves the many runs that API availability often takes.
 fn confirm(search: &Search<'_>, before: &Assessment, seed: u64, runner: &Runner<'_>) -> Result<Assessment, StudyError> {
     let (Version { model, .. }, sets) = (&search.current, search.current.sets());
     let judgements = judge_all(&model.objectives, &before.findings);
     let is_settled = |index: &usize| {
         matches!(judgements[*index].outcome, Judged::Met | Judged::Missed) && !search.goals[*index].depends_on(&sets)
     };
-    let (mut carried_over, mut asked): (Vec<usize>, Vec<usize>) = (0..judgements.len()).partition(is_settled);
-    if asked.is_empty() {
-        std::mem::swap(&mut carried_over, &mut asked);
+    let (mut carried_over, mut to_judge): (Vec<usize>, Vec<usize>) = (0..judgements.len()).partition(is_settled);
+    if to_judge.is_empty() {
+        std::mem::swap(&mut carried_over, &mut to_judge);
     }
     let mut narrowed = Model::clone(model);
-    narrowed.objectives = asked.iter().map(|index| model.objectives[*index].clone()).collect();
+    narrowed.objectives = to_judge.iter().map(|index| model.objectives[*index].clone()).collect();
     let mut after = Assessment::of(&Arc::new(narrowed), seed, runner)?;
     Arc::make_mut(&mut after.model).objectives.clone_from(&model.objectives);
     for judgement in carried_over.iter().map(|index| &judgements[*index]) {
@@ -193,7 +200,7 @@ pub(super) fn recommendations(search: &Search<'_>) -> Vec<Recommendation> {
 }
 
 impl Inquiry for Advisor<'_> {
-    /// The runs of the cluster as it is. All others depend on their diagnosis.
+    /// Returns the runs of the unchanged cluster. All other runs depend on their diagnosis.
     fn work(&self, study: &Study<'_>) -> Work {
         Work::apart(vec![Task::new(&self.model, study)])
     }
@@ -204,22 +211,22 @@ impl Inquiry for Advisor<'_> {
 }
 
 impl Advice {
-    /// The `--set` arguments of all changes, in order.
+    /// Returns the `--set` arguments of all changes, in order.
     pub fn sets(&self) -> Vec<String> {
         self.changes.iter().flat_map(|change| change.sets.iter().cloned()).collect()
     }
 
-    /// The cluster once the changes are made.
+    /// Returns the assessment of the cluster with the changes applied.
     pub fn result(&self) -> &Assessment {
         self.after.as_ref().unwrap_or(&self.before)
     }
 
-    /// The verdict once the changes are made.
+    /// Returns the verdict with the changes applied.
     pub fn verdict(&self) -> Option<Judged> {
         self.result().verdict
     }
 
-    /// The advice for every output format.
+    /// Returns the advice in a form that every output format can render.
     pub fn answer(&self) -> Answer {
         self.answer.clone()
     }

@@ -1,4 +1,4 @@
-//! The advice in words: what the changes achieve, each change with its price and drawback, and what remains.
+//! Formats the advice: the overall effect, each change with its cost and drawback, and the remaining problems.
 
 use super::goals::Goal;
 use super::remedies::{keeps_data, list, looks_like_singleton};
@@ -14,9 +14,9 @@ use sim_eks::Model;
 use sim_eks::quantity::counted;
 use std::collections::BTreeMap;
 
-/// The most settings that the first sentences spell out.
+/// The maximum number of settings that the summary lists.
 const SETS: usize = 12;
-/// Why a workload that looks like a singleton gets no second replica.
+/// The reason why a workload that looks like a singleton gets no second replica.
 const SINGLETON: &str = "The workload's name or update strategy suggests that it is a singleton. If two copies can run safely, add a \
      replica";
 
@@ -36,7 +36,7 @@ pub(super) fn answer(advice: &Advice) -> Answer {
     answer.named.extend(advice.after.as_ref().map(|after| ("advised".to_owned(), result_as_json(advice, after))));
     let Assessment { model, findings, records, .. } = advice.result();
     let warnings = RunWarning::of(model, findings, records);
-    // The verdict as it is may have the same caveats.
+    // The unchanged cluster's verdict may have the same caveats.
     answer.sentences.retain(|sentence| warnings.iter().all(|warning| warning.text != sentence.text));
     answer.with_run_warnings(&warnings).with_warnings(&[&model.plan])
 }
@@ -93,7 +93,7 @@ fn first_sentence(advice: &Advice) -> String {
     gains + &new_misses(&advice.before, after).unwrap_or_default()
 }
 
-/// A sentence on the objectives that are met as it is, and missed with the changes.
+/// Returns a sentence on the objectives that are met without the changes but missed with them.
 fn new_misses(before: &Assessment, after: &Assessment) -> Option<String> {
     let pairs = judgements(before).into_iter().zip(judgements(after));
     let lost = pairs.filter(|(was, is)| (was.outcome, is.outcome) == (Judged::Met, Judged::Missed));
@@ -110,7 +110,7 @@ fn price(usd_a_month: f64, has_other_costs: bool) -> String {
     }
 }
 
-/// A figure without its interval.
+/// Formats a metric value without its confidence interval.
 fn brief(judgement: &Judgement) -> String {
     let figure = judgement.figure();
     figure.split(" (").next().unwrap_or_default().to_owned()
@@ -155,7 +155,7 @@ fn settings(advice: &Advice) -> Option<Sentence> {
     }
 }
 
-/// Each objective that stays missed, with its main cause and why nothing here removes that.
+/// Describes each objective that is still missed, with its main cause and the reason why no setting fixes it.
 fn remaining_misses(result: &Assessment) -> Vec<Sentence> {
     let missed = judgements(result).into_iter().filter(|judgement| judgement.outcome == Judged::Missed);
     let sentence = |judgement: Judgement| {
@@ -170,7 +170,7 @@ fn remaining_misses(result: &Assessment) -> Vec<Sentence> {
     missed.map(sentence).collect()
 }
 
-/// The services that go down in the end, grouped by their cause.
+/// Describes the services that still go down, grouped by cause.
 fn remaining_outages(advice: &Advice) -> Vec<Sentence> {
     let result = advice.result();
     let mut groups: BTreeMap<(&str, Option<&str>), Vec<String>> = BTreeMap::new();
@@ -182,18 +182,18 @@ fn remaining_outages(advice: &Advice) -> Vec<Sentence> {
             })
         };
         let keeps_data = service.workloads.iter().any(|name| keeps_data(&result.model, name));
-        let lasting = [Cause::ZonalVolume, Cause::SingleReplica].into_iter().find(has).filter(|_| keeps_data);
+        let fixed_cause = [Cause::ZonalVolume, Cause::SingleReplica].into_iter().find(has).filter(|_| keeps_data);
         let is_singleton = has(&Cause::SingleReplica)
             && service.workloads.iter().any(|name| looks_like_singleton(&result.model, name));
-        let lasting = lasting.and_then(obstacle).or(is_singleton.then_some(SINGLETON));
+        let fixed_cause = fixed_cause.and_then(obstacle).or(is_singleton.then_some(SINGLETON));
         groups
-            .entry((service.cause.as_deref().unwrap_or("cause unknown"), lasting))
+            .entry((service.cause.as_deref().unwrap_or("cause unknown"), fixed_cause))
             .or_default()
             .push(service.name.clone());
     }
-    let sentence = |((cause, lasting), names): ((&str, Option<&str>), Vec<String>)| {
+    let sentence = |((cause, fixed_cause), names): ((&str, Option<&str>), Vec<String>)| {
         let verb = if names.len() == 1 { "goes" } else { "go" };
-        let obstacle = lasting.map_or_else(String::new, |obstacle| format!(". {obstacle}"));
+        let obstacle = fixed_cause.map_or_else(String::new, |obstacle| format!(". {obstacle}"));
         let was_down = |name: &String| outages(&advice.before.blast_radius).any(|service| service.name == *name);
         let still = if names.iter().all(was_down) { " still" } else { "" };
         labelled("remains", format!("{}{still} {verb} down ({cause}){obstacle}", list(&names)))
@@ -201,7 +201,7 @@ fn remaining_outages(advice: &Advice) -> Vec<Sentence> {
     groups.into_iter().map(sentence).collect()
 }
 
-/// Why no setting removes a cause, and what else its owner can do.
+/// Explains why no setting removes a cause, and what the cluster owner can do instead.
 fn obstacle(cause: Cause) -> Option<&'static str> {
     Some(match cause {
         Cause::ZonalVolume => {
@@ -231,7 +231,7 @@ fn obstacle(cause: Cause) -> Option<&'static str> {
     })
 }
 
-/// The verdict without any change, and its reason.
+/// Returns the sentences on the unchanged cluster's verdict and its cause.
 pub(super) fn as_it_is(report: &Report) -> impl Iterator<Item = Sentence> {
     report.headline().into_iter().filter_map(|sentence| match sentence.label {
         None => Some(Sentence { label: Some("as it is"), ..sentence }),
@@ -240,7 +240,8 @@ pub(super) fn as_it_is(report: &Report) -> impl Iterator<Item = Sentence> {
     })
 }
 
-/// The prices differ by what the paired runs of the search showed, not by the luck of two seeds.
+/// Builds the table row for the changed cluster. The cost difference comes from the search's paired runs, so that it
+/// does not include the noise between two seeds.
 fn row_after(advice: &Advice, after: &Assessment, before: &Row) -> Row {
     let mut row = report(after).choices(&[]).rows.swap_remove(0);
     after.carried_over.iter().for_each(|index| row.cells[*index] = before.cells[*index].clone());
@@ -255,7 +256,7 @@ fn row_after(advice: &Advice, after: &Assessment, before: &Row) -> Row {
 }
 
 fn notes(advice: &Advice) -> Vec<String> {
-    let runs = |of: &Assessment| counted(of.findings.replications as usize, "replication");
+    let runs = |assessment: &Assessment| counted(assessment.findings.replications as usize, "replication");
     let zones =
         if advice.before.model.judges_every_zone() { " Every zone was tested, and the worst is shown." } else { "" };
     let confirmed = advice.after.as_ref().map_or_else(String::new, |after| {

@@ -1,6 +1,6 @@
-//! A few more runs once the verdict stands: the run that missed, the other zones, and the changes that help.
+//! Additional runs after the verdict: a replication that missed an objective, the other zones, and a search for a fix.
 //!
-//! Their budget is counted in events, never on a clock, so that the record stays the same on every machine.
+//! The budget is counted in events instead of wall-clock time, so that the result is the same on every machine.
 
 use super::advisor::{recommendations, unseen_seed};
 use super::goals::{Goal, NOTICEABLE};
@@ -17,16 +17,17 @@ use sim_study::{Estimate, Objective, StudyError, Subject};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Events that the other zones may take, and the search for a fix: a second or two each.
+/// The event budget for the other zones, and again for the search for a fix. Each takes a second or two.
 const EVENTS: u64 = 12_000_000;
-/// Runs of another zone, and of the changes that are named. A study with fewer is a quick look, and gets no follow-up.
+/// The replications for each other zone and for confirming a fix. A study with fewer gets no follow-up.
 const RUNS: u32 = 6;
-/// Parts of a single run, after each of which it may be given up.
+/// The number of time slices of a single run. The run can be aborted after each.
 const SLICES: u32 = 100;
 
-/// Fills [`Document::follow_up`]. `resolve` gives the plan with a remedy, or `None` if the cluster cannot have it.
+/// Fills [`Document::follow_up`]. `resolve` loads the model with a remedy, or returns `None` if the remedy does not
+/// apply.
 ///
-/// Does nothing for a study of fewer than 6 replications, and leaves out what would take more than a second or two.
+/// Does nothing for a study of fewer than 6 replications, and skips steps that would take more than a second or two.
 ///
 /// # Errors
 /// As [`crate::study`].
@@ -39,8 +40,11 @@ pub fn follow_up_report(
         return Ok(());
     }
     let judged = judge_all(&report.plan.objectives, &report.findings);
-    let missed: Vec<&Objective> =
-        judged.iter().filter(|of| of.outcome == Judged::Missed).map(|of| &of.objective).collect();
+    let missed: Vec<&Objective> = judged
+        .iter()
+        .filter(|judgement| judgement.outcome == Judged::Missed)
+        .map(|judgement| &judgement.objective)
+        .collect();
     let plan = Arc::new(report.model().without_variants());
     let elsewhere = plan.elsewhere();
     let needs_fix = !missed.is_empty() || services_down(&report.blast_radius).next().is_some();
@@ -68,7 +72,8 @@ pub fn follow_up_report(
     Ok(())
 }
 
-/// It is run again only for a report of an earlier version, which has not recorded it. `None` if that takes too long.
+/// Returns the event count of replication 0. Reruns it only for a report from an earlier version, which lacks the
+/// count, and returns `None` if that takes too long.
 fn work_of_first_run(report: &Report, plan: &Arc<Model>, study: &Study<'_>) -> Result<Option<u64>, StudyError> {
     let first = report.detailed_records().into_iter().find(|record| record.replication == 0);
     match first.map(|record| record.details.work).filter(|work| *work > 0) {
@@ -77,20 +82,23 @@ fn work_of_first_run(report: &Report, plan: &Arc<Model>, study: &Study<'_>) -> R
     }
 }
 
-/// The worst replication for an objective, if every stored run keeps it: those cannot tell why it is missed.
+/// Returns the worst replication for an objective if every stored run meets the objective and so cannot explain the
+/// miss.
 fn untold_miss(document: &Document, objective: &Objective) -> Option<u32> {
     let Document { findings, records, follow_up, .. } = document;
-    let column = findings.total.iter().position(|of| of.name == objective.measure)?;
+    let column = findings.total.iter().position(|estimate| estimate.name == objective.measure)?;
     let values = findings.runs.iter().filter_map(|run| Some((run.replication, (*run.values.get(column)?)?)));
     let misses: Vec<(u32, f64)> = values.filter(|(_, value)| !objective.keeps(*value)).collect();
-    let is_told =
-        records.iter().chain(&follow_up.missed_runs).any(|told| misses.iter().any(|(run, _)| *run == told.replication));
+    let is_recorded = records
+        .iter()
+        .chain(&follow_up.missed_runs)
+        .any(|record| misses.iter().any(|(run, _)| *run == record.replication));
     let distance = |value: f64| (value - objective.threshold).abs();
     let worst = misses.iter().max_by(|(_, a), (_, b)| distance(*a).total_cmp(&distance(*b)));
-    worst.filter(|_| !is_told).map(|(run, _)| *run)
+    worst.filter(|_| !is_recorded).map(|(run, _)| *run)
 }
 
-/// One replication, run to its end; `None` if that takes more than so many events.
+/// Runs one replication to its end. Returns `None` if that takes more than `events` events.
 fn run_within(plan: &Arc<Model>, replication: u32, events: u64, study: &Study<'_>) -> Result<Option<Run>, StudyError> {
     let mut run = Run::of_model(plan, study.seed, replication);
     let slices =
@@ -111,7 +119,7 @@ fn trial(plan: &Arc<Model>, runs: u32, study: &Study<'_>) -> Result<Trial, Study
     ask(plan, &Study { runs: Runs::Exactly(runs), ..*study }, Among::ALONE)
 }
 
-/// The same faults in each other zone, with as many runs as are affordable.
+/// Runs the same faults in each other zone, with as many replications as the budget allows.
 fn other_zones(plans: Vec<(String, Model)>, affordable: u32, study: &Study<'_>) -> Result<Vec<Tried>, StudyError> {
     let runs = (affordable / plans.len().max(1) as u32).min(RUNS);
     let tried = |(zone, plan): (String, Model)| {
@@ -122,8 +130,8 @@ fn other_zones(plans: Vec<(String, Model)>, affordable: u32, study: &Study<'_>) 
     plans.into_iter().filter(|_| runs > 0).map(tried).collect()
 }
 
-/// The search of `advise` within `affordable` runs, and a short confirmation on other runs. `None` if that was too little
-/// to try anything.
+/// Runs the search of `advise` within `affordable` runs, then a short confirmation on independent runs. Returns `None`
+/// if the budget was too small to test anything.
 fn fix(
     report: &Report,
     plan: &Arc<Model>,
@@ -161,7 +169,7 @@ fn fix(
     let improves = is_met || gain >= NOTICEABLE;
     let is_about = |goal: &Goal, figure: &Figure| goal.objective.measure == figure.estimate.name;
     let is_moved = |figure: &Figure| improves && moved.iter().any(|goal| is_about(goal, figure));
-    // A change that leaves another objective missed must not pass for a complete fix.
+    // A change that leaves another objective missed must not look like a complete fix.
     let is_other_miss = |figure: &Figure| {
         figure.outcome == Judged::Missed && search.goals.iter().any(|goal| !goal.is_failing && is_about(goal, figure))
     };

@@ -1,32 +1,32 @@
-//! How far some runs are from the objectives, as numbers that two versions of a cluster can be compared by.
+//! Scores the distance of runs from the objectives, so that two versions of a cluster can be compared.
 
 use crate::trial::is_about_external_clients;
 use reports::{Judged, judge_all};
 use sim_eks::Plan;
 use sim_study::{Findings, Objective, Unit};
 
-/// The fall in a gap that counts as an improvement: about 5 % of the loss.
+/// The smallest decrease of a gap that counts as an improvement: about 5 % of the loss.
 pub(super) const NOTICEABLE: f64 = 0.05;
-/// The part of what an objective allows that the search aims for after the verdict on it stayed open.
+/// The fraction of an objective's allowed loss that the search aims for after an inconclusive verdict.
 const CLOSE_CALL_MARGIN: f64 = 0.8;
 /// The gap of a missed objective whose metric has no value.
 const NO_VALUE: f64 = 3.0;
 
-/// An objective, and what the last full verdict said of it.
+/// An objective, with its state after the last full verdict.
 #[derive(Clone, Debug)]
 pub(super) struct Goal {
     pub objective: Objective,
-    /// Whether the search has to improve it. The others must only not get worse.
+    /// Whether the search must improve the objective. The others only must not get worse.
     pub is_failing: bool,
-    /// Whether a search has tried all that it had and left it missed.
+    /// Whether the objective is still missed after a search has tested all its remedies.
     pub is_out_of_reach: bool,
-    /// Whether the changes made no difference to it on runs that the search had not seen.
+    /// Whether the changes had no effect on the objective in the confirmation runs.
     pub is_unmoved: bool,
-    /// The part of the allowed loss that it aims for.
+    /// The fraction of the allowed loss that the search aims for.
     margin: f64,
 }
 
-/// The parts of the model that a setting belongs to, from the narrowest in its effects to the widest.
+/// The part of the model that a setting affects, from the narrowest to the widest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Reach {
     Applications,
@@ -46,7 +46,8 @@ impl Goal {
         plan.objectives.iter().map(goal).collect()
     }
 
-    /// Takes in a full verdict. An objective that stays open although nothing else ended the runs needs more margin.
+    /// Updates the goals from a full verdict. An objective that stays inconclusive, although no miss ended the runs
+    /// early, gets a larger safety margin.
     pub fn update(goals: &mut [Goal], plan: &Plan, findings: &Findings) {
         let judgements = judge_all(&plan.objectives, findings);
         let is_any_missed = judgements.iter().any(|judgement| judgement.outcome == Judged::Missed);
@@ -60,11 +61,13 @@ impl Goal {
         }
     }
 
-    /// The logarithm of the loss over the allowed loss, or 0 within it. A logarithm makes objectives of different units
-    /// add up: halving any loss is worth the same. `margin` narrows the allowed loss further.
+    /// Returns the logarithm of the loss divided by the allowed loss, or 0 if the objective is met. The logarithm makes
+    /// objectives with different units additive: halving any loss is worth the same. `margin` scales the allowed loss.
     pub fn gap(&self, plan: &Plan, findings: &Findings, margin: f64) -> f64 {
         let objective = &self.objective;
-        let Some(column) = findings.total.iter().position(|of| of.name == objective.measure) else { return 0.0 };
+        let Some(column) = findings.total.iter().position(|estimate| estimate.name == objective.measure) else {
+            return 0.0;
+        };
         let column = if objective.share_of_runs.is_none() { findings.column_for_mean(column) } else { column };
         let unit = findings.total[column].unit;
         let loss = |value: f64| match (objective.is_upper(), unit) {
@@ -72,10 +75,10 @@ impl Goal {
             (false, Unit::Share) => (1.0 - value).max(0.0),
             (false, _) => 1.0 / (1.0 + value.max(0.0)),
         };
-        let (mut losses, mut unfinished, mut are_all_kept) = (Vec::new(), 0, true);
+        let (mut losses, mut unfinished, mut all_runs_meet) = (Vec::new(), 0, true);
         for run in &findings.runs {
             let Some(value) = run.values.get(column).copied().flatten() else { continue };
-            // A wait that the end of the run cuts off only seems short.
+            // A duration that is cut off by the end of the run is only a lower bound.
             let never_ends = objective.is_upper() && run.unfinished.contains(&(column as u32));
             losses.push(if never_ends {
                 2.0 * plan.duration.as_secs_f64().max(objective.threshold)
@@ -83,18 +86,18 @@ impl Goal {
                 loss(value)
             });
             unfinished += u32::from(never_ends);
-            are_all_kept &= objective.keeps(value);
+            all_runs_meet &= objective.keeps(value);
         }
         let Some(used) = deciding_loss(&mut losses, objective.share_of_runs) else {
             let is_missed = judge_all(std::slice::from_ref(objective), findings)[0].outcome == Judged::Missed;
             return if is_missed { NO_VALUE } else { 0.0 };
         };
-        let (allowed, least) = (loss(objective.threshold) * self.margin * margin, least_loss(objective, unit));
-        let excess = libm::log((used + least) / (allowed + least)).max(0.0);
+        let (allowed, epsilon) = (loss(objective.threshold) * self.margin * margin, least_loss(objective, unit));
+        let excess = libm::log((used + epsilon) / (allowed + epsilon)).max(0.0);
         let never = if objective.share_of_runs.is_none() { f64::from(unfinished) / losses.len() as f64 } else { 0.0 };
-        // A strict bound is missed by its own threshold.
+        // A value that equals the threshold misses a strict bound.
         let on_the_bound =
-            if !are_all_kept && used == loss(objective.threshold) && !objective.keeps(objective.threshold) {
+            if !all_runs_meet && used == loss(objective.threshold) && !objective.keeps(objective.threshold) {
                 NOTICEABLE
             } else {
                 0.0
@@ -102,18 +105,19 @@ impl Goal {
         excess + never + on_the_bound
     }
 
-    /// Whether these settings can move its metric. Nothing in a manifest changes whether an administrator reaches the API.
+    /// Returns whether `sets` can affect the metric. For example, no manifest affects an administrator's access to the
+    /// API.
     pub fn depends_on(&self, sets: &[String]) -> bool {
         let metric = self.objective.measure.as_str();
         let is_of_control_plane = ["api.availability", "api.outage", "etcd.election", "controllers.failover"]
             .iter()
             .any(|prefix| metric.starts_with(prefix));
-        let least = match is_of_control_plane {
+        let min_scope = match is_of_control_plane {
             true if is_about_external_clients(metric) => Reach::Everything,
             true => Reach::Nodes,
             false => Reach::Applications,
         };
-        sets.iter().any(|set| reach(set) >= least)
+        sets.iter().any(|set| reach(set) >= min_scope)
     }
 }
 
@@ -129,7 +133,7 @@ fn reach(set: &str) -> Reach {
     }
 }
 
-/// The mean loss, or the loss that this share of the runs stays within.
+/// Returns the mean loss, or its `share_of_runs` quantile if that is given.
 fn deciding_loss(losses: &mut [f64], share_of_runs: Option<f64>) -> Option<f64> {
     losses.sort_by(f64::total_cmp);
     let runs = losses.len();
@@ -140,7 +144,7 @@ fn deciding_loss(losses: &mut [f64], share_of_runs: Option<f64>) -> Option<f64> 
     }
 }
 
-/// A loss too small to matter, which keeps the ratio finite where an objective allows none.
+/// Returns a negligible loss, which keeps the ratio finite when an objective allows no loss.
 fn least_loss(objective: &Objective, unit: Unit) -> f64 {
     match unit {
         Unit::Share => 1e-6,
@@ -179,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_share_of_runs_is_decided_by_its_quantile() {
+    fn deciding_loss_is_the_mean_or_a_quantile() {
         let losses = [4.0, 1.0, 3.0, 2.0];
         let deciding = |share| deciding_loss(&mut losses.clone(), share);
         assert_eq!([None, Some(0.75), Some(1.0)].map(deciding), [Some(2.5), Some(3.0), Some(4.0)]);

@@ -1,4 +1,4 @@
-//! From diagnoses to the changes that are worth a trial, in the order in which to try them.
+//! Turns diagnoses into an ordered list of changes to test.
 
 use super::remedies::{Demand, Effort, Proposal, Remedy, Target, possible_causes, proposals};
 use crate::trial::Trial;
@@ -9,37 +9,37 @@ use sim_eks::Model;
 use sim_eks::record::DOWNTIME;
 use std::collections::BTreeMap;
 
-/// A cause with a smaller share of the loss is left alone until the larger ones are gone.
+/// A cause with a smaller fraction of the loss is ignored until the larger ones are fixed.
 const LEAST_SHARE: f64 = 0.02;
-/// The same for a cause that healthy clusters have too, unless it is enough to meet the objective.
+/// The minimum fraction for a cause that healthy clusters have too, unless removing it would meet the objective.
 const LEAST_ORDINARY_SHARE: f64 = 0.1;
-/// An object that a cause costs less than this of what it costs the main one is left alone until that one is fixed.
+/// An object whose impact is below this fraction of the most affected object's is ignored until that one is fixed.
 const LEAST_OF_LARGEST: f64 = 0.1;
-/// If more of a loss than this is unexplained or put down to the fault, the causes that the scenario can show are tried too.
+/// If a larger fraction of a loss is unexplained or attributed to the fault itself, all possible causes are tested.
 const UNEXPLAINED_SHARE: f64 = 0.3;
 
-/// Why a cause is followed, the most urgent first.
+/// The reason for investigating a cause, most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Urgency {
-    /// An objective is missed because of it.
+    /// The cause makes the cluster miss an objective.
     Defect,
-    /// It adds to a miss, but a healthy cluster has it too.
+    /// The cause contributes to a miss, but a healthy cluster has it too.
     Ordinary,
-    /// No diagnosis explains a miss, and the scenario can show this cause.
+    /// No diagnosis explains a miss, and the cause is possible in this scenario.
     Suspect,
-    /// It takes a service down, though no objective forbids that.
+    /// The cause takes a service down, although no objective forbids that.
     Outage,
 }
 
-/// A cause to address, over all zones and metrics.
+/// A cause to address, aggregated over all zones and metrics.
 #[derive(Clone, Debug)]
 pub(super) struct Lead {
     pub cause: Cause,
     pub urgency: Urgency,
     pub subjects: Vec<Subject>,
-    /// The metrics in whose diagnoses it occurs.
+    /// The metrics whose diagnoses contain the cause.
     metrics: Vec<String>,
-    /// Its shares of their losses, added up.
+    /// The sum of the cause's fractions of those metrics' losses.
     weight: f64,
 }
 
@@ -53,27 +53,28 @@ pub(super) struct Batch {
 pub(super) struct Leads(BTreeMap<(Urgency, Cause), Lead>);
 
 impl Lead {
-    /// What its cause costs its subjects in some diagnoses.
+    /// Returns the loss that `diagnoses` attribute to this cause and its subjects.
     pub fn amount_in(&self, diagnoses: &[Diagnosis]) -> f64 {
-        let own = diagnoses.iter().filter(|diagnosis| self.metrics.contains(&diagnosis.metric));
-        let parts = own.flat_map(|diagnosis| &diagnosis.parts);
+        let relevant = diagnoses.iter().filter(|diagnosis| self.metrics.contains(&diagnosis.metric));
+        let parts = relevant.flat_map(|diagnosis| &diagnosis.parts);
         parts.filter(|it| it.cause == self.cause && self.subjects.contains(&it.subject)).map(|it| it.amount).sum()
     }
 
-    /// A cause in the nodes or the cluster names no workload. If each metric is that of one, only those need a change.
+    /// Limits the lead to the workloads that its metrics name. This applies to a node or cluster cause, which names no
+    /// workload itself, if all its metrics are per-workload.
     fn narrow_to_its_metrics(&mut self, model: &Model) {
         let workload_of = |metric: &String| {
             let (name, _) = metric.strip_prefix("workload.")?.rsplit_once('.')?;
-            let is_meant =
+            let has_name =
                 |index: &usize| model.workload_name(*index) == name || model.workload_full_name(*index) == name;
-            (0..model.deployments.len()).find(is_meant).map(|index| Subject::Workload(model.workload_full_name(index)))
+            (0..model.deployments.len()).find(has_name).map(|index| Subject::Workload(model.workload_full_name(index)))
         };
         if !self.subjects.iter().any(|subject| matches!(subject, Subject::Workload(_))) {
             self.subjects.extend(self.metrics.iter().map(workload_of).collect::<Option<Vec<_>>>().unwrap_or_default());
         }
     }
 
-    /// Whether one of its metrics is about the pods of all workloads, whichever of them a fault hits.
+    /// Returns whether any of the lead's metrics covers the pods of all workloads.
     fn is_cluster_wide(&self) -> bool {
         let is_wide =
             |metric: &String| matches!(metric.split('.').collect::<Vec<_>>()[..], ["workload", _] | ["pods", ..]);
@@ -82,7 +83,7 @@ impl Lead {
 }
 
 impl Leads {
-    /// The causes of the missed metrics and, with `outages`, of services that go down.
+    /// Collects the causes of the missed metrics and, if `outages` is set, of service outages.
     pub fn new<'d>(
         model: &Model,
         diagnoses: impl Iterator<Item = &'d Diagnosis>,
@@ -105,7 +106,7 @@ impl Leads {
         leads
     }
 
-    /// Returns whether the diagnosis explains most of the loss.
+    /// Adds the causes of a missed metric. Returns whether the diagnosis explains most of the loss.
     fn add_miss(&mut self, diagnosis: &Diagnosis) -> bool {
         let beyond = workloads_beyond_objective(diagnosis);
         let excess =
@@ -115,14 +116,15 @@ impl Leads {
             if matches!(ranked.cause, Cause::Other | Cause::Fault) {
                 unexplained += ranked.share;
             }
-            let least = if ranked.is_ordinary { excess.clamp(LEAST_SHARE, LEAST_ORDINARY_SHARE) } else { LEAST_SHARE };
-            let least_impact = LEAST_OF_LARGEST * ranked.parts[0].impact;
+            let min_share =
+                if ranked.is_ordinary { excess.clamp(LEAST_SHARE, LEAST_ORDINARY_SHARE) } else { LEAST_SHARE };
+            let min_impact = LEAST_OF_LARGEST * ranked.parts[0].impact;
             let counts = |part: &&&Part| {
-                part.impact > least_impact
+                part.impact > min_impact
                     || beyond.get(&part.subject).is_some_and(|loss| part.amount >= LEAST_SHARE * loss)
             };
             let subjects: Vec<&Subject> = ranked.parts.iter().filter(counts).map(|part| &part.subject).collect();
-            if ranked.share >= least && !subjects.is_empty() {
+            if ranked.share >= min_share && !subjects.is_empty() {
                 let urgency = if ranked.is_ordinary { Urgency::Ordinary } else { Urgency::Defect };
                 self.add(urgency, ranked.cause, &diagnosis.metric, &subjects, ranked.share);
             }
@@ -130,15 +132,16 @@ impl Leads {
         !causes.is_empty() && unexplained <= UNEXPLAINED_SHARE
     }
 
-    /// What exposed each service; if nothing did, what struck it. The causes that only prolong an outage are left out.
+    /// Adds the precondition that exposed each service or, without one, the direct cause of its outage. Skips causes
+    /// that only prolong an outage.
     fn add_outages(&mut self, diagnosis: &Diagnosis) {
         let exposures = diagnosis.parts.iter().filter(|part| part.stage == Stage::Precondition);
         let exposed: Vec<&Subject> = exposures.map(|part| &part.subject).collect();
         for part in &diagnosis.parts {
             let is_workload = matches!(part.subject, Subject::Workload(_));
-            let strikes = is_workload && !part.is_ordinary && !exposed.contains(&&part.subject);
+            let is_direct_cause = is_workload && !part.is_ordinary && !exposed.contains(&&part.subject);
             let seconds = part.amount * f64::from(diagnosis.runs) / f64::from(part.runs.max(1));
-            if (part.stage == Stage::Precondition || strikes) && seconds >= BlastRadius::BRIEF_S {
+            if (part.stage == Stage::Precondition || is_direct_cause) && seconds >= BlastRadius::BRIEF_S {
                 self.add(Urgency::Outage, part.cause, DOWNTIME, &[&part.subject], 1.0);
             }
         }
@@ -158,7 +161,7 @@ impl Leads {
         }
     }
 
-    /// Adds to each lead the subjects that more runs found for the same cause.
+    /// Adds to each lead the subjects that `others`, from more runs, have for the same cause.
     pub fn widen(&mut self, others: &Leads) {
         for (key, lead) in &mut self.0 {
             let more = others.0.get(key).into_iter().flat_map(|other| &other.subjects);
@@ -171,14 +174,15 @@ impl Leads {
         self.0.retain(|_, lead| keeps(lead));
     }
 
-    /// The changes for all leads. Settings come before anything that costs money or work, and workarounds last.
+    /// Returns the proposals for all leads. Settings come before changes that cost money or work, and workarounds come
+    /// last.
     pub fn batches(&self, model: &Model, demand: &Demand) -> Vec<Batch> {
         let mut ranked = Vec::new();
         for lead in self.0.values() {
             let (cause, subjects, is_cluster_wide) = (lead.cause, &lead.subjects[..], lead.is_cluster_wide());
             let mut by_effort: BTreeMap<Effort, Vec<Proposal>> = BTreeMap::new();
             for proposal in proposals(&Target { model, demand, cause, subjects, is_cluster_wide }) {
-                // Money and work are weighed against each other by their price.
+                // Capacity and rework go into one batch, where they compete on price.
                 let effort =
                     if proposal.kind.effort == Effort::Rework { Effort::Capacity } else { proposal.kind.effort };
                 by_effort.entry(effort).or_default().push(proposal);
@@ -193,7 +197,7 @@ impl Leads {
     }
 }
 
-/// Each single change for the causes of the objectives that a trial has missed.
+/// Returns the individual remedies for the causes of a trial's missed objectives.
 pub(in crate::studies) fn remedies_for_misses(trial: &Trial) -> Vec<Remedy> {
     let (model, judgements) = (&trial.model, judge_all(&trial.model.objectives, &trial.findings));
     let missed = judgements.iter().filter(|judgement| judgement.outcome == Judged::Missed);
@@ -208,8 +212,8 @@ pub(in crate::studies) fn remedies_for_misses(trial: &Trial) -> Vec<Remedy> {
     remedies
 }
 
-/// For a longest time, the workloads whose own time exceeds the objective, each with that time. A slower workload hides
-/// them in the metric, but they would decide it next.
+/// For a metric that is a maximum duration, returns the workloads whose own duration exceeds the objective. A slower
+/// workload hides them in the metric, but they would decide it next.
 fn workloads_beyond_objective(diagnosis: &Diagnosis) -> BTreeMap<&Subject, f64> {
     let Some(allowed) = diagnosis.allowed_loss else { return BTreeMap::new() };
     let mut losses: BTreeMap<&Subject, (f64, u32, bool)> = BTreeMap::new();

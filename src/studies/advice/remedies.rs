@@ -1,4 +1,4 @@
-//! What the owner of an EKS cluster can change, by the cause that it addresses.
+//! The changes that the owner of an EKS cluster can make, and the causes that each addresses.
 //!
 //! To add a remedy, write a [`Kind`] in the file of its topic and list it in [`KINDS`].
 
@@ -29,26 +29,27 @@ use sim_eks::Model;
 /// One change to a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Remedy {
-    /// In words: `a NAT gateway in each zone`.
+    /// The description, such as `a NAT gateway in each zone`.
     pub name: String,
-    /// The arguments of `--set` that make it.
+    /// The `--set` arguments that apply the change.
     pub sets: Vec<String>,
 }
 
 /// A kind of remedy.
 pub(super) struct Kind {
-    /// What to do. The names of the objects that it changes replace `{}`, or else follow: `set a higher CPU limit for`.
+    /// The instruction, such as `set a higher CPU limit for`. The names of the changed objects replace `{}`, or else
+    /// are appended.
     pub title: &'static str,
-    /// The causes that it can remove or reduce.
+    /// The causes that the remedy can remove or reduce.
     pub causes: &'static [Cause],
     pub effort: Effort,
-    /// What the owner gives up, as a sentence without a final period.
+    /// The drawback, as a sentence without a final period.
     pub drawback: &'static str,
-    /// What to set on each of the target's objects; nothing if they have it already or cannot have it.
+    /// Returns the edits for the target's objects, skipping those that already have the setting or cannot have it.
     edits: fn(&Target<'_>) -> Vec<Edit>,
 }
 
-/// Every kind of remedy. Of two that help equally at the same price, the earlier one is taken.
+/// All kinds of remedy. If two help equally at the same cost, the earlier one is chosen.
 const KINDS: &[&Kind] = &[
     &replicas::SECOND_REPLICA,
     &placement::ZONE_SPREAD,
@@ -146,7 +147,7 @@ const KINDS: &[&Kind] = &[
     &control_plane::WEBHOOK_FAILS_OPEN,
 ];
 
-/// The remedies with a cost of their own that the simulated bill does not have.
+/// The remedies with an additional cost that the simulated bill does not include.
 const PARTLY_PRICED: [&Kind; 6] = [
     &network::STANDBY_DATABASE,
     &network::MULTI_AZ_CLUSTER,
@@ -157,8 +158,8 @@ const PARTLY_PRICED: [&Kind; 6] = [
 ];
 
 impl Kind {
-    /// Whether it only helps for sure together with another. More nodes relieve pods that request too little only as long
-    /// as the scheduler happens to keep those apart.
+    /// Returns whether this remedy is only reliable together with `other`. More nodes help pods with too small requests
+    /// only while the scheduler happens to keep those pods apart.
     pub fn relies_on(&self, other: &Kind) -> bool {
         let is_request = [containers::CPU_REQUEST.title, containers::MEMORY_REQUEST.title].contains(&other.title);
         is_request && self.causes.contains(&Cause::NoSpareCapacity)
@@ -169,14 +170,14 @@ impl Kind {
     }
 }
 
-/// The changes that address the target's cause.
+/// Returns the changes that address the target's cause.
 pub(super) fn proposals(target: &Target<'_>) -> Vec<Proposal> {
     let kinds = KINDS.iter().filter(|kind| kind.causes.contains(&target.cause));
     kinds.filter_map(|kind| Proposal::new(kind, target.cause, (kind.edits)(target))).collect()
 }
 
-/// The changes that could help a model which has not been diagnosed: those for every cause that its scenario can show.
-/// A scenario may still refuse one, such as a setting of a Deployment that it does not list.
+/// Returns the changes that could help an undiagnosed model: those for every cause that is possible in its scenario.
+/// The scenario may still reject one, such as a setting for a Deployment that it does not list.
 pub fn remedies_for(model: &Model) -> Vec<Remedy> {
     let demand = Demand::of(model);
     let mut remedies: Vec<Remedy> = Vec::new();
@@ -191,12 +192,12 @@ pub fn remedies_for(model: &Model) -> Vec<Remedy> {
     remedies
 }
 
-/// A name in a path of `--set`, in quotes where it needs them.
+/// Quotes a name for a `--set` path if necessary.
 fn quoted(name: &str) -> String {
     if name.contains(['.', '[', '"']) { format!("{name:?}") } else { name.to_owned() }
 }
 
-/// Texts as the value of a `--set` that takes a list.
+/// Formats strings as a list value for `--set`.
 fn texts<T: AsRef<str>>(texts: impl IntoIterator<Item = T>) -> String {
     let texts: Vec<String> = texts.into_iter().map(|text| format!("{:?}", text.as_ref())).collect();
     format!("[{}]", texts.join(","))
@@ -207,7 +208,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_kind_has_a_cause_and_a_drawback_of_one_sentence() {
+    fn every_kind_has_a_cause_and_a_one_sentence_drawback() {
         for kind in KINDS {
             assert!(!kind.causes.is_empty(), "{}", kind.title);
             assert!(!kind.drawback.is_empty() && !kind.drawback.contains(". "), "{}", kind.title);

@@ -1,4 +1,4 @@
-//! A few runs of one version of the cluster, in every zone, with the same random numbers as the other versions.
+//! A few runs of one version of the cluster in every zone, with common random numbers across versions.
 
 use super::goals::Goal;
 use super::remedies::{Demand, Proposal};
@@ -12,7 +12,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The metrics that time a rollout or an update.
+/// The metrics for the duration of a rollout or an update.
 const UPDATES: [&str; 3] = ["deployments.rollout", "node_groups.update", "control_plane.update"];
 
 /// The cluster with some changes.
@@ -22,22 +22,22 @@ pub(super) struct Version {
     pub model: Arc<Model>,
 }
 
-/// What the runs of a version show.
+/// The results of a version's runs.
 pub(super) struct Sample {
     pub model: Arc<Model>,
-    /// Of each zone.
+    /// The findings of each zone.
     findings: Vec<Findings>,
-    /// Of all zones, one after another.
+    /// The concatenated diagnoses of all zones.
     pub diagnoses: Vec<Diagnosis>,
     /// The services that went down in any run.
     pub down: BTreeSet<String>,
-    /// The number of services that go down in a run, added up over the zones.
+    /// The mean number of services that go down per run, summed over the zones.
     pub outages: f64,
     demand: OnceCell<Demand>,
 }
 
 impl Version {
-    /// The `--set` arguments of all its changes.
+    /// Returns the `--set` arguments of all changes.
     pub fn sets(&self) -> Vec<String> {
         sets_of(&self.changes)
     }
@@ -47,18 +47,18 @@ pub(super) fn sets_of(changes: &[Proposal]) -> Vec<String> {
     changes.iter().flat_map(Proposal::sets).collect()
 }
 
-/// The services that were running and went down. Outages of a few seconds come and go by chance, and are left out.
+/// Returns the services that were running and went down. Outages of a few seconds are random noise and are skipped.
 pub(super) fn outages(blast_radius: &BlastRadius) -> impl Iterator<Item = &DownService> {
     blast_radius.down.iter().filter(|service| !service.never_served && !service.is_brief())
 }
 
-/// The names of those services.
+/// Returns the names of the services in [`outages`].
 pub(super) fn services_down(blast_radius: &BlastRadius) -> impl Iterator<Item = String> {
     outages(blast_radius).map(|service| service.name.clone())
 }
 
 impl Sample {
-    /// Runs all models side by side, `runs` times in each zone.
+    /// Runs all models in parallel, `runs` times in each zone.
     pub fn take(models: &[Arc<Model>], seed: u64, runs: u32, runner: &Runner<'_>) -> Result<Vec<Sample>, StudyError> {
         let zones: Vec<Vec<Arc<Model>>> = models.iter().map(each_zone).collect();
         let task = |model| Task { seed, ..Task::new(model, runner.study) }.exactly(runs);
@@ -84,19 +84,19 @@ impl Sample {
         self.demand.get_or_init(|| Demand::of(&self.model))
     }
 
-    /// A goal's gap, as the mean over the zones.
+    /// Returns a goal's gap, averaged over the zones.
     pub fn gap(&self, goal: &Goal, margin: f64) -> f64 {
         let gaps = self.findings.iter().map(|findings| goal.gap(&self.model, findings, margin));
         gaps.sum::<f64>() / self.findings.len() as f64
     }
 
-    /// Whether a rollout or an update fails, or outlasts a run.
+    /// Returns whether a rollout or an update fails or does not finish within a run.
     pub fn has_stalled_update(&self) -> bool {
         let mut estimates = self.findings.iter().flat_map(|findings| &findings.total);
         estimates.any(|estimate| estimate.unfinished > 0 && UPDATES.contains(&estimate.name.as_str()))
     }
 
-    /// The monthly bill in US dollars.
+    /// Returns the monthly cost in US dollars.
     pub fn usd_a_month(&self) -> f64 {
         self.findings.iter().filter_map(reports::month).sum::<f64>() / self.findings.len() as f64
     }

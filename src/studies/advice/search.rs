@@ -1,6 +1,6 @@
-//! The search: apply the best change for the main cause, diagnose again, repeat, and drop what was not needed.
+//! The greedy search: apply the best change for the main cause, diagnose again, repeat, then drop unnecessary changes.
 //!
-//! All versions of the cluster run with the same random numbers, on few replications. The caller confirms the result.
+//! All versions of the cluster use common random numbers and few replications. The caller confirms the result.
 
 mod progress;
 mod pruning;
@@ -18,23 +18,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// Runs, over all zones, in which a change is screened, and in which the changes are checked and pruned.
+/// The runs, summed over all zones, for screening a change and for checking and pruning the changes.
 const SCREENING_RUNS: u32 = 2;
 const CHECKING_RUNS: u32 = 6;
-/// The most changes that are applied, and the most that are tried.
+/// The maximum numbers of changes that are applied and that are tested.
 const STEPS_MAX: usize = 16;
 const TRIALS_MAX: usize = 60;
-/// The causes that a change uncovers, and whose remedies are tried together with it.
+/// The number of newly exposed causes whose remedies are tested together with a change.
 const FOLLOW_UPS: usize = 2;
 
-/// The causes that expose a service by its own settings, whether or not a particular run hits it.
+/// The causes that make a service vulnerable through its own settings, whether or not a given run hits it.
 const EXPOSURES: [Cause; 4] =
     [Cause::SingleReplica, Cause::ReplicasInOneZone, Cause::ReplicasOnOneNode, Cause::NoDisruptionBudget];
 
-/// Gives the model with further `--set` arguments, or `None` if they are refused.
+/// Loads the model with additional `--set` arguments, or returns `None` if they are invalid.
 pub(super) type Resolver<'a> = &'a dyn Fn(&[String]) -> Option<Model>;
 
-/// The results of the ordinary verdict on the current version.
+/// The results of the full verdict on the current version.
 pub(super) struct Evidence<'e> {
     pub findings: &'e Findings,
     pub diagnoses: Vec<&'e Diagnosis>,
@@ -50,26 +50,26 @@ pub(super) struct Search<'a> {
     /// The cluster with the changes so far.
     pub current: Version,
     seed: u64,
-    /// The runs of each sample, in each zone.
+    /// The runs per sample and zone.
     runs: u32,
-    /// The runs that trials may still take. Pruning takes a few more.
+    /// The remaining budget of runs for trials. Pruning takes a few more.
     budget: u32,
     samples: BTreeMap<(Vec<String>, u32), Rc<Sample>>,
     /// The settings of the changes that did not help.
     rejected: BTreeSet<Vec<String>>,
-    /// The name of the last change of each kind that was tried, by its title.
+    /// The name of the last tested change of each kind, by title.
     pub tried: BTreeMap<&'static str, String>,
     trials: usize,
-    /// What is known of each change that survived pruning, by its title.
+    /// The effect of each change that survived pruning, by title.
     pub effects: BTreeMap<&'static str, pruning::Effect>,
-    /// The services that went down without any change, and those that did with the current ones.
+    /// The services that went down without any change, and with the current changes.
     pub down_before: BTreeSet<String>,
     pub down_after: BTreeSet<String>,
-    /// What the current changes add to the monthly bill, in US dollars.
+    /// The increase of the monthly cost with the current changes, in US dollars.
     pub usd_a_month: f64,
 }
 
-/// A version with one more change, and what its runs show.
+/// A version with one more change, and its results.
 struct Step {
     version: Version,
     sample: Rc<Sample>,
@@ -77,7 +77,7 @@ struct Step {
 }
 
 impl<'a> Search<'a> {
-    /// `budget` is the number of runs that it may make.
+    /// Creates a search that may use up to `budget` runs.
     pub fn new(model: &Arc<Model>, resolve: Resolver<'a>, runner: &'a Runner<'a>, budget: u32) -> Self {
         Search {
             original: Arc::clone(model),
@@ -99,8 +99,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Addresses what a verdict on the current version has found, on the first runs of that verdict's seed. Returns
-    /// whether the changes are others than before.
+    /// Searches for fixes to the problems in a verdict on the current version, using the first runs of that verdict's
+    /// seed. Returns whether the set of changes has changed.
     pub fn improve(&mut self, evidence: &Evidence<'_>, seed: u64) -> Result<bool, StudyError> {
         Goal::update(&mut self.goals, &self.current.model, evidence.findings);
         let (start, model) = (self.current.clone(), Arc::clone(&self.current.model));
@@ -118,10 +118,10 @@ impl<'a> Search<'a> {
         // A miss may occur only in some runs. The samples grow until they have shown each one that has a remedy.
         let mut unseen: Vec<Goal> =
             failing.iter().filter(|it| is_promising(&leads_of(&[it], false))).copied().cloned().collect();
-        let (zones, most) = (model.zones_judged() as u32, evidence.findings.replications.max(1));
+        let (zones, max_runs) = (model.zones_judged() as u32, evidence.findings.replications.max(1));
         (self.seed, self.samples) = (seed, BTreeMap::new());
-        let checking = CHECKING_RUNS.div_ceil(zones).min(most);
-        self.runs = SCREENING_RUNS.div_ceil(zones).min(most);
+        let checking = CHECKING_RUNS.div_ceil(zones).min(max_runs);
+        self.runs = SCREENING_RUNS.div_ceil(zones).min(max_runs);
         while let Some(sample) = self.sample(&self.current.clone())? {
             unseen.retain(|goal| sample.gap(goal, 1.0) == 0.0);
             if self.current.changes.is_empty() {
@@ -129,10 +129,10 @@ impl<'a> Search<'a> {
             }
             self.descend(sample, &mut known)?;
             let has_changed = self.current.sets() != start.sets();
-            if self.runs >= most || (self.runs >= checking && (unseen.is_empty() || has_changed)) {
+            if self.runs >= max_runs || (self.runs >= checking && (unseen.is_empty() || has_changed)) {
                 break;
             }
-            self.runs = (3 * self.runs).min(if self.runs < checking { checking } else { most });
+            self.runs = (3 * self.runs).min(if self.runs < checking { checking } else { max_runs });
         }
         self.budget = u32::MAX;
         self.prune(&start.changes)?;
@@ -141,19 +141,19 @@ impl<'a> Search<'a> {
         Ok(self.current.sets() != start.sets())
     }
 
-    /// Gives up all changes.
+    /// Discards all changes.
     pub fn discard_changes(&mut self) {
         self.current = Version { changes: Vec::new(), model: Arc::clone(&self.original) };
         self.usd_a_month = 0.0;
     }
 
-    /// A service that went down in a few runs of the verdict may do so in none of a sample. The setting that removes its
-    /// exposure is then taken if it does no harm.
+    /// Fixes exposures that caused outages in a few runs of the verdict but in none of the sample. Such a setting is
+    /// accepted if it does no harm.
     fn remove_rare_exposures(&mut self, mut known: Leads) -> Result<(), StudyError> {
         let Some(mut sample) = self.sample(&self.current.clone())? else { return Ok(()) };
         known.retain(|lead| EXPOSURES.contains(&lead.cause) && lead.amount_in(&sample.diagnoses) == 0.0);
         for batch in known.batches(&sample.model, sample.demand()) {
-            let is_new = |it: &Proposal| self.current.changes.iter().all(|made| made.kind.title != it.kind.title);
+            let is_new = |it: &Proposal| self.current.changes.iter().all(|applied| applied.kind.title != it.kind.title);
             let first = self.untried(&batch).into_iter().find(|it| it.kind.effort == Effort::Setting && is_new(it));
             let Some(proposal) = first.filter(|_| batch.lead.urgency == Urgency::Outage) else { continue };
             let title = proposal.kind.title;
@@ -167,14 +167,14 @@ impl<'a> Search<'a> {
         Ok(())
     }
 
-    /// Applies changes until the sample shows nothing more to do, or none helps.
+    /// Applies changes until the sample shows no more problems or no change helps.
     fn descend(&mut self, mut sample: Rc<Sample>, known: &mut Leads) -> Result<(), StudyError> {
         for _ in 0..STEPS_MAX {
             let mut leads = self.leads(&sample);
             leads.widen(known);
             let batches = leads.batches(&sample.model, sample.demand());
             let Some(step) = self.next_step(&batches, &sample)? else { break };
-            // The subjects that the verdict named for these causes have been dealt with.
+            // The subjects that the verdict named for these causes are now handled.
             known.retain(|lead| step.version.changes.iter().all(|change| change.cause != lead.cause));
             (self.current, sample) = (step.version, step.sample);
         }
@@ -187,7 +187,8 @@ impl<'a> Search<'a> {
         Leads::new(&sample.model, sample.diagnoses.iter(), &metrics, sample.outages > 0.0)
     }
 
-    /// The best change of the first batch that has a helpful one. Failing that, one that gets a stalled update done.
+    /// Returns the best change of the first batch that has a helpful one, or else a change that unblocks a stalled
+    /// update.
     fn next_step(&mut self, batches: &[Batch], sample: &Sample) -> Result<Option<Step>, StudyError> {
         let (from, mut failed, mut unblocking) = (self.current.clone(), Vec::new(), None);
         for batch in batches {
@@ -213,7 +214,7 @@ impl<'a> Search<'a> {
         Ok(self.try_together(&failed, sample)?.or(unblocking))
     }
 
-    /// The proposals of a batch that have not failed, and that can move one of the metrics in question.
+    /// Returns the proposals of a batch that have not been rejected and can affect a failing metric.
     fn untried(&self, batch: &Batch) -> Vec<Proposal> {
         let can_help = |sets: &[String]| {
             batch.lead.urgency == Urgency::Outage || self.goals.iter().any(|it| it.is_failing && it.depends_on(sets))
@@ -222,7 +223,8 @@ impl<'a> Search<'a> {
         batch.proposals.iter().filter(is_new).cloned().collect()
     }
 
-    /// A change may remove its cause and uncover another, as a larger request leaves pods without room.
+    /// Tests remedies for the causes that `step` has exposed. For example, a larger request can make pods
+    /// unschedulable.
     fn follow_up(&mut self, step: &Step, lead: &Lead, before: &Sample) -> Result<Option<Step>, StudyError> {
         let missed = self.goals.iter().filter(|goal| step.sample.gap(goal, 1.0) > 0.0);
         let metrics: Vec<&str> = missed.map(|goal| goal.objective.measure.as_str()).collect();
@@ -237,7 +239,7 @@ impl<'a> Search<'a> {
         Ok(None)
     }
 
-    /// Some changes show nothing alone and work together.
+    /// Tests the combination of changes that had no effect individually.
     fn try_together(&mut self, proposals: &[Proposal], before: &Sample) -> Result<Option<Step>, StudyError> {
         let changes = proposals.iter().fold(self.current.changes.clone(), |changes, next| with(&changes, next));
         let Some(version) = Some(changes).filter(|_| proposals.len() > 1).and_then(|it| self.version(it)) else {
@@ -275,7 +277,7 @@ impl<'a> Search<'a> {
         Ok(steps)
     }
 
-    /// A version with one more change, or with as much of it as the input can take.
+    /// Returns `from` with one more change, or with the part of the change that the input accepts.
     fn changed(&self, from: &Version, proposal: &Proposal) -> Option<Version> {
         let version = self.version(with(&from.changes, proposal)).or_else(|| {
             let accepts = |sets: &[String]| (self.resolve)(&[&from.sets(), sets].concat()).is_some();
@@ -294,12 +296,12 @@ impl<'a> Search<'a> {
         Some(Version { changes, model: Arc::new(model) })
     }
 
-    /// The sample of a version; `None` if the budget does not allow it.
+    /// Returns the sample of a version, or `None` if the budget does not allow it.
     fn sample(&mut self, version: &Version) -> Result<Option<Rc<Sample>>, StudyError> {
         Ok(self.samples(std::slice::from_ref(version))?.pop())
     }
 
-    /// The samples of as many of the first versions as the budget allows.
+    /// Returns the samples of as many leading versions as the budget allows.
     fn samples(&mut self, versions: &[Version]) -> Result<Vec<Rc<Sample>>, StudyError> {
         let (mut keys, mut missing, mut models) = (Vec::new(), Vec::new(), Vec::new());
         for version in versions {
@@ -319,7 +321,7 @@ impl<'a> Search<'a> {
     }
 }
 
-/// The changes with one more at their end, which takes in an earlier one of its kind.
+/// Appends `proposal` to `changes`, merging it with an earlier change of the same kind.
 fn with(changes: &[Proposal], proposal: &Proposal) -> Vec<Proposal> {
     let (same, mut others): (Vec<Proposal>, Vec<Proposal>) =
         changes.iter().cloned().partition(|change| change.kind.title == proposal.kind.title);

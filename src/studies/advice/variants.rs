@@ -1,4 +1,4 @@
-//! The released way to get advice from the library: the caller runs each remedy as a variant, and this ranks them.
+//! Advice from variants: the caller runs each remedy as a variant, and this module ranks the results.
 
 use super::Remedy;
 use super::answer::as_it_is;
@@ -10,20 +10,25 @@ use sim_eks::Plan;
 use sim_eks::quantity::counted;
 use sim_study::Findings;
 
-/// How often to run a plan and its remedies: one round of placements, or as often as a very large cluster says.
+/// Returns the replications for a plan and its remedies: one round of control plane placements, or the plan's own lower
+/// count for a very large cluster.
 pub fn runs_of_advice(plan: &Plan) -> Runs {
     Runs::Exactly(if crate::looks::is_large(plan) { plan.replications.min(Runs::FIRST) } else { Runs::FIRST })
 }
 
-/// The single changes that help, the best first and the cheaper of equals. The variants of the report are the plans of
-/// `remedies`, in their order. [`super::Advisor`] also finds changes that only help together.
+/// Ranks the individual changes that help by effect, then by cost. The report's variants must be the plans of
+/// `remedies`, in order. [`super::Advisor`] also finds changes that only help in combination.
 pub fn advice_of(report: &Report, remedies: &[Remedy]) -> Answer {
     let (plan, goals) = (&report.plan, Goal::all(&report.plan));
     let gap = |findings: &Findings| goals.iter().map(|goal| goal.gap(plan, findings, 1.0)).sum::<f64>();
     let usd = |findings: &Findings| reports::month(findings).unwrap_or(0.0);
     let before = gap(&report.findings);
-    let scores: Vec<(f64, f64)> =
-        report.variants.iter().take(remedies.len()).map(|of| (gap(&of.findings), usd(&of.findings))).collect();
+    let scores: Vec<(f64, f64)> = report
+        .variants
+        .iter()
+        .take(remedies.len())
+        .map(|variant| (gap(&variant.findings), usd(&variant.findings)))
+        .collect();
     let helps = |at: &usize| before - scores[*at].0 >= NOTICEABLE.min(before) && before > 0.0;
     let mut order: Vec<usize> = (0..scores.len()).filter(helps).collect();
     order.sort_by(|a, b| scores[*a].0.total_cmp(&scores[*b].0).then(scores[*a].1.total_cmp(&scores[*b].1)));

@@ -1,4 +1,4 @@
-//! What `availability` says: the chance, an ordinary and a bad year, and the causes by what they cost.
+//! The output of `availability`: the probability, a typical and a bad year, and the causes ranked by downtime.
 
 use super::{Availability, Incident};
 use reports::chart::{Axis, Curve, Diagram, Dot, Scatter};
@@ -9,17 +9,17 @@ use sim_study::years::{
     Cause, MINUTES_OF_A_YEAR, Within, Years, chance_to_keep, chance_within, lost_in, minutes_within,
 };
 
-/// Points of the picture's curve.
+/// The number of points on the chart's curve.
 const POINTS: u32 = 80;
-/// The metric that stands in for requests where there is no traffic.
+/// The metric that is used instead of requests if there is no traffic.
 const CONNECTIONS: &str = "workload.connections.failed";
 
-pub(super) fn answer(asked: &Availability, causes: &[Cause], empty: Answer) -> Answer {
-    let allowed = (1.0 - asked.keep) * MINUTES_OF_A_YEAR;
+pub(super) fn answer(availability: &Availability, causes: &[Cause], empty: Answer) -> Answer {
+    let allowed = (1.0 - availability.keep) * MINUTES_OF_A_YEAR;
     let (chance, mean) = (chance_within(causes, allowed), minutes_within(causes));
-    let [ordinary, bad] = [0.5, 0.95].map(|share| lost_in(causes, share));
-    let keep = format!("{} %", significant(asked.keep * 100.0, 9));
-    let mut order: Vec<usize> = (0..causes.len()).filter(|at| !asked.incidents[*at].forms.is_empty()).collect();
+    let [typical, bad] = [0.5, 0.95].map(|share| lost_in(causes, share));
+    let keep = format!("{} %", significant(availability.keep * 100.0, 9));
+    let mut order: Vec<usize> = (0..causes.len()).filter(|at| !availability.incidents[*at].forms.is_empty()).collect();
     order.retain(|at| *at > 0 || causes[0].minutes() > 0.0);
     order.sort_by(|a, b| causes[*b].minutes().total_cmp(&causes[*a].minutes()));
     let kept = show_value(Unit::Share, (1.0 - mean.value / MINUTES_OF_A_YEAR).max(0.0));
@@ -34,7 +34,7 @@ pub(super) fn answer(asked: &Availability, causes: &[Cause], empty: Answer) -> A
         ),
         Sentence::answer(
             None,
-            format!("A typical year has {} of downtime, and a bad year (1 in 20) has {}", time(ordinary), time(bad)),
+            format!("A typical year has {} of downtime, and a bad year (1 in 20) has {}", time(typical), time(bad)),
         ),
         Sentence::answer(
             None,
@@ -48,10 +48,10 @@ pub(super) fn answer(asked: &Availability, causes: &[Cause], empty: Answer) -> A
                 "{share:.0} % of the downtime occurs without any incident. For details, run `ekssim run \
                  incidents/none`"
             ),
-            _ => format!("{} causes {share:.0} % of the downtime", asked.incidents[worst].name),
+            _ => format!("{} causes {share:.0} % of the downtime", availability.incidents[worst].name),
         })
     }));
-    if asked.measure == CONNECTIONS {
+    if availability.measure == CONNECTIONS {
         let text = "no requests were simulated, so downtime counts failed connections between pods, not what users see. Add \
              --traffic NAME=RATE to simulate requests";
         sentences.push(Sentence { label: Some("but"), text: text.to_owned(), outcome: None });
@@ -60,7 +60,7 @@ pub(super) fn answer(asked: &Availability, causes: &[Cause], empty: Answer) -> A
         ("chance", json!(chance)),
         ("minutes_a_year", json!(mean)),
         ("minutes_allowed", json!(allowed)),
-        ("ordinary_year_minutes", json!(ordinary)),
+        ("ordinary_year_minutes", json!(typical)),
         ("bad_year_minutes", json!(bad)),
     ];
     let columns = [
@@ -75,8 +75,8 @@ pub(super) fn answer(asked: &Availability, causes: &[Cause], empty: Answer) -> A
         named: named.map(|(name, value)| (name.to_owned(), value)).into(),
         heading: "cause".to_owned(),
         columns: columns.map(|(name, heading)| Column::new(name, heading)).into(),
-        rows: order.iter().map(|&at| row(&asked.incidents[at], causes, at, allowed)).collect(),
-        notes: notes(asked, &order),
+        rows: order.iter().map(|&at| row(&availability.incidents[at], causes, at, allowed)).collect(),
+        notes: notes(availability, &order),
         pictures: vec![picture(causes, (allowed, &keep), bad)],
         ..empty
     }
@@ -88,9 +88,9 @@ fn row(incident: &Incident, causes: &[Cause], at: usize, allowed: f64) -> Row {
     let rate = Within { value: cause.rate.a_year(), interval: cause.rate.ends() };
     let times = between(rate, |rate| significant(rate, 2));
     let lost = minutes_within(&causes[at..=at]);
-    let seconds = |of: Within, text| Cell {
-        interval: Some(of.interval.map(|minutes| minutes * 60.0)),
-        ..Cell::figure(Unit::Seconds, of.value * 60.0, text)
+    let seconds = |estimate: Within, text| Cell {
+        interval: Some(estimate.interval.map(|minutes| minutes * 60.0)),
+        ..Cell::figure(Unit::Seconds, estimate.value * 60.0, text)
     };
     let cells = vec![
         Cell { interval: Some(rate.interval), ..Cell::figure(Unit::Count, rate.value, times) },
@@ -101,25 +101,26 @@ fn row(incident: &Incident, causes: &[Cause], at: usize, allowed: f64) -> Row {
     Row { name: incident.name.clone(), cells, ..Row::default() }
 }
 
-fn notes(asked: &Availability, order: &[usize]) -> Vec<String> {
+fn notes(availability: &Availability, order: &[usize]) -> Vec<String> {
     let lost = format!(
         "Downtime is computed from {} in simulations of this cluster: an hour at 50 % counts as 30 minutes. Ranges \
          in parentheses are 95 % confidence intervals.",
-        asked.measure
+        availability.measure
     );
-    let sources = order.iter().map(|at| format!("{}: {}.", asked.incidents[*at].name, asked.incidents[*at].source));
+    let sources =
+        order.iter().map(|at| format!("{}: {}.", availability.incidents[*at].name, availability.incidents[*at].source));
     let left_out = "Each event is assumed to affect a whole zone. Not included: bad releases and other human errors (which \
          cause more outages than AWS does), events that AWS does not publish, other AWS services, Spot \
          interruptions, and rollouts unless you pass --rollouts.";
     [lost].into_iter().chain(sources).chain([left_out.to_owned()]).collect()
 }
 
-/// The share of years that lose more than so much.
+/// Charts the fraction of years whose downtime exceeds each value.
 fn picture(causes: &[Cause], (allowed, keep): (f64, &str), bad: f64) -> Diagram {
-    let most = (1.1 * allowed.max(bad)).max(1.0);
-    let years = Years::up_to(causes, most);
+    let max_minutes = (1.1 * allowed.max(bad)).max(1.0);
+    let years = Years::up_to(causes, max_minutes);
     let dot = |minutes: f64| Dot { x: minutes * 60.0, y: Some(1.0 - years.at_most(minutes)), ..Dot::default() };
-    let mut dots: Vec<Dot> = (0..=POINTS).map(|at| dot(most * f64::from(at) / f64::from(POINTS))).collect();
+    let mut dots: Vec<Dot> = (0..=POINTS).map(|at| dot(max_minutes * f64::from(at) / f64::from(POINTS))).collect();
     dots.push(Dot { label: format!("a bad year: {}", time(bad)), ..dot(bad) });
     dots.sort_by(|a, b| a.x.total_cmp(&b.x));
     Diagram::Scatter(Scatter {
@@ -133,7 +134,7 @@ fn picture(causes: &[Cause], (allowed, keep): (f64, &str), bad: f64) -> Diagram 
     })
 }
 
-/// A figure, and its interval where that reads differently.
+/// Formats a value, with its interval if the bounds differ after rounding.
 fn between(within: Within, show: impl Fn(f64) -> String) -> String {
     let [value, low, high] = [within.value, within.interval[0], within.interval[1]].map(show);
     if low == high { value } else { format!("{value} ({low} to {high})") }
@@ -146,7 +147,7 @@ fn time(minutes: f64) -> String {
     }
 }
 
-/// Rates from a handful of events do not carry more digits.
+/// Formats a probability with one decimal. Rates from a handful of events do not support more digits.
 fn percent(chance: f64) -> String {
     match chance * 100.0 {
         percent if percent > 99.9 => "> 99.9 %".to_owned(),

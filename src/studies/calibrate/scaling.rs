@@ -1,10 +1,10 @@
-//! A parameter's value, multiplied.
+//! Multiplies parameter values.
 
 use reports::significant;
 use sim_eks::quantity::parse_duration;
 
-/// A value of a kind of parameter with its number, or all its times, multiplied and rounded to three digits; `None` if that
-/// changes nothing.
+/// Multiplies the number or all durations in a parameter value by `factor`, rounded to three digits. Returns `None` if
+/// the value does not change.
 pub(super) fn scaled(text: &str, kind: &str, factor: f64) -> Option<String> {
     let number = || text.parse::<f64>().ok().filter(|number| *number != 0.0);
     let scaled = match kind {
@@ -16,7 +16,8 @@ pub(super) fn scaled(text: &str, kind: &str, factor: f64) -> Option<String> {
     (scaled != text).then_some(scaled)
 }
 
-/// A word and the sign after it; multiplied, if the word is a time. It is written in seconds, as a law takes no `5m57s`.
+/// Scales a token if it is a duration, keeping its trailing separator. The result is in seconds, because distributions
+/// do not accept `5m57s`.
 fn time(word: &str, factor: f64) -> String {
     let (value, gap) = word.split_at(word.find(is_gap).unwrap_or(word.len()));
     match parse_duration(value) {
@@ -38,8 +39,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_are_multiplied_wherever_they_stand() {
-        for (text, kind, wanted) in [
+    fn scaled_multiplies_every_duration_in_a_value() {
+        for (text, kind, expected) in [
             ("1m30s", "duration", Some("180s")),
             (
                 "lognormal(median 5ms, p95 8ms)",
@@ -57,7 +58,7 @@ mod tests {
             ("auto", "duration", None),
             ("true", "flag", None),
         ] {
-            assert_eq!(scaled(text, kind, 2.0).as_deref(), wanted, "{text}");
+            assert_eq!(scaled(text, kind, 2.0).as_deref(), expected, "{text}");
         }
     }
 }

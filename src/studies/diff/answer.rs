@@ -1,4 +1,4 @@
-//! The answer of a diff: its sentences, the table of lines, and the fields for programs.
+//! The output of `diff`: the summary, the table and the JSON fields.
 
 use super::Diff;
 use super::finding::Finding;
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use sim_eks::quantity::counted;
 use std::collections::BTreeMap;
 
-/// The causes, metrics or incidents that a sentence names.
+/// The maximum number of causes, metrics or incidents that a sentence lists.
 const NAMED: usize = 3;
 
 impl Diff<'_> {
@@ -38,7 +38,7 @@ impl Diff<'_> {
             row.warnings.iter().map(|warning| warning.clone().in_configuration(&incident.title))
         });
         let answer = answer.with_run_warnings(&warnings.collect::<Vec<RunWarning>>());
-        // Without a run, no result depends on what both sides assume.
+        // Without a run, no result depends on the assumptions that both sides share.
         match self.with_old_warnings().filter(|_| rows.iter().any(|row| row.runs > 0)) {
             Some(model) => answer.with_warnings(&[&model.plan]),
             None => answer,
@@ -133,7 +133,7 @@ impl Diff<'_> {
         notes
     }
 
-    /// What programs look for in `result.json`.
+    /// Returns the machine-readable fields of `result.json`.
     fn fields(&self, rows: &[Row]) -> BTreeMap<String, Value> {
         let count = |finding| rows.iter().filter(|row| row.finding() == finding).count();
         let [before, after] = self.cost(rows).map_or([None; 2], |usd| usd.map(Some));
@@ -160,7 +160,7 @@ impl Diff<'_> {
     }
 }
 
-/// The changes that cause the regressions, each once.
+/// Lists the distinct changes that cause the regressions.
 fn causes(rows: &[Row]) -> Option<Sentence> {
     let lines = rows.iter().flat_map(|row| &row.lines).filter(|line| line.finding == Finding::Worse);
     let mut causes: Vec<&str> = Vec::new();

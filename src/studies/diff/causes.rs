@@ -1,4 +1,4 @@
-//! Establishes which changes are responsible for a line, by simulating the earlier side with only some of them.
+//! Attributes a difference to individual changes, by simulating the old side with subsets of them applied.
 
 use super::Diff;
 use super::finding::Finding;
@@ -12,17 +12,18 @@ use sim_kernel::Digest;
 use sim_study::StudyError;
 use std::sync::Arc;
 
-/// The lines of a row whose causes are looked for.
+/// The maximum number of lines per row whose causes are searched.
 const LINES: usize = 5;
-/// The subsets of changes that a row loads. Those that leave its model as it is cost no run.
+/// The maximum number of subsets that a row loads. A subset that leaves the model unchanged needs no run.
 const SUBSETS_MAX: usize = 100;
-/// The runs that a row may spend on them, unless its own runs were more.
+/// The run budget of a row for subsets. It is raised to the row's own run count if that is higher.
 const RUNS_MAX: u32 = 216;
-/// A subset gets at least this many replications.
+/// The minimum number of replications per subset.
 const REPLICATIONS_MIN: usize = 2;
-/// And enough for the effect to be this many standard errors, so that half of it is told from none and from all.
+/// A subset gets enough replications for the effect to be this many standard errors, so that half of the effect can be
+/// distinguished from none and from all of it.
 const STANDARD_ERRORS: f64 = 5.0;
-/// The changes that a sentence names. The others are counted.
+/// The maximum number of changes that a sentence lists. The others are counted.
 const NAMED: usize = 3;
 
 /// The models with subsets of the changes that one row has run so far.
@@ -30,7 +31,7 @@ struct Subsets<'a> {
     diff: &'a Diff<'a>,
     recipe: &'a Recipe,
     runner: &'a Runner<'a>,
-    /// Before and after.
+    /// The runs before and after the change.
     sides: &'a [SideRuns; 2],
     fingerprints: Vec<(Digest, Vec<usize>)>,
     /// The runs for each fingerprint after those of the sides.
@@ -42,7 +43,8 @@ struct Subsets<'a> {
 }
 
 impl Diff<'_> {
-    /// Gives the first lines of a row their causes, and shows each line that has a new one. Returns the number of runs.
+    /// Sets the causes of a row's first lines, and makes each line with a new cause visible. Returns the number of
+    /// runs.
     pub(super) fn find_causes(
         &self,
         incident: &Incident,
@@ -95,7 +97,8 @@ impl Diff<'_> {
 }
 
 impl Subsets<'_> {
-    /// Whether some changes have a clear part of the effect on a metric; `None` beyond the budget.
+    /// Returns whether the `applied` changes reproduce a clear part of the effect on a metric, or `None` if the budget
+    /// is exhausted.
     fn shows_effect(&mut self, applied: &[usize], measured: &Measured) -> Result<Option<bool>, StudyError> {
         if self.loaded.iter().all(|(known, _)| known != applied) && !self.load(applied)? {
             return Ok(None);
@@ -107,7 +110,8 @@ impl Subsets<'_> {
         Ok(Some(growth / measured.pairs.growth() >= self.clear_part(measured)))
     }
 
-    /// Half of the effect, or down to a quarter where that still exceeds both the threshold and the noise.
+    /// Returns the fraction of the effect that counts as clear: half, or down to a quarter if that exceeds both the
+    /// threshold and the noise.
     fn clear_part(&self, Measured { metric, pairs, .. }: &Measured) -> f64 {
         let [before, after] = pairs.means();
         let margin = self.diff.limits.threshold * metric.reference(before.min(after));
@@ -115,22 +119,22 @@ impl Subsets<'_> {
         (margin.max(noise) / (after - before).abs()).clamp(0.25, 0.5)
     }
 
-    /// Loads a subset, and runs it if its model is new. Returns whether the budget has allowed that.
+    /// Loads a subset, and runs it if its model is new. Returns `false` if the budget is exhausted.
     fn load(&mut self, applied: &[usize]) -> Result<bool, StudyError> {
         if self.loaded.len() >= SUBSETS_MAX {
             return Ok(false);
         }
         let mut index = None;
         if let Ok(model) = self.recipe.load(self.diff.source, &self.diff.comparison.with(applied)) {
-            let (own, model) = (fingerprint(&model), Arc::new(model));
-            index = self.fingerprints.iter().position(|known| *known == own);
+            let (subset_fingerprint, model) = (fingerprint(&model), Arc::new(model));
+            index = self.fingerprints.iter().position(|known| *known == subset_fingerprint);
             if index.is_none() {
                 let replications = self.replications as u32;
                 let runs = replications * tasks(&model, replications, self.runner.study).len() as u32;
                 let Some(left) = self.runs_left.checked_sub(runs) else { return Ok(false) };
                 self.others.push(SideRuns::of(&model, replications, self.runner)?);
                 (self.runs_left, index) = (left, Some(self.fingerprints.len()));
-                self.fingerprints.push(own);
+                self.fingerprints.push(subset_fingerprint);
             }
         }
         self.loaded.push((applied.to_vec(), index));

@@ -1,4 +1,4 @@
-//! What a diff has not compared, and the warnings that the change brings. They stand beside its verdict.
+//! Caveats to the verdict of a diff: the parts that were not compared, and the warnings that the change introduces.
 
 use super::Diff;
 use super::headline::some_of;
@@ -12,13 +12,13 @@ use sim_eks::quantity::counted;
 use sim_study::Unit;
 use std::collections::BTreeSet;
 
-/// The gaps, and the new warnings, that get a sentence. The others are counted.
+/// The maximum number of gaps, and of new warnings, that get a sentence. The others are counted.
 const SHOWN: usize = 5;
-/// The keys of a scenario file that `-f` warns of. A diff of two such files runs them.
+/// The scenario file keys that `-f` warns about. A diff of two scenario files does run them.
 const QUESTION_KEYS: [&str; 2] = ["faults", "changes"];
 
 impl Diff<'_> {
-    /// The parts of the change that could matter and have no result. With any of them the change does not simply pass.
+    /// Returns the parts of the change that could matter but have no result. Any of them prevents a plain pass.
     pub(super) fn gaps(&self) -> Vec<String> {
         let unsimulated = self.comparison.unsimulated().iter().map(|gap| format!("{}: {}", gap.subject, gap.reason));
         let has_both_clusters = self.comparison.before().is_some() && self.comparison.after().is_some();
@@ -39,7 +39,7 @@ impl Diff<'_> {
         }
     }
 
-    /// The sentences that qualify the verdict.
+    /// Returns the sentences that qualify the verdict.
     pub(super) fn caveats(&self, rows: &[Row]) -> Vec<Sentence> {
         let mut texts = first_few(self.gaps(), "change that is not simulated", "changes that are not simulated");
         texts.extend(rows.iter().find_map(|row| row.existing_damage.as_ref()).map(|damage| {
@@ -50,9 +50,9 @@ impl Diff<'_> {
             )
         }));
         texts.extend(self.removed_services());
-        let fewest = rows.iter().map(|row| row.replications).filter(|count| *count > 0).min();
+        let min_replications = rows.iter().map(|row| row.replications).filter(|count| *count > 0).min();
         let has_both_clusters = self.comparison.before().is_some() && self.comparison.after().is_some();
-        if let Some(count) = fewest.filter(|count| (*count as usize) < FEW_RUNS && has_both_clusters) {
+        if let Some(count) = min_replications.filter(|count| (*count as usize) < FEW_RUNS && has_both_clusters) {
             let runs = counted(count as usize, "replication");
             texts.push(format!("with only {runs}, chance can cause or hide a regression"));
         }
@@ -64,7 +64,7 @@ impl Diff<'_> {
         but.chain(warnings.map(|text| Sentence { label: Some("Warning"), text, outcome: None })).collect()
     }
 
-    /// The warnings about the later side's files that the earlier side does not have.
+    /// Returns the warnings about the new side's files that the old side does not have.
     pub(super) fn new_warnings(&self) -> Vec<&Note> {
         let mut new: Vec<&Note> = Vec::new();
         for incident in self.incidents.iter().filter(|incident| !matches!(incident.kind, Kind::Transition(_))) {
@@ -75,7 +75,7 @@ impl Diff<'_> {
         new
     }
 
-    /// The later model in normal operation, with the warnings of all rows that are not new.
+    /// Returns the new side's model in normal operation, with the pre-existing warnings of all rows.
     pub(super) fn with_old_warnings(&self) -> Option<Model> {
         let mut model = Model::clone(self.incidents.first()?.sides[1].as_ref().ok()?);
         let mut known: BTreeSet<String> = warnings(&model).map(identity).collect();
@@ -89,7 +89,7 @@ impl Diff<'_> {
         Some(model)
     }
 
-    /// A service that is deleted or renamed has nothing to be compared with.
+    /// Reports deleted or renamed services, which have nothing to be compared with.
     fn removed_services(&self) -> Option<String> {
         let [Ok(before), Ok(after)] = &self.incidents.first()?.sides else { return None };
         let names = |model: &Model| model.monitored_services().into_iter().map(|it| it.name).collect::<BTreeSet<_>>();
@@ -104,12 +104,12 @@ fn warnings(model: &Model) -> impl Iterator<Item = &Note> {
     model.notes.iter().filter(|note| note.kind == NoteKind::Warning)
 }
 
-/// What makes a warning the same on both sides: not its place, and not its counts or line numbers.
+/// Returns a key that matches a warning across both sides. It ignores the source position, counts and line numbers.
 fn identity(note: &Note) -> String {
     format!("{}: {}", note.field, note.text.replace(|letter: char| letter.is_ascii_digit(), ""))
 }
 
-/// A warning with its subject, unless its text names that.
+/// Formats a warning with its field, unless the text already names it.
 fn told(note: &Note) -> String {
     match note.field.as_str() {
         "" | "deployments" => note.text.clone(),

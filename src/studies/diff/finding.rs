@@ -1,30 +1,30 @@
-//! What the runs of both sides say about one metric.
+//! Classifies the change of one metric between the two sides.
 
 use super::metric::Metric;
 use super::statistics::{Errors, Pairs};
 use sim_study::Judged;
 
-/// How a metric has changed. The order is that of importance.
+/// The change of a metric, most important first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Finding {
     /// A regression.
     Worse,
-    /// It may be a regression.
+    /// A possible regression.
     Inconclusive,
-    /// Worse during a routine transition, such as a rolling update. That is shown and accepted.
+    /// Worse during a routine transition, such as a rolling update. This is reported but accepted.
     Disrupted,
-    /// Really worse, but within the threshold.
+    /// Significantly worse, but within the threshold.
     SlightlyWorse,
     Better,
     Same,
 }
 
-/// How one side does against the objective of a metric.
+/// The result of one side against a metric's objective.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Target {
-    /// Also if there is no objective.
+    /// The objective is met, or there is none.
     Met,
-    /// The mean keeps the bound, but the verdict is open.
+    /// The mean is within the bound, but the verdict is inconclusive.
     ProbablyMet,
     ProbablyMissed,
     Missed,
@@ -43,7 +43,7 @@ impl Target {
 }
 
 impl Finding {
-    /// `targets` are those before and after.
+    /// Classifies a metric. `targets` are the objective's results before and after.
     pub fn of(metric: &Metric, pairs: &Pairs, targets: [Target; 2], threshold: f64, errors: Errors) -> Finding {
         let [before, after] = pairs.means();
         let is_real = |pairs: &Pairs| pairs.grows_by(0.0, errors.real);
@@ -53,8 +53,8 @@ impl Finding {
         if is_real(pairs) && (is_lost || pairs.grows_by(margin(before), errors.large)) {
             return Finding::Worse;
         }
-        // An objective must be shown to stay within the threshold. Of hundreds of services some never could be, so the
-        // other metrics are doubted only if their mean is beyond it.
+        // An objective must be shown to stay within the threshold. With hundreds of services, some never could be, so
+        // other metrics are inconclusive only if their mean exceeds the threshold.
         let is_doubtful = match metric.objective {
             Some(_) => loses_objective || pairs.may_grow_by(margin(before)),
             None => pairs.growth() > margin(before),
@@ -72,7 +72,7 @@ impl Finding {
         }
     }
 
-    /// As the column `result` has it.
+    /// Returns the text for the `result` column.
     pub fn word(self) -> &'static str {
         match self {
             Finding::Worse => "worse",
@@ -84,7 +84,7 @@ impl Finding {
         }
     }
 
-    /// The verdict on "no regression".
+    /// Returns the verdict on the claim "no regression".
     pub fn outcome(self) -> Judged {
         match self {
             Finding::Worse => Judged::Missed,
@@ -130,13 +130,14 @@ mod tests {
         assert_eq!(finding(0.0, 100.0, 1.0), Finding::Worse);
     }
 
-    /// A run loses 5 s, or in one case of six 360 s, on both sides independently: the worst case for Student's test.
+    /// A run loses 5 s, or 360 s with probability 1/6, independently on both sides. This is the worst case for the
+    /// t-test.
     #[test]
-    fn harmless_change_is_rarely_a_regression_in_any_of_many_rows_and_looks() {
+    fn false_positive_rate_holds_across_rows_and_interim_analyses() {
         const PURPOSE: sim_kernel::Purpose = sim_kernel::Purpose::new("test/harmless-change");
         let metric = metric("workload.downtime", Bound::AtMost, 60.0, Unit::Seconds);
-        let (rows, looks) = (8, [18, 36, 72]);
-        let errors = Errors { real: ERROR / (rows * looks.len()) as f64, large: ERROR / looks.len() as f64 };
+        let (rows, analyses) = (8, [18, 36, 72]);
+        let errors = Errors { real: ERROR / (rows * analyses.len()) as f64, large: ERROR / analyses.len() as f64 };
         let is_worse = |seed: u64, row: usize, runs: u32| {
             let loss = |run, side| match RunKey::new(seed, run).draw(PURPOSE, row as u64, side).uniform() < 1.0 / 6.0 {
                 true => 360.0,
@@ -145,7 +146,7 @@ mod tests {
             let pairs = Pairs((0..runs).map(|run| [loss(run, 0), loss(run, 1)]).collect());
             Finding::of(&metric, &pairs, [Target::Met, Target::Missed], 0.0, errors) == Finding::Worse
         };
-        let fails = |seed: &u64| (0..rows).any(|row| looks.iter().any(|runs| is_worse(*seed, row, *runs)));
+        let fails = |seed: &u64| (0..rows).any(|row| analyses.iter().any(|runs| is_worse(*seed, row, *runs)));
         let failures = (0..400).filter(fails).count();
         assert!(failures <= 20, "{failures} of 400");
     }

@@ -9,7 +9,7 @@ use sim_eks::quantity::counted;
 use sim_study::Judged;
 
 impl Diff<'_> {
-    /// The monthly cost before and after, if normal operation was simulated. A missing cluster costs nothing.
+    /// Returns the monthly cost before and after, if normal operation was simulated. A missing cluster costs nothing.
     pub(super) fn cost(&self, rows: &[Row]) -> Option<[f64; 2]> {
         let usd = rows.first()?.usd_a_month;
         usd.iter().any(Option::is_some).then(|| usd.map(|usd| usd.unwrap_or(0.0)))
@@ -19,10 +19,11 @@ impl Diff<'_> {
         self.limits.cost.zip(self.cost(rows)).is_some_and(|(limit, [before, after])| limit.is_exceeded(before, after))
     }
 
-    /// Missed for a regression, and open if one cannot be ruled out. A new cluster has no verdict, apart from its cost.
+    /// Returns missed for a regression, and inconclusive if one cannot be ruled out. A new cluster is judged only on
+    /// its cost.
     pub(super) fn verdict(&self, rows: &[Row]) -> Option<Judged> {
         let has = |finding| rows.iter().any(|row| row.finding() == finding);
-        // Little is left that a change could harm.
+        // A cluster that is mostly down already can hardly show a regression.
         let is_broken = |row: &Row| row.existing_damage.as_ref().is_some_and(|damage| damage.remaining < 0.5);
         if has(Finding::Worse) || self.exceeds_cost_limit(rows) {
             Some(Judged::Missed)
@@ -72,7 +73,7 @@ impl Diff<'_> {
         Sentence::answer(self.verdict(rows), text)
     }
 
-    /// Clauses on normal operation, the incidents and the transitions.
+    /// Returns clauses on normal operation, the incidents and the transitions.
     fn effects(&self, rows: &[Row]) -> Vec<String> {
         let count = |finding| self.incidents_that(rows, |row| row.finding() == finding);
         let ((worse, all), (better, _)) = (count(Finding::Worse), count(Finding::Better));
@@ -107,7 +108,7 @@ impl Diff<'_> {
         clauses
     }
 
-    /// The number of incidents whose rows have a property, and the number of all that apply.
+    /// Counts the incidents whose row satisfies `has`, and all applicable incidents.
     fn incidents_that(&self, rows: &[Row], has: impl Fn(&Row) -> bool) -> (usize, usize) {
         let all = self.incidents.iter().zip(rows);
         let all = all.filter(|(it, _)| matches!(it.kind, Kind::Fault | Kind::ScaleOut) && it.model().is_some());
@@ -115,7 +116,7 @@ impl Diff<'_> {
     }
 }
 
-/// `a`, `a and b`, or `a, b and c`.
+/// Formats items as `a`, `a and b`, or `a, b and c`.
 pub(super) fn listed(items: &[String]) -> String {
     match items.split_last() {
         Some((last, others)) if !others.is_empty() => format!("{} and {last}", others.join(", ")),
@@ -123,11 +124,11 @@ pub(super) fn listed(items: &[String]) -> String {
     }
 }
 
-/// The same with at most `most` items spelled out.
-pub(super) fn some_of(items: impl IntoIterator<Item = String>, most: usize) -> String {
+/// Formats items like [`listed`], but lists only the first `limit` and counts the rest.
+pub(super) fn some_of(items: impl IntoIterator<Item = String>, limit: usize) -> String {
     let mut items: Vec<String> = items.into_iter().collect();
-    if items.len() > most + 1 {
-        let more = items.split_off(most).len();
+    if items.len() > limit + 1 {
+        let more = items.split_off(limit).len();
         items.push(format!("{more} more"));
     }
     listed(&items)

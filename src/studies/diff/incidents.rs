@@ -8,34 +8,35 @@ use sim_eks::Model;
 use sim_eks::plan::NodeGroup;
 use std::sync::Arc;
 
-/// The scenario that asks for more nodes than any question of suite 2.
+/// The scenario that needs more nodes than any scenario of suite 2.
 const SCALE_OUT: &str = "suite-1/spike";
 
-/// What happens in a row. It decides which metrics are compared.
+/// The kind of a row, which determines the metrics that are compared.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Kind {
-    /// Nothing. It shows the cost, and whether the cluster is healthy.
+    /// No fault. The row shows the cost and whether the cluster is healthy.
     NormalOperation,
-    /// What a scenario says.
+    /// The faults and changes of a scenario.
     Fault,
     /// The workloads grow until the node autoscaler reaches its limit.
     ScaleOut,
-    /// The change is applied, by the index in [`Comparison::transitions`]. The earlier side is the cluster without it.
+    /// The change is being applied. Holds an index into [`Comparison::transitions`]. The old side is the unchanged
+    /// cluster.
     Transition(usize),
 }
 
-/// The model of a side, or why it has none.
+/// The model of a side, or the reason why it has none.
 pub(super) type Side = Result<Arc<Model>, String>;
 
-/// One row.
+/// The input of one row of the diff.
 pub(super) struct Incident {
     pub title: String,
     pub kind: Kind,
-    /// Before and after.
+    /// The models before and after the change.
     pub sides: [Side; 2],
-    /// Whether runs could show nothing: both sides have the same model, or the faults reach neither.
+    /// Whether runs are pointless, because both sides have the same model or the faults affect neither.
     pub is_unaffected: bool,
-    /// Makes its model with only some of the changes, if that is possible.
+    /// The recipe for loading the model with a subset of the changes, if that is possible.
     pub recipe: Option<Recipe>,
 }
 
@@ -49,7 +50,7 @@ impl Incident {
         !self.is_unaffected && self.model().is_some()
     }
 
-    /// The later model, or else the earlier one.
+    /// Returns the new side's model, or else the old side's.
     pub fn model(&self) -> Option<&Arc<Model>> {
         self.sides.iter().flatten().next_back()
     }
@@ -112,7 +113,8 @@ impl Loader<'_> {
         Loaded { incident: Incident::new(title, kind, sides, Some(recipe)), errors }
     }
 
-    /// The first scenario that loads for every side, without its faults. If none does, the user's files are wrong.
+    /// Loads the first scenario that is valid for every side, without its faults. If none is, the user's files have
+    /// errors.
     fn normal_operation(&self, scenarios: &[&str]) -> Result<Option<Incident>, InputErrors> {
         let mut first_errors = None;
         for scenario in scenarios.iter().filter(|_| self.files.iter().any(Option::is_some)) {
@@ -125,7 +127,7 @@ impl Loader<'_> {
         first_errors.map_or(Ok(None), Err)
     }
 
-    /// The row of two scenario files that ask a question of their own.
+    /// Loads the row for two scenario files that have their own faults or objectives.
     fn own_scenario(&self, files: &[String; 2]) -> Option<Incident> {
         let [before, after] = [0, 1]
             .map(|side| Some(side_of(Recipe::new(&files[side], Kind::Fault).load(self.source, self.files[side]?))));
@@ -144,7 +146,7 @@ fn of_transition(index: usize, transition: &Transition, source: Source<'_>) -> I
     Incident::new(transition.title.clone(), Kind::Transition(index), sides, None)
 }
 
-/// The model of one course of a transition.
+/// Loads the model for one course of a transition.
 pub(super) fn transition_model(transition: &Transition, course: Course, source: Source<'_>) -> Side {
     side_of(with_files(source, &transition.imported).load(&transition.scenario, &transition.sets(course)))
 }
@@ -157,7 +159,7 @@ fn has_incident(model: &Model) -> bool {
     model.disturbance().is_some() || !model.objects.faults.is_empty()
 }
 
-/// Whether a node autoscaler can provide less CPU after the change than before.
+/// Returns whether a node autoscaler can provide less CPU after the change than before.
 fn lowers_node_limit(normal: &Incident) -> bool {
     let [Ok(before), Ok(after)] = &normal.sides else { return false };
     let limit = |model: &Model| {

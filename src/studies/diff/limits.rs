@@ -1,4 +1,4 @@
-//! How much worse, and how much more expensive, a change may be.
+//! Limits on how much a change may worsen metrics and raise the cost.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,15 +7,15 @@ use std::str::FromStr;
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Limits {
-    /// How much a metric may worsen, as a fraction of its earlier value: 0.5 allows half as many failed requests again.
+    /// The allowed worsening of a metric, as a fraction of its old value. 0.5 allows 50 % more failed requests.
     pub threshold: f64,
-    /// How much the monthly cost may rise; `None` for no limit.
+    /// The allowed increase of the monthly cost; `None` for no limit.
     pub cost: Option<CostLimit>,
 }
 
 impl Default for Limits {
-    /// The threshold is assumed. It must exceed what uneven zones do: a seventh node puts 3/7 instead of 1/3 of the pods into one
-    /// zone, which is 29 % more.
+    /// The default threshold is assumed. It must exceed the effect of unbalanced zones: a seventh node puts 3/7 instead
+    /// of 1/3 of the pods into one zone, which is 29 % more.
     fn default() -> Limits {
         Limits { threshold: 0.5, cost: None }
     }
@@ -25,14 +25,14 @@ impl Default for Limits {
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum CostLimit {
-    /// In US dollars a month.
+    /// An amount in US dollars per month.
     Usd(f64),
-    /// As a fraction of the earlier cost.
+    /// A fraction of the old cost.
     Fraction(f64),
 }
 
 impl CostLimit {
-    /// Whether the monthly cost rises by more, in the whole dollars that reports show.
+    /// Returns whether the cost increase exceeds the limit, after rounding to the whole dollars that reports show.
     pub(super) fn is_exceeded(self, before_usd: f64, after_usd: f64) -> bool {
         let allowed = match self {
             CostLimit::Usd(usd) => usd,
@@ -65,7 +65,7 @@ impl fmt::Display for CostLimit {
     }
 }
 
-/// A fraction as the user wrote it: `12.5 %`.
+/// Formats a fraction as the user wrote it: `12.5 %`.
 pub(super) fn percent(fraction: f64) -> String {
     format!("{} %", (fraction * 1e8).round() / 1e6)
 }

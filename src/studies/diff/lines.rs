@@ -11,19 +11,19 @@ use sim_study::Judged;
 /// A metric of a row, before and after.
 #[derive(Clone, Debug)]
 pub(super) struct Line {
-    /// The name of the metric, for people.
+    /// The display name of the metric.
     pub heading: String,
     pub cells: [Cell; 2],
     pub finding: Finding,
-    /// The changes that are responsible, each enough on its own.
+    /// The responsible changes, each sufficient on its own.
     pub causes: Vec<String>,
-    /// What goes wrong in the later runs.
+    /// The diagnosed problem in the runs after the change.
     pub why: Option<String>,
-    /// Whether only the files and the page show it.
+    /// Whether the line appears only in output files and the HTML report.
     pub is_minor: bool,
 }
 
-/// A line with what it was made from.
+/// A line with its metric and paired runs.
 pub(super) struct Measured {
     pub metric: Metric,
     pub pairs: Pairs,
@@ -35,7 +35,7 @@ impl Line {
         Line { heading: heading.into(), cells, finding, causes: Vec::new(), why: None, is_minor: false }
     }
 
-    /// Whether both sides miss its objective.
+    /// Returns whether both sides miss the line's objective.
     pub fn is_existing_miss(&self) -> bool {
         self.cells.iter().all(|cell| cell.outcome == Some(Judged::Missed))
     }
@@ -59,14 +59,14 @@ impl Measured {
         Measured { line: Line::new(metric.heading(), cells, finding), metric, pairs }
     }
 
-    /// The size of the difference as a multiple of what the threshold refers to. It ranks the lines of a row.
+    /// Returns the difference as a multiple of the threshold's reference value. It ranks the lines of a row.
     pub fn size(&self) -> f64 {
         let [before, after] = self.pairs.means();
         (after - before).abs() / self.metric.reference(before.min(after))
     }
 }
 
-/// The mean of a metric on one side, with the verdict on its objective.
+/// Returns the cell for a metric's mean on one side, with the verdict on its objective.
 pub(super) fn cell(metric: &Metric, losses: &Losses<'_>) -> Cell {
     let Some(loss) = losses.mean else { return Cell::words("no value") };
     if matches!(metric.reading, Reading::Of(Aspect::BlocksDrains, _)) {
@@ -89,7 +89,7 @@ pub(super) fn cell(metric: &Metric, losses: &Losses<'_>) -> Cell {
     }
 }
 
-/// After minus before, if the line shows a difference. Only an inconclusive one shows its interval.
+/// Returns after minus before, if the line shows a difference. Only an inconclusive line shows the interval.
 fn difference(metric: &Metric, value: f64, pairs: &Pairs, finding: Finding, errors: Errors) -> Option<Difference> {
     if finding == Finding::Same {
         return None;

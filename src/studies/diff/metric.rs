@@ -1,64 +1,65 @@
-//! One metric that is compared: how it is read from the runs, and how much it may worsen.
+//! A compared metric: how it is read from the runs, and how much it may worsen.
 
 use super::runs::{Loss, ZoneRuns};
 use super::workloads::Aspect;
 use sim_eks::measures;
 use sim_study::{Better, Objective, Unit};
 
-// The threshold is relative, and a loss below its floor counts as the floor. All floors are assumed. With the default threshold,
-// half of a floor is the smallest regression.
+// The threshold is relative, so a loss below its floor is raised to the floor. All floors are assumed. With the default
+// threshold, the smallest regression is half of a floor.
 
-/// Of an objective: this fraction of the loss that it allows.
+/// The floor for an objective, as a fraction of its allowed loss.
 const FLOOR_OF_ALLOWED: f64 = 0.2;
-/// Of failed requests, as a fraction of all.
+/// The floor for failed requests, as a fraction of all requests.
 pub(super) const FLOOR_REQUESTS: f64 = 0.002;
-/// Of downtime, in seconds: twice the longest outage that reports call brief.
+/// The floor for downtime, in seconds: twice the longest outage that reports call brief.
 pub(super) const FLOOR_DOWNTIME_S: f64 = 2.0 * reports::blast_radius::BlastRadius::BRIEF_S;
-/// Of a count that an objective wants to be zero.
+/// The floor for a count whose objective is zero.
 const FLOOR_COUNT: f64 = 10.0;
 
 /// One metric that is compared.
 #[derive(Clone, Debug)]
 pub(super) struct Metric {
-    /// Its name in the reference; empty if it has none.
+    /// The name in the metric reference; empty if there is none.
     pub name: String,
     pub reading: Reading,
     pub over: Over,
-    /// The unit of what is read.
+    /// The unit of the values.
     pub unit: Unit,
-    /// Whether more is better.
+    /// Whether higher values are better.
     pub is_up: bool,
     pub floor: f64,
-    /// The objective that decides the row's verdict with it; `None` for a further metric.
+    /// The objective on this metric; `None` for an additional metric.
     pub objective: Option<Objective>,
 }
 
-/// What is read from each run.
+/// The value that is read from each run.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Reading {
-    /// The value. A run without one is left out.
+    /// The metric's value. A run without one is skipped.
     Value,
-    /// The value. A run without one has lost nothing.
+    /// The metric's value. A run without one counts as zero loss.
     ValueOrBest,
-    /// Whether the run breaks the bound of an objective on a share of runs.
+    /// Whether the run violates the bound of an objective that applies to a fraction of runs.
     BreaksBound,
-    /// Whether the run ends before the wait does.
+    /// Whether the run ends before the measured duration does.
     Unfinished,
     /// An aspect of a workload or service, by its `namespace/name`.
     Of(Aspect, String),
 }
 
-/// How the runs of one replication in several zones become one loss.
+/// The aggregation of one replication's losses over several zones.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Over {
-    /// The highest loss. It does not depend on the zone that a single replica happens to be in, which any change may alter.
+    /// The highest loss. It does not depend on which zone a single replica happens to be in, which any change may
+    /// alter.
     WorstZone,
-    /// The mean loss. It notices a second zone that becomes as bad as the worst.
+    /// The mean loss. It detects a second zone that becomes as bad as the worst.
     AllZones,
 }
 
 impl Metric {
-    /// A metric without an objective. Its unit and direction are those of the table of metrics.
+    /// Creates a metric without an objective. Its unit and direction come from the metric registry.
     pub fn new(name: impl Into<String>, floor: f64) -> Metric {
         let name = name.into();
         let declared = measures::find(&name);
@@ -87,7 +88,7 @@ impl Metric {
         Metric { floor, ..metric }
     }
 
-    /// The loss that goes with a value, and the value that goes with a loss.
+    /// Converts a value to a loss, where higher is worse. The conversion is its own inverse.
     pub fn turned(&self, value: f64) -> f64 {
         match (self.is_up, self.unit) {
             (false, _) => value,
@@ -96,24 +97,24 @@ impl Metric {
         }
     }
 
-    /// The highest mean loss that meets its objective.
+    /// Returns the highest mean loss that meets the objective.
     pub fn allowed_loss(&self) -> Option<f64> {
         let objective = self.objective.as_ref()?;
         Some(objective.share_of_runs.map_or_else(|| self.turned(objective.threshold), |share| 1.0 - share))
     }
 
-    /// What the threshold is a fraction of, for an earlier loss.
+    /// Returns the reference value that the threshold is a fraction of, given the loss before the change.
     pub fn reference(&self, loss: f64) -> f64 {
         self.scale(loss).max(self.floor)
     }
 
-    /// An availability counts from its nearer end, since a loss of 80 % cannot grow by half.
+    /// Measures an availability from the nearer of 0 and 1, because a loss of 80 % cannot grow by half.
     fn scale(&self, loss: f64) -> f64 {
         let is_bounded = self.unit == Unit::Share && (self.is_up || self.reading != Reading::Value);
         if is_bounded { loss.min(1.0 - loss).abs() } else { loss.abs() }
     }
 
-    /// The loss of each replication in one zone.
+    /// Returns the loss of each replication in one zone.
     pub fn losses(&self, zone: &ZoneRuns) -> Vec<Option<Loss>> {
         let findings = &zone.findings;
         if let Reading::Of(aspect, name) = &self.reading {
@@ -136,7 +137,7 @@ impl Metric {
         losses.collect()
     }
 
-    /// Its name for people.
+    /// Returns the display name.
     pub fn heading(&self) -> String {
         let plain = reports::Column::of_measure(&self.name).heading;
         match (&self.reading, self.over) {

@@ -1,4 +1,4 @@
-//! The metrics that are compared in a row: those of its objectives, and those that no objective of a suite would notice.
+//! The metrics that a row compares: those of its objectives, and additional ones that no objective of a suite covers.
 
 use super::incidents::Kind;
 use super::metric::{FLOOR_DOWNTIME_S, FLOOR_REQUESTS, Metric, Over, Reading};
@@ -9,26 +9,27 @@ use sim_eks::record::service_measures_of;
 use sim_study::{Objective, Unit};
 use std::collections::{BTreeMap, BTreeSet};
 
-// The floors of the further metrics. All are assumed.
+// The floors of the additional metrics. All are assumed.
 
-/// Of missing replicas and failed API requests, as a fraction of all.
+/// The floor for missing replicas and failed API requests, as a fraction of all.
 const FLOOR_AVAILABILITY: f64 = 0.02;
 const FLOOR_RECOVERY_S: f64 = 120.0;
 const FLOOR_LATENCY_S: f64 = 0.02;
 const FLOOR_PODS: f64 = 1.0;
-/// Of the fraction of runs that end before the wait does.
+/// The floor for the fraction of runs that end before the measured duration does.
 const FLOOR_UNFINISHED: f64 = 0.5;
 
-/// The metrics of a row, those of its objectives first.
+/// Returns the metrics of a row, starting with those of its objectives.
 pub(super) fn metrics_of(kind: Kind, sides: &[SideRuns; 2]) -> Vec<Metric> {
     let models = sides.each_ref().map(|side| &*side.0[0].model);
     let mut metrics = of_objectives(models[0], &sides[1]);
-    let further = match kind {
+    let additional = match kind {
         Kind::NormalOperation => [requests(models), clients(models), health(models[1])].concat(),
         Kind::Fault if is_peak_of_suite(models[1]) => requests(models),
         Kind::Fault => {
             let recovery = vec![Metric::new("workload.recovery", FLOOR_RECOVERY_S)];
-            // One service that never recovers would hide all others. But which of them lose a replica with a node is chance.
+            // One service that never recovers would hide all others. But which services lose a replica with a node is
+            // random.
             let each = if sides[1].0.len() > 1 { degraded_times(models) } else { Vec::new() };
             [requests(models), downtimes(models), recovery, each, blocked_drains(models)].concat()
         }
@@ -36,45 +37,45 @@ pub(super) fn metrics_of(kind: Kind, sides: &[SideRuns; 2]) -> Vec<Metric> {
         Kind::Transition(_) => [requests(models), downtimes(models)].concat(),
     };
     let of_objectives: BTreeSet<String> = metrics.iter().map(|metric| metric.name.clone()).collect();
-    metrics.extend(further.into_iter().filter(|metric| !of_objectives.contains(&metric.name)));
+    metrics.extend(additional.into_iter().filter(|metric| !of_objectives.contains(&metric.name)));
     metrics
 }
 
-/// Such a question asks whether the cluster can grow with its traffic. Other rows of the suite judge the loss of replicas.
+/// Returns whether the scenario is a suite's traffic peak, which tests scaling. Other rows cover the loss of replicas.
 fn is_peak_of_suite(model: &Model) -> bool {
     is_of_suite(model) && model.traffic.sources.iter().any(|source| source.surge.is_some())
 }
 
-/// The metrics that are shown of a side that has nothing to be compared with.
+/// Returns the metrics to show for a side that has nothing to be compared with.
 pub(super) fn summary_of(side: &SideRuns) -> Vec<Metric> {
     let mut metrics = of_objectives(&side.0[0].model, side);
     metrics.retain(|metric| metric.objective.is_some());
     if metrics.is_empty() { vec![Metric::new("workload.availability", FLOOR_AVAILABILITY)] } else { metrics }
 }
 
-/// The objectives of both sides, each with the further readings that its mean in the worst zone could hide.
+/// Returns the metrics of both sides' objectives, plus additional readings that the worst zone's mean could hide.
 fn of_objectives(before: &Model, later: &SideRuns) -> Vec<Metric> {
     let ZoneRuns { model: after, findings, .. } = &later.0[0];
     let is_dropped = |earlier: &&Objective| after.objectives.iter().all(|later| later.measure != earlier.measure);
-    let (mut metrics, mut further) = (Vec::new(), Vec::new());
+    let (mut metrics, mut additional) = (Vec::new(), Vec::new());
     for objective in after.objectives.iter().chain(before.objectives.iter().filter(is_dropped)) {
         let measured = findings.total.iter().find(|estimate| estimate.name == objective.measure);
         let unit = measured.map_or_else(|| Metric::new(&objective.measure, 0.0).unit, |estimate| estimate.unit);
         let metric = Metric::of_objective(objective, unit);
         if objective.share_of_runs.is_none() && later.0.len() > 1 {
-            further.push(Metric { over: Over::AllZones, objective: None, ..metric.clone() });
+            additional.push(Metric { over: Over::AllZones, objective: None, ..metric.clone() });
         }
         if objective.is_upper() && unit == Unit::Seconds {
             let plain = Metric::new(&objective.measure, FLOOR_UNFINISHED);
-            further.push(Metric { reading: Reading::Unfinished, unit: Unit::Share, is_up: false, ..plain });
+            additional.push(Metric { reading: Reading::Unfinished, unit: Unit::Share, is_up: false, ..plain });
         }
         metrics.push(metric);
     }
-    metrics.extend(further);
+    metrics.extend(additional);
     metrics
 }
 
-/// The success rate of all requests, and that of each source: a small one would vanish in the total.
+/// Returns the success rate of all requests and of each source, because a small source would vanish in the total.
 fn requests(models: [&Model; 2]) -> Vec<Metric> {
     let sources = shared(models, |model| model.traffic.sources.iter().map(|source| source.name.clone()).collect());
     let each = sources.iter().filter(|_| sources.len() > 1).map(|name| format!("traffic.{name}.availability"));
@@ -82,7 +83,7 @@ fn requests(models: [&Model; 2]) -> Vec<Metric> {
     total.into_iter().chain(each).map(|name| Metric::new(name, FLOOR_REQUESTS)).collect()
 }
 
-/// The downtime of each service and dependency. The requests of a scenario reach only some of them.
+/// Returns the downtime of each service and dependency. A scenario's requests reach only some of them.
 fn downtimes(models: [&Model; 2]) -> Vec<Metric> {
     let names = shared(models, |model| model.objects.dependencies.iter().map(|it| it.name.clone()).collect());
     let dependencies = names.iter().map(|name| Metric::new(format!("dependency.{name}.downtime"), FLOOR_DOWNTIME_S));
@@ -114,7 +115,7 @@ fn shared_services([before, after]: [&Model; 2]) -> impl Iterator<Item = Service
     services(after).into_iter().filter(move |(name, _)| earlier.contains_key(name))
 }
 
-/// Whether administrators, CI and the nodes reach the Kubernetes API.
+/// Returns the metrics for API server access by administrators, CI and nodes.
 fn clients(models: [&Model; 2]) -> Vec<Metric> {
     let clients = shared(models, |model| model.clients.iter().map(|client| client.name.clone()).collect());
     let names = clients.iter().map(|name| format!("client.{name}.availability"));
@@ -122,7 +123,7 @@ fn clients(models: [&Model; 2]) -> Vec<Metric> {
     names.map(|name| Metric::new(name, FLOOR_AVAILABILITY)).collect()
 }
 
-/// Whether the replicas of each workload run, also those of a new one, and how fast requests are served.
+/// Returns the metrics for the replicas of each workload, including new workloads, and for request latency.
 fn health(after: &Model) -> Vec<Metric> {
     // Placeholder pods are meant to be Pending.
     let workloads = (0..after.deployments.len()).filter(|index| after.priority(*index) >= 0);
@@ -132,8 +133,8 @@ fn health(after: &Model) -> Vec<Metric> {
     });
     let replicas = Metric::new("workload.availability", FLOOR_AVAILABILITY);
     let latency = Metric { reading: Reading::Value, ..Metric::new("traffic.latency.p95", FLOOR_LATENCY_S) };
-    let of_services = services(after).into_iter().map(downtime);
-    unschedulable.chain(of_services).chain([replicas]).chain(after.has_traffic().then_some(latency)).collect()
+    let service_downtimes = services(after).into_iter().map(downtime);
+    unschedulable.chain(service_downtimes).chain([replicas]).chain(after.has_traffic().then_some(latency)).collect()
 }
 
 fn blocked_drains(models: [&Model; 2]) -> Vec<Metric> {
@@ -142,7 +143,7 @@ fn blocked_drains(models: [&Model; 2]) -> Vec<Metric> {
     names.into_iter().map(metric).collect()
 }
 
-/// The names that both models have.
+/// Returns the names that both models have.
 fn shared([before, after]: [&Model; 2], names: impl Fn(&Model) -> BTreeSet<String>) -> Vec<String> {
     names(before).intersection(&names(after)).cloned().collect()
 }

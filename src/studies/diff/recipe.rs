@@ -1,4 +1,4 @@
-//! How the model of a row is made from the files of a side, and when two models are the same.
+//! Loads the model of a row from one side's files, and detects equivalent models.
 
 use super::incidents::Kind;
 use crate::studies::Source;
@@ -7,18 +7,18 @@ use sim_eks::Model;
 use sim_eks::plan::Note;
 use sim_kernel::{Digest, SimDuration};
 
-/// Normal operation is measured after this time, in which a node autoscaler can add nodes for Pending pods.
+/// The warm-up of normal operation, during which a node autoscaler can add nodes for Pending pods.
 const SETTLING: SimDuration = SimDuration::from_mins(5);
-/// And for this long.
+/// The measurement period of normal operation.
 const MEASURED: SimDuration = SimDuration::from_mins(3);
 
-/// A scenario with the settings that keep it the same on both sides.
+/// A scenario, with the settings that keep it identical on both sides.
 #[derive(Clone, Debug)]
 pub(super) struct Recipe {
     scenario: String,
     pub kind: Kind,
     sets: Vec<String>,
-    /// The warnings of the choices that `sets` repeat.
+    /// The warnings about the automatic choices that `sets` pin.
     notes: Vec<Note>,
 }
 
@@ -27,8 +27,8 @@ impl Recipe {
         Recipe { scenario: scenario.to_owned(), kind, sets: Vec::new(), notes: Vec::new() }
     }
 
-    /// The models of both sides. It takes over what the scenario has chosen for the earlier side, if the later one would choose
-    /// otherwise: example pods in proportion to the nodes, and the largest workload as the target of requests.
+    /// Loads the models of both sides. Pins the scenario's automatic choices to those of the old side if the new side
+    /// would differ: example pods in proportion to the nodes, and the largest workload as the target of requests.
     pub fn load_both(
         &mut self,
         source: Source<'_>,
@@ -54,13 +54,13 @@ impl Recipe {
         if let [name] = &names(before)[..]
             && !names(after).contains(name)
         {
-            // Any key of a source chooses it. This one changes nothing else.
+            // Setting any key of a source selects that source. This key has no other effect.
             self.sets.push(format!("traffic.{name:?}.file=null"));
             self.notes = before.notes.iter().filter(|note| note.field == "traffic").cloned().collect();
         }
     }
 
-    /// The model for some files.
+    /// Loads the model for the imported files.
     pub fn load(&self, source: Source<'_>, imported: &Imported) -> Result<Model, InputErrors> {
         let source = with_files(source, imported);
         let mut model = without_variants(source, &self.scenario, &self.sets)?;
@@ -81,7 +81,7 @@ impl Recipe {
     }
 }
 
-/// The shared settings with the files of one side.
+/// Returns the shared settings with the files of one side.
 pub(super) fn with_files<'s>(source: Source<'s>, imported: &'s Imported) -> Source<'s> {
     Source { extras: Extras { imported: Some(imported), ..source.extras }, ..source }
 }
@@ -89,7 +89,7 @@ pub(super) fn with_files<'s>(source: Source<'s>, imported: &'s Imported) -> Sour
 fn without_variants(source: Source<'_>, scenario: &str, sets: &[String]) -> Result<Model, InputErrors> {
     match source.load(scenario, sets) {
         Ok(model) => Ok(model.without_variants()),
-        // A variant may refuse what the scenario itself can have.
+        // A variant may reject a setting that is valid for the scenario itself.
         Err(errors) => source.load(scenario, &[sets, &["variants=null".to_owned()]].concat()).map_err(|_| errors),
     }
 }
@@ -107,7 +107,8 @@ fn remove_incident(model: &mut Model) {
     }
 }
 
-/// Equal for models that behave alike. It leaves out source positions, and the names that only messages use: tags give them.
+/// Returns a value that is equal for models with the same behavior. It ignores source positions, and names that only
+/// appear in messages, which come from tags.
 pub(super) fn fingerprint(model: &Model) -> (Digest, Vec<usize>) {
     let mut model = model.clone();
     let plan = &mut model.plan;
@@ -115,7 +116,7 @@ pub(super) fn fingerprint(model: &Model) -> (Digest, Vec<usize>) {
     let names = [&mut plan.scenario, &mut plan.title, &mut plan.question, &mut plan.cluster.name].into_iter();
     let names = names.chain(network.subnets.iter_mut().map(|subnet| &mut subnet.name));
     names.chain(network.security_groups.iter_mut().map(|group| &mut group.name)).for_each(String::clear);
-    // The parameters hold their values.
+    // The parameters already hold the values of the settings.
     plan.settings.clear();
     (model.hash(), model.objects.every_zone)
 }

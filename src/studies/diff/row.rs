@@ -17,33 +17,33 @@ use sim_eks::{Model, Run};
 use sim_study::{Looks, StudyError};
 use std::sync::Arc;
 
-/// Most replications of a row that stays inconclusive, by default.
+/// The default maximum number of replications for an inconclusive row.
 const RUNS_MAX: u32 = 4 * Runs::FIRST;
-/// Assumed: a healthy cluster serves this fraction of its requests, with this fraction of its replicas.
+/// Assumed: a healthy cluster has at least this request success rate and replica availability.
 const HEALTHY: f64 = 0.99;
 
-/// What is wrong with the earlier side even without a fault.
+/// A problem that the old side has even without a fault.
 #[derive(Debug)]
 pub(super) struct Damage {
-    /// The name of an availability, and its value.
+    /// The name of the availability metric, and its value.
     pub heading: String,
     pub remaining: f64,
     pub why: Option<String>,
 }
 
-/// What the runs of a row have shown.
+/// The results of a row's runs.
 #[derive(Debug, Default)]
 pub(super) struct Row {
-    /// The most important first; empty if it was not simulated.
+    /// The lines, most important first. Empty if the row was not simulated.
     pub lines: Vec<Line>,
-    /// Of each side.
+    /// The replications per side.
     pub replications: u32,
-    /// Of both sides in all zones, and of the search for causes.
+    /// The total runs of both sides in all zones, plus those of the search for causes.
     pub runs: u32,
     pub usd_a_month: [Option<f64>; 2],
     pub warnings: Vec<RunWarning>,
     pub existing_damage: Option<Damage>,
-    /// How a transition can be made safer.
+    /// Advice for making a transition safer.
     pub fix: Option<String>,
 }
 
@@ -54,12 +54,12 @@ impl Row {
 }
 
 impl Diff<'_> {
-    /// The numbers of replications after which a row is analyzed; at least one.
+    /// Returns the replication counts of a row's interim analyses. There is at least one.
     pub(super) fn looks(&self, incident: &Incident, study: &Study<'_>) -> Vec<u32> {
         let round = incident.model().map_or(1, |model| Run::round_of(model).max(1));
         let first = Runs::FIRST.div_ceil(round) * round;
         let looks = match study.runs {
-            // The runs of a deleted cluster only find its cost.
+            // A deleted cluster is only run to find its cost.
             _ if self.comparison.after().is_none() => Looks::once(1),
             Runs::Exactly(runs) => Looks::once(runs),
             _ if self.transition(incident).is_some_and(|transition| transition.is_routine) => Looks::once(first),
@@ -98,17 +98,17 @@ impl Diff<'_> {
         models: [&Arc<Model>; 2],
         runner: &Runner<'_>,
     ) -> Result<Row, StudyError> {
-        let looks = self.looks(incident, runner.study);
-        let mut look = 0;
+        let analyses = self.looks(incident, runner.study);
+        let mut analysis = 0;
         let (sides, mut measured) = loop {
-            let mut sides = runner.each(&models, |model| SideRuns::of(model, looks[look], runner))?.into_iter();
+            let mut sides = runner.each(&models, |model| SideRuns::of(model, analyses[analysis], runner))?.into_iter();
             let sides = [(); 2].map(|()| sides.next().expect("runs for each side"));
-            let measured = self.measure(incident.kind, &sides, looks.len());
+            let measured = self.measure(incident.kind, &sides, analyses.len());
             let finding = measured.iter().map(|each| each.line.finding).min();
-            if finding != Some(Finding::Inconclusive) || look + 1 == looks.len() {
+            if finding != Some(Finding::Inconclusive) || analysis + 1 == analyses.len() {
                 break (sides, measured);
             }
-            look += 1;
+            analysis += 1;
         };
         select(&mut measured);
         if let Some(first) = measured.first_mut().filter(|first| first.line.finding == Finding::Worse) {
@@ -119,7 +119,7 @@ impl Diff<'_> {
         let searched = self.find_causes(incident, &sides, &mut measured, runner)?;
         Ok(Row {
             lines: measured.into_iter().map(|each| each.line).collect(),
-            replications: looks[look],
+            replications: analyses[analysis],
             runs: sides[0].count() + sides[1].count() + searched,
             usd_a_month: sides.each_ref().map(|side| reports::month(&side.0[0].findings)),
             warnings: warnings(&sides),
@@ -128,21 +128,23 @@ impl Diff<'_> {
         })
     }
 
-    /// Compares all metrics. The objectives get half of the row's error, so that many services do not hide them.
-    fn measure(&self, kind: Kind, sides: &[SideRuns; 2], looks: usize) -> Vec<Measured> {
+    /// Compares all metrics. The objectives get half of the row's error probability, so that many services do not
+    /// dilute them.
+    fn measure(&self, kind: Kind, sides: &[SideRuns; 2], analyses: usize) -> Vec<Measured> {
         let metrics = metrics_of(kind, sides);
         let rows = self.incidents.iter().filter(|incident| incident.is_simulated()).count();
         let objectives = metrics.iter().filter(|metric| metric.objective.is_some()).count();
         let others = metrics.len() - objectives;
         let measure = |metric: Metric| {
-            let alike = if metric.objective.is_some() { objectives } else { others };
-            let errors = Errors { real: ERROR / (rows * looks * 2 * alike) as f64, large: ERROR / looks as f64 };
+            let group_size = if metric.objective.is_some() { objectives } else { others };
+            let errors =
+                Errors { real: ERROR / (rows * analyses * 2 * group_size) as f64, large: ERROR / analyses as f64 };
             Measured::of(metric, sides, self.limits.threshold, errors)
         };
         metrics.into_iter().map(measure).collect()
     }
 
-    /// Shows the side that has a model. It is inconclusive if the other side has a cluster too.
+    /// Runs the only side that has a model. The result is inconclusive if the other side has a cluster too.
     fn one_side(&self, incident: &Incident, runner: &Runner<'_>) -> Result<Row, StudyError> {
         let side = usize::from(incident.sides[1].is_ok());
         let model = incident.model().expect("a row that is simulated has a model");
@@ -167,7 +169,8 @@ impl Diff<'_> {
         Ok(Row { lines, replications, runs: runs.count(), usd_a_month, ..Row::default() })
     }
 
-    /// Names the cause of a transition's lines, accepts a routine one, and tries the safer course of any other.
+    /// Sets the cause of a transition's lines, accepts a routine transition, and simulates the safer alternative of any
+    /// other.
     fn explain_transition(
         &self,
         transition: &Transition,
@@ -200,8 +203,8 @@ impl Diff<'_> {
     }
 }
 
-/// Keeps the lines with the row's finding, or else those of the objectives. Objectives come first, then pods that
-/// never start, then the largest differences.
+/// Keeps the lines with the row's finding, or else those of the objectives. Orders objectives first, then unschedulable
+/// pods, then the largest differences.
 fn select(measured: &mut Vec<Measured>) {
     let finding = measured.iter().map(|each| each.line.finding).min().unwrap_or(Finding::Same);
     measured
@@ -220,12 +223,12 @@ fn select(measured: &mut Vec<Measured>) {
     }
 }
 
-/// Whether a line is not a further reading of an objective's metric.
+/// Returns whether a line is not an additional reading of an objective's metric.
 fn is_plain(measured: &Measured) -> bool {
     measured.metric.over != Over::AllZones && measured.metric.reading != Reading::Unfinished
 }
 
-/// The requests, or else the replicas, that runs without any fault lose.
+/// Returns the loss of requests, or else of replicas, in runs without any fault.
 fn existing_damage(before: &SideRuns) -> Option<Damage> {
     let damage = |name: &str| {
         let metric = Metric::new(name, 0.0);
@@ -237,7 +240,7 @@ fn existing_damage(before: &SideRuns) -> Option<Damage> {
     damage("traffic.availability").or_else(|| damage("workload.availability"))
 }
 
-/// What the later runs warn of. A remark on a verdict counts only if it is new.
+/// Returns the warnings of the new side's runs. A warning about a verdict is included only if it is new.
 fn warnings(sides: &[SideRuns; 2]) -> Vec<RunWarning> {
     let [before, after] = sides.each_ref().map(|side| {
         side.0.iter().flat_map(|zone| RunWarning::of(&zone.model, &zone.findings, &zone.records)).collect::<Vec<_>>()

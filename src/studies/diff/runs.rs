@@ -20,31 +20,31 @@ use std::sync::Arc;
 pub(super) struct ZoneRuns {
     pub model: Arc<Model>,
     pub findings: Findings,
-    /// One for each placement of the control plane.
+    /// One record for each control plane placement.
     pub records: Vec<DetailedRecord>,
     diagnoses: Vec<Diagnosis>,
-    /// By replication.
+    /// The workload losses, by replication.
     pub workloads: Vec<WorkloadLosses>,
 }
 
-/// The runs of a model in all its zones; at least one.
+/// The runs of a model in each of its zones. There is at least one zone.
 pub(super) struct SideRuns(pub Vec<ZoneRuns>);
 
-/// A metric of one run, turned so that more is worse.
+/// A metric of one run, oriented so that higher is worse.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Loss {
     pub value: f64,
-    /// Whether the run ended before the wait did, so that the true value is higher.
+    /// Whether the run ended before the measured duration did, so that the true value is higher.
     pub is_unfinished: bool,
 }
 
 /// The losses of one metric on one side.
 pub(super) struct Losses<'r> {
-    /// By replication, over all zones.
+    /// The loss of each replication, aggregated over all zones.
     values: Vec<Option<Loss>>,
     /// The zone with the highest mean loss.
     pub worst: &'r ZoneRuns,
-    /// The mean that is shown. For an objective it is that of the worst zone, as in every verdict.
+    /// The reported mean. For an objective it is that of the worst zone, as in every verdict.
     pub mean: Option<f64>,
 }
 
@@ -67,47 +67,47 @@ impl ZoneRuns {
         Ok(ZoneRuns { model, findings, records, diagnoses, workloads })
     }
 
-    /// The cause of a metric's loss that has grown most since the `earlier` runs.
+    /// Describes the cause of a metric's loss that has grown most since the `earlier` runs.
     pub fn why(&self, metric: &Metric, earlier: Option<&ZoneRuns>) -> Option<String> {
-        let (own, earlier) = (self.diagnosis(metric)?, earlier.and_then(|earlier| earlier.diagnosis(metric)));
+        let (current, earlier) = (self.diagnosis(metric)?, earlier.and_then(|earlier| earlier.diagnosis(metric)));
         let known = earlier.as_ref().map(Diagnosis::causes).unwrap_or_default();
         let impact = |cause: &RankedCause<'_>| cause.parts.iter().map(|part| part.impact).sum::<f64>();
         let growth = |cause: &RankedCause<'_>| {
             let added = impact(cause) - known.iter().filter(|it| it.cause == cause.cause).map(impact).sum::<f64>();
-            // A cause that is new explains more than one that has only grown with the loss.
+            // A new cause explains more than one that has only grown with the loss.
             if known.iter().any(|it| it.cause == cause.cause) { added / 2.0 } else { added }
         };
-        let causes = own.causes();
+        let causes = current.causes();
         causes.iter().rev().max_by(|a, b| growth(a).total_cmp(&growth(b))).map(|cause| cause.text().to_owned())
     }
 
     fn diagnosis(&self, metric: &Metric) -> Option<Diagnosis> {
-        let of = |name: &str| {
+        let find_diagnosis = |name: &str| {
             let of_all_runs = Diagnosis::find(&self.diagnoses, name).cloned();
             of_all_runs.or_else(|| Diagnosis::of_records(&self.model, &self.records, name))
         };
         match &metric.reading {
-            Reading::Of(Aspect::Downtime, name) => Some(of(DOWNTIME)?.of_workload(name)),
+            Reading::Of(Aspect::Downtime, name) => Some(find_diagnosis(DOWNTIME)?.of_workload(name)),
             Reading::Of(Aspect::Degraded | Aspect::Unschedulable, name) => {
-                Some(of("workload.availability")?.of_workload(name))
+                Some(find_diagnosis("workload.availability")?.of_workload(name))
             }
-            _ => of(&metric.name),
+            _ => find_diagnosis(&metric.name),
         }
     }
 }
 
 impl SideRuns {
-    /// Runs the first replications of a model. Those that the study's store holds are not run again.
+    /// Runs the first replications of a model, skipping those that are in the study's store.
     pub fn of(model: &Arc<Model>, replications: u32, runner: &Runner<'_>) -> Result<SideRuns, StudyError> {
         runner.each(&tasks(model, replications, runner.study), |task| ZoneRuns::of(task, runner)).map(SideRuns)
     }
 
-    /// The runs in all zones together.
+    /// Returns the total number of runs in all zones.
     pub fn count(&self) -> u32 {
         self.0.iter().map(|zone| zone.findings.replications).sum()
     }
 
-    /// The losses in the first `replications`.
+    /// Returns the losses in the first `replications`.
     pub fn losses(&self, metric: &Metric, replications: usize) -> Losses<'_> {
         let first = |zone| metric.losses(zone).into_iter().take(replications).collect();
         let zones: &[Vec<Option<Loss>>] = &self.0.iter().map(first).collect::<Vec<_>>();
@@ -128,12 +128,13 @@ impl SideRuns {
 }
 
 impl Losses<'_> {
-    /// Whether the mean is a lower bound.
+    /// Returns whether the mean is only a lower bound.
     pub fn is_unfinished(&self) -> bool {
         self.values.iter().flatten().any(|loss| loss.is_unfinished)
     }
 
-    /// These losses and those after the change, replication by replication. An unfinished one is not known to be the lower one.
+    /// Pairs these losses with those after the change, by replication. An unfinished loss never counts as the lower
+    /// one.
     pub fn paired_with(&self, after: &Losses<'_>) -> Pairs {
         let pair = |(before, after): (&Option<Loss>, &Option<Loss>)| {
             let both = [(*before)?, (*after)?];
@@ -144,7 +145,7 @@ impl Losses<'_> {
     }
 }
 
-/// The runs of a model in each zone that it is compared in.
+/// Returns a task for each zone that the model is compared in.
 pub(super) fn tasks(model: &Arc<Model>, replications: u32, study: &Study<'_>) -> Vec<Task> {
     let models = match is_of_suite(model) && !model.judges_every_zone() {
         true => in_other_zones(model),
@@ -159,23 +160,23 @@ pub(super) fn tasks(model: &Arc<Model>, replications: u32, study: &Study<'_>) ->
         .collect()
 }
 
-/// Whether a model's scenario is a question of a benchmark suite.
+/// Returns whether a model's scenario belongs to a benchmark suite.
 pub(super) fn is_of_suite(model: &Model) -> bool {
     [Suite::first(), Suite::second()].iter().flat_map(|suite| suite.questions).any(|it| it.name == model.scenario)
 }
 
-/// The model, and the same with each zone that fails exchanged for each other one. A suite strikes the first zones, and a
-/// harmless change may move a single replica there.
+/// Returns the model, and copies with each failed zone swapped for each other zone. A suite fails the first zones, and
+/// a harmless change may move a single replica there.
 fn in_other_zones(model: &Model) -> Vec<Model> {
-    let struck: BTreeSet<ZoneId> = model.steps.iter().filter_map(|step| step.change.limited_to()).collect();
+    let failed: BTreeSet<ZoneId> = model.steps.iter().filter_map(|step| step.change.limited_to()).collect();
     let zones = (0..).map(ZoneId).zip(&model.cluster.zones);
-    let spared = zones.filter(|(id, zone)| zone.in_cluster && !struck.contains(id)).map(|(id, _)| id);
+    let unaffected = zones.filter(|(id, zone)| zone.in_cluster && !failed.contains(id)).map(|(id, _)| id);
     let exchanged = |(a, b)| {
         let mut moved = model.clone();
         moved.steps.iter_mut().for_each(|step| step.change = step.change.clone().exchanged(a, b));
         moved
     };
-    let exchanges = spared.flat_map(|spared| struck.iter().map(move |struck| (*struck, spared)));
+    let exchanges = unaffected.flat_map(|unaffected| failed.iter().map(move |failed| (*failed, unaffected)));
     std::iter::once(model.clone()).chain(exchanges.map(exchanged)).collect()
 }
 

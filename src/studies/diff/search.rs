@@ -3,21 +3,21 @@
 
 use sim_study::StudyError;
 
-/// Independent causes that are looked for.
+/// The maximum number of independent causes to search for.
 const CAUSES_MAX: usize = 3;
 
 /// Changes that have an effect, by their indices.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Cause {
     pub changes: Vec<usize>,
-    /// Whether all of them are needed. Otherwise the budget ended the search, and some may be innocent.
+    /// Whether all of the changes are needed. If not, the budget ended the search and some may be irrelevant.
     pub is_minimal: bool,
 }
 
-/// Says whether the earlier side shows the effect with only some changes applied; `None` once the budget is used up.
+/// Returns whether the old side shows the effect with only some changes applied, or `None` if the budget is exhausted.
 pub(super) type Probe<'p> = dyn FnMut(&[usize]) -> Result<Option<bool>, StudyError> + 'p;
 
-/// The causes of an effect that all `count` changes together have. Each is enough on its own.
+/// Finds the causes of an effect that all `count` changes together have. Each cause is sufficient on its own.
 pub(super) fn causes(count: usize, probe: &mut Probe<'_>) -> Result<Vec<Cause>, StudyError> {
     let (mut causes, mut rest) = (Vec::new(), (0..count).collect::<Vec<usize>>());
     while !rest.is_empty() && causes.len() < CAUSES_MAX && (causes.is_empty() || probe(&rest)? == Some(true)) {
@@ -28,7 +28,8 @@ pub(super) fn causes(count: usize, probe: &mut Probe<'_>) -> Result<Vec<Cause>, 
     Ok(causes)
 }
 
-/// The candidates that are needed in addition to `applied`. The effect shows with all of them, and not with none.
+/// Returns the candidates that are needed in addition to `applied`. The effect must appear with all of them and not
+/// with none.
 fn narrow(applied: &[usize], candidates: &[usize], probe: &mut Probe<'_>) -> Result<Cause, StudyError> {
     let all = |is_minimal| Cause { changes: candidates.to_vec(), is_minimal };
     if candidates.len() <= 1 {
@@ -63,7 +64,7 @@ fn union(some: &[usize], others: &[usize]) -> Vec<usize> {
 mod tests {
     use super::*;
 
-    /// The causes of an effect that each of the `culprits` has, and the number of trials.
+    /// Returns the causes found for an effect that each of the `culprits` has, and the number of trials.
     fn search(count: usize, culprits: &[&[usize]], budget: usize) -> (Vec<(Vec<usize>, bool)>, usize) {
         let mut trials = 0;
         let mut probe = |applied: &[usize]| {
@@ -88,14 +89,14 @@ mod tests {
     }
 
     #[test]
-    fn combinations_and_independent_causes_are_told_apart() {
+    fn search_distinguishes_combinations_from_independent_causes() {
         assert_eq!(search(9, &[&[1, 7]], 100).0, [(vec![1, 7], true)]);
         assert_eq!(search(9, &[&[1], &[7]], 100).0, [(vec![1], true), (vec![7], true)]);
         assert_eq!(search(9, &[&[2], &[5, 6]], 100).0, [(vec![2], true), (vec![5, 6], true)]);
     }
 
     #[test]
-    fn exhausted_budget_leaves_a_group_that_holds_the_cause() {
+    fn exhausted_budget_returns_a_group_that_contains_the_cause() {
         assert_eq!(search(8, &[&[5]], 2).0, [(vec![4, 5, 6, 7], false)]);
     }
 }

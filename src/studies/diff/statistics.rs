@@ -1,21 +1,23 @@
-//! Decides from paired runs whether a loss has grown. A loss is a metric turned so that more is worse.
+//! Decides from paired runs whether a loss has grown. A loss is a metric oriented so that higher is worse.
 //!
-//! A regression must be *real* and *large*. All tests of "real" in a study share 5 %, over rows, metrics and interim analyses
-//! (Bonferroni), so a change that makes nothing worse is rejected in at most 1 study of 20. "Large" compares the growth with the
-//! threshold, and is corrected for the interim analyses only.
+//! A regression must be *real* (statistically significant) and *large*. All tests for "real" in a study share a 5 %
+//! error probability across rows, metrics and interim analyses (Bonferroni), so a harmless change is rejected in at
+//! most 1 study of 20. The test for "large" compares the growth with the threshold, and is corrected only for the
+//! interim analyses.
 
 use sim_study::{Mean, Point};
 
-/// How often a study may report a regression that does not exist.
+/// The probability that a study reports a regression that does not exist.
 pub(super) const ERROR: f64 = 0.05;
-/// Below this number of runs an interval says next to nothing, so all runs must agree instead, as for an objective.
+/// Below this number of runs a confidence interval is too wide to be useful, so all runs must agree, as for an
+/// objective.
 pub(super) const FEW_RUNS: usize = 6;
 
 /// The losses of one metric before and after the change, in the replications that gave both a value.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Pairs(pub Vec<[f64; 2]>);
 
-/// The probabilities of a wrong "real" and a wrong "large" that one test may use.
+/// The false positive probabilities of one test for "real" and for "large".
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Errors {
     pub real: f64,
@@ -23,23 +25,23 @@ pub(super) struct Errors {
 }
 
 impl Pairs {
-    /// The mean loss before and after; zero without runs.
+    /// Returns the mean loss before and after, or zero without runs.
     pub fn means(&self) -> [f64; 2] {
         [0, 1].map(|side| self.0.iter().map(|pair| pair[side]).sum::<f64>() / self.0.len().max(1) as f64)
     }
 
-    /// The mean of after minus before.
+    /// Returns the mean of after minus before.
     pub fn growth(&self) -> f64 {
         let [before, after] = self.means();
         after - before
     }
 
-    /// The same runs with the sides exchanged.
+    /// Returns the pairs with the sides swapped.
     pub fn reversed(&self) -> Pairs {
         Pairs(self.0.iter().map(|[before, after]| [*after, *before]).collect())
     }
 
-    /// Half the width of the growth's interval that misses the truth with probability `error`; `None` below two runs.
+    /// Returns the half-width of the growth's confidence interval at level `1 - error`, or `None` below two runs.
     ///
     /// The runs are not stratified: few differences depend on the placement of the control plane, and one sample has more degrees
     /// of freedom. Nor is the interval corrected for skewness, since the differences of a harmless change are symmetric.
@@ -47,12 +49,12 @@ impl Pairs {
         self.estimate()?.half_width(error)
     }
 
-    /// The standard deviation of the differences.
+    /// Returns the standard deviation of the differences.
     pub fn deviation(&self) -> f64 {
         self.estimate().map_or(0.0, |mean| mean.error * (self.0.len() as f64).sqrt())
     }
 
-    /// Whether the loss has grown by more than `margin`. It is wrong with a probability of at most `error`.
+    /// Returns whether the loss has grown by more than `margin`, with a false positive probability of at most `error`.
     ///
     /// Student's test and the sign test each get half of the error. The sign test sees a change that is worse in nearly every run,
     /// even if a few very bad runs make the interval wide.
@@ -69,7 +71,7 @@ impl Pairs {
         self.half_width(error).is_some_and(|half| growth - half > margin) || heads_at_least(above, below) <= error / 2.0
     }
 
-    /// Whether the runs leave open that the loss has grown by more than `margin`, with 95 % confidence.
+    /// Returns whether a growth by more than `margin` cannot be ruled out with 95 % confidence.
     pub fn may_grow_by(&self, margin: f64) -> bool {
         let reach = self.half_width(2.0 * ERROR).filter(|_| self.0.len() >= FEW_RUNS).unwrap_or(0.0);
         self.growth() + reach > margin
@@ -84,7 +86,7 @@ impl Pairs {
     }
 }
 
-/// The probability of at least `heads` heads in `heads + tails` tosses of a fair coin.
+/// Returns the probability of at least `heads` heads in `heads + tails` tosses of a fair coin.
 fn heads_at_least(heads: usize, tails: usize) -> f64 {
     let tosses = (heads + tails) as f64;
     let ln_term = |count: f64| {
@@ -118,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn few_runs_must_all_be_worse_than_all_earlier_ones() {
+    fn small_sample_regresses_only_if_every_run_is_worse() {
         assert!(Pairs(vec![[1.0, 9.0], [2.0, 30.0]]).grows_by(1.0, 1e-6));
         assert!(!Pairs(vec![[1.0, 9.0], [10.0, 30.0]]).grows_by(1.0, 0.5));
     }

@@ -1,4 +1,5 @@
-//! What a run did to each workload. It comes from the run's details, since large clusters have no metrics by workload.
+//! The per-workload losses of a run. They come from the run's details, because large clusters have no per-workload
+//! metrics.
 
 use super::runs::Loss;
 use sim_eks::Model;
@@ -7,26 +8,26 @@ use sim_eks::record::DetailedRecord;
 use sim_kernel::SimDuration;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// One thing that can be wrong with a workload or service.
+/// A kind of loss of a workload or service.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Aspect {
-    /// The time in which no replica serves.
+    /// The time during which no replica is available.
     Downtime,
-    /// The time in which a replica is missing.
+    /// The time during which a replica is missing.
     Degraded,
     /// The pods that are unschedulable before any fault.
     Unschedulable,
-    /// Whether PodDisruptionBudgets deny every eviction. A blocked drain loses no request, and a large cluster does not get to that
-    /// workload within a run.
+    /// Whether PodDisruptionBudgets deny every eviction. No other metric shows this: a blocked drain fails no requests,
+    /// and in a large cluster the drain does not reach that workload within a run.
     BlocksDrains,
 }
 
-/// The losses of one run, by `namespace/name` and aspect. Workloads without any are absent.
+/// The losses of one run, by `namespace/name` and aspect. Workloads without losses are absent.
 #[derive(Default)]
 pub(super) struct WorkloadLosses(BTreeMap<String, [Loss; 4]>);
 
 impl WorkloadLosses {
-    /// `blocked` are the [`blocked_workloads`] of the run's model.
+    /// Extracts the losses from a record. `blocked` are the [`blocked_workloads`] of the run's model.
     pub fn of(record: &DetailedRecord, blocked: &BTreeSet<String>) -> WorkloadLosses {
         let mut losses = WorkloadLosses::default();
         let time = |time: SimDuration, is_unfinished| Loss { value: time.as_secs_f64(), is_unfinished };
@@ -50,7 +51,7 @@ impl WorkloadLosses {
     }
 }
 
-/// The workloads that can never be evicted, if the scenario drains nodes.
+/// Returns the workloads that can never be evicted, if the scenario drains nodes.
 pub(super) fn blocked_workloads(model: &Model) -> BTreeSet<String> {
     let drains = |change: &Change| {
         matches!(

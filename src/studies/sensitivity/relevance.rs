@@ -1,6 +1,6 @@
-//! Ranks assumptions by how likely they are to bear on a verdict.
+//! Ranks assumptions by how likely they are to affect a verdict.
 //!
-//! The diagnosis tells which mechanisms caused a loss. It cannot tell which would cause one with other values, so the
+//! The diagnosis shows which mechanisms caused a loss, but not which would cause one with other values. So the
 //! mechanisms that the runs exercised count too.
 
 use super::Baseline;
@@ -10,13 +10,13 @@ use scenarios::assumptions::{Assumed, Mechanism};
 use sim_eks::record::EventKind::{self, *};
 use sim_eks::record::{is_about_dependencies, is_about_requests};
 
-/// The weight of a mechanism that causes the whole loss of a missed objective, next to the weights of [`Path`].
+/// The weight of a mechanism that causes the whole loss of a missed objective, relative to the weights of [`Path`].
 const DIAGNOSED: f64 = 2.0;
-/// The same of an objective that is met with nothing to spare. A loss that is well within its bound counts for less.
+/// The weight for an objective that is only just met. A loss that is well within its bound counts for less.
 const DIAGNOSED_IF_MET: f64 = 1.0;
-/// What each further assumption of one mechanism keeps of the score, so that a few tests cover several mechanisms.
+/// The score factor for each additional assumption of one mechanism, so that a few tests cover several mechanisms.
 const FURTHER: f64 = 0.8;
-/// The beginnings of the metrics about the Kubernetes API.
+/// The name prefixes of the Kubernetes API metrics.
 const API_METRICS: [&str; 10] =
     ["api.", "slo.", "etcd.", "kubelet.", "ci.", "exec.", "client.", "control_plane.", "controllers.", "limit."];
 
@@ -34,14 +34,15 @@ const PODS_START: &[EventKind] = &[
     ImagePull,
 ];
 
-/// How a mechanism reaches a verdict.
+/// The causal path from a mechanism to a verdict.
 struct Path {
-    /// The causes and stages of a diagnosis that it bears on.
+    /// The diagnosis causes and stages that the mechanism affects.
     causes: &'static [Cause],
     stages: &'static [Stage],
-    /// The events that show that a run exercised it. Without any, every run does.
+    /// The events that show that a run exercised the mechanism. If empty, every run does.
     events: &'static [EventKind],
-    /// How often it decides a verdict on requests, on pods and nodes, and on the API once it is exercised: 0 to 1, assumed.
+    /// The assumed probabilities that the exercised mechanism decides a verdict on requests, on pods and nodes, and on
+    /// the API.
     weights: [f64; 3],
 }
 
@@ -107,7 +108,7 @@ fn path(mechanism: Mechanism) -> Path {
     Path { causes, stages, events, weights }
 }
 
-/// The assumptions, the most relevant first, each with whether it is relevant at all.
+/// Returns the assumptions, most relevant first, each with whether it is relevant at all.
 pub(super) fn rank(assumed: Vec<Assumed>, deciding: &[&Judgement], baseline: &Baseline<'_>) -> Vec<(Assumed, bool)> {
     let mut scored: Vec<(Assumed, f64)> = Vec::new();
     for one in assumed {
@@ -144,14 +145,14 @@ fn weight(path: &Path, metric: &str) -> f64 {
     let [requests, pods, api] = path.weights;
     if is_about_requests(metric) || is_about_dependencies(metric) {
         requests
-    } else if API_METRICS.iter().any(|beginning| metric.starts_with(beginning)) {
+    } else if API_METRICS.iter().any(|prefix| metric.starts_with(prefix)) {
         api
     } else {
         pods
     }
 }
 
-/// The fraction of a metric's loss that lies on a path.
+/// Returns the fraction of a metric's loss that is on `path`.
 fn share(path: &Path, diagnosis: &Diagnosis) -> f64 {
     let total: f64 = diagnosis.stages().iter().map(|(_, impact)| impact).sum();
     let on_path =

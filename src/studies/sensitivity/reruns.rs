@@ -13,12 +13,12 @@ use sim_study::{Findings, Finished, StudyError, recorded};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
-/// The reruns that overturn a verdict. The budget for them is set aside before an end is started.
+/// The number of reruns needed to overturn a verdict. Their budget is reserved before an end is started.
 const RESERVED: usize = 3;
-/// The most reruns of an end that stays inconclusive, and of one whose estimate gives another verdict.
+/// The maximum reruns of an end that stays inconclusive, and of one whose estimate gives another verdict.
 const INCONCLUSIVE: usize = 6;
 const CLOSE_CALL: usize = 18;
-/// The most ends that a round of the short check works on, so that a close call gets the budget before less relevant ends.
+/// The maximum ends per round of the short check, so that a borderline end gets the budget before less relevant ones.
 const ENDS_PER_ROUND: usize = 4;
 /// The reruns of an end in the full analysis: one round of all control plane placements.
 const FULL: usize = 18;
@@ -35,7 +35,7 @@ pub(super) struct Candidate {
     is_refused: bool,
     /// For each rerun, a pair for each objective.
     pairs: Vec<Vec<Pair>>,
-    /// The work of its most expensive rerun.
+    /// The work of the most expensive rerun.
     work: u64,
 }
 
@@ -59,7 +59,7 @@ impl<'a> Reruns<'a> {
         Reruns { baseline, order: order(baseline.findings, sensitivity), sensitivity, budget }
     }
 
-    /// Runs the candidates, the first ones first, and writes their results into the sensitivity.
+    /// Runs the candidates in order and writes their results into the sensitivity.
     pub fn run(
         mut self,
         mut candidates: Vec<Candidate>,
@@ -108,19 +108,19 @@ impl<'a> Reruns<'a> {
         }
     }
 
-    /// The candidates of the next round, each with the number of reruns that it has afterwards.
-    fn plan_round(&self, candidates: &[Candidate], wanted: fn(&Self, &Candidate) -> usize) -> Vec<(usize, usize)> {
+    /// Returns the candidates of the next round, each with its total number of reruns after that round.
+    fn plan_round(&self, candidates: &[Candidate], desired: fn(&Self, &Candidate) -> usize) -> Vec<(usize, usize)> {
         let (mut left, mut round) = (self.budget, Vec::new());
         for (index, candidate) in candidates.iter().enumerate().filter(|(_, candidate)| !candidate.is_refused) {
-            let (done, wanted) = (candidate.pairs.len(), wanted(self, candidate).min(self.order.len()));
+            let (done, desired) = (candidate.pairs.len(), desired(self, candidate).min(self.order.len()));
             let (to_resolve, per_run) = match done {
                 0 => (self.work_to_resolve(), self.baseline.work_per_run()),
                 _ => (0, candidate.work.max(1)),
             };
             let affordable = usize::try_from(left.saturating_sub(to_resolve) / per_run).unwrap_or(usize::MAX);
-            let runs = wanted.min(done.saturating_add(affordable));
-            // Fewer than the first reruns would say nothing.
-            if runs <= done || done == 0 && runs < wanted {
+            let runs = desired.min(done.saturating_add(affordable));
+            // A partial first batch of reruns would be useless.
+            if runs <= done || done == 0 && runs < desired {
                 continue;
             }
             let reserved = (runs.max(RESERVED) - done) as u64;
@@ -133,14 +133,15 @@ impl<'a> Reruns<'a> {
         round
     }
 
-    /// The number of reruns that a candidate should have next. No more than it has means that it is settled.
+    /// Returns the desired total of reruns for a candidate. The candidate is settled once it has that many.
     fn runs_wanted(&self, candidate: &Candidate) -> usize {
         let (done, assumption) = (candidate.pairs.len(), &self.sensitivity.assumptions[candidate.assumption]);
         if self.sensitivity.is_full {
             let has_effect = candidate.pairs.iter().flatten().any(|[original, rerun]| original != rerun);
             return if assumption.is_relevant || has_effect { FULL } else { RESERVED };
         }
-        let one_run_can_confirm = |of: &Reference| of.result.outcome == Judged::Missed && of.allows_no_exception();
+        let one_run_can_confirm =
+            |reference: &Reference| reference.result.outcome == Judged::Missed && reference.allows_no_exception();
         let end = &assumption.ends[candidate.end];
         match self.sensitivity.conclusion_at(end) {
             Conclusion::NotTested if self.sensitivity.objectives.iter().any(one_run_can_confirm) => 1,
@@ -154,8 +155,8 @@ impl<'a> Reruns<'a> {
         }
     }
 
-    /// Runs without a failure do not show how close they came to one. So if a MET rests on having none, the ends that could
-    /// turn it get what is left of the budget.
+    /// Runs without a failure do not show how close they came to one. So if a MET depends on zero failures, the ends
+    /// that could flip it get the remaining budget.
     fn runs_wanted_of_spare_budget(&self, candidate: &Candidate) -> usize {
         let sensitivity = &self.sensitivity;
         let end = &sensitivity.assumptions[candidate.assumption].ends[candidate.end];
@@ -202,11 +203,11 @@ fn original_reading(findings: &Findings, row: usize, metric: &str) -> Option<Rea
     Some(Reading::new((*run.values.get(column)?)?, run.unfinished.contains(&(column as u32))))
 }
 
-/// The order of reruns: the worst replication of the first two deciding objectives, the best and the median one of the
-/// first, and then the others in turn.
+/// Returns the order of reruns: the worst replication of the first two deciding objectives, the best and the median
+/// replication of the first, and then the others.
 ///
-/// A loss that happens in few replications is then seen at once, and two or three reruns show the full spread instead of
-/// agreeing by chance.
+/// This finds a rare loss immediately, and makes two or three reruns show the full spread instead of agreeing by
+/// chance.
 fn order(findings: &Findings, sensitivity: &Sensitivity) -> Vec<usize> {
     let best_first = |reference: &Reference| {
         let sign = if reference.objective.is_upper() { 1.0 } else { -1.0 };

@@ -1,4 +1,4 @@
-//! What `size` says: the chosen size, the nodes that it runs, what limits it, and the lines to change.
+//! The output of `size`: the chosen size, its nodes, its limiting resource, and the lines to change.
 
 use super::bound::Demand;
 use super::causes::{self, Miss};
@@ -16,12 +16,12 @@ use sim_eks::quantity::counted;
 use sim_study::{Judged, Unit};
 use std::collections::BTreeMap;
 
-/// Open candidates that are named.
+/// The maximum number of inconclusive candidates that are listed.
 const NAMED: usize = 5;
-/// Without such an objective, `advise` has no reason to keep a service up.
+/// The suggested command. Without such an objective, `advise` has no reason to keep a service up.
 const ADVISE_ON_OUTAGES: &str = "`ekssim advise` with --objective 'workload.replicated_downtime<=1m'";
 
-/// The size that the answer is about.
+/// The size that the result describes.
 struct Chosen<'c> {
     searcher: &'c Searcher<'c>,
     at: usize,
@@ -74,7 +74,7 @@ pub(super) fn answer(searcher: &Searcher<'_>, comparisons: &Comparisons<'_>, emp
     }
 }
 
-/// The row of a candidate that was run.
+/// Builds the row of a candidate that was run.
 pub(super) fn row(search: &Search, choice: &Choice, trial: &Trial, limit: Option<&Limit>) -> Row {
     let mut row = Row { name: choice.name.clone(), settings: choice.settings.clone(), ..trial.row(&choice.model, &[]) };
     let down = causes::down(trial, true).len();
@@ -86,7 +86,7 @@ pub(super) fn row(search: &Search, choice: &Choice, trial: &Trial, limit: Option
     }
 }
 
-/// The row of a candidate that the capacity bound rejects.
+/// Builds the row of a candidate that the capacity bound rejects.
 pub(super) fn rejected_row(search: &Search, choice: &Choice, limit: &Limit) -> Row {
     let columns = choice.model.objectives.len() + 1 + usize::from(search.keeps_services_up);
     Row {
@@ -114,16 +114,18 @@ fn rows(searcher: &Searcher<'_>, comparisons: &Comparisons<'_>) -> Vec<Row> {
     rows
 }
 
-/// Whether the next size of the same family has another verdict or another limit, or was not run. Candidates that lack
-/// exactly the same count as one.
+/// Returns whether the next size of the same family has another verdict or limit, or was not run. Candidates with an
+/// identical shortage count as one.
 fn is_at_an_edge(entries: &[Entry<'_>], at: usize) -> bool {
-    let own = &entries[at];
-    let is_relative = |other: &&Entry<'_>| other.choice.family == own.choice.family;
-    let is_twin =
-        |other: &Entry<'_>| own.limit.is_some() && other.limit == own.limit && other.choice.nodes == own.choice.nodes;
+    let current = &entries[at];
+    let is_same_family = |other: &&Entry<'_>| other.choice.family == current.choice.family;
+    let is_duplicate = |other: &Entry<'_>| {
+        current.limit.is_some() && other.limit == current.limit && other.choice.nodes == current.choice.nodes
+    };
     let result = |entry: &Entry<'_>| (entry.outcome(), entry.limit.as_ref().map(|limit| limit.key));
-    let next = entries[at + 1..].iter().filter(is_relative).find(|other| !is_twin(other));
-    !entries[..at].iter().filter(is_relative).any(is_twin) && next.is_none_or(|next| result(next) != result(own))
+    let next = entries[at + 1..].iter().filter(is_same_family).find(|other| !is_duplicate(other));
+    !entries[..at].iter().filter(is_same_family).any(is_duplicate)
+        && next.is_none_or(|next| result(next) != result(current))
 }
 
 fn effort(entries: &[Entry<'_>]) -> String {
@@ -182,11 +184,11 @@ impl Chosen<'_> {
             Some(nodes) => format!("{} in all, with {}", counted(nodes as usize, "node"), choice.name),
             None => choice.name.clone(),
         };
-        let is_unsure = search.missing_requests.as_ref().is_some_and(MissingRequests::is_decisive);
+        let lacks_requests = search.missing_requests.as_ref().is_some_and(MissingRequests::is_decisive);
         let credits = if surplus_credits(&self.trial.findings) > 0.0 { " with surplus CPU credits" } else { "" };
         let size = format!("{name}, at {} a month{credits}", usd(self.entry.usd_a_month));
         let unsure = "too many pods lack resource requests to size this cluster";
-        let text = match (self.searcher.is_met(), is_unsure) {
+        let text = match (self.searcher.is_met(), lacks_requests) {
             (true, false) => self.claim_of_met(&size),
             (true, true) => format!("Every objective is met with {size}, but {unsure}"),
             (false, false) => format!("No size meets every objective, although there is enough capacity with {size}"),
@@ -195,7 +197,7 @@ impl Chosen<'_> {
         Sentence::answer(self.entry.outcome(), text)
     }
 
-    /// That it meets every objective, and what goes down all the same.
+    /// States that the size meets every objective, and which services go down regardless.
     fn claim_of_met(&self, size: &str) -> String {
         let claim = match self.searcher.entries.len() {
             1 if self.trial.model.cluster.node_groups.is_empty() => {
@@ -211,13 +213,13 @@ impl Chosen<'_> {
         }
     }
 
-    /// The size that was compared with this one to see what no size fixes.
+    /// Returns the family's largest size, which was run to find the problems that no size fixes.
     fn largest(&self) -> Option<(&Choice, &Trial)> {
         let (at, trial) = self.searcher.families.get(&self.entry.choice.family)?.largest.as_ref()?;
         Some((self.searcher.entries[*at].choice, trial))
     }
 
-    /// The objectives that it misses for other reasons than its size.
+    /// Describes the objectives that are missed for reasons other than size.
     fn beyond_size(&self) -> Vec<Sentence> {
         let mut misses: Vec<Miss<'_>> = Vec::new();
         for miss in causes::misses(self.trial) {
@@ -237,17 +239,17 @@ impl Chosen<'_> {
         misses.iter().map(sentence).collect()
     }
 
-    /// Why the next smaller size is not enough.
+    /// Explains why the next smaller size is not enough.
     fn smaller(&self) -> Option<Sentence> {
-        let own = self.entry.choice;
+        let chosen = self.entry.choice;
         let before = self.searcher.entries[..self.at].iter();
-        let smaller = before.filter(|entry| entry.choice.family == own.family && entry.choice.nodes <= own.nodes);
+        let smaller = before.filter(|entry| entry.choice.family == chosen.family && entry.choice.nodes <= chosen.nodes);
         // Of the candidates with fewer nodes, the one without reserves comes first.
-        let nearest = smaller.min_by_key(|entry| own.nodes - entry.choice.nodes);
+        let nearest = smaller.min_by_key(|entry| chosen.nodes - entry.choice.nodes);
         let label = if self.searcher.is_met() { "why" } else { "limit" };
         match nearest {
             Some(entry) => misses(entry).map(|why| labelled(label, why.text)),
-            None if own.nodes > 1 && self.searcher.search.is_range_given => {
+            None if chosen.nodes > 1 && self.searcher.search.is_range_given => {
                 Some(Sentence::answer(None, "but: a smaller size may be enough. Widen --nodes to test it"))
             }
             None => None,
@@ -264,36 +266,37 @@ impl Chosen<'_> {
         (running.peak > 0).then(|| labelled("nodes", running.text() + &today.unwrap_or_default()))
     }
 
-    /// How full the nodes are, and whether the other zones can take over without new ones.
+    /// Describes the nodes' utilization, and whether the other zones can absorb a zone failure without new nodes.
     fn headroom(&self, running: &Running<'_>) -> Option<Sentence> {
         let (_, mut text) = running.fullest()?;
-        let own = self.entry.choice;
+        let chosen = self.entry.choice;
         let lacking = |choice: &Choice| {
             let demand = Demand::of(&choice.model);
             let counts: Vec<u32> = choice.model.cluster.node_groups.iter().map(|group| group.desired).collect();
             demand.shortage_after_zone_loss(&demand.supply(&counts))
         };
-        let has_pools = own.model.cluster.node_groups.iter().any(|group| group.pool.is_some());
+        let has_pools = chosen.model.cluster.node_groups.iter().any(|group| group.pool.is_some());
         if has_pools {
-            text.push_str(&match own.model.capacity_buffers.len() {
+            text.push_str(&match chosen.model.capacity_buffers.len() {
                 0 => ". The NodePools have no capacity buffer".to_owned(),
                 buffers => format!(", including {}", counted(buffers, "capacity buffer")),
             });
         }
-        if loses_a_zone(&own.model) && lacking(own).is_some() {
+        if loses_a_zone(&chosen.model) && lacking(chosen).is_some() {
             text.push_str(". After a zone outage, some pods must wait for new nodes");
-            let mut larger = self.searcher.entries[self.at..].iter().filter(|entry| entry.choice.family == own.family);
+            let mut larger =
+                self.searcher.entries[self.at..].iter().filter(|entry| entry.choice.family == chosen.family);
             if let Some(entry) = larger.find(|entry| lacking(entry.choice).is_none()) {
                 let (name, price) = (&entry.choice.name, usd(entry.usd_a_month));
                 text.push_str(&format!(". They would fit on {name}, at {price} a month"));
             }
-        } else if loses_a_zone(&own.model) && !has_pools {
+        } else if loses_a_zone(&chosen.model) && !has_pools {
             text.push_str(". The other zones have enough free capacity for the pods of a failed zone");
         }
         Some(labelled("headroom", text))
     }
 
-    /// The services that go down although the size is enough.
+    /// Describes the services that go down although the size is sufficient.
     fn outages(&self) -> Vec<Sentence> {
         let mut texts = Vec::new();
         if let Some(zone) =
@@ -401,7 +404,7 @@ fn too_close(cheaper: &[Entry<'_>]) -> Option<Sentence> {
     Some(Sentence::answer(Some(Judged::Open), text))
 }
 
-/// Adds what became of Fargate: at the top if it beats every size, or else at the end.
+/// Adds the Fargate result: at the top if it beats every size, or else at the end.
 fn add_fargate(sentences: &mut Vec<Sentence>, search: &Search, comparisons: &Comparisons<'_>) {
     match (&search.fargate, &comparisons.fargate) {
         (Some(Fargate::Impossible(reason)), _) => {

@@ -1,7 +1,7 @@
 //! The capacity bound: conditions that every schedule of the pods must meet, checked without a run.
 //!
-//! A size that fails it cannot hold its pods. One that passes may still be too fragmented, which only a run shows. At the
-//! measured peak it also rejects a size that holds the pods' requests but not what they use.
+//! A size that fails the bound cannot hold its pods. One that passes may still be too fragmented, which only a run
+//! shows. At the measured peak, the bound also rejects a size that holds the pods' requests but not their usage.
 
 use super::groups::is_autoscaled;
 use super::limit::{Limit, Resource, listed};
@@ -11,13 +11,13 @@ use sim_eks::quantity::counted;
 use sim_eks::{Capacity, Model, PodKind};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Pods of which more than this many fit on a node are counted by their totals alone.
+/// If more than this many pods of a kind fit on a node, only their total requests are checked.
 const LARGE_POD_FITS: i64 = 16;
 
 /// The pods of a model, and the nodes that they can run on.
 pub(super) struct Demand<'m> {
     pub model: &'m Model,
-    /// Workloads on Fargate have no replicas here.
+    /// The pod and node kinds. Workloads on Fargate have no replicas here.
     pub capacity: Capacity,
     /// Whether some pods count with their measured usage, because that exceeds their requests.
     counts_usage: bool,
@@ -39,7 +39,7 @@ impl<'m> Demand<'m> {
         Demand { model, capacity, counts_usage }
     }
 
-    /// The model's own nodes. Autoscaled groups count at their maximum, unless they are among those that are `sized`.
+    /// Returns the model's configured nodes. Autoscaled groups count at their maximum unless they are in `sized`.
     pub fn own_supply(&self, sized: &[usize]) -> Supply {
         let groups = self.model.cluster.node_groups.iter().enumerate();
         let counts = groups.map(|(index, group)| {
@@ -55,9 +55,9 @@ impl<'m> Demand<'m> {
         for (group, &count) in cluster.node_groups.iter().zip(counts) {
             let observed = self.model.objects.nodes.iter().filter(|node| node.group == group.name);
             let zones = observed.filter_map(|node| cluster.zone(&node.zone));
-            let places = zones.filter_map(|zone| group.zones.iter().position(|own| *own == zone));
+            let zone_indices = zones.filter_map(|zone| group.zones.iter().position(|group_zone| *group_zone == zone));
             let mut by_zone = vec![0; group.zones.len()];
-            places.take(count as usize).for_each(|place| by_zone[place] += 1);
+            zone_indices.take(count as usize).for_each(|place| by_zone[place] += 1);
             for _ in by_zone.iter().sum::<u32>()..count {
                 by_zone.iter_mut().min().into_iter().for_each(|emptiest| *emptiest += 1);
             }
@@ -66,26 +66,26 @@ impl<'m> Demand<'m> {
         Supply(supply)
     }
 
-    /// The zones that have nodes, or a NodePool.
+    /// Returns the zones that have nodes or a NodePool.
     pub fn zones(&self, supply: &Supply) -> BTreeSet<ZoneId> {
         let kinds = self.capacity.nodes.iter().zip(&supply.0);
         kinds.filter(|(_, nodes)| **nodes != Some(0)).map(|(kind, _)| kind.zone).collect()
     }
 
-    /// Whether any pod could run in more than one zone.
+    /// Returns whether any pod could run in more than one zone.
     pub fn has_pods_for_several_zones(&self) -> bool {
         let zone = |kind: &usize| self.capacity.nodes[*kind].zone;
         let mut running = self.capacity.pods.iter().filter(|pods| pods.replicas > 0);
         running.any(|pods| pods.fits.iter().any(|kind| zone(kind) != zone(&pods.fits[0])))
     }
 
-    /// The workloads with pods that fit no node, not even an empty one.
+    /// Returns the workloads whose pods fit no node, not even an empty one.
     pub fn fitting_nowhere(&self) -> BTreeSet<usize> {
         let pods = self.capacity.pods.iter().enumerate();
         pods.filter(|(_, pods)| pods.replicas > 0 && pods.fits.is_empty()).map(|(index, _)| index).collect()
     }
 
-    /// Says that a workload fits no node.
+    /// Returns the limit for a workload that fits no node.
     pub fn no_node_for(&self, workload: usize) -> Limit {
         let needs = self.capacity.pods[workload].needs;
         let (cpu, memory) = (Resource::Cpu.show(needs[0]), Resource::Memory.show(needs[1]));
@@ -97,12 +97,12 @@ impl<'m> Demand<'m> {
         )
     }
 
-    /// What the nodes lack to hold all pods.
+    /// Returns the resource shortage that keeps the nodes from holding all pods.
     pub fn shortage(&self, supply: &Supply) -> Option<Limit> {
         self.shortage_without(supply, None)
     }
 
-    /// What the other zones lack to hold all pods that can move, in the first zone whose loss leaves too little.
+    /// Returns the shortage in the first zone failure after which the other zones cannot hold all movable pods.
     pub fn shortage_after_zone_loss(&self, supply: &Supply) -> Option<Limit> {
         self.zones(supply).into_iter().find_map(|zone| {
             let shortage = self.shortage_without(supply, Some(zone))?;
@@ -123,7 +123,7 @@ impl<'m> Demand<'m> {
         self.lacking_total(&demands, supply, lost).or_else(|| self.lacking_slots(&demands, supply))
     }
 
-    /// Compares the requests of the pods that are confined to some kinds of nodes with what those nodes have.
+    /// Compares the requests of pods that are confined to some kinds of nodes with the capacity of those nodes.
     fn lacking_total(&self, demands: &[(usize, PodKind)], supply: &Supply, lost: Option<ZoneId>) -> Option<Limit> {
         let mut by_kinds: BTreeMap<&[usize], [i64; 4]> = BTreeMap::new();
         for (_, pods) in demands {
@@ -137,7 +137,7 @@ impl<'m> Demand<'m> {
         let mut shortages = Vec::new();
         for kinds in by_kinds.keys().copied().chain([&all[..]]) {
             for resource in Resource::ALL {
-                let confined = by_kinds.iter().filter(|(own, _)| is_subset(own, kinds));
+                let confined = by_kinds.iter().filter(|(fits, _)| is_subset(fits, kinds));
                 let needed = confined.map(|(_, total)| total[resource as usize]).fold(0, i64::saturating_add);
                 let available = self.available(kinds, supply, resource);
                 if needed > available {
@@ -154,7 +154,7 @@ impl<'m> Demand<'m> {
         ))
     }
 
-    /// What some kinds of nodes have of a resource. A NodePool has what its limits allow.
+    /// Returns the amount of a resource on the given kinds of nodes. A NodePool contributes what its limits allow.
     fn available(&self, kinds: &[usize], supply: &Supply, resource: Resource) -> i64 {
         let (mut total, mut pools) = (0_i64, BTreeSet::new());
         for &kind in kinds {
@@ -169,7 +169,7 @@ impl<'m> Demand<'m> {
         total
     }
 
-    /// Counts whole pods where the totals hide what is left over on each node, or only one may run on a node.
+    /// Counts whole pods where totals would hide fragmentation, or where only one pod may run per node.
     fn lacking_slots(&self, demands: &[(usize, PodKind)], supply: &Supply) -> Option<Limit> {
         let mut seen = BTreeSet::new();
         for (workload, pods) in demands {
@@ -187,12 +187,12 @@ impl<'m> Demand<'m> {
                 return Some(Limit::new("anti-affinity", text));
             }
             let fits: Vec<_> = pods.fits.iter().map(|kind| fitting(self.capacity.nodes[*kind].free, pods)).collect();
-            let (most, resource) = fits.iter().copied().max_by_key(|(count, _)| *count)?;
-            if most > LARGE_POD_FITS || !seen.insert((pods.needs, &pods.fits)) {
+            let (max_per_node, resource) = fits.iter().copied().max_by_key(|(count, _)| *count)?;
+            if max_per_node > LARGE_POD_FITS || !seen.insert((pods.needs, &pods.fits)) {
                 continue;
             }
             let is_as_large = |other: &&PodKind| {
-                other.needs.iter().zip(pods.needs).all(|(other, own)| *other >= own)
+                other.needs.iter().zip(pods.needs).all(|(other, need)| *other >= need)
                     && is_subset(&other.fits, &pods.fits)
             };
             let as_large = demands.iter().map(|(_, other)| other).filter(is_as_large);
@@ -202,7 +202,7 @@ impl<'m> Demand<'m> {
                 let each = resource.show(pods.needs[resource as usize]);
                 let text = format!(
                     "{}: the nodes fit only {slots} of the {needed} pods that {} {each} or more, such as {name} \
-                     ({most} per node)",
+                     ({max_per_node} per node)",
                     self.name_of(resource),
                     self.verb()
                 );
@@ -212,17 +212,17 @@ impl<'m> Demand<'m> {
         None
     }
 
-    /// What is counted of a resource.
+    /// Returns the display name of a resource, which depends on whether usage is counted.
     fn name_of(&self, resource: Resource) -> &'static str {
         if self.counts_usage { resource.name_with_usage() } else { resource.name() }
     }
 
-    /// What pods do with the amounts that are counted.
+    /// Returns the verb for the counted amounts in messages.
     fn verb(&self) -> &'static str {
         if self.counts_usage { "need" } else { "request" }
     }
 
-    /// Names some kinds of nodes, unless they are all that remain.
+    /// Describes where the given kinds of nodes are, unless they are all the remaining nodes.
     fn place(&self, kinds: &[usize], lost: Option<ZoneId>) -> String {
         let (nodes, cluster) = (&self.capacity.nodes, &self.model.cluster);
         let groups: BTreeSet<usize> = kinds.iter().map(|kind| nodes[*kind].group).collect();
@@ -244,14 +244,14 @@ impl<'m> Demand<'m> {
     }
 }
 
-/// How many pods of a kind fit into free resources, and the resource that runs out first.
+/// Returns how many pods of a kind fit into `free`, and the resource that runs out first.
 pub(super) fn fitting(free: [i64; 4], pods: &PodKind) -> (i64, Resource) {
     let needed = Resource::ALL.into_iter().filter(|resource| pods.needs[*resource as usize] > 0);
     let counts = needed.map(|resource| (free[resource as usize].max(0) / pods.needs[resource as usize], resource));
     counts.min_by_key(|(count, _)| *count).unwrap_or((i64::from(u32::MAX), Resource::Pods))
 }
 
-/// A NodePool's limit on a resource, in the scheduler's units.
+/// Returns a NodePool's limit on a resource, in the scheduler's units.
 pub(super) fn pool_limit(model: &Model, group: usize, resource: Resource) -> Option<i64> {
     let group = &model.cluster.node_groups[group];
     let settings = model.objects.node_autoscaling.pools.get(&group.name);
@@ -264,7 +264,7 @@ pub(super) fn pool_limit(model: &Model, group: usize, resource: Resource) -> Opt
     i64::try_from(limit).ok()
 }
 
-/// Both lists are in ascending order.
+/// Returns whether `some` is a subset of `all`. Both must be sorted.
 fn is_subset(some: &[usize], all: &[usize]) -> bool {
     some.iter().all(|item| all.binary_search(item).is_ok())
 }

@@ -1,4 +1,4 @@
-//! Reads a trial for the capacity planner: which misses another size could fix, and which resource ran out.
+//! Analyzes a trial for sizing: which misses another size could fix, and which resource ran out.
 
 use super::bound::Demand;
 use super::ladder::{loses_a_zone, peak_replicas};
@@ -17,11 +17,11 @@ use std::collections::BTreeMap;
 
 /// A cause with a smaller fraction of a loss, or of the runs, does not limit a size.
 const NOTABLE: f64 = 0.1;
-/// When a zone is lost, shorter outages than this are those of healthy nodes that are NotReady until their kubelets have
-/// reconnected, which no size prevents. Assumed: no pod of the lost zone is replaced so soon.
+/// In a zone failure, shorter outages come from healthy nodes that are NotReady until their kubelets reconnect, which
+/// no size prevents. Assumed: no pod of the failed zone is replaced that quickly.
 const RECONNECT_S: f64 = 60.0;
-/// Where the largest size has outages too, placement is a matter of chance. A smaller one may then have this multiple of
-/// its outages per run, and this many more. Assumed.
+/// If the largest size has outages too, they depend on random placement. A smaller size may then have the first value
+/// times as many outages per run, plus the second value. Assumed.
 const OUTAGES_ALLOWED: [f64; 2] = [1.25, 0.1];
 
 /// An objective that a trial misses in one zone.
@@ -32,7 +32,7 @@ pub(super) struct Miss<'t> {
     pub diagnosis: Option<&'t Diagnosis>,
 }
 
-/// Whether more, fewer or other nodes can remove a cause.
+/// Returns whether a different number or type of nodes can remove a cause.
 fn depends_on_size(cause: Cause) -> bool {
     matches!(
         cause,
@@ -59,19 +59,20 @@ fn stages(diagnosis: &Diagnosis) -> impl Iterator<Item = &Part> {
     diagnosis.parts.iter().filter(|part| part.stage != Stage::Precondition)
 }
 
-/// The findings and diagnoses of each zone that was run, the worst first.
+/// Returns the findings and diagnoses of each zone that was run, worst first.
 fn zones(trial: &Trial) -> impl Iterator<Item = (&Findings, &[Diagnosis])> {
     let others = trial.other_zones.iter().map(|zone| (&zone.findings, &zone.diagnoses[..]));
     std::iter::once((&trial.findings, &trial.diagnoses[..])).chain(others)
 }
 
-/// The runs in which the wait that an objective bounds was not over at the end.
+/// Counts the runs that ended before the duration that an objective bounds.
 fn unfinished_runs(objective: &Objective, findings: &Findings) -> u32 {
     let estimate = findings.total.iter().find(|estimate| estimate.name == objective.measure);
     estimate.filter(|_| objective.is_upper() && objective.share_of_runs.is_none()).map_or(0, |it| it.unfinished)
 }
 
-/// The objectives that are missed in any zone. One with a wait that never ended counts too: no further run can meet it.
+/// Returns the objectives that are missed in any zone. This includes those with an unfinished duration, which no
+/// further run can meet.
 pub(super) fn misses(trial: &Trial) -> impl Iterator<Item = Miss<'_>> {
     zones(trial).flat_map(|(findings, diagnoses)| {
         let missed = findings.decisions.iter().filter(|decision| match decision.outcome {
@@ -85,38 +86,39 @@ pub(super) fn misses(trial: &Trial) -> impl Iterator<Item = Miss<'_>> {
     })
 }
 
-/// Whether more runs would be wasted on a first look of so many: it was rejected before its end, or has a wait that never ended.
-pub(super) fn is_lost(trial: &Trial, first_look: u32) -> bool {
+/// Returns whether more runs would be wasted: the trial was rejected before completing its first batch, or has an
+/// unfinished duration.
+pub(super) fn is_lost(trial: &Trial, first_batch: u32) -> bool {
     misses(trial)
-        .any(|miss| miss.findings.replications < first_look || unfinished_runs(miss.objective, miss.findings) > 0)
+        .any(|miss| miss.findings.replications < first_batch || unfinished_runs(miss.objective, miss.findings) > 0)
 }
 
 impl Miss<'_> {
-    /// Whether the causes that no size removes are enough to miss the objective.
+    /// Returns whether the causes that no size removes are enough to miss the objective.
     pub fn is_beyond_size(&self) -> bool {
         let Some((diagnosis, allowed)) = self.diagnosis.and_then(|it| Some((it, it.allowed_loss?))) else {
             return false;
         };
         let total: f64 = stages(diagnosis).map(|part| part.impact).sum();
-        let lasting: f64 = stages(diagnosis).filter(|part| is_beyond_size(part)).map(|part| part.impact).sum();
-        total > 0.0 && diagnosis.loss * lasting / total > allowed
+        let persistent: f64 = stages(diagnosis).filter(|part| is_beyond_size(part)).map(|part| part.impact).sum();
+        total > 0.0 && diagnosis.loss * persistent / total > allowed
     }
 
-    /// The main cause that no size removes, as a clause.
+    /// Describes the main cause that no size removes, as a clause.
     pub fn cause_beyond_size(&self) -> Option<String> {
-        let mut lasting = self.diagnosis?.clone();
-        lasting.parts.retain(is_beyond_size);
-        lasting.summary()
+        let mut persistent = self.diagnosis?.clone();
+        persistent.parts.retain(is_beyond_size);
+        persistent.summary()
     }
 
-    /// The metric, its value and its target.
+    /// Formats the metric, its value and its target.
     pub fn figure(&self) -> String {
         let Objective { measure, text, .. } = self.objective;
         let (heading, value) = (Column::of_measure(measure).heading, Cell::measured(self.findings, measure));
         format!("{heading}: {}, target {text}", value.brief())
     }
 
-    /// The resource that ran out, or else the cause that the diagnosis names.
+    /// Returns the resource that ran out, or else the diagnosed cause.
     pub fn limit(&self, choice: &Choice) -> Limit {
         let limit = self.resource(choice);
         match (unfinished_runs(self.objective, self.findings), self.findings.replications) {
@@ -158,15 +160,15 @@ impl Miss<'_> {
     }
 }
 
-/// A cause of waiting for room, after the amount that the candidate's own nodes lack in the scenario, or else with the
-/// number of pods that wait.
+/// Describes a wait for capacity, with the amount that the candidate's nodes lack in the scenario or else the number of
+/// pending pods.
 fn with_shortage(choice: &Choice, cause: &str, findings: &Findings) -> Limit {
     let mut demand = Demand::of(&choice.model);
     let supply = demand.own_supply(&choice.sized);
     let after_loss = loses_a_zone(&choice.model).then(|| demand.shortage_after_zone_loss(&supply)).flatten();
     let shortage = after_loss.or_else(|| {
         let replicas = peak_replicas(&demand);
-        demand.capacity.pods.iter_mut().zip(replicas).for_each(|(pods, most)| pods.replicas = most);
+        demand.capacity.pods.iter_mut().zip(replicas).for_each(|(pods, count)| pods.replicas = count);
         let shortage = demand.shortage(&supply)?;
         Some(Limit::new(shortage.key, format!("at peak replicas, {}", shortage.text)))
     });
@@ -174,16 +176,16 @@ fn with_shortage(choice: &Choice, cause: &str, findings: &Findings) -> Limit {
         Some(shortage) => Limit::new(shortage.key, format!("{} ({cause})", shortage.text)),
         None => {
             let pending = findings.bands.iter().filter(|band| band.name == "pods.pending");
-            let most = pending.flat_map(|band| band.mean.iter().flatten().copied()).fold(1.0, f64::max);
+            let count = pending.flat_map(|band| band.mean.iter().flatten().copied()).fold(1.0, f64::max);
             Limit::new(
                 "spare-capacity",
-                format!("no free capacity for up to {} ({cause})", counted(most.ceil() as usize, "pod")),
+                format!("no free capacity for up to {} ({cause})", counted(count.ceil() as usize, "pod")),
             )
         }
     }
 }
 
-/// The workloads and node groups that wait too long for lack of capacity, each with its cause.
+/// Returns the workloads and node groups that wait too long for lack of capacity, each with its cause.
 ///
 /// This finds a shortage that a longer wait of another workload hides in the metric. `metrics` are durations.
 pub(super) fn waiting_for_capacity<'t>(trial: &'t Trial, metrics: &[String]) -> BTreeMap<&'t Subject, &'t Part> {
@@ -192,45 +194,45 @@ pub(super) fn waiting_for_capacity<'t>(trial: &'t Trial, metrics: &[String]) -> 
     for diagnosis in diagnoses.filter(|it| metrics.contains(&it.metric) && unit_of(&it.metric) == Unit::Seconds) {
         let mut by_subject: BTreeMap<&Subject, Vec<&Part>> = BTreeMap::new();
         stages(diagnosis).for_each(|part| by_subject.entry(&part.subject).or_default().push(part));
-        // The time in the runs in which the part occurs.
+        // The mean time over the runs in which the part occurs.
         let time = |part: &&Part| part.amount * f64::from(diagnosis.runs) / f64::from(part.runs.max(1));
         let is_usual = |part: &&Part| f64::from(part.runs) > NOTABLE * f64::from(diagnosis.runs);
         for (subject, mut parts) in by_subject {
             parts.retain(is_usual);
-            let of_size = || parts.iter().copied().filter(|part| depends_on_size(part.cause));
+            let size_related = || parts.iter().copied().filter(|part| depends_on_size(part.cause));
             let total: f64 = parts.iter().map(time).sum();
-            let for_capacity: f64 = of_size().map(|part| time(&part)).sum();
+            let for_capacity: f64 = size_related().map(|part| time(&part)).sum();
             let unusual: f64 = parts.iter().filter(|part| is_beyond_size(part) && !part.is_ordinary).map(time).sum();
             if total > diagnosis.allowed_loss.unwrap_or(f64::INFINITY) && for_capacity > unusual.max(NOTABLE * total) {
-                waiting.extend(of_size().max_by(|a, b| a.amount.total_cmp(&b.amount)).map(|part| (subject, part)));
+                waiting.extend(size_related().max_by(|a, b| a.amount.total_cmp(&b.amount)).map(|part| (subject, part)));
             }
         }
     }
     waiting
 }
 
-/// Says that a workload or node group waits for capacity.
+/// Returns the limit for a workload or node group that waits for capacity.
 pub(super) fn waiting_limit(choice: &Choice, trial: &Trial, part: &Part) -> Limit {
     with_shortage(choice, &part.text, &trial.findings)
 }
 
-/// The pods that find no node before the first fault, by workload, in a cluster that no autoscaler adds nodes to.
+/// Returns the pods that are unschedulable before the first fault, by workload, in a cluster without a node autoscaler.
 pub(super) fn pending_before_fault(trial: &Trial) -> BTreeMap<&str, &UnschedulablePods> {
     let records = trial.records.iter().filter(|_| trial.model.autoscaler.is_none());
     let baselines = records.filter_map(|record| record.details.baseline.as_ref());
     baselines.flat_map(|baseline| &baseline.unschedulable).map(|pods| (&*pods.workload, pods)).collect()
 }
 
-/// Says that pods find no node although the totals would do.
+/// Returns the limit for pods that are unschedulable although the total capacity is sufficient.
 pub(super) fn pending_limit(pods: &UnschedulablePods) -> Limit {
     let reason = pods.reason.as_ref().map(|reason| format!(": {}", reason.trim_end_matches('.'))).unwrap_or_default();
     let count = counted(pods.pods as usize, "pod");
     Limit::new("scheduling", format!("{count} of {} cannot be scheduled even before the fault{reason}", pods.workload))
 }
 
-/// Says that an autoscaler has to add nodes before the fault, so that the size is not the one that runs.
+/// Returns a limit if an autoscaler has to add nodes before the fault, so that the candidate's size is not what runs.
 ///
-/// Groups of several types are left alone: the autoscaler may merely choose other ones than the packing did.
+/// Groups of several types are skipped, because the autoscaler may simply choose other types than the bin packing did.
 pub(super) fn outgrown_limit(choice: &Choice, trial: &Trial) -> Option<Limit> {
     let groups = &choice.model.cluster.node_groups;
     let is_uniform = choice.sized.windows(2).all(|pair| groups[pair[0]].offerings == groups[pair[1]].offerings);
@@ -241,7 +243,8 @@ pub(super) fn outgrown_limit(choice: &Choice, trial: &Trial) -> Option<Limit> {
     })
 }
 
-/// Says that the nodes that run are all in one zone, as those of a NodePool may be, although the pods could use several.
+/// Returns a limit if all running nodes are in one zone, as can happen in a NodePool, although the pods could use
+/// several.
 pub(super) fn one_zone_limit(trial: &Trial) -> Option<Limit> {
     let (running, lost) = (Running::of(trial)?, down(trial, true));
     let nodes = counted(running.nodes() as usize, "node");
@@ -254,34 +257,35 @@ pub(super) fn one_zone_limit(trial: &Trial) -> Option<Limit> {
     })
 }
 
-/// The services that the scenario takes down completely and not just briefly: those with several replicas, or with one.
+/// Returns the services that go down completely for more than a moment: the replicated ones, or those with one replica.
 pub(super) fn down(trial: &Trial, replicated: bool) -> Vec<&DownService> {
     let shortest = if loses_a_zone(&trial.model) { RECONNECT_S } else { BlastRadius::BRIEF_S };
     let down = trial.blast_radius.down.iter().filter(|service| !service.never_served);
-    let lasting = down.filter(|service| service.downtime_s >= shortest || service.is_unfinished);
-    lasting.filter(|service| (service.replicas > 1) == replicated).collect()
+    let persistent = down.filter(|service| service.downtime_s >= shortest || service.is_unfinished);
+    persistent.filter(|service| (service.replicas > 1) == replicated).collect()
 }
 
-/// How many of some services go down in a run of a trial, on average.
+/// Returns the mean number of `services` that go down per run.
 fn per_run(trial: &Trial, services: &[&DownService]) -> f64 {
     let runs: u32 = zones(trial).map(|(findings, _)| findings.replications).sum();
     services.iter().map(|service| f64::from(service.runs_down)).sum::<f64>() / f64::from(runs)
 }
 
-/// Whether replicated services go down so seldom that a first look at another size may miss the same risk.
+/// Returns whether replicated services go down so rarely that the first batch of runs at another size may miss the
+/// risk.
 pub(super) fn are_outages_rare(trial: &Trial) -> bool {
     per_run(trial, &down(trial, true)) <= OUTAGES_ALLOWED[1]
 }
 
-/// Says which replicated services go down for lack of nodes, given what happens with the largest size.
+/// Returns a limit if replicated services go down for lack of nodes, compared with the largest size.
 pub(super) fn outage_limit(trial: &Trial, largest: &Trial) -> Option<Limit> {
-    let (own, unavoidable) = (down(trial, true), down(largest, true));
+    let (down_here, unavoidable) = (down(trial, true), down(largest, true));
     let [factor, margin] = OUTAGES_ALLOWED;
     let allowed = if unavoidable.is_empty() { 0.0 } else { per_run(largest, &unavoidable) * factor + margin };
-    let mut new = own.clone();
+    let mut new = down_here.clone();
     new.retain(|service| unavoidable.iter().all(|other| other.name != service.name));
     let has_new_victim = new.iter().any(|service| per_run(trial, &[service]) > margin);
-    let (rate, rate_of_largest) = (per_run(trial, &own), per_run(largest, &unavoidable));
+    let (rate, rate_of_largest) = (per_run(trial, &down_here), per_run(largest, &unavoidable));
     let text = match new.is_empty() {
         true => format!(
             "replicated services go down more often than at the largest size ({rate:.2} outages per run, compared \
@@ -289,13 +293,14 @@ pub(super) fn outage_limit(trial: &Trial, largest: &Trial) -> Option<Limit> {
         ),
         false => format!("the fault takes {}", outages(&new)),
     };
-    // Rates compare only while every zone has as many runs. A trial that has gone on in some zones has passed this at its first look.
+    // Rates are only comparable if every zone has the same number of runs. A trial that continued in some zones already
+    // passed this check after its first batch.
     let is_even = zones(trial).all(|(findings, _)| findings.replications == trial.findings.replications);
     let is_more_frequent = rate > allowed && (is_even || unavoidable.is_empty());
     (has_new_victim || is_more_frequent).then(|| Limit::new("downtime", text))
 }
 
-/// Services that go down, as the end of a sentence.
+/// Describes the services that go down, as the end of a sentence.
 pub(super) fn outages(services: &[&DownService]) -> String {
     let mut down = services.to_vec();
     down.sort_by_key(|service| std::cmp::Reverse(service.runs_down));

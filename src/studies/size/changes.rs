@@ -1,4 +1,4 @@
-//! What to change to have a size: as values of `--set`, and as lines of the user's files.
+//! The edits that produce a size, as `--set` arguments and as lines of the user's files.
 
 use super::groups::{is_autoscaled, types_of};
 use scenarios::Written;
@@ -8,9 +8,9 @@ use sim_eks::plan::NodeGroup;
 /// One change in both forms.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Changes {
-    /// The values of `--set`.
+    /// The `--set` arguments.
     pub sets: Vec<String>,
-    /// For people: `shop.toml:9: desired 6 → 9`.
+    /// The edits for display, such as `shop.toml:9: desired 6 → 9`.
     pub lines: Vec<String>,
 }
 
@@ -19,14 +19,14 @@ pub(super) struct GroupSize<'s> {
     pub nodes: u32,
     /// Whether some of the nodes are headroom, which an autoscaler removes unless the minimum keeps it.
     pub has_headroom: bool,
-    /// The least maximum.
+    /// The lower bound for the group's maximum size.
     pub ceiling: u32,
-    /// Another instance type.
+    /// The new instance type, if it changes.
     pub instance_type: Option<&'s str>,
 }
 
 impl Changes {
-    /// Settings that stand in no file.
+    /// Creates changes from settings that appear in no file.
     pub fn of_sets(sets: Vec<String>) -> Changes {
         let lines = if sets.is_empty() { Vec::new() } else { vec![reports::set_flags(&sets)] };
         Changes { sets, lines }
@@ -37,8 +37,8 @@ impl Changes {
         self.lines.extend_from_slice(&other.lines);
     }
 
-    /// Gives a group of `model` a new size; its bounds give way. `written` is where the user's files describe the group,
-    /// and `resource` is its place in a Terraform file.
+    /// Resizes a group of `model`, widening its bounds as needed. `written` has the group's positions in the user's
+    /// files, and `resource` is its location in a Terraform file.
     pub fn of_group(
         model: &Model,
         group: &NodeGroup,
@@ -54,7 +54,7 @@ impl Changes {
         let new_type = size.instance_type.map(|new| ("instance_type", types_of(group), new.to_owned()));
         let keys: Vec<_> = counts.into_iter().chain(new_type).filter(|(_, old, new)| old != new).collect();
 
-        let which = match (model.cluster.node_groups.len(), size.nodes) {
+        let group_suffix = match (model.cluster.node_groups.len(), size.nodes) {
             (1, _) => String::new(),
             (_, 0) => format!(" ({}, which no pod in your files needs)", group.name),
             _ => format!(" ({})", group.name),
@@ -63,7 +63,7 @@ impl Changes {
         for (key, old, new) in &keys {
             let set = group_set(group, key, new);
             changes.sets.push(set.clone());
-            // The autoscaler launches the nodes that the pods need by itself.
+            // The autoscaler launches the needed nodes itself.
             if *key == "desired" && is_autoscaled && size.nodes > group.desired && min <= group.desired {
                 continue;
             }
@@ -73,25 +73,29 @@ impl Changes {
             }
             match written.iter().find(|written| written.is(key)) {
                 Some(Written { file, line, key, value }) => {
-                    changes.lines.push(format!("{}:{line}: {key} {value} → {new}{which}", file.display()));
+                    changes.lines.push(format!("{}:{line}: {key} {value} → {new}{group_suffix}", file.display()));
                 }
-                // Bounds that a file leaves out follow its size.
+                // Bounds that a file omits follow its desired size.
                 None if ["min", "max"].contains(key) && !is_autoscaled && !changes.lines.is_empty() => {}
                 None => unwritten.push((set, format!("{key} {old} → {new}"))),
             }
         }
-        let (sets, words): (Vec<String>, Vec<String>) = unwritten.into_iter().unzip();
+        let (sets, descriptions): (Vec<String>, Vec<String>) = unwritten.into_iter().unzip();
         if model.objects.nodes.is_empty() {
             changes.lines.extend(Changes::of_sets(sets).lines);
-        } else if !words.is_empty() {
+        } else if !descriptions.is_empty() {
             let why = if size.nodes == 0 { " (no pod in your files needs it)" } else { "" };
-            changes.lines.push(format!("node group {} of the running cluster: {}{why}", group.name, words.join(", ")));
+            changes.lines.push(format!(
+                "node group {} of the running cluster: {}{why}",
+                group.name,
+                descriptions.join(", ")
+            ));
         }
         changes
     }
 }
 
-/// What `aws_eks_node_group` or `aws_autoscaling_group` calls a key of a node group.
+/// Returns the attribute name of a node group key in `aws_eks_node_group` or `aws_autoscaling_group`.
 fn terraform_attribute<'k>(group: &NodeGroup, key: &'k str) -> &'k str {
     match (key, group.managed) {
         ("min", _) => "min_size",
@@ -103,12 +107,12 @@ fn terraform_attribute<'k>(group: &NodeGroup, key: &'k str) -> &'k str {
     }
 }
 
-/// The value of `--set` for a key of a node group.
+/// Returns the `--set` argument for a key of a node group.
 pub(super) fn group_set(group: &NodeGroup, key: &str, value: &str) -> String {
     format!("cluster.node_groups.{}.{key}={value}", path_segment(&group.name))
 }
 
-/// A name as a part of a path of `--set`.
+/// Quotes a name for a `--set` path if necessary.
 pub(super) fn path_segment(name: &str) -> String {
     if name.contains(['.', '[', '"']) { format!("{name:?}") } else { name.to_owned() }
 }

@@ -1,4 +1,4 @@
-//! Whether all workloads could run on Fargate instead of nodes.
+//! Checks whether all workloads could run on Fargate instead of nodes.
 //!
 //! Source: awsdocs/amazon-eks-user-guide, latest/ug/nodes/fargate.adoc, "AWS Fargate considerations".
 
@@ -11,7 +11,7 @@ use sim_eks::stations::services::fargate_size::fargate_size;
 const ARM: &str = "arm64";
 /// Sidecars that redirect a pod's traffic with iptables, for which Fargate grants no capability.
 const MESH_PROXIES: [&str; 2] = ["istio-proxy", "linkerd-proxy"];
-/// The node labels that Fargate's nodes have, of those that pods usually select.
+/// The commonly selected node labels that Fargate nodes have.
 const LABELS: [(&str, &str); 4] = [
     ("kubernetes.io/os", "linux"),
     ("kubernetes.io/arch", "amd64"),
@@ -19,11 +19,11 @@ const LABELS: [(&str, &str); 4] = [
     ("beta.kubernetes.io/arch", "amd64"),
 ];
 
-/// Why the workloads cannot run on Fargate, as clauses; none if they can.
+/// Returns the reasons why the workloads cannot run on Fargate, as clauses. Empty if they can.
 pub(super) fn obstacles(model: &Model) -> Vec<String> {
-    let of_eks = scenarios::catalogue::daemon_sets();
-    let own = model.cluster.daemon_sets.iter().filter(|set| of_eks.iter().all(|known| known.name != set.name));
-    let daemon_sets: Vec<&str> = own.map(|set| &*set.name).collect();
+    let built_in = scenarios::catalogue::daemon_sets();
+    let custom = model.cluster.daemon_sets.iter().filter(|set| built_in.iter().all(|known| known.name != set.name));
+    let daemon_sets: Vec<&str> = custom.map(|set| &*set.name).collect();
     let mut obstacles = Vec::new();
     if !daemon_sets.is_empty() {
         obstacles.push(format!("DaemonSets ({})", first_of(&daemon_sets)));
@@ -43,7 +43,7 @@ pub(super) fn obstacles(model: &Model) -> Vec<String> {
     obstacles
 }
 
-/// The values of `--set` that move all pods to Fargate.
+/// Returns the `--set` arguments that move all pods to Fargate.
 pub(super) fn sets(model: &Model) -> Vec<String> {
     let mut sets = vec![r#"cluster.fargate_profiles=[{ name = "all", selectors = [{ namespace = "*" }] }]"#.to_owned()];
     for group in model.cluster.node_groups.iter().filter(|group| group.pool.is_none()) {
@@ -82,7 +82,7 @@ fn obstacle_of(model: &Model, index: usize) -> Option<&'static str> {
     obstacles.into_iter().find(|(_, applies)| *applies).map(|(obstacle, _)| obstacle)
 }
 
-/// Whether a pod requires a node label that Fargate's nodes lack.
+/// Returns whether a pod requires a node label that Fargate nodes lack.
 fn selects_nodes(workload: &Deployment, model: &Model, index: usize) -> bool {
     let label = |key: &str| LABELS.iter().find(|(known, _)| *known == key).map(|(_, value)| *value);
     let is_met = |term: &Vec<sim_eks::plan::NodeRequirement>| term.iter().all(|it| it.is_met(label(&it.key)));

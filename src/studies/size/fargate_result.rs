@@ -1,4 +1,5 @@
-//! How Fargate compares with the nodes. It is never `best`, since the move needs more than another number in a file.
+//! Compares Fargate with nodes. Fargate is never reported as `best`, because moving to it takes more than changing a
+//! number.
 
 use super::answer::{labelled, usd};
 use super::causes;
@@ -19,22 +20,22 @@ pub(super) struct FargateResult<'s> {
     pub trial: Trial,
     /// The monthly price of the cheapest size that meets every objective, if one does.
     pub usd_of_nodes: Option<f64>,
-    /// Whether the trial ends at the fault, because it costs more than that size.
+    /// Whether the trial stops at the fault, because Fargate costs more than that size.
     pub is_only_priced: bool,
 }
 
 impl FargateResult<'_> {
-    /// Whether it has missed nothing so far, and no size does as well for less.
+    /// Returns whether Fargate has missed nothing so far and no cheaper size meets every objective.
     pub fn could_win(&self) -> bool {
         self.failure().is_none() && self.usd_of_nodes.is_none_or(|nodes| self.price() < Some(nodes))
     }
 
-    /// Whether it is shown to meet every objective, and no size does so for less.
+    /// Returns whether Fargate is shown to meet every objective and no cheaper size does.
     pub fn wins(&self) -> bool {
         self.could_win() && self.trial.outcome == Some(Judged::Met)
     }
 
-    /// What the first line of the answer adds if it wins.
+    /// Returns the addition to the headline if Fargate wins.
     pub fn headline(&self) -> String {
         let claim = if self.usd_of_nodes.is_some() { "Fargate is cheaper and" } else { "Fargate" };
         format!("{claim} meets every objective for {} a month", usd(self.price()))
@@ -66,7 +67,7 @@ impl FargateResult<'_> {
         price(&self.trial.findings)
     }
 
-    /// Why it is not enough, as a clause.
+    /// Describes why Fargate fails, as a clause.
     fn failure(&self) -> Option<String> {
         let down = causes::down(&self.trial, true);
         match causes::misses(&self.trial).next() {

@@ -1,4 +1,4 @@
-//! Which node groups are sized, and which of them together.
+//! Selects the node groups to size, and those that are sized together.
 
 use super::SizingError;
 use sim_eks::plan::{AutoscalerKind, NodeGroup};
@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 /// Node groups that get the same number of nodes: a single one, or equal ones in different zones.
 pub(super) type GroupSet = Vec<usize>;
 
-/// Whether a Cluster Autoscaler changes the size of a group.
+/// Returns whether a Cluster Autoscaler changes the size of a group.
 pub(super) fn is_autoscaled(model: &Model, group: &NodeGroup) -> bool {
     let mut autoscalers = model.autoscaler.iter().chain(&model.objects.node_autoscaling.second);
     group.pool.is_none()
@@ -16,16 +16,16 @@ pub(super) fn is_autoscaled(model: &Model, group: &NodeGroup) -> bool {
         && autoscalers.any(|autoscaler| matches!(autoscaler.kind, AutoscalerKind::ClusterAutoscaler { .. }))
 }
 
-/// The instance type of a group; of a mixed one, all its types.
+/// Returns the instance type of a group, or all types of a mixed group.
 pub(super) fn types_of(group: &NodeGroup) -> String {
     let mut seen = BTreeSet::new();
     let types = group.offerings.iter().map(|offering| &*offering.instance_type).filter(|name| seen.insert(*name));
     types.collect::<Vec<_>>().join("/")
 }
 
-/// The node groups and NodePools that are named, or all of them.
+/// Returns the named node groups and NodePools, or all of them.
 ///
-/// Numbers or types of nodes without a name (`is_narrowed`) are meant for the only group or set without taints, if there is one.
+/// Node counts or types without a group name (`is_narrowed`) apply to the only untainted group or set, if there is one.
 pub(super) fn select(model: &Model, names: &[String], is_narrowed: bool) -> Result<Vec<usize>, SizingError> {
     let groups = &model.cluster.node_groups;
     let is_group = |index: &usize| groups[*index].pool.is_none();
@@ -50,7 +50,7 @@ pub(super) fn select(model: &Model, names: &[String], is_narrowed: bool) -> Resu
     Ok(if untainted.len() == 1 { untainted.remove(0) } else { chosen.into_iter().filter(is_group).collect() })
 }
 
-/// The chosen node groups, without NodePools, in sets.
+/// Partitions the chosen node groups, without NodePools, into sets.
 pub(super) fn sets(model: &Model, capacity: &Capacity, chosen: &[usize]) -> Vec<GroupSet> {
     let groups = &model.cluster.node_groups;
     let runs_on = |group: usize| -> Vec<bool> {
@@ -58,7 +58,7 @@ pub(super) fn sets(model: &Model, capacity: &Capacity, chosen: &[usize]) -> Vec<
         fits.collect()
     };
     // A pod or volume that is pinned to one of the zones makes the groups unequal.
-    let are_twins = |a: usize, b: usize| {
+    let are_zonal_copies = |a: usize, b: usize| {
         let (first, second) = (&groups[a], &groups[b]);
         (first.zones.len(), second.zones.len()) == (1, 1)
             && first.zones != second.zones
@@ -67,7 +67,7 @@ pub(super) fn sets(model: &Model, capacity: &Capacity, chosen: &[usize]) -> Vec<
     };
     let mut sets: Vec<GroupSet> = Vec::new();
     for &group in chosen.iter().filter(|group| groups[**group].pool.is_none()) {
-        match sets.iter_mut().find(|set| set.iter().all(|other| are_twins(*other, group))) {
+        match sets.iter_mut().find(|set| set.iter().all(|other| are_zonal_copies(*other, group))) {
             Some(set) => set.push(group),
             None => sets.push(vec![group]),
         }

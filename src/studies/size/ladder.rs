@@ -1,7 +1,8 @@
-//! The sizes that are tried: one ascending sequence for all node groups together, in the place of every combination.
+//! The sizes to test: one ascending sequence for all node groups together, instead of every combination.
 //!
-//! It starts where the pods just fit, passes the size at which they also fit without any one zone and the one for the peak
-//! of the scenario, and ends at about twice as many nodes. Each step grows the groups that are furthest from the next of these.
+//! The sequence starts where the pods just fit, passes the size that survives a zone failure and the size for the
+//! scenario's peak, and ends at about twice as many nodes. Each step grows the groups that are furthest from the next
+//! of these waypoints.
 
 use super::bound::Demand;
 use super::groups::{GroupSet, is_autoscaled};
@@ -17,26 +18,26 @@ pub(super) type Counts = Vec<u32>;
 pub(super) struct Ladder<'l> {
     demand: &'l Demand<'l>,
     sets: &'l [GroupSet],
-    /// Just enough for the requests, as an autoscaler would leave it.
+    /// The size that just holds the requests, as an autoscaler would leave it.
     pub bare: Counts,
-    /// Enough for the peak of the scenario, without any one zone if a zone is lost.
+    /// The size for the scenario's peak, minus any one zone if the scenario fails a zone.
     pub peak: Counts,
     /// Empty groups, then the smallest size that is worth a run, and so on to the largest.
     waypoints: Vec<Counts>,
     has_floor: bool,
 }
 
-/// What a ladder must respect.
+/// The constraints on a ladder.
 pub(super) struct Terms {
-    /// The fewest nodes in each group, if it must not shrink.
+    /// The minimum nodes in each group, if the cluster must not shrink.
     pub floor: Option<Counts>,
-    /// Whether the replicas of a workload must be in two zones at least.
+    /// Whether the replicas of a workload must span at least two zones.
     pub is_spread: bool,
     /// The factor by which the workloads have grown.
     pub growth: f64,
 }
 
-/// Whether the scenario takes all nodes of a zone away.
+/// Returns whether the scenario fails all nodes of a zone.
 pub(super) fn loses_a_zone(model: &Model) -> bool {
     model.steps.iter().any(|step| match step.change {
         Change::ZonePowerLoss { .. } | Change::ZoneCut { .. } => true,
@@ -45,7 +46,7 @@ pub(super) fn loses_a_zone(model: &Model) -> bool {
     })
 }
 
-/// The most pods that each workload can get in the scenario.
+/// Returns the highest replica count of each workload in the scenario.
 pub(super) fn peak_replicas(demand: &Demand<'_>) -> Vec<u32> {
     let model = demand.model;
     let mut replicas: Vec<u32> = demand.capacity.pods.iter().map(|pods| pods.replicas).collect();
@@ -55,18 +56,18 @@ pub(super) fn peak_replicas(demand: &Demand<'_>) -> Vec<u32> {
         }
     }
     let follows_load = model.uses_cpu();
-    for (index, (most, workload)) in replicas.iter_mut().zip(&model.deployments).enumerate() {
+    for (index, (peak, workload)) in replicas.iter_mut().zip(&model.deployments).enumerate() {
         let name = model.workload_full_name(index);
-        let own = model.objects.pod_autoscalers.iter().find(|autoscaler| autoscaler.workload == name);
-        let scaled = workload.control.autoscaler.map(|bounds| bounds.max).max(own.map(|own| own.max_replicas));
+        let hpa = model.objects.pod_autoscalers.iter().find(|autoscaler| autoscaler.workload == name);
+        let scaled = workload.control.autoscaler.map(|bounds| bounds.max).max(hpa.map(|hpa| hpa.max_replicas));
         let of_job = workload.control.job.as_ref().map(|job| job.parallelism.min(job.completions));
-        *most = scaled.filter(|_| follows_load).max(of_job).unwrap_or(0).max(*most);
+        *peak = scaled.filter(|_| follows_load).max(of_job).unwrap_or(0).max(*peak);
     }
     replicas
 }
 
 impl<'l> Ladder<'l> {
-    pub fn new(demand: &'l Demand<'l>, sets: &'l [GroupSet], terms: &Terms) -> Ladder<'l> {
+    pub fn new(demand: &'l Demand<'l>, sets: &'l [GroupSet], constraints: &Terms) -> Ladder<'l> {
         let (model, packer) = (demand.model, Packer::new(demand, sets));
         let groups = &model.cluster.node_groups;
         let mut empty: Counts =
@@ -74,13 +75,13 @@ impl<'l> Ladder<'l> {
         sets.iter().flatten().for_each(|group| empty[*group] = 0);
         let mut floor = empty.clone();
         for set in sets {
-            let least = terms.floor.iter().flat_map(|floor| set.iter().map(|group| floor[*group])).max();
-            set.iter().for_each(|group| floor[*group] = least.unwrap_or(0));
+            let min_nodes = constraints.floor.iter().flat_map(|floor| set.iter().map(|group| floor[*group])).max();
+            set.iter().for_each(|group| floor[*group] = min_nodes.unwrap_or(0));
         }
         let replicas: Vec<u32> = demand.capacity.pods.iter().map(|pods| pods.replicas).collect();
         let goal = Goal { replicas: &replicas, lost: None, is_spread: false };
         let bare = packer.pack(floor.clone(), goal);
-        let mut smallest = packer.pack(floor, Goal { is_spread: terms.is_spread, ..goal });
+        let mut smallest = packer.pack(floor, Goal { is_spread: constraints.is_spread, ..goal });
         packer.keep_nodes_for_idle_workloads(&mut smallest);
 
         let zones: BTreeSet<ZoneId> = demand.capacity.nodes.iter().map(|node| node.zone).collect();
@@ -94,29 +95,30 @@ impl<'l> Ladder<'l> {
         let mut largest = peak.clone();
         let is_unknown = model.pod_trace.is_some() || sets.iter().all(|set| peak[set[0]] == 0);
         for set in sets.iter().filter(|set| is_unknown || peak[set[0]] > 0) {
-            let least = if sets.len() == 1 { 3_u32.div_ceil(set.len() as u32) } else { 1 };
-            let today = set.iter().map(|group| groups[*group].desired).fold(least, u32::max);
-            let grown = (f64::from(today) * 2.0 * terms.growth) as u32;
-            let most = grown.max(2 * stable[set[0]]).max(peak[set[0]] * 3 / 2).min(NODES_MAX);
-            set.iter().for_each(|group| largest[*group] = most);
+            let min_nodes = if sets.len() == 1 { 3_u32.div_ceil(set.len() as u32) } else { 1 };
+            let current = set.iter().map(|group| groups[*group].desired).fold(min_nodes, u32::max);
+            let grown = (f64::from(current) * 2.0 * constraints.growth) as u32;
+            let max_nodes = grown.max(2 * stable[set[0]]).max(peak[set[0]] * 3 / 2).min(NODES_MAX);
+            set.iter().for_each(|group| largest[*group] = max_nodes);
         }
         let waypoints = vec![empty, smallest, stable, peak.clone(), largest];
-        Ladder { demand, sets, bare, peak, waypoints, has_floor: terms.floor.is_some() }
+        Ladder { demand, sets, bare, peak, waypoints, has_floor: constraints.floor.is_some() }
     }
 
-    /// The nodes of the groups that are sized.
+    /// Returns the total nodes of the sized groups.
     pub fn nodes(&self, counts: &[u32]) -> u32 {
         self.sets.iter().flatten().map(|group| counts[*group]).sum()
     }
 
-    /// About `most` sizes, dense where they are small. A single set starts with a size that is too small, to show its limit.
-    pub fn sizes(&self, most: usize) -> Vec<Counts> {
+    /// Returns about `count` sizes, spaced more densely at the small end. A single set starts with a size that is too
+    /// small, to show its limit.
+    pub fn sizes(&self, count: usize) -> Vec<Counts> {
         let (smallest, largest) = (&self.waypoints[1], &self.waypoints[4]);
         let mut sizes: Vec<Counts> = self.steps().take_while(|size| self.nodes(size) <= self.nodes(largest)).collect();
         let Some(mut first) = sizes.iter().position(|size| self.nodes(size) >= self.nodes(smallest)) else {
             return vec![smallest.clone()];
         };
-        // Packing is a heuristic, so fewer nodes may do.
+        // Bin packing is a heuristic, so fewer nodes may be enough.
         while self.sets.len() == 1 && !self.has_floor && first > 0 && self.holds_pods(&sizes[first]) {
             first -= 1;
         }
@@ -124,7 +126,7 @@ impl<'l> Ladder<'l> {
         let range = f64::from(self.nodes(largest)) / f64::from(self.nodes(&sizes[0]));
         let mut next = 0.0;
         // The linear approximation of a root keeps the sizes the same on every platform.
-        let ratio = 1.0 + f64::from((range as u32).max(2).ilog2()) / most as f64;
+        let ratio = 1.0 + f64::from((range as u32).max(2).ilog2()) / count as f64;
         sizes.retain(|size| {
             let nodes = f64::from(self.nodes(size));
             let is_kept = nodes >= next || self.waypoints.contains(size);
@@ -136,7 +138,7 @@ impl<'l> Ladder<'l> {
         sizes
     }
 
-    /// For each number of nodes, the first size that has at least as many.
+    /// Returns the first size with at least each of the given node counts.
     pub fn sizes_of(&self, numbers: &[u32]) -> Vec<Counts> {
         let with_empty = || std::iter::once(self.waypoints[0].clone()).chain(self.steps());
         let mut sizes: Vec<Counts> =
@@ -146,7 +148,8 @@ impl<'l> Ladder<'l> {
         sizes
     }
 
-    /// Whether the model's own size lasts: no autoscaled group lacks nodes, or has spare ones above its minimum.
+    /// Returns whether the configured size is stable: no autoscaled group lacks nodes or has spare nodes above its
+    /// minimum.
     pub fn is_own_size_steady(&self) -> bool {
         let model = self.demand.model;
         self.sets.iter().flatten().all(|index| {
@@ -167,7 +170,7 @@ impl<'l> Ladder<'l> {
         self.demand.shortage(&self.demand.supply(&counts)).is_none()
     }
 
-    /// Every size after the empty one. Beyond the last waypoint the groups keep their proportions.
+    /// Returns every size after the empty one. Beyond the last waypoint the groups keep their proportions.
     fn steps(&self) -> impl Iterator<Item = Counts> {
         let next = |size: &Counts| {
             let is_ahead = |waypoint: &&Counts| self.sets.iter().any(|set| size[set[0]] < waypoint[set[0]]);

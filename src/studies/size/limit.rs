@@ -1,8 +1,8 @@
-//! The resource that limits a size, and its amounts in words.
+//! The resource that limits a size, and the formatting of its amounts.
 
 use sim_eks::quantity::counted;
 
-/// What a node has a limited amount of, in the order of the scheduler's amounts.
+/// A node resource, in the order of the scheduler's resource vector.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Resource {
     Cpu,
@@ -11,16 +11,16 @@ pub(super) enum Resource {
     Pods,
 }
 
-/// Why a size is not enough.
+/// The reason why a size is not enough.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Limit {
-    /// Its name for programs, such as `cpu-requests`.
+    /// The machine-readable name, such as `cpu-requests`.
     pub key: &'static str,
-    /// A clause that says by how much.
+    /// A clause that describes the shortage.
     pub text: String,
 }
 
-/// Names that a list shows before it counts the others.
+/// The number of names that a list shows before it counts the others.
 const NAMED: usize = 3;
 
 impl Resource {
@@ -34,7 +34,7 @@ impl Resource {
         ["CPU requests", "memory requests", "GPU requests", "pods per node"][self as usize]
     }
 
-    /// The name where pods count with their measured usage if that exceeds their requests.
+    /// Returns the name for the case where pods count with the larger of their requests and their measured usage.
     pub fn name_with_usage(self) -> &'static str {
         match self {
             Resource::Cpu => "CPU requests and usage",
@@ -43,7 +43,7 @@ impl Resource {
         }
     }
 
-    /// An amount with its unit: `3.8 CPUs`, `14 GiB`.
+    /// Formats an amount with its unit: `3.8 CPUs`, `14 GiB`.
     pub fn show(self, amount: i64) -> String {
         let count = usize::try_from(amount).unwrap_or(0);
         match self {
@@ -68,12 +68,12 @@ fn one_decimal(value: f64) -> String {
     format!("{value:.1}").trim_end_matches(".0").to_owned()
 }
 
-/// A fraction as a whole percentage.
+/// Formats a fraction as a whole percentage.
 pub(super) fn percent(fraction: f64) -> String {
     format!("{:.0} %", fraction * 100.0)
 }
 
-/// `a, b and c`, or `a, b, c and 5 more`.
+/// Formats names as `a, b and c`, or `a, b, c and 5 more`.
 pub(super) fn listed(names: &[impl AsRef<str>]) -> String {
     let names: Vec<&str> = names.iter().map(AsRef::as_ref).collect();
     match &names[..] {

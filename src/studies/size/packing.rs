@@ -1,4 +1,5 @@
-//! Adds nodes to groups until their pods fit: first-fit decreasing, always with the group that takes most for its price.
+//! Adds nodes to groups until their pods fit, by first-fit decreasing. Each step grows the group that places the most
+//! per dollar.
 
 use super::bound::{Demand, fitting};
 use super::groups::{GroupSet, is_autoscaled};
@@ -6,19 +7,20 @@ use sim_eks::plan::ZoneId;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most nodes that a size may have.
+/// The maximum number of nodes in a size.
 pub(super) const NODES_MAX: u32 = 10_000;
-/// What a millicore, a MiB, a GPU and a pod slot are worth. Only the ratios matter; they are assumed, roughly as EC2 prices them.
+/// The relative value of a millicore, a MiB, a GPU and a pod slot. Only the ratios matter; they are assumed, roughly
+/// following EC2 prices.
 const WORTH: [f64; 4] = [0.03 / 1000.0, 0.004 / 1024.0, 0.5, 0.001];
 
-/// What the nodes must hold.
+/// The pods that the nodes must hold, and their constraints.
 #[derive(Clone, Copy)]
 pub(super) struct Goal<'g> {
     /// The pods of each workload.
     pub replicas: &'g [u32],
     /// A zone whose nodes do not count.
     pub lost: Option<ZoneId>,
-    /// Whether the replicas of a workload must be in two zones at least.
+    /// Whether the replicas of a workload must span at least two zones.
     pub is_spread: bool,
 }
 
@@ -26,7 +28,7 @@ pub(super) struct Goal<'g> {
 pub(super) struct Packer<'p> {
     demand: &'p Demand<'p>,
     sets: &'p [GroupSet],
-    /// The workloads that only these groups or fixed ones can run, the hardest to place first.
+    /// The workloads that can only run on these groups or on fixed ones, hardest to place first.
     order: Vec<usize>,
 }
 
@@ -34,7 +36,7 @@ pub(super) struct Packer<'p> {
 #[derive(Clone)]
 struct Unplaced {
     pods: Vec<u32>,
-    /// How many more pods of a workload a zone may get, where that is limited.
+    /// The number of additional pods that a workload may place in a zone, where that is limited.
     room_in_zone: BTreeMap<(usize, ZoneId), u32>,
     lost: Option<ZoneId>,
 }
@@ -56,7 +58,7 @@ impl<'p> Packer<'p> {
         Packer { demand, sets, order }
     }
 
-    /// The number of nodes in each group, at least `counts`, that reaches a goal as far as any does.
+    /// Returns the number of nodes in each group, at least `counts`, that comes closest to `goal`.
     pub fn pack(&self, mut counts: Vec<u32>, goal: Goal<'_>) -> Vec<u32> {
         let mut unplaced = self.unplaced(goal);
         for (group, &count) in counts.iter().enumerate() {
@@ -72,7 +74,8 @@ impl<'p> Packer<'p> {
         counts
     }
 
-    /// Keeps a node for each workload without pods now, such as a CronJob, that no autoscaler would launch one for.
+    /// Keeps a node for each workload that currently has no pods, such as a CronJob, if no autoscaler would launch one
+    /// for it.
     pub fn keep_nodes_for_idle_workloads(&self, counts: &mut [u32]) {
         let (model, capacity) = (self.demand.model, &self.demand.capacity);
         for pods in self.order.iter().map(|workload| &capacity.pods[*workload]).filter(|pods| pods.replicas == 0) {
@@ -86,19 +89,19 @@ impl<'p> Packer<'p> {
 
     fn unplaced(&self, goal: Goal<'_>) -> Unplaced {
         let capacity = &self.demand.capacity;
-        let mut room_in_zone = BTreeMap::new();
+        let mut zone_allowance = BTreeMap::new();
         for &workload in self.order.iter().filter(|workload| goal.is_spread && goal.replicas[**workload] > 1) {
             let zones: BTreeSet<ZoneId> =
                 capacity.pods[workload].fits.iter().map(|kind| capacity.nodes[*kind].zone).collect();
             if zones.len() > 1 {
-                room_in_zone.extend(zones.into_iter().map(|zone| ((workload, zone), goal.replicas[workload] - 1)));
+                zone_allowance.extend(zones.into_iter().map(|zone| ((workload, zone), goal.replicas[workload] - 1)));
             }
         }
-        Unplaced { pods: goal.replicas.to_vec(), room_in_zone, lost: goal.lost }
+        Unplaced { pods: goal.replicas.to_vec(), room_in_zone: zone_allowance, lost: goal.lost }
     }
 
-    /// Grows a set until it takes a pod of a workload, which may need a node in each of its zones. Returns the price for the
-    /// worth of all pods that the new nodes take.
+    /// Grows a set until it places a pod of `workload`, which may need a node in each of its zones. Returns the price
+    /// of the new nodes divided by the value of the pods that they place.
     fn add_for(
         &self,
         workload: usize,
@@ -122,7 +125,7 @@ impl<'p> Packer<'p> {
         None
     }
 
-    /// Fills the node with this number in a group, and returns the worth of its pods.
+    /// Fills the node with index `number` in a group, and returns the value of its pods.
     fn fill(&self, unplaced: &mut Unplaced, group: usize, number: u32) -> f64 {
         let capacity = &self.demand.capacity;
         let zones = self.demand.model.cluster.node_groups[group].zones.len();
@@ -139,9 +142,9 @@ impl<'p> Packer<'p> {
             }
             let fits = u32::try_from(fitting(free, pods).0).unwrap_or(u32::MAX);
             let mut count = unplaced.pods[workload].min(if pods.is_alone { fits.min(1) } else { fits });
-            if let Some(room) = unplaced.room_in_zone.get_mut(&(workload, zone)) {
-                count = count.min(*room);
-                *room -= count;
+            if let Some(allowance) = unplaced.room_in_zone.get_mut(&(workload, zone)) {
+                count = count.min(*allowance);
+                *allowance -= count;
             }
             unplaced.pods[workload] -= count;
             free.iter_mut().zip(pods.needs).for_each(|(free, need)| *free -= need * i64::from(count));

@@ -1,4 +1,4 @@
-//! Sizing for the measured peak: what the pods then use, and what the result says of it.
+//! Sizing for the measured peak: the pods' peak usage, and its description in the result.
 
 use super::answer::labelled;
 use super::limit::{Resource, listed};
@@ -12,7 +12,7 @@ use std::cmp::Reverse;
 
 /// The load of a model that has been raised to its measured peaks.
 pub(super) struct PeakLoad {
-    /// The factor by which everything grows from there.
+    /// The growth factor on top of the peak.
     growth: Option<f64>,
     /// Whether anything was measured over time, and not only as a mean or a single sample.
     has_peaks: bool,
@@ -25,7 +25,7 @@ pub(super) struct PeakLoad {
     has_node_autoscaler: bool,
 }
 
-/// The millicores and MiB that a pod uses; 0 for what was not measured.
+/// Returns the millicores and MiB that a pod uses, with 0 for a resource that was not measured.
 fn amounts(usage: PodUsage) -> [i64; 2] {
     [usage.milli_cpu, usage.memory_mib].map(|amount| i64::try_from(amount.unwrap_or(0)).unwrap_or(i64::MAX))
 }
@@ -42,7 +42,7 @@ pub(super) fn reserve_for_usage(model: &Model, capacity: &mut Capacity) -> bool 
             }
             let set = &model.cluster.daemon_sets[workload - model.deployments.len()];
             let excess = used.saturating_sub([set.requests.milli_cpu, set.requests.memory_mib][resource] as i64);
-            // Which nodes have one that selects some is not known here. The runs have its CPU usage.
+            // The nodes of a DaemonSet with a selector are not known here. The runs still include its CPU usage.
             if excess > 0 && set.node_selector.is_empty() && set.node_affinity.is_empty() {
                 is_raised = true;
                 capacity.nodes.iter_mut().for_each(|node| node.free[resource] = (node.free[resource] - excess).max(0));
@@ -57,33 +57,33 @@ pub(super) fn reserve_for_usage(model: &Model, capacity: &mut Capacity) -> bool 
     is_raised
 }
 
-/// The millicores and MiB by which the Deployments and StatefulSets that use more than they request exceed their requests at
-/// the measured peak.
+/// Returns the total millicores and MiB by which Deployments and StatefulSets exceed their requests at the measured
+/// peak, ignoring those that stay below.
 pub(super) fn usage_above_requests(model: &Model) -> [i64; 2] {
     usage_less_requests(model, 0)
 }
 
-/// The same, less what other measured workloads leave of their requests.
+/// Returns the usage above requests, minus the unused requests of other measured workloads.
 pub(super) fn net_usage_above_requests(model: &Model) -> [i64; 2] {
     usage_less_requests(model, i64::MIN)
 }
 
-/// Each pod counts with at least `least`.
-fn usage_less_requests(model: &Model, least: i64) -> [i64; 2] {
+/// Sums usage minus requests, counting each pod with at least `min_per_pod`.
+fn usage_less_requests(model: &Model, min_per_pod: i64) -> [i64; 2] {
     let mut totals = [0_i64; 2];
     for (index, usage) in peak_usage_per_pod(model) {
         let Some(workload) = model.deployments.get(index) else { continue };
         let pairs = [(usage.milli_cpu, workload.requests.milli_cpu), (usage.memory_mib, workload.requests.memory_mib)];
         for (total, (used, requested)) in totals.iter_mut().zip(pairs) {
             let each = used.map_or(0, |used| 0_i64.saturating_add_unsigned(used).saturating_sub_unsigned(requested));
-            *total = total.saturating_add(each.max(least).saturating_mul(workload.replicas.into()));
+            *total = total.saturating_add(each.max(min_per_pod).saturating_mul(workload.replicas.into()));
         }
     }
     totals
 }
 
 impl PeakLoad {
-    /// `None` unless the model is at its measured peak. It has the `growth` already.
+    /// Returns `None` unless the model is at its measured peak. `growth` is already applied to the model.
     pub fn of(model: &Model, growth: &Growth) -> Option<PeakLoad> {
         let measured = &model.objects.measured;
         if measured.load != Some(MeasuredLoad::Peak) {
@@ -101,8 +101,10 @@ impl PeakLoad {
             }
         }
         above.sort();
-        let has_peak = |own: &MeasuredWorkload| {
-            [own.requests_per_s, own.milli_cpu, own.memory_mib].iter().any(|values| values.peak.is_some())
+        let has_peak = |measured_workload: &MeasuredWorkload| {
+            [measured_workload.requests_per_s, measured_workload.milli_cpu, measured_workload.memory_mib]
+                .iter()
+                .any(|values| values.peak.is_some())
         };
         Some(PeakLoad {
             growth: growth.all,
@@ -114,7 +116,7 @@ impl PeakLoad {
         })
     }
 
-    /// Names the load in the first sentence of an answer, and adds its figures.
+    /// Adds the load to the first sentence of a result, and adds its values.
     pub fn add_to(&self, answer: &mut Answer) {
         let load = if self.has_peaks { "the measured peak" } else { "the measured load" };
         let times = self.growth.map(|factor| format!("{} times ", significant(factor, 3))).unwrap_or_default();
@@ -143,17 +145,17 @@ impl PeakLoad {
         let amounts: Vec<String> = [rate, cpu, memory].into_iter().flatten().collect();
         let mut text = format!("the sizes must handle {}", listed(&amounts));
         if !self.above_requests.is_empty() {
-            let (verb, they) = match self.above_requests.len() {
+            let (verb, pronoun) = match self.above_requests.len() {
                 1 => ("uses more than it requests, and counts with its", "its"),
                 _ => ("use more than they request, and count with their", "their"),
             };
-            let who = if self.has_node_autoscaler {
+            let subject = if self.has_node_autoscaler {
                 "the scheduler and the node autoscaler go"
             } else {
                 "the scheduler goes"
             };
             text.push_str(&format!(
-                ". {} {verb} usage. Raise {they} requests, because {who} by those",
+                ". {} {verb} usage. Raise {pronoun} requests, because {subject} by those",
                 listed(&self.above_requests)
             ));
         }

@@ -1,4 +1,4 @@
-//! What can be chosen of NodePools, whose nodes follow the pods: their limits, and a capacity buffer.
+//! The sizing options of NodePools, whose nodes follow the pods: their limits, and a capacity buffer.
 
 use super::bound::{Demand, pool_limit};
 use super::changes::{Changes, path_segment};
@@ -7,7 +7,7 @@ use super::limit::{Resource, listed};
 use crate::studies::Source;
 use scenarios::{Request, place_of_pool_key};
 
-/// Capacity buffers that are tried, in percent of each workload's pods.
+/// The capacity buffers to test, in percent of each workload's pods.
 pub(super) const BUFFERS: [u32; 3] = [25, 50, 100];
 /// A limit is raised to this multiple of the peak requests. Assumed: lost nodes count until they are gone, a buffer may
 /// double the pods, and instances are not filled completely.
@@ -20,7 +20,7 @@ pub(super) struct Pools<'p> {
 }
 
 impl<'p> Pools<'p> {
-    /// The NodePools among the chosen groups, without the static ones.
+    /// Selects the NodePools among the chosen groups, without the static ones.
     pub fn new(demand: &'p Demand<'p>, chosen: &[usize]) -> Pools<'p> {
         let model = demand.model;
         let is_dynamic = |index: &usize| {
@@ -73,7 +73,8 @@ impl<'p> Pools<'p> {
         changes
     }
 
-    /// A CapacityBuffer for each application that runs on the pools. Only Karpenter has them, and existing ones are kept as they are.
+    /// Adds a CapacityBuffer for each application on the pools. Only Karpenter supports them, and existing ones are
+    /// left unchanged.
     pub fn buffer(&self, percent: u32) -> Option<Changes> {
         let model = self.demand.model;
         let mut workloads = self.workloads_on(&self.pools);

@@ -1,4 +1,4 @@
-//! What short runs show of a candidate: its price, and whether its nodes hold the pods before the fault.
+//! Short runs that find a candidate's cost, and whether its nodes hold the pods before the fault.
 
 use super::causes;
 use crate::studies::{Runner, is_burstable};
@@ -9,9 +9,9 @@ use sim_kernel::SimDuration;
 use sim_study::{Findings, StudyError};
 use std::sync::Arc;
 
-/// The run that prices a model: the price is that of the time before the first fault or change.
+/// Runs a model to find its cost, which is measured before the first fault or change.
 pub(super) fn run_for_price(model: &Model, runner: &Runner<'_>) -> Result<Trial, StudyError> {
-    // Surplus credits pay for the load of the whole run, and without a step all of it counts.
+    // Surplus credits depend on the load of the whole run, and without a step the whole run counts.
     let has_credits = model.cluster.offerings().any(|(_, offering)| is_burstable(&offering.instance_type));
     match has_credits || model.objects.first_step(model).is_none() {
         true => run_in_one_zone(model.clone(), 1, runner),
@@ -19,7 +19,7 @@ pub(super) fn run_for_price(model: &Model, runner: &Runner<'_>) -> Result<Trial,
     }
 }
 
-/// Runs that end just after the first fault or change, or else after the warm-up.
+/// Runs a model until just after the first fault or change, or else until the end of the warm-up.
 pub(super) fn run_to_first_step(model: &Model, runs: u32, runner: &Runner<'_>) -> Result<Trial, StudyError> {
     let first = model.objects.first_step(model).map_or(SimDuration::ZERO, |at| at.since_start());
     let mut short = model.clone();
@@ -31,18 +31,18 @@ pub(super) fn run_in_one_zone(model: Model, runs: u32, runner: &Runner<'_>) -> R
     runner.one(&Task::new(&Arc::new(model.in_this_zone()), runner.study).exactly(runs))
 }
 
-/// The cost of a month, with the surplus credits without which a burstable candidate would not meet its objectives.
+/// Returns the monthly cost, including the surplus credits that a burstable candidate needs to meet its objectives.
 pub(super) fn price(findings: &Findings) -> Option<f64> {
     Some(reports::month(findings)? + surplus_credits(findings))
 }
 
-/// What surplus CPU credits cost in a month.
+/// Returns the monthly cost of surplus CPU credits.
 pub(super) fn surplus_credits(findings: &Findings) -> f64 {
     let surplus = findings.total.iter().find(|estimate| estimate.name == "cpu.surplus_cost");
     surplus.and_then(|estimate| estimate.mean).unwrap_or(0.0)
 }
 
-/// The pods that find no node before the first fault.
+/// Returns the pods that are unschedulable before the first fault.
 pub(super) fn unschedulable(trial: &Trial) -> Vec<UnschedulablePods> {
     causes::pending_before_fault(trial).into_values().cloned().collect()
 }

@@ -5,38 +5,40 @@ use sim_eks::Model;
 use sim_eks::objects::MeasuredLoad;
 use sim_eks::plan::Deployment;
 
-/// From this fraction of pods without requests on, the requests do not tell what the cluster needs. Assumed.
+/// If at least this fraction of pods has no requests, the requests do not show what the cluster needs. Assumed.
 const MEANINGLESS: f64 = 0.25;
 
 /// The workloads that lack a CPU or memory request.
 #[derive(Clone, Debug)]
 pub(super) struct MissingRequests {
-    /// Their full names, those with most pods first.
+    /// The workloads' full names, those with the most pods first.
     pub workloads: Vec<String>,
-    /// Their pods.
+    /// The number of their pods.
     pub pods: u32,
-    /// The pods of all workloads.
+    /// The number of pods of all workloads.
     pub all_pods: u32,
 }
 
 impl MissingRequests {
-    /// `None` if every pod requests both, or is sized for the measured peak of what it does not request.
+    /// Returns `None` if every pod has both requests, or a measured peak for each missing one.
     pub fn of(model: &Model) -> Option<MissingRequests> {
         let measured = &model.objects.measured;
         let peaks = |index: usize| {
-            let own = measured.workloads.get(&model.workload_full_name(index));
-            own.filter(|_| measured.load == Some(MeasuredLoad::Peak))
-                .map_or([false; 2], |own| [own.milli_cpu.peak.is_some(), own.memory_mib.peak.is_some()])
+            let workload = measured.workloads.get(&model.workload_full_name(index));
+            workload
+                .filter(|_| measured.load == Some(MeasuredLoad::Peak))
+                .map_or([false; 2], |workload| [workload.milli_cpu.peak.is_some(), workload.memory_mib.peak.is_some()])
         };
         MissingRequests::unless(model, peaks)
     }
 
-    /// The same regardless of measurements.
+    /// Finds the missing requests, ignoring measurements.
     pub fn of_manifests(model: &Model) -> Option<MissingRequests> {
         MissingRequests::unless(model, |_| [false; 2])
     }
 
-    /// `is_known` tells whether a workload's need for CPU and for memory is known without a request.
+    /// Finds the missing requests. `is_known` returns whether a workload's CPU and memory needs are known without a
+    /// request.
     fn unless(model: &Model, is_known: impl Fn(usize) -> [bool; 2]) -> Option<MissingRequests> {
         let lacks = |(index, workload): &(usize, &Deployment)| {
             let [cpu, memory] = is_known(*index);
@@ -52,12 +54,12 @@ impl MissingRequests {
         })
     }
 
-    /// Whether so many lack them that a smaller cluster cannot be called safe.
+    /// Returns whether so many pods lack requests that a smaller cluster cannot be called safe.
     pub fn is_decisive(&self) -> bool {
         self.fraction() >= MEANINGLESS
     }
 
-    /// Which pods they are, as a clause.
+    /// Describes the pods, as a clause.
     pub fn text(&self) -> String {
         let (share, names) = (percent(self.fraction()), listed(&self.workloads));
         let verb = if self.pods == 1 { "lacks" } else { "lack" };

@@ -6,10 +6,10 @@ use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 use sim_study::{Bound, Objective};
 
-/// The fraction of the time for which work without requests may lack CPU. Assumed.
+/// The fraction of time for which a workload without traffic may be starved of CPU. Assumed.
 const STARVED: f64 = 0.05;
 
-/// The objectives on each resource whose usage the model states, unless it has its own.
+/// Returns objectives on each resource whose usage the model specifies, unless the model has its own objective on it.
 pub(super) fn on_usage(model: &Model) -> Vec<Objective> {
     let has_own = |prefix: &str| model.objectives.iter().any(|objective| objective.measure.starts_with(prefix));
     let [cpu, memory] = [("cpu.", on_cpu(model)), ("memory.", on_memory(model))]
@@ -17,7 +17,8 @@ pub(super) fn on_usage(model: &Model) -> Vec<Objective> {
     [cpu, memory].concat()
 }
 
-/// Other objectives miss an overload: `load` fails no request, and a slight excess of requests only fills queues until the run ends.
+/// Returns the CPU objectives. Other objectives miss an overload: `load` fails no requests, and slightly too much
+/// traffic only fills queues until the run ends.
 fn on_cpu(model: &Model) -> Vec<Objective> {
     let measured = peak_usage_per_pod(model);
     let is_stated = model.traffic.servers.iter().any(|server| server.cpu_per_request.is_some())
@@ -32,7 +33,7 @@ fn on_cpu(model: &Model) -> Vec<Objective> {
     }
     // Requests come in bursts, so some wait for a core on any busy node.
     let mut objectives = vec![at_most("cpu.node.mean", 0.95, "95%")];
-    // That mean hides an overload during the fault alone, which a workload without requests shows in no other metric.
+    // That mean hides an overload during the fault, which no other metric shows for a workload without traffic.
     let has_requests = |workload: usize| model.traffic.servers.iter().any(|server| server.deployment == workload);
     if measured.iter().any(|(workload, usage)| usage.milli_cpu.is_some() && !has_requests(*workload)) {
         let seconds = (STARVED * (model.duration.as_secs_f64() - model.warm_up.as_secs_f64())).ceil();
@@ -41,7 +42,8 @@ fn on_cpu(model: &Model) -> Vec<Objective> {
     objectives
 }
 
-/// Pods that use more than they request can exhaust a node that the scheduler considers to have free memory.
+/// Returns the memory objectives. Pods that use more than they request can exhaust a node that the scheduler considers
+/// to have free memory.
 fn on_memory(model: &Model) -> Vec<Objective> {
     let is_above_request = peak_usage_per_pod(model).into_iter().any(|(index, usage)| {
         model.deployments.get(index).is_some_and(|workload| usage.memory_mib > Some(workload.requests.memory_mib))
@@ -64,7 +66,7 @@ fn at_most(metric: &str, threshold: f64, shown: &str) -> Objective {
     }
 }
 
-/// The note that lists these objectives.
+/// Returns the note that lists these objectives.
 pub(super) fn note(objectives: &[Objective]) -> Option<String> {
     let texts: Vec<String> = objectives.iter().map(|added| format!("{} {}", added.measure, added.text)).collect();
     let mut families: Vec<&str> = objectives.iter().filter_map(|added| added.measure.split('.').next()).collect();

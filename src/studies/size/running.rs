@@ -1,4 +1,4 @@
-//! The nodes that a size actually runs, before the fault and at the peak, and how full they are.
+//! The nodes that a size actually runs, before the fault and at the peak, and their utilization.
 
 use super::bound::pool_limit;
 use super::groups::{is_autoscaled, types_of};
@@ -17,13 +17,14 @@ use std::collections::BTreeSet;
 /// The nodes of one trial.
 pub(super) struct Running<'r> {
     model: &'r Model,
-    /// By node group, from the run with most nodes before the fault; the peaks are the highest of any kept run.
+    /// The usage by node group, from the run with the most nodes before the fault. The peaks are the highest of any
+    /// stored run.
     groups: Vec<NodeGroupUse>,
-    /// The most Ready nodes at a time in any run, without Fargate's.
+    /// The highest number of Ready nodes in any run, excluding Fargate nodes.
     pub peak: u32,
 }
 
-/// How much of one resource is requested.
+/// The requested and allocatable amounts of one resource.
 struct Usage {
     resource: Resource,
     requested: i64,
@@ -31,10 +32,9 @@ struct Usage {
 }
 
 impl Usage {
-    /// The resource of which some groups together have the smallest fraction left. `excess` is what their pods use beyond
-    /// their requests.
+    /// Returns the resource with the highest utilization across `groups`. `excess` is their pods' usage above requests.
     fn highest(groups: &[&NodeGroupUse], excess: [i64; 4]) -> Option<Usage> {
-        let of = |resource: Resource| Usage {
+        let usage_of = |resource: Resource| Usage {
             resource,
             requested: groups
                 .iter()
@@ -42,7 +42,7 @@ impl Usage {
                 .fold(excess[resource as usize], i64::saturating_add),
             allocatable: groups.iter().map(|group| group.allocatable[resource as usize]).sum(),
         };
-        let present = Resource::ALL.into_iter().map(of).filter(|usage| usage.allocatable > 0);
+        let present = Resource::ALL.into_iter().map(usage_of).filter(|usage| usage.allocatable > 0);
         present.max_by(|a, b| a.fraction().total_cmp(&b.fraction()))
     }
 
@@ -52,7 +52,7 @@ impl Usage {
 }
 
 impl<'r> Running<'r> {
-    /// `None` if the cluster never runs undisturbed.
+    /// Returns `None` if the cluster has no steady state before the fault.
     pub fn of(trial: &'r Trial) -> Option<Running<'r>> {
         let records = || trial.records.iter().chain(trial.other_zones.iter().flat_map(|zone| &zone.records));
         let runs = || records().filter_map(|record| Some(&record.details.baseline.as_ref()?.node_groups));
@@ -62,30 +62,30 @@ impl<'r> Running<'r> {
         }
         let findings = std::iter::once(&trial.findings).chain(trial.other_zones.iter().map(|zone| &zone.findings));
         let peaks = findings.filter_map(|findings| findings.total.iter().find(|it| it.name == "nodes.peak")?.range);
-        let ready = peaks.map(|[_, most]| most as u32).fold(0, u32::max);
+        let ready = peaks.map(|[_, max_ready]| max_ready as u32).fold(0, u32::max);
         // Instances that have failed count for their group until they are replaced.
         groups.iter_mut().for_each(|group| group.peak = group.peak.min(ready).max(group.nodes()));
         let peak = ready.min(groups.iter().map(|group| group.peak).sum());
         Some(Running { model: &trial.model, groups, peak })
     }
 
-    /// The nodes before the fault.
+    /// Returns the number of nodes before the fault.
     pub fn nodes(&self) -> u32 {
         self.groups.iter().map(NodeGroupUse::nodes).sum()
     }
 
-    /// The nodes of some groups before the fault.
+    /// Returns the number of nodes in `groups` before the fault.
     pub fn nodes_of(&self, groups: &[usize]) -> u32 {
         groups.iter().filter_map(|index| self.groups.get(*index)).map(NodeGroupUse::nodes).sum()
     }
 
-    /// The zone of all nodes, if they are in one.
+    /// Returns the zone that has all nodes, if there is one.
     pub fn only_zone(&self) -> Option<&str> {
         let zones: BTreeSet<&str> = self.groups.iter().flat_map(|group| group.zones.keys()).map(|it| &**it).collect();
         zones.first().copied().filter(|_| zones.len() == 1)
     }
 
-    /// How many nodes run, and within which bounds.
+    /// Describes the number of running nodes and the scaling bounds.
     pub fn text(&self) -> String {
         let scaled = self.each().filter(|(_, group, _)| group.pool.is_some() || is_autoscaled(self.model, group));
         let bounds: Vec<String> = scaled
@@ -106,7 +106,8 @@ impl<'r> Running<'r> {
         }
     }
 
-    /// The resource that is used most. Of groups of several types, the text also names the fullest.
+    /// Returns the most utilized resource and a description. With several instance types, the text also names the
+    /// fullest group.
     pub fn fullest(&self) -> Option<(Resource, String)> {
         let in_use: Vec<&NodeGroupUse> = self.groups.iter().filter(|group| group.nodes() > 0).collect();
         let [cpu, memory] = usage_above_requests(self.model);
@@ -123,15 +124,16 @@ impl<'r> Running<'r> {
             _ => format!("{} take {share} of {allocatable}, which leaves {spare} free", resource.name_with_usage()),
         };
         let each = in_use.iter().filter_map(|group| Some((&group.name, Usage::highest(&[group], [0; 4])?)));
-        let (name, most) = each.max_by(|(_, a), (_, b)| a.fraction().total_cmp(&b.fraction()))?;
+        let (name, fullest_usage) = each.max_by(|(_, a), (_, b)| a.fraction().total_cmp(&b.fraction()))?;
         if in_use.windows(2).any(|pair| pair[0].types.keys().ne(pair[1].types.keys())) {
-            let (resource, share) = (most.resource.name(), percent(most.fraction()));
+            let (resource, share) = (fullest_usage.resource.name(), percent(fullest_usage.fraction()));
             text.push_str(&format!(". The fullest group is {name}, with {resource} at {share}"));
         }
         Some((resource, text))
     }
 
-    /// Says that the nodes cannot hold the measured peak, where a workload without measurements uses what it requests.
+    /// Returns a limit if the nodes cannot hold the measured peak. A workload without measurements counts with its
+    /// requests.
     ///
     /// The capacity bound misses this if an autoscaler may add nodes: it adds them for requests, and not for usage.
     pub fn overuse_limit(&self) -> Option<Limit> {
@@ -149,7 +151,7 @@ impl<'r> Running<'r> {
         })
     }
 
-    /// A row for each group, if there are several.
+    /// Returns a table with a row for each group, if there are several.
     pub fn table(&self) -> Detail {
         let columns = [
             ("instance_type", "type"),
@@ -180,7 +182,7 @@ impl<'r> Running<'r> {
         }
     }
 
-    /// Each group, for programs.
+    /// Returns the groups as JSON.
     pub fn json(&self) -> Value {
         let group = |(index, group, used): (usize, &NodeGroup, &NodeGroupUse)| {
             let is_group = group.pool.is_none();
@@ -203,7 +205,7 @@ impl<'r> Running<'r> {
         pairs.map(|(index, (group, used))| (index, group, used))
     }
 
-    /// The limits of a NodePool.
+    /// Describes the limits of a NodePool.
     fn limits(&self, pool: usize) -> String {
         let settings = self.model.objects.node_autoscaling.pools.get(&self.groups[pool].name);
         if let Some(replicas) = settings.and_then(|settings| settings.replicas) {
@@ -218,7 +220,7 @@ impl<'r> Running<'r> {
     }
 }
 
-/// `2 × c6i.large and 1 × m6i.large`.
+/// Formats the nodes as `2 × c6i.large and 1 × m6i.large`.
 fn types(used: &NodeGroupUse) -> String {
     let types: Vec<String> = used.types.iter().map(|(name, nodes)| format!("{nodes} × {name}")).collect();
     if types.is_empty() { "no nodes".to_owned() } else { listed(&types) }

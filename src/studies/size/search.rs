@@ -1,11 +1,11 @@
-//! The search for the cheapest candidate that is enough.
+//! The search for the cheapest sufficient candidate.
 //!
-//! Candidates that pass the capacity bound are run in the order of their prices, and the first that meets is the answer. That
-//! holds where more nodes hurt, too. Only two errors can make it wrong: a candidate that misses is called met (all candidates
-//! share 2.5 %), or the cheapest that meets is called missed (2.5 %).
+//! Candidates that pass the capacity bound are run in order of cost, and the first that meets the objectives is chosen.
+//! This also works if more nodes make things worse. Only two errors are possible: a failing candidate is judged as met
+//! (all candidates share 2.5 %), or the cheapest sufficient one is judged as missed (2.5 %).
 //!
-//! If a miss does not seem to depend on the size, the largest size of the same family is run. What that misses for such a cause
-//! too is excused: the family's answer is then the smallest size that misses nothing else.
+//! If a miss does not seem to depend on the size, the largest size of the same family is run. Objectives that it also
+//! misses for such a cause are excused, and the family's result is the smallest size that misses nothing else.
 
 use super::answer;
 use super::bound::Demand;
@@ -28,94 +28,97 @@ use sim_study::{Judged, StudyError};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Most runs of a close call, by default.
+/// The default maximum number of runs for an inconclusive candidate.
 const RUNS_MAX: u32 = 16 * Runs::FIRST;
-/// After so many open candidates it is the objective that is close, not the size: the others get the first look only.
+/// After this many inconclusive candidates the objective is borderline at any size, so the rest get only one batch of
+/// runs.
 const CLOSE_CALLS: usize = 4;
-/// Other instance types and settings whose cheapest candidate is shown beside the answer.
+/// The number of other instance types and settings whose cheapest candidate is shown for comparison.
 const RIVALS: usize = 6;
-/// The multiple of a first look in which the largest size must not have a rare outage for it to count against a smaller one.
+/// The number of batches in which the largest size must have no outage before a rare outage counts against a smaller
+/// size.
 const RARE_OUTAGE_LOOKS: u32 = 4;
-/// With more pods than this, each on a node of its own, Fargate is only priced if it costs more than the chosen size.
+/// Above this number of pods, each on its own Fargate node, Fargate is not tested if it costs more than the chosen
+/// size.
 const FARGATE_PODS_MAX: u64 = 200;
 
-/// A candidate.
+/// A candidate size with its model.
 pub(super) struct Choice {
     pub name: String,
-    /// What is set, by path, for the rows of the answer.
+    /// The settings as paths and values, for the result table.
     pub settings: Vec<(String, String)>,
     /// The nodes that the sized groups start with.
     pub nodes: u32,
     pub instance_type: String,
     pub changes: Changes,
     pub model: Arc<Model>,
-    /// The same for the candidates that differ in their size alone.
+    /// The family ID, shared by the candidates that differ only in size.
     pub family: usize,
     /// The groups whose own nodes must hold their pods, even if an autoscaler could add more.
     pub sized: Vec<usize>,
 }
 
-/// Fargate in the place of all nodes.
+/// The alternative of replacing all nodes with Fargate.
 pub(super) enum Fargate {
     Candidate(Box<Choice>),
     /// The reason, as a clause.
     Impossible(String),
 }
 
-/// The candidates, and what they must achieve.
+/// The candidates and their requirements.
 pub(super) struct Search {
     pub title: String,
     pub choices: Vec<Choice>,
     pub notes: Vec<String>,
-    /// The workloads that the maximum of their HorizontalPodAutoscaler keeps from growing as asked.
+    /// The workloads whose growth is capped by their HorizontalPodAutoscaler's maximum.
     pub held_back: Vec<String>,
     /// Whether a size must keep replicated services up as well as the largest size does.
     pub keeps_services_up: bool,
     pub fargate: Option<Fargate>,
     pub missing_requests: Option<MissingRequests>,
-    /// Whether there are candidates with less capacity than today.
+    /// Whether there are candidates with less capacity than the current cluster.
     pub may_shrink: bool,
     /// Whether the user chose the numbers of nodes.
     pub is_range_given: bool,
-    /// The cluster as it is, for its price.
+    /// The current cluster, for its cost.
     pub today: Option<Arc<Model>>,
 }
 
-/// A candidate, and what is known of it so far.
+/// A candidate and its results so far.
 pub(super) struct Entry<'s> {
     pub choice: &'s Choice,
-    /// `None` if the capacity bound has rejected it.
+    /// The monthly cost; `None` if the capacity bound rejected the candidate.
     pub usd_a_month: Option<f64>,
-    /// Its figures, once it has been judged.
+    /// The table row, once the candidate has been judged.
     pub row: Option<Row>,
-    /// What it lacks, if it is not enough.
+    /// The shortage, if the candidate is not enough.
     pub limit: Option<Limit>,
     pub runs: u32,
-    /// The pods that found no node before the fault, in the run that priced it.
+    /// The pods that were unschedulable before the fault in the pricing run.
     unschedulable: Vec<UnschedulablePods>,
 }
 
-/// What the largest size of a family has shown.
+/// The results of the largest size of a family.
 #[derive(Default)]
 pub(super) struct Family {
-    /// Its index among the entries, and its trial.
+    /// The entry index and the trial of the largest size.
     pub largest: Option<(usize, Trial)>,
     /// The metrics whose objectives no size meets.
     pub excused: Vec<String>,
 }
 
-/// The state of a search, and in the end its result.
+/// The state and result of a search.
 pub(super) struct Searcher<'s> {
     pub search: &'s Search,
     runner: &'s Runner<'s>,
-    /// Those that the bound rejects, then the others by their price.
+    /// The entries that the bound rejects, then the others in order of cost.
     pub entries: Vec<Entry<'s>>,
     pub families: BTreeMap<usize, Family>,
     /// The cheapest entry that meets every objective or, without one, all but the excused ones.
     pub chosen: Option<(usize, Trial)>,
 }
 
-/// What is shown beside the chosen size.
+/// The results that are shown for comparison with the chosen size.
 pub(super) struct Comparisons<'s> {
     pub today: Option<Trial>,
     pub fargate: Option<FargateResult<'s>>,
@@ -126,9 +129,9 @@ pub(super) struct Comparisons<'s> {
 /// The result of a search.
 pub(super) struct Found<'s> {
     pub answer: Answer,
-    /// The candidate that the answer is about: the chosen one, or else the dearest.
+    /// The candidate that the result describes: the chosen one, or else the most expensive.
     pub choice: Option<&'s Choice>,
-    /// Its trial, if it meets every objective.
+    /// The candidate's trial, if it meets every objective.
     pub met: Option<Trial>,
 }
 
@@ -162,14 +165,19 @@ impl Search {
         Task { runs, among, ..Task::new(&choice.model, study) }.screened()
     }
 
-    /// Why each candidate cannot be enough, if that is known without a run.
+    /// Returns the reason why each candidate cannot be enough, if that is known without a run.
     fn bound(&self) -> Vec<Option<Limit>> {
         let demands: Vec<Demand<'_>> = self.choices.iter().map(|choice| Demand::of(&choice.model)).collect();
-        // A pod that fits no candidate says nothing about their sizes. The warnings and the runs tell of it.
-        let hopeless = demands.iter().map(Demand::fitting_nowhere).reduce(|all, own| &all & &own).unwrap_or_default();
+        // A pod that fits no candidate says nothing about their sizes. The warnings and the runs report it.
+        let never_fitting = demands
+            .iter()
+            .map(Demand::fitting_nowhere)
+            .reduce(|all, unfittable| &all & &unfittable)
+            .unwrap_or_default();
         let limit = |(choice, demand): (&Choice, &Demand<'_>)| {
             let supply = demand.own_supply(&choice.sized);
-            let unfit = demand.fitting_nowhere().difference(&hopeless).next().map(|unfit| demand.no_node_for(*unfit));
+            let unfit =
+                demand.fitting_nowhere().difference(&never_fitting).next().map(|unfit| demand.no_node_for(*unfit));
             let is_in_one_zone = self.keeps_services_up
                 && loses_a_zone(&choice.model)
                 && demand.zones(&supply).len() < 2
@@ -182,7 +190,7 @@ impl Search {
         self.choices.iter().zip(&demands).map(limit).collect()
     }
 
-    /// The candidates, the cheapest first, by the bill of their first run.
+    /// Returns the candidates, cheapest first, by the cost in their first run.
     fn by_price(&self, runner: &Runner<'_>) -> Result<Vec<Entry<'_>>, StudyError> {
         let (mut rejected, mut possible) = (Vec::new(), Vec::new());
         for (choice, limit) in self.choices.iter().zip(self.bound()) {
@@ -213,7 +221,7 @@ impl Entry<'_> {
 }
 
 impl<'s> Searcher<'s> {
-    /// Whether the chosen size meets every objective.
+    /// Returns whether the chosen size meets every objective.
     pub fn is_met(&self) -> bool {
         self.chosen.as_ref().is_some_and(|(at, _)| self.entries[*at].outcome() == Some(Judged::Met))
     }
@@ -225,15 +233,15 @@ impl<'s> Searcher<'s> {
             if self.entries[at].limit.is_some() || settled.contains(&family) {
                 continue;
             }
-            let is_hurried = open >= CLOSE_CALLS && self.runner.study.runs == Runs::default();
-            let trial = self.ask(at, is_hurried)?;
+            let is_single_batch = open >= CLOSE_CALLS && self.runner.study.runs == Runs::default();
+            let trial = self.ask(at, is_single_batch)?;
             match self.entries[at].outcome() {
                 _ if self.entries[at].limit.is_some() => {}
                 Some(Judged::Met) => {
                     self.chosen = Some((at, trial));
                     break;
                 }
-                // It misses only what is excused, which another family may still meet.
+                // This size misses only excused objectives, which another family may still meet.
                 Some(Judged::Missed) => {
                     settled.insert(family);
                     self.chosen.get_or_insert((at, trial));
@@ -244,11 +252,12 @@ impl<'s> Searcher<'s> {
         Ok(())
     }
 
-    /// Judges an entry. A first look finds outages and far misses before more runs are spent on the objectives.
-    fn ask(&mut self, at: usize, is_hurried: bool) -> Result<Trial, StudyError> {
+    /// Judges an entry. The first batch of runs finds outages and clear misses before more runs are spent on the
+    /// objectives.
+    fn ask(&mut self, at: usize, is_single_batch: bool) -> Result<Trial, StudyError> {
         let choice = self.entries[at].choice;
         let task = self.search.task(choice, self.runner.study);
-        // Pods that do not fit show before the fault, in a small part of a run. An autoscaler would make room for them.
+        // Unschedulable pods show before the fault, early in a run. An autoscaler would add nodes for them.
         if choice.model.autoscaler.is_none()
             && let Some(limit) = self.lacks_room(at, &run_to_first_step(&choice.model, task.first_look(), self.runner)?)
         {
@@ -262,15 +271,15 @@ impl<'s> Searcher<'s> {
         let was_excused = has_excuses(self);
         let mut trial = self.runner.one(&if was_excused { unscreened.clone() } else { task.clone().briefly() })?;
         self.compare_with_largest(at, &trial)?;
-        let may_go_on =
-            !is_hurried && task.last_look() > task.first_look() && !causes::is_lost(&trial, task.first_look());
+        let may_continue =
+            !is_single_batch && task.last_look() > task.first_look() && !causes::is_lost(&trial, task.first_look());
         let next = if has_excuses(self) {
             (!was_excused && task.is_screened).then_some(unscreened)
         } else {
-            (may_go_on && self.fault_of_size(at, &trial).is_none()).then_some(task)
+            (may_continue && self.fault_of_size(at, &trial).is_none()).then_some(task)
         };
         if let Some(next) = next {
-            drop(trial); // or its records would be in memory twice
+            drop(trial); // avoids holding the records in memory twice
             trial = self.runner.one(&next)?;
             self.compare_with_largest(at, &trial)?;
         }
@@ -287,11 +296,12 @@ impl<'s> Searcher<'s> {
         entry.limit = limit;
     }
 
-    /// Runs the family's largest size if the trial has a problem that may not be one of size, and excuses what both miss.
+    /// Runs the family's largest size if the trial has a problem that may not depend on size, and excuses what both
+    /// miss.
     fn compare_with_largest(&mut self, at: usize, trial: &Trial) -> Result<(), StudyError> {
         let number = self.entries[at].choice.family;
         let doubted: Vec<Miss<'_>> = causes::misses(trial).filter(Miss::is_beyond_size).collect();
-        // Where the size is already rejected, its outages decide nothing.
+        // If the size is already rejected, its outages do not matter.
         if doubted.is_empty() && (causes::misses(trial).next().is_some() || self.lacks_room(at, trial).is_some()) {
             return Ok(());
         }
@@ -302,7 +312,7 @@ impl<'s> Searcher<'s> {
         let largest = self.largest_of_family(at);
         let task = self.search.task(self.entries[largest].choice, self.runner.study);
         let family = self.families.entry(number).or_default();
-        // A rare outage is looked for in more runs, unless the largest size has shown one already.
+        // A rare outage needs more runs, unless the largest size has already shown one.
         let is_rare = has_outages && causes::are_outages_rare(trial);
         let runs = task.first_look().saturating_mul(if is_rare { RARE_OUTAGE_LOOKS } else { 1 }).min(task.last_look());
         let is_known =
@@ -313,21 +323,22 @@ impl<'s> Searcher<'s> {
         }
         for miss in family.largest.iter().flat_map(|(_, trial)| causes::misses(trial)).filter(Miss::is_beyond_size) {
             let metric = &miss.objective.measure;
-            if !family.excused.contains(metric) && doubted.iter().any(|own| own.objective.measure == *metric) {
+            if !family.excused.contains(metric) && doubted.iter().any(|suspect| suspect.objective.measure == *metric) {
                 family.excused.push(metric.clone());
             }
         }
         Ok(())
     }
 
-    /// The limit behind the first missed objective that is not excused.
+    /// Returns the limit behind the first missed objective that is not excused.
     fn missed_limit(&self, at: usize, trial: &Trial) -> Option<Limit> {
         let choice = self.entries[at].choice;
         let excused = self.families.get(&choice.family).map_or(&[][..], |family| &family.excused);
         causes::misses(trial).find(|miss| !excused.contains(&miss.objective.measure)).map(|miss| miss.limit(choice))
     }
 
-    /// What the objectives do not show: pods without a node, long waits and outages that the largest size does not have.
+    /// Returns a problem that the objectives do not show: unschedulable pods, or waits and outages that the largest
+    /// size does not have.
     fn fault_of_size(&self, at: usize, trial: &Trial) -> Option<Limit> {
         let choice = self.entries[at].choice;
         let one_zone = || causes::one_zone_limit(trial).filter(|_| self.search.keeps_services_up);
@@ -346,14 +357,14 @@ impl<'s> Searcher<'s> {
         causes::outage_limit(trial, largest).filter(|_| self.search.keeps_services_up)
     }
 
-    /// The index of the most expensive entry of the same family that has passed the capacity bound.
+    /// Returns the index of the most expensive entry of the same family that passed the capacity bound.
     fn largest_of_family(&self, at: usize) -> usize {
         let family = self.entries[at].choice.family;
         let is_possible = |entry: &Entry<'_>| entry.choice.family == family && entry.usd_a_month.is_some();
         self.entries.iter().rposition(is_possible).unwrap_or(at)
     }
 
-    /// Says that pods find no node before the fault, unless they find none at the largest size either.
+    /// Returns a limit if pods are unschedulable before the fault, unless they also are at the largest size.
     fn lacks_room(&self, at: usize, trial: &Trial) -> Option<Limit> {
         let largest = Some(self.largest_of_family(at)).filter(|largest| *largest != at)?;
         let always = &self.entries[largest].unschedulable;
@@ -361,7 +372,7 @@ impl<'s> Searcher<'s> {
         pending.find(|pods| always.iter().all(|other| other.workload != pods.workload)).map(causes::pending_limit)
     }
 
-    /// Takes a first look at the dearer families, up to the smallest size of each that does not miss.
+    /// Runs one batch for the more expensive families, up to the smallest size of each that does not miss.
     fn ask_rivals(&mut self) -> Result<(), StudyError> {
         let Some(best) = self.chosen.as_ref().map(|(at, _)| *at).filter(|_| self.is_met()) else { return Ok(()) };
         let mut is_found = BTreeMap::from([(self.entries[best].choice.family, true)]);
@@ -378,7 +389,7 @@ impl<'s> Searcher<'s> {
         Ok(())
     }
 
-    /// Takes a first look at Fargate, and runs it to a verdict only if it could beat every size.
+    /// Runs one batch on Fargate, and continues to a verdict only if Fargate could beat every size.
     fn ask_fargate(&self) -> Result<Option<FargateResult<'s>>, StudyError> {
         let Some(Fargate::Candidate(choice)) = &self.search.fargate else { return Ok(None) };
         let best = self.chosen.as_ref().filter(|_| self.is_met());
@@ -405,7 +416,7 @@ impl<'s> Searcher<'s> {
 
     fn comparisons(&self) -> Result<Comparisons<'s>, StudyError> {
         let runner = self.runner;
-        let first_look = |model: &Arc<Model>| runner.one(&Task::new(model, runner.study).screened().briefly());
+        let first_batch = |model: &Arc<Model>| runner.one(&Task::new(model, runner.study).screened().briefly());
         let fargate = self.ask_fargate()?;
         let today = self.search.today.as_ref().map(|model| run_for_price(model, runner)).transpose()?;
         let Some((at, trial)) = &self.chosen else { return Ok(Comparisons { today, fargate, zones: Vec::new() }) };
@@ -417,7 +428,7 @@ impl<'s> Searcher<'s> {
         let worst = trial.zone.iter().map(|zone| Row { name: zone.clone(), ..trial.row(model, &[]) });
         let mut zones: Vec<Row> = worst.chain(judged).collect();
         for (zone, moved) in model.elsewhere() {
-            zones.push(Row { name: zone, ..first_look(&Arc::new(moved))?.row(model, &[]) });
+            zones.push(Row { name: zone, ..first_batch(&Arc::new(moved))?.row(model, &[]) });
         }
         zones.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(Comparisons { today, fargate, zones })

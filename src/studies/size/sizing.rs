@@ -1,4 +1,4 @@
-//! Makes the candidates of `ekssim size` from the user's files.
+//! Builds the candidates of `ekssim size` from the user's files.
 
 use super::bound::Demand;
 use super::changes::{Changes, GroupSize, group_set};
@@ -20,37 +20,37 @@ use sim_eks::{Model, Plan};
 use sim_study::{Objective, StudyError};
 use std::sync::Arc;
 
-/// Sizes that are tried of one instance type without `--nodes`, about.
+/// The approximate number of sizes to test per instance type without `--nodes`.
 const SIZES: usize = 60;
-/// Candidates of all types and settings together without `--nodes`, about.
+/// The approximate total of candidates across all types and settings without `--nodes`.
 const CANDIDATES: usize = 600;
 
-/// What may be chosen. The default sizes all node groups and NodePools, with the instance types that they have.
+/// The search space. The default sizes all node groups and NodePools with their current instance types.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct SizingOptions {
     /// The node groups and NodePools to size, by name.
     pub groups: Vec<String>,
-    /// The numbers of nodes to choose from, of all those groups together.
+    /// The node counts to choose from, summed over those groups.
     pub nodes: Vec<u32>,
     /// The instance types to choose from.
     pub types: Vec<String>,
-    /// Further alternatives, each a list of paths of `--set` with their values. All have the same paths.
+    /// Additional alternatives, each a list of `--set` paths with their values. All have the same paths.
     pub alternatives: Vec<Vec<(String, String)>>,
-    /// By how much the workloads grow.
+    /// The growth of the workloads.
     pub growth: Growth,
     /// Whether a size may take replicated services down, or have all its nodes in one zone.
     pub allows_downtime: bool,
 }
 
-/// Why a cluster cannot be sized.
+/// The reason why a cluster cannot be sized.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum SizingError {
-    /// The files or settings are wrong.
+    /// The files or settings are invalid.
     #[error(transparent)]
     Input(#[from] InputErrors),
-    /// The workloads cannot grow so.
+    /// The growth cannot be applied to the workloads.
     #[error(transparent)]
     Growth(#[from] GrowthError),
     /// The scenario or the options do not suit the cluster.
@@ -62,14 +62,14 @@ pub enum SizingError {
 pub struct Sizing<'a> {
     source: Source<'a>,
     scenario: &'a str,
-    /// Growth is no setting, so the reruns that test assumptions could not repeat it.
+    /// Whether there is growth. It is not a setting, so the reruns that test assumptions could not reproduce it.
     has_growth: bool,
     peak: Option<PeakLoad>,
     fit: FitCheck,
     search: Search,
 }
 
-/// What all candidates are made of.
+/// The shared input for building candidates.
 struct Maker<'m> {
     source: Source<'m>,
     scenario: &'m str,
@@ -77,9 +77,9 @@ struct Maker<'m> {
     base: &'m Model,
     /// The node groups and NodePools that are sized.
     chosen: Vec<usize>,
-    /// Where the user's files describe each node group.
+    /// The positions of each node group in the user's files.
     written: Vec<Vec<Written>>,
-    /// What each candidate must meet in addition to the scenario's objectives.
+    /// The objectives that each candidate must meet in addition to the scenario's.
     requirements: Vec<Objective>,
     /// The setting that raises every candidate to the measured peak, if there is one and the user has not chosen the load.
     at_peak: Option<String>,
@@ -87,14 +87,14 @@ struct Maker<'m> {
     may_shrink: bool,
 }
 
-/// The candidates that differ in their size alone.
+/// The candidates that differ only in size.
 struct Family<'f> {
     number: usize,
     instance_type: Option<&'f str>,
     settings: &'f [(String, String)],
 }
 
-/// What a candidate has beyond the number of its nodes.
+/// The spare capacity that a candidate has in addition to its nodes.
 #[derive(Clone, Default)]
 struct Reserve {
     name: Option<String>,
@@ -122,7 +122,7 @@ impl<'a> Sizing<'a> {
         let bounds_downtime = |objective: &Objective| {
             ["workload.downtime", "workload.replicated_downtime"].contains(&&*objective.measure)
         };
-        let maker = Maker {
+        let builder = Maker {
             source,
             scenario,
             options,
@@ -136,16 +136,16 @@ impl<'a> Sizing<'a> {
         };
         let mut grown = base.clone();
         let held_back = options.growth.apply(&mut grown)?;
-        let is_whole_cluster = !is_narrowed && options.groups.is_empty() && !maker.chosen.is_empty();
+        let is_whole_cluster = !is_narrowed && options.groups.is_empty() && !builder.chosen.is_empty();
         let search = Search {
             title: base.title.clone(),
-            choices: maker.choices()?,
-            notes: maker.notes(&grown),
+            choices: builder.choices()?,
+            notes: builder.notes(&grown),
             held_back,
-            keeps_services_up: maker.keeps_services_up,
-            fargate: is_whole_cluster.then(|| maker.fargate()),
+            keeps_services_up: builder.keeps_services_up,
+            fargate: is_whole_cluster.then(|| builder.fargate()),
             missing_requests,
-            may_shrink: maker.may_shrink,
+            may_shrink: builder.may_shrink,
             is_range_given: !options.nodes.is_empty(),
             today: Some(Arc::new(today)),
         };
@@ -153,7 +153,8 @@ impl<'a> Sizing<'a> {
         Ok(Sizing { source, scenario, has_growth, peak, fit: FitCheck::new(source, scenario, &base)?, search })
     }
 
-    /// The comparison of today's cluster with its measurements, whose warning belongs with the answer.
+    /// Returns the comparison of the current cluster with its measurements. Its warning should be shown with the
+    /// result.
     pub fn fit(&self) -> &FitCheck {
         &self.fit
     }
@@ -189,7 +190,7 @@ fn check_question(model: &Model, scenario: &str) -> Result<(), SizingError> {
     Err(SizingError::Question(format!("{scenario}: {problem}")))
 }
 
-/// `6 × m5.large`, or `13 nodes in 5 node groups`. `types` are those of the sized groups that have nodes.
+/// Names a size: `6 × m5.large`, or `13 nodes in 5 node groups`. `types` are those of the sized groups that have nodes.
 fn name_of(model: &Model, sets: &[GroupSet], types: &[String]) -> String {
     let all = &model.cluster.node_groups;
     let used: Vec<_> = sets.iter().flatten().map(|index| &all[*index]).filter(|group| group.desired > 0).collect();
@@ -234,7 +235,7 @@ impl Maker<'_> {
         }
     }
 
-    fn choices_of(&self, family: &Family<'_>, most: usize) -> Result<Vec<Choice>, SizingError> {
+    fn choices_of(&self, family: &Family<'_>, max_sizes: usize) -> Result<Vec<Choice>, SizingError> {
         let groups = &self.base.cluster.node_groups;
         let sized = self.chosen.iter().map(|index| &groups[*index]).filter(|group| group.pool.is_none());
         let retyped = sized.filter_map(|group| {
@@ -255,7 +256,7 @@ impl Maker<'_> {
         let reserves = self.reserves(&Pools::new(&demand, &self.chosen));
         let mut sizes: Vec<Option<Counts>> = match &self.options.nodes[..] {
             _ if sets.is_empty() => Vec::new(),
-            [] => ladder.sizes((most / reserves.len()).max(2)).into_iter().map(Some).collect(),
+            [] => ladder.sizes((max_sizes / reserves.len()).max(2)).into_iter().map(Some).collect(),
             numbers => ladder.sizes_of(numbers).into_iter().map(Some).collect(),
         };
         if self.options.nodes.is_empty() && retyped.is_empty() && ladder.is_own_size_steady() {
@@ -281,7 +282,7 @@ impl Maker<'_> {
     fn terms(&self, model: &Model) -> Terms {
         let growth = &self.options.growth;
         let growth = growth.single.iter().map(|(_, factor)| *factor).chain(growth.all).fold(1.0, f64::max);
-        // As much CPU and memory as today, whatever the instance type.
+        // Keep at least the current CPU and memory, whatever the instance type.
         let floor = self.base.cluster.node_groups.iter().zip(&model.cluster.node_groups).map(|(today, new)| {
             let [old, new] = [today, new].map(|group| group.preferred().allocatable);
             let nodes = |old: u64, new: u64| (u64::from(today.desired) * old).div_ceil(new.max(1)) as u32;
@@ -291,7 +292,7 @@ impl Maker<'_> {
         Terms { floor, is_spread: self.keeps_services_up && loses_a_zone(model), growth }
     }
 
-    /// No reserve, then higher maximums and limits, which cost nothing, then capacity buffers too.
+    /// Returns the reserves to test: none, then higher maximums and limits, which are free, then also capacity buffers.
     fn reserves(&self, pools: &Pools<'_>) -> Vec<Reserve> {
         let limits = pools.higher_limits(&self.source, self.scenario);
         let name = if limits.sets.is_empty() { "a higher maximum" } else { "higher limits" };
@@ -352,10 +353,11 @@ impl Maker<'_> {
         let mut name = name_of(&model, sets, &types);
         name.extend(reserve.name.iter().map(|reserve| format!(" with {reserve}")));
         name.extend(family.sets().iter().map(|set| format!(", {set}")));
-        let own = [("nodes".to_owned(), nodes.to_string()), ("instance_type".to_owned(), instance_type.clone())];
+        let size_settings =
+            [("nodes".to_owned(), nodes.to_string()), ("instance_type".to_owned(), instance_type.clone())];
         Ok(Choice {
             name,
-            settings: own.into_iter().chain(family.settings.iter().cloned()).collect(),
+            settings: size_settings.into_iter().chain(family.settings.iter().cloned()).collect(),
             nodes,
             instance_type,
             changes,
@@ -405,8 +407,8 @@ impl Maker<'_> {
     }
 
     fn notes(&self, grown: &Plan) -> Vec<String> {
-        let [today, then] =
-            [&self.base.plan, grown].map(|plan| plan.deployments.iter().map(|of| u64::from(of.replicas)).sum::<u64>());
+        let [today, then] = [&self.base.plan, grown]
+            .map(|plan| plan.deployments.iter().map(|workload| u64::from(workload.replicas)).sum::<u64>());
         let groups = &self.base.cluster.node_groups;
         let names: Vec<&str> = self.chosen.iter().map(|index| &*groups[*index].name).collect();
         let verb = if names.len() == 1 { "is" } else { "are" };

@@ -1,15 +1,15 @@
-//! Where the verdict of a sweep changes, and what else changes there.
+//! Finds the cliffs of a sweep, where the verdict changes, and the metrics that change there.
 
 use super::Line;
 use reports::{Cell, Column, Sentence};
 use serde_json::{Value, json};
 use sim_study::{Judged, Unit};
 
-/// Measures that are named at a cliff, and lines that get a sentence.
+/// The maximum number of metrics that are named at a cliff, and of lines that get a sentence.
 const CHANGES: usize = 4;
 const LINES: usize = 12;
 
-/// A sentence for each line; then, of the first cliff, its reason and what changes there.
+/// Returns a sentence for each line, then the cause of the first cliff and the metrics that change there.
 pub(super) fn sentences(lines: &[Line<'_>], columns: &[Column]) -> Vec<Sentence> {
     let mut sentences: Vec<Sentence> = lines.iter().take(LINES).map(verdicts).collect();
     if lines.len() > LINES {
@@ -22,14 +22,14 @@ pub(super) fn sentences(lines: &[Line<'_>], columns: &[Column]) -> Vec<Sentence>
     sentences
 }
 
-/// Every cliff, for programs.
+/// Returns all cliffs as JSON.
 pub(super) fn named(lines: &[Line<'_>]) -> Value {
     let all = lines.iter().flat_map(|line| cliffs(&line.outcomes()).into_iter().map(move |cliff| (line, cliff)));
     all.map(|(line, [from, to])| json!({"path": line.path, "given": line.given, "from": line.points[from].0, "to": line.points[to].0}))
         .collect()
 }
 
-/// The measures that differ between two points by more than their intervals, the largest change first.
+/// Returns the metrics whose confidence intervals do not overlap between two points, largest change first.
 pub(super) fn changes<'c>(before: &'c [Cell], after: &'c [Cell]) -> Vec<(&'c Cell, &'c Cell)> {
     let pairs = before.iter().filter_map(|old| Some((old, after.iter().find(|new| new.measure == old.measure)?)));
     let mut changes: Vec<_> = pairs.filter(|(old, new)| step(old, new) > 0.0).collect();
@@ -37,7 +37,7 @@ pub(super) fn changes<'c>(before: &'c [Cell], after: &'c [Cell]) -> Vec<(&'c Cel
     changes
 }
 
-/// The relative size of a step, 0 to 1; 0 where the intervals overlap, and for prices.
+/// Returns the relative size of a step, from 0 to 1. It is 0 for overlapping intervals and for costs.
 fn step(old: &Cell, new: &Cell) -> f64 {
     let overlap = old.interval.zip(new.interval).is_some_and(|(a, b)| a[0] <= b[1] && b[0] <= a[1]);
     match old.value.zip(new.value) {
@@ -47,7 +47,7 @@ fn step(old: &Cell, new: &Cell) -> f64 {
     }
 }
 
-/// For each change of the verdict, the last decided point before it and the first one after it.
+/// Returns the last decided point before and the first after each change of the verdict.
 fn cliffs(outcomes: &[Judged]) -> Vec<[usize; 2]> {
     let decided: Vec<usize> =
         (0..outcomes.len()).filter(|at| matches!(outcomes[*at], Judged::Met | Judged::Missed)).collect();
@@ -95,11 +95,13 @@ fn at_the_cliff(line: &Line<'_>, cliff: [usize; 2]) -> impl Iterator<Item = Sent
     let is_new = |(old, _): &(&Cell, &Cell)| before.row.cells.iter().all(|cell| cell.measure != old.measure);
     let others = changes(&before.measures, &after.measures).into_iter().filter(is_new);
     let all = changes(&before.row.cells, &after.row.cells).into_iter().chain(others);
-    let told = all.take(CHANGES).map(|(old, new)| from_to(old, new)).reduce(|all, next| format!("{all}; {next}"));
-    why.into_iter().chain(told.map(|told| Sentence::answer(None, format!("At the threshold: {told}"))))
+    let description =
+        all.take(CHANGES).map(|(old, new)| from_to(old, new)).reduce(|all, next| format!("{all}; {next}"));
+    why.into_iter()
+        .chain(description.map(|description| Sentence::answer(None, format!("At the threshold: {description}"))))
 }
 
-/// Where a figure jumps most between two neighbours, though no verdict changes.
+/// Describes the largest jump of a metric between adjacent points, for a sweep whose verdict never changes.
 fn largest_step(lines: &[Line<'_>], columns: &[Column]) -> Option<Sentence> {
     let neighbours = lines.iter().flat_map(|line| line.points.windows(2)).map(|pair| [&pair[0].1.row, &pair[1].1.row]);
     let steps =
@@ -130,21 +132,21 @@ mod tests {
     use reports::Row;
 
     #[test]
-    fn a_cliff_lies_between_decided_points_and_open_ones_are_named() {
-        for (outcomes, wanted) in [
+    fn cliff_is_between_decided_points_and_inconclusive_points_are_listed() {
+        for (outcomes, expected) in [
             ([Missed, Open, Met], "The objectives are missed up to n=7 and met from n=9 (inconclusive at n=8)"),
             ([Open, Met, Met], "The objectives are met at n=8, 9 and inconclusive at n=7"),
             ([Met, Met, Met], "The objectives are met for every value of n from 7 to 9"),
             ([Met, Missed, Met], "The objectives are met at n=7, 9 and missed at n=8, with no single threshold"),
         ] {
-            let points = outcomes.map(|of| Point {
-                row: Row { outcome: Some(of), ..Row::default() },
+            let points = outcomes.map(|outcome| Point {
+                row: Row { outcome: Some(outcome), ..Row::default() },
                 measures: vec![],
                 warnings: vec![],
             });
             let line =
                 Line { given: String::new(), path: "n", points: ["7", "8", "9"].into_iter().zip(&points).collect() };
-            assert_eq!(verdicts(&line).text, wanted);
+            assert_eq!(verdicts(&line).text, expected);
         }
     }
 }

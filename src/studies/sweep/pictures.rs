@@ -1,4 +1,4 @@
-//! The pictures of a sweep: a response curve for one path, a heat map for several.
+//! The charts of a sweep: a response curve for one path, and a heat map for several.
 
 use super::Line;
 use reports::chart::{Axis, Curve, Diagram, Dot, Grid, Scatter, Tile};
@@ -6,12 +6,13 @@ use reports::{Cell, Column};
 use sim_eks::quantity::parse_duration;
 use sim_study::{Better, Objective, Unit};
 
-/// Curves that a reader can tell apart.
+/// The maximum number of curves in a chart.
 const CURVES: usize = 4;
 
-/// Pictures of each column, the most telling first.
+/// Returns the charts of each column, most informative first.
 pub(super) fn pictures(lines: &[Line<'_>], columns: &[Column], objectives: &[Objective]) -> Vec<Diagram> {
-    let order = reports::by_interest(columns.len(), lines.iter().flat_map(|line| &line.points).map(|(_, of)| &of.row));
+    let order =
+        reports::by_interest(columns.len(), lines.iter().flat_map(|line| &line.points).map(|(_, point)| &point.row));
     let of_column = |at: usize| {
         let map = (lines.len() > 1).then(|| heat_map(lines, at, &columns[at]));
         map.into_iter().chain(curves(lines, at, &columns[at], objectives.get(at)))
@@ -39,28 +40,31 @@ fn curves(lines: &[Line<'_>], at: usize, column: &Column, objective: Option<&Obj
     }))
 }
 
-/// Rising numbers and times lie to scale as long as their names find room; other values at equal distances.
+/// Returns the x positions: to scale for ascending numbers and durations if their labels fit, and evenly spaced
+/// otherwise.
 fn places(line: &Line<'_>) -> Vec<f64> {
     let number = |text: &str| text.parse().ok().or_else(|| Some(parse_duration(text).ok()?.as_secs_f64()));
     let numbers: Option<Vec<f64>> = line.points.iter().map(|(value, _)| number(value)).collect();
-    let has_room = |all: &Vec<f64>| {
+    let labels_fit = |all: &Vec<f64>| {
         let span = all[all.len() - 1] - all[0];
         span > 0.0 && all.windows(2).all(|pair| pair[1] - pair[0] > span / 25.0)
     };
-    numbers.filter(has_room).unwrap_or_else(|| (0..line.points.len()).map(|at| at as f64).collect())
+    numbers.filter(labels_fit).unwrap_or_else(|| (0..line.points.len()).map(|at| at as f64).collect())
 }
 
-/// The worse a figure, the stronger its tint.
+/// Builds a heat map in which worse values have a stronger tint.
 fn heat_map(lines: &[Line<'_>], at: usize, column: &Column) -> Diagram {
     let values = cells(lines, at).filter_map(|cell| cell.value);
     let (low, high) = values.fold((f64::MAX, f64::MIN), |(low, high), value| (low.min(value), high.max(value)));
-    let best = if sim_eks::measures::find(&column.name).is_some_and(|of| of.better == Better::Up) { high } else { low };
+    let best =
+        if sim_eks::measures::find(&column.name).is_some_and(|entry| entry.better == Better::Up) { high } else { low };
     let tile = |cell: &Cell| match cell.value {
         Some(value) if high > low => Tile::of(cell, (value - best).abs() / (high - low)),
         _ => Tile::of(cell, f64::from(u8::from(cell.is_unfinished))),
     };
-    let row =
-        |line: &Line<'_>| (line.given.clone(), line.points.iter().map(|(_, of)| tile(&of.row.cells[at])).collect());
+    let row = |line: &Line<'_>| {
+        (line.given.clone(), line.points.iter().map(|(_, entry)| tile(&entry.row.cells[at])).collect())
+    };
     Diagram::Grid(Grid {
         title: format!("{}, by {}", column.heading, lines[0].path),
         columns: lines[0].points.iter().map(|(value, _)| (*value).to_owned()).collect(),

@@ -1,4 +1,4 @@
-//! Remedies for pods without room: more or larger nodes, and node autoscalers.
+//! Remedies for unschedulable pods: more or larger nodes, and node autoscalers.
 
 use super::scenario::{affects_a_zone, surviving_share};
 use super::target::Workload;
@@ -10,12 +10,12 @@ use std::collections::BTreeSet;
 
 /// The fraction of a node that pods can be expected to fill. Assumed.
 const PACKING: f64 = 0.9;
-/// The least growth of a node group that is worth a trial.
+/// The smallest growth factor of a node group that is worth testing.
 const LEAST_GROWTH: f64 = 1.1;
-/// The sizes of instance types that double from one to the next.
+/// Instance sizes, each twice as large as the previous one.
 const SIZES: [&str; 8] = ["small", "medium", "large", "xlarge", "2xlarge", "4xlarge", "8xlarge", "16xlarge"];
 
-/// The causes that spare nodes remove, because then no node has to be launched.
+/// The causes that spare nodes remove, because no node has to be launched.
 const LACK_OF_ROOM: &[Cause] = &[
     Cause::NoSpareCapacity,
     Cause::InstanceCapacity,
@@ -36,7 +36,7 @@ pub(super) const MORE_NODES: Kind = Kind {
     edits: |target| more_nodes(target, 1.0),
 };
 
-/// For where the requests alone understate the need, as with anti-affinity or the loss of many nodes.
+/// A larger step for cases where requests understate the need, such as anti-affinity or the loss of many nodes.
 pub(super) const MANY_MORE_NODES: Kind = Kind { edits: |target| more_nodes(target, 1.5), ..MORE_NODES };
 
 pub(super) const LARGER_NODES: Kind = Kind {
@@ -84,14 +84,14 @@ pub(super) fn edit_group<K: AsRef<str>>(group: &NodeGroup, keys: impl IntoIterat
     Edit::in_list(if group.pool.is_some() { "node_pools" } else { "cluster.node_groups" }, &group.name, keys)
 }
 
-/// The target's Auto Scaling groups: those that have nodes, if any has.
+/// Returns the target's Auto Scaling groups. Empty groups are skipped unless all are empty.
 fn scalable<'m>(target: &Target<'m>) -> Vec<&'m NodeGroup> {
     let groups: Vec<&NodeGroup> = target.node_groups().into_iter().filter(|group| group.pool.is_none()).collect();
     let any_has_nodes = groups.iter().any(|group| group.desired > 0);
     groups.into_iter().filter(|group| group.desired > 0 || !any_has_nodes).collect()
 }
 
-/// The factor by which some groups must grow to hold the peak of the pods that can run nowhere else.
+/// Returns the factor by which `groups` must grow to hold the peak of the pods that can run nowhere else.
 fn needed_growth(target: &Target<'_>, groups: &[&NodeGroup]) -> f64 {
     let model = target.model;
     let is_confined = |workload: &Workload<'_>| {
@@ -106,17 +106,17 @@ fn needed_growth(target: &Target<'_>, groups: &[&NodeGroup]) -> f64 {
         let pod = [workload.requests.milli_cpu as f64, workload.requests.memory_mib as f64, 1.0];
         let replicas = f64::from(workload.peak_replicas());
         (0..3).for_each(|at| needed[at] += pod[at] * replicas);
-        // Large pods leave gaps that no other pod of theirs can use.
+        // Large pods fragment a node, so count whole pods too.
         let per_node = |group: &NodeGroup| (0..3).map(|at| room(model, group)[at] / pod[at]).fold(f64::MAX, f64::min);
-        let places: f64 = groups.iter().map(|group| per_node(group).floor() * nodes(group)).sum();
-        largest_share = largest_share.max(replicas / places.max(1.0));
+        let slots: f64 = groups.iter().map(|group| per_node(group).floor() * nodes(group)).sum();
+        largest_share = largest_share.max(replicas / slots.max(1.0));
     }
     let capacity = |at: usize| groups.iter().map(|group| room(model, group)[at] * nodes(group)).sum::<f64>().max(1.0);
     let used = (0..3).map(|at| needed[at] / capacity(at) / PACKING).fold(largest_share, f64::max);
     used / surviving_share(model)
 }
 
-/// The millicores, MiB and pods that a node has left beside the DaemonSets.
+/// Returns a node's allocatable millicores, MiB and pod slots, minus the DaemonSet overhead.
 fn room(model: &Model, group: &NodeGroup) -> [f64; 3] {
     let (node, daemons) = (group.preferred(), &model.cluster.daemon_sets);
     let cpu = node.allocatable.milli_cpu.saturating_sub(daemons.iter().map(|set| set.requests.milli_cpu).sum());
@@ -124,14 +124,15 @@ fn room(model: &Model, group: &NodeGroup) -> [f64; 3] {
     [cpu as f64, memory as f64, f64::from(node.max_pods.saturating_sub(daemons.len() as u32))]
 }
 
-/// A group's size after some growth: at least one node more, and equal in its zones if the scenario takes one.
+/// Returns a group's size after `growth`: at least one more node, and balanced across zones if the scenario fails a
+/// zone.
 fn grown(model: &Model, group: &NodeGroup, growth: f64) -> u32 {
     let nodes = (f64::from(group.desired.max(1)) * growth).ceil().min(100_000.0) as u32;
     let step = if affects_a_zone(model) { group.zones.len().max(1) as u32 } else { 1 };
     nodes.max(group.desired + 1).next_multiple_of(step)
 }
 
-/// The minimum follows where an autoscaler would remove the spare nodes.
+/// Raises the desired size, and also the minimum if an autoscaler would remove the spare nodes.
 fn more_nodes(target: &Target<'_>, margin: f64) -> Vec<Edit> {
     let (model, groups) = (target.model, scalable(target));
     let growth = needed_growth(target, &groups).max(LEAST_GROWTH) * margin;
@@ -144,15 +145,15 @@ fn more_nodes(target: &Target<'_>, margin: f64) -> Vec<Edit> {
     groups.iter().map(edit).collect()
 }
 
-/// For pods that fit no node: the first size of a group's own family that holds the largest of them.
+/// For pods that fit no node, picks the smallest size in the group's instance family that holds the largest of them.
 fn larger_nodes(target: &Target<'_>) -> Option<Edit> {
     let model = target.model;
-    let homeless =
+    let unschedulable =
         target.all_workloads().filter(|it| target.demand.fitting_groups[it.index].is_empty() && it.replicas > 0);
     let group = model.cluster.node_groups.iter().find(|group| group.pool.is_none() && group.taints.is_empty())?;
     let [cpu, memory, _] = room(model, group);
     let excess = |it: Workload<'_>| (it.requests.milli_cpu as f64 / cpu).max(it.requests.memory_mib as f64 / memory);
-    let excess = homeless.map(excess).fold(0.0, f64::max);
+    let excess = unschedulable.map(excess).fold(0.0, f64::max);
     let (family, size) = group.preferred().instance_type.split_once('.').filter(|_| excess > 1.0)?;
     let larger = SIZES.iter().skip_while(|other| **other != size).zip(0..);
     let (size, _) = larger.into_iter().find(|(_, doublings)| f64::from(1_u32 << doublings) >= excess)?;
@@ -170,8 +171,8 @@ fn higher_maximum(target: &Target<'_>) -> Vec<Edit> {
     let edit = |group: &&NodeGroup| match group.pool {
         Some(_) => higher_pool_limits(target, group),
         None => {
-            let most = maximum(model, group, growth);
-            edit_group(group, [format!("max={most}")]).showing(counted(most as usize, "node"))
+            let max_size = maximum(model, group, growth);
+            edit_group(group, [format!("max={max_size}")]).showing(counted(max_size as usize, "node"))
         }
     };
     let total = model.objects.node_autoscaling.cluster_autoscaler.max_nodes_total;
@@ -179,12 +180,12 @@ fn higher_maximum(target: &Target<'_>) -> Vec<Edit> {
     groups.iter().map(edit).chain([total]).collect()
 }
 
-/// The nodes of a failed zone count toward the maximum until they are gone.
+/// Returns a higher maximum size. The nodes of a failed zone count toward the maximum until they are terminated.
 fn maximum(model: &Model, group: &NodeGroup, growth: f64) -> u32 {
     grown(model, group, growth * LEAST_GROWTH).max(group.max + group.max.div_ceil(2)).min(100_000)
 }
 
-/// Twice each limit, and at least half as much again as the pods request at their peak.
+/// Doubles each NodePool limit, to at least 1.5 times the pods' peak requests.
 fn higher_pool_limits(target: &Target<'_>, group: &NodeGroup) -> Edit {
     let groups = &target.model.cluster.node_groups;
     let fits =
@@ -195,17 +196,17 @@ fn higher_pool_limits(target: &Target<'_>, group: &NodeGroup) -> Edit {
     let settings = target.model.objects.node_autoscaling.pools.get(&group.name);
     let vcpus = group.pool.as_ref().and_then(|pool| pool.cpu_limit);
     let vcpus = vcpus.map(|limit| (2 * limit).max(peak(|it| it.requests.milli_cpu).div_ceil(1000)).max(4));
-    let memory = settings.and_then(|own| own.memory_limit_mib);
+    let memory = settings.and_then(|pool_settings| pool_settings.memory_limit_mib);
     let memory = memory.map(|limit| (2 * limit).max(peak(|it| it.requests.memory_mib)).div_ceil(1024));
     let doubled = |limit: Option<u64>| limit.map(|limit| 2 * limit.max(1));
     let limits = [
         ("cpu_limit", vcpus, "", " vCPUs"),
         ("memory_limit", memory, "Gi", "Gi"),
-        ("node_limit", doubled(settings.and_then(|own| own.node_limit)), "", " nodes"),
-        ("gpu_limit", doubled(settings.and_then(|own| own.gpu_limit)), "", " GPUs"),
+        ("node_limit", doubled(settings.and_then(|pool_settings| pool_settings.node_limit)), "", " nodes"),
+        ("gpu_limit", doubled(settings.and_then(|pool_settings| pool_settings.gpu_limit)), "", " GPUs"),
     ];
-    let given = limits.into_iter().filter_map(|(key, limit, unit, words)| {
-        limit.map(|limit| (format!("{key}={limit}{unit}"), format!("{limit}{words}")))
+    let given = limits.into_iter().filter_map(|(key, limit, unit, suffix)| {
+        limit.map(|limit| (format!("{key}={limit}{unit}"), format!("{limit}{suffix}")))
     });
     let (keys, values): (Vec<String>, Vec<String>) = given.unzip();
     edit_group(group, keys).showing(values.join(", "))
@@ -218,21 +219,22 @@ fn cluster_autoscaler(target: &Target<'_>) -> Vec<Edit> {
     }
     let growth = needed_growth(target, &groups);
     let edit = |group: &&NodeGroup| {
-        let most = grown(model, group, growth * LEAST_GROWTH).max(group.max);
-        edit_group(group, [format!("max={most}")]).showing(format!("up to {most} nodes"))
+        let max_size = grown(model, group, growth * LEAST_GROWTH).max(group.max);
+        edit_group(group, [format!("max={max_size}")]).showing(format!("up to {max_size} nodes"))
     };
     std::iter::once(Edit::of_cluster(["autoscaler.kind=cluster-autoscaler"])).chain(groups.iter().map(edit)).collect()
 }
 
-/// Room for the pods that a workload gains, or for half of them, which makes up for one of three zones.
+/// Adds a buffer for the pods that a workload scales up by, or for half its replicas, which covers one of three zones.
 fn capacity_buffer(target: &Target<'_>) -> Vec<Edit> {
     let model = target.model;
     let has_karpenter = model.autoscaler.as_ref().is_some_and(|scaler| scaler.kind == AutoscalerKind::Karpenter);
     if !has_karpenter || !model.capacity_buffers.is_empty() {
         return Vec::new();
     }
-    let is_own = |workload: &Workload<'_>| workload.namespace != "kube-system" && workload.peak_replicas() > 0;
-    let workloads: Vec<Workload<'_>> = target.workloads().into_iter().filter(is_own).collect();
+    let is_user_workload =
+        |workload: &Workload<'_>| workload.namespace != "kube-system" && workload.peak_replicas() > 0;
+    let workloads: Vec<Workload<'_>> = target.workloads().into_iter().filter(is_user_workload).collect();
     let buffer = |(at, workload): (usize, &Workload<'_>)| {
         let pods = (workload.peak_replicas() - workload.replicas).max(workload.replicas.div_ceil(2));
         format!("{{name=\"spare-{at}\",deployment={:?},replicas={pods}}}", workload.full_name())
@@ -243,7 +245,7 @@ fn capacity_buffer(target: &Target<'_>) -> Vec<Edit> {
     vec![Edit::of_object(&super::list(&Vec::from_iter(names)), set)]
 }
 
-/// The nodes that its selector allows may all be in one zone.
+/// Adds a second autoscaler replica and removes its node selector, whose nodes may all be in one zone.
 fn standby_autoscaler(model: &Model) -> Option<Edit> {
     let pods = model.deployments.get(model.autoscaler.as_ref()?.deployment?)?;
     let second = (pods.replicas < 2).then_some("autoscaler.replicas=2");

@@ -1,4 +1,4 @@
-//! Remedies in a pod's containers: requests, limits, probes and images.
+//! Remedies for container settings: requests, limits, probes and images.
 
 use super::demand::{UTILIZATION, round_up};
 use super::scenario::happens;
@@ -10,12 +10,12 @@ use sim_eks::plan::{Change, Registry};
 /// The steps to which CPU (millicores) and memory (MiB) are rounded up.
 const CPU_STEP: u64 = 50;
 const MEMORY_STEP: u64 = 64;
-/// A memory limit leaves this factor above the peak.
+/// The ratio of a memory limit to the peak usage.
 const MEMORY_HEADROOM: f64 = 1.25;
-/// The period of a startup probe, and the least time that it allows, in seconds.
+/// The period of a startup probe and the minimum startup time that it allows, in seconds.
 const STARTUP_PERIOD_S: f64 = 10.0;
 const STARTUP_MIN_S: f64 = 300.0;
-/// The timeout in seconds and the failures of a probe that tolerates load.
+/// The timeout in seconds and the failure threshold of a probe that tolerates load.
 const PATIENT_TIMEOUT_S: f64 = 5.0;
 const PATIENT_FAILURES: u32 = 6;
 /// An image above this size in MiB is worth shrinking.
@@ -150,30 +150,31 @@ pub(super) const SMALLER_IMAGE: Kind = Kind {
     edits: |target| target.each_workload(smaller_image),
 };
 
-/// At least one core, below which a single thread is throttled in the middle of a request.
+/// Raises the CPU limit to at least one core. Below that, even a single thread is throttled during a request.
 fn higher_cpu_limit(workload: Workload<'_>) -> Option<Edit> {
     let doubled = 2.0 * workload.cpu_limit()? as f64;
     let limit = round_up(doubled.max(2.0 * workload.cpu_use()).max(1000.0), CPU_STEP);
     Some(workload.edit([format!("cpu_limit={limit}m")]).showing(format!("{limit}m")))
 }
 
-/// A saturated node divides its CPU by requests, so those that serve requests come first.
+/// Raises CPU requests to the usage. A saturated node shares its CPU by requests, so workloads that serve traffic go
+/// first.
 fn cpu_requests(target: &Target<'_>) -> Vec<Edit> {
     let has_traffic = target.model.has_traffic();
     let workloads = target.all_workloads().filter(|workload| !has_traffic || workload.server().is_some());
     let request = |workload: Workload<'_>| {
-        let wanted = round_up(workload.cpu_use() / UTILIZATION, CPU_STEP);
-        let request = wanted.min(workload.cpu_limit().unwrap_or(u64::MAX));
-        let is_short = wanted > CPU_STEP && request > workload.requests.milli_cpu;
+        let needed = round_up(workload.cpu_use() / UTILIZATION, CPU_STEP);
+        let request = needed.min(workload.cpu_limit().unwrap_or(u64::MAX));
+        let is_short = needed > CPU_STEP && request > workload.requests.milli_cpu;
         is_short.then(|| workload.edit([format!("cpu={request}m")]).showing(format!("{request}m")))
     };
     workloads.filter_map(request).collect()
 }
 
-/// Holds a workload that serves no requests, and uses more CPU than it requests, to its request.
+/// Limits a workload to its CPU request if it serves no traffic and uses more than it requests.
 fn neighbour_limit(workload: Workload<'_>) -> Option<Edit> {
     let limit = workload.requests.milli_cpu.max(2 * CPU_STEP);
-    let is_unbounded = workload.cpu_limit().is_none_or(|now| now > limit) && workload.cpu_use() > limit as f64;
+    let is_unbounded = workload.cpu_limit().is_none_or(|current| current > limit) && workload.cpu_use() > limit as f64;
     (is_unbounded && workload.server().is_none() && workload.model.has_traffic())
         .then(|| workload.edit([format!("cpu_limit={limit}m")]).showing(format!("{limit}m")))
 }
@@ -187,12 +188,12 @@ fn memory_request(workload: Workload<'_>) -> Option<Edit> {
 
 fn higher_memory_limit(workload: Workload<'_>) -> Option<Edit> {
     let (limit, peak) = (workload.control.memory.limit_mib?, workload.memory_use());
-    let wanted = if peak > limit { peak as f64 * MEMORY_HEADROOM } else { 2.0 * limit as f64 };
-    let limit = round_up(wanted, MEMORY_STEP);
+    let needed = if peak > limit { peak as f64 * MEMORY_HEADROOM } else { 2.0 * limit as f64 };
+    let limit = round_up(needed, MEMORY_STEP);
     Some(workload.edit([format!("memory_limit={limit}Mi")]).showing(format!("{limit}Mi")))
 }
 
-/// Twice the usual use, for a workload that leaks and would otherwise push its neighbours off the node.
+/// Limits a leaking workload to twice its normal usage, so that it does not get other pods evicted from the node.
 fn memory_limit(workload: Workload<'_>) -> Option<Edit> {
     let leaks =
         |change: &Change| matches!(change, Change::LeakMemory { deployment, .. } if *deployment == workload.index);
@@ -201,21 +202,25 @@ fn memory_limit(workload: Workload<'_>) -> Option<Edit> {
         .then(|| workload.edit([format!("memory_limit={limit}Mi")]).showing(format!("{limit}Mi")))
 }
 
-/// Allows twice the known start time, and twice what the probes allow now.
+/// Adds a startup probe that allows twice the known startup time, and twice what the current probes allow.
 fn startup_probe(workload: Workload<'_>) -> Option<Edit> {
     let (probe, _) = workload.main_container()?.probe_at_start()?;
-    let takes = workload.control.start.readiness.map_or(0.0, |start| start.answers_after.as_secs_f64());
-    let allowed = (2.0 * takes.max(probe.start_allowance().as_secs_f64())).max(STARTUP_MIN_S);
+    let startup_time = workload.control.start.readiness.map_or(0.0, |start| start.answers_after.as_secs_f64());
+    let allowed = (2.0 * startup_time.max(probe.start_allowance().as_secs_f64())).max(STARTUP_MIN_S);
     let failures = (allowed / STARTUP_PERIOD_S).ceil();
     let keys = [format!("startup_probe.period={STARTUP_PERIOD_S}s"), format!("startup_probe.failures={failures}")];
     Some(workload.edit(keys).showing(format!("up to {}s", failures * STARTUP_PERIOD_S)))
 }
 
-/// The liveness and the readiness probe, where they wait behind requests or a `load`.
+/// Returns the liveness and readiness probes that queue behind requests or a `load`.
 fn probes_under_load(workload: Workload<'_>) -> [Option<Probe>; 2] {
-    let of_load = workload.model.objects.cpu.workloads.get(&workload.full_name());
-    let of_load = of_load.map(|own| [own.liveness_probe, own.readiness_probe]);
-    workload.server().map(|(_, server)| [server.liveness_probe, server.readiness_probe]).or(of_load).unwrap_or_default()
+    let load_probes = workload.model.objects.cpu.workloads.get(&workload.full_name());
+    let load_probes = load_probes.map(|usage| [usage.liveness_probe, usage.readiness_probe]);
+    workload
+        .server()
+        .map(|(_, server)| [server.liveness_probe, server.readiness_probe])
+        .or(load_probes)
+        .unwrap_or_default()
 }
 
 fn patient(workload: Workload<'_>, key: &str, probe: Probe) -> Option<Edit> {
@@ -225,7 +230,7 @@ fn patient(workload: Workload<'_>, key: &str, probe: Probe) -> Option<Edit> {
     Some(workload.edit(timeout.into_iter().chain(failures)))
 }
 
-/// For a probe that notices a started program more than one default period late.
+/// Shortens the delay of a readiness probe that passes more than one default period after the application has started.
 fn earlier_readiness_probe(workload: Workload<'_>) -> Option<Edit> {
     let probe = workload.control.start.readiness?;
     let is_late = probe.passes_after().as_secs_f64() > probe.answers_after.as_secs_f64() + STARTUP_PERIOD_S;

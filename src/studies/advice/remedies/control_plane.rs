@@ -1,11 +1,11 @@
-//! Remedies for the load on the Kubernetes API, and for admission webhooks.
+//! Remedies for API server load and admission webhooks.
 
 use super::{Cause, Edit, Effort, Kind, Target};
 use reports::diagnosis::Subject;
 use sim_eks::plan::{Webhook, WorkloadCall, WorkloadClient};
 use sim_eks::quantity::Tier;
 
-/// The requests per second of kube-controller-manager's own clients, as the limit for a user's controller.
+/// The QPS limit for a user's controller. It equals the default of kube-controller-manager's clients.
 const QPS: u64 = 20;
 
 pub(super) const OWN_NODE: Kind = Kind {
@@ -85,7 +85,7 @@ fn each_client(target: &Target<'_>, needs_it: impl Fn(&WorkloadClient) -> bool, 
     clients(target).filter(|client| needs_it(client)).map(|it| Edit::in_list("clients", &it.name, keys)).collect()
 }
 
-/// Sets a key of the diagnosed webhooks that fail closed and need it.
+/// Sets `key` on the diagnosed webhooks that fail closed and satisfy `needs_it`.
 fn each_webhook(target: &Target<'_>, needs_it: impl Fn(&Webhook) -> bool, key: &str) -> Vec<Edit> {
     let strict = target.model.webhooks.iter().filter(|hook| !hook.ignores_failure && needs_it(hook));
     let diagnosed = strict.filter(|hook| target.includes(&Subject::Webhook(hook.name.clone())));

@@ -1,4 +1,4 @@
-//! What each workload needs at the peak of a scenario. Remedies compute their values from it.
+//! The peak resource demand of each workload in a scenario. Remedies compute their values from it.
 
 use super::scenario::surviving_share;
 use super::target::Workload;
@@ -6,21 +6,21 @@ use sim_eks::Model;
 use sim_eks::objects::{HorizontalPodAutoscaler, Metric, MetricResource, MetricTarget};
 use sim_eks::plan::{Change, Disturbance};
 
-/// The utilization of CPU and of workers that a pod is sized for. Assumed: queues grow quickly above it.
+/// The CPU and worker utilization that a pod is sized for. Assumed: queues grow quickly above it.
 pub(super) const UTILIZATION: f64 = 0.7;
-/// The CPU that a pod without a limit is taken to get, in millicores.
+/// The CPU that a pod without a limit is assumed to get, in millicores.
 const ONE_CORE: f64 = 1000.0;
-/// The response time with which the rate of closed-loop users is estimated, in seconds.
+/// The response time used to estimate the request rate of closed-loop users, in seconds.
 pub(super) const RESPONSE_S: f64 = 0.1;
 
-/// Facts about the Deployments and StatefulSets of one model, each by its index.
+/// The peak demand of a model's Deployments and StatefulSets, indexed by workload.
 pub(in crate::studies::advice) struct Demand {
     pub(super) autoscalers: Vec<Option<HorizontalPodAutoscaler>>,
-    /// The node groups and NodePools that its pods fit.
+    /// The node groups and NodePools that the workload's pods fit on.
     pub(super) fitting_groups: Vec<Vec<usize>>,
-    /// The CPU that all its pods use together, in millicores.
+    /// The total CPU usage of the workload's pods, in millicores.
     milli_cpu: Vec<f64>,
-    /// The number of pods whose workers its requests keep busy.
+    /// The number of pods whose workers the workload's traffic keeps fully busy.
     busy_pods: Vec<f64>,
 }
 
@@ -56,13 +56,13 @@ fn peak_load(model: &Model, index: usize) -> u64 {
 }
 
 impl Workload<'_> {
-    /// The CPU that one pod uses at the peak, in millicores.
+    /// Returns the peak CPU usage of one pod, in millicores.
     pub fn cpu_use(self) -> f64 {
-        let constant = self.model.objects.cpu.workloads.get(&self.full_name()).map_or(0, |own| own.main_milli);
+        let constant = self.model.objects.cpu.workloads.get(&self.full_name()).map_or(0, |usage| usage.main_milli);
         self.demand.milli_cpu[self.index] / f64::from(self.peak_replicas().max(1)) + constant as f64
     }
 
-    /// The memory that one pod is known to use at the peak, in MiB. A leak without an end does not count.
+    /// Returns the known peak memory usage of one pod, in MiB. An unbounded leak does not count.
     pub fn memory_use(self) -> u64 {
         let usual = self.control.memory.used_mib.unwrap_or(self.requests.memory_mib);
         let peaks = self.model.steps.iter().filter_map(|step| match &step.change {
@@ -75,7 +75,7 @@ impl Workload<'_> {
         peaks.fold(usual, u64::max)
     }
 
-    /// The most replicas that the scenario or its HorizontalPodAutoscaler asks for.
+    /// Returns the highest replica count that the scenario or the HorizontalPodAutoscaler sets.
     pub fn peak_replicas(self) -> u32 {
         let scaled = self.model.steps.iter().filter_map(|step| match step.change {
             Change::ScaleDeployment { deployment, replicas } if deployment == self.index => Some(replicas),
@@ -85,13 +85,14 @@ impl Workload<'_> {
         scaled.chain(autoscaled).fold(self.replicas, u32::max)
     }
 
-    /// The replicas that its HorizontalPodAutoscaler would ask for without a maximum; 0 unless that scales on CPU.
+    /// Returns the replicas that the HorizontalPodAutoscaler would set without a maximum, or 0 if it does not scale on
+    /// CPU.
     pub fn autoscaled_replicas(self) -> u32 {
         let per_pod = self.cpu_target().map(|target| target * self.requests.milli_cpu as f64);
         per_pod.filter(|cpu| *cpu > 0.0).map_or(0, |cpu| (self.demand.milli_cpu[self.index] / cpu).ceil() as u32)
     }
 
-    /// The CPU utilization at which its HorizontalPodAutoscaler aims, as a fraction of the request.
+    /// Returns the HorizontalPodAutoscaler's target CPU utilization, as a fraction of the request.
     pub fn cpu_target(self) -> Option<f64> {
         self.autoscaler()?.metrics.iter().find_map(|metric| match metric {
             Metric::Resource { resource: MetricResource::Cpu, target: MetricTarget::Utilization(target), .. } => {
@@ -101,7 +102,7 @@ impl Workload<'_> {
         })
     }
 
-    /// The replicas that serve its peak load, even without a zone that the scenario takes.
+    /// Returns the replicas needed for the peak load, even after the scenario's zone failure.
     pub fn needed_replicas(self) -> u32 {
         let cpu = self.cpu_limit().map_or(ONE_CORE.max(self.requests.milli_cpu as f64), |limit| limit as f64);
         let pods = (self.demand.milli_cpu[self.index] / cpu).max(self.demand.busy_pods[self.index]);

@@ -1,4 +1,4 @@
-//! Remedies for how pods leave: tolerations, disruption budgets, consolidation and rollouts.
+//! Remedies for pod disruptions: tolerations, PodDisruptionBudgets, consolidation and rollouts.
 
 use super::target::Workload;
 use super::{Cause, Edit, Effort, Kind, Target};
@@ -84,7 +84,7 @@ pub(super) const SHORTER_GRACE_PERIOD: Kind = Kind {
 
 fn shorter_toleration(target: &Target<'_>) -> Vec<Edit> {
     let model = target.model;
-    // Example pods have no table of their own; the default stands for the manifests that they represent.
+    // Example pods have no table of their own, so change the default, which represents their manifests.
     if model.notes.iter().any(|note| note.kind == NoteKind::Filled && note.field == "workload") {
         let is_long = model.parameters.node_lifecycle.toleration.as_secs_f64() > TOLERATION_S;
         let set = is_long.then(|| format!("node_lifecycle.toleration={TOLERATION_S}s"));
@@ -96,25 +96,27 @@ fn shorter_toleration(target: &Target<'_>) -> Vec<Edit> {
 
 fn toleration_keys(workload: Workload<'_>) -> Vec<String> {
     let timed = workload.template().into_iter().flat_map(|pod| &pod.timed_tolerations).enumerate();
-    let of_lost_nodes: Vec<_> = timed
+    let node_failure_tolerations: Vec<_> = timed
         .filter(|(_, it)| it.toleration.key.as_deref().is_none_or(|key| LOST_NODE_TAINTS.contains(&key)))
         .collect();
-    let long = of_lost_nodes.iter().filter(|(_, timed)| timed.duration.as_secs_f64() > TOLERATION_S);
+    let long = node_failure_tolerations.iter().filter(|(_, timed)| timed.duration.as_secs_f64() > TOLERATION_S);
     let mut keys: Vec<String> =
         long.map(|(index, _)| format!("timed_tolerations.{index}.duration={TOLERATION_S}s")).collect();
-    let is_covered =
-        |taint: &&str| of_lost_nodes.iter().any(|(_, it)| it.toleration.key.as_deref().is_none_or(|key| key == *taint));
-    let otherwise = workload.control.evicted_after.unwrap_or(workload.model.parameters.node_lifecycle.toleration);
-    if !LOST_NODE_TAINTS.iter().all(is_covered) && otherwise.as_secs_f64() > TOLERATION_S {
+    let is_covered = |taint: &&str| {
+        node_failure_tolerations.iter().any(|(_, it)| it.toleration.key.as_deref().is_none_or(|key| key == *taint))
+    };
+    let default_toleration =
+        workload.control.evicted_after.unwrap_or(workload.model.parameters.node_lifecycle.toleration);
+    if !LOST_NODE_TAINTS.iter().all(is_covered) && default_toleration.as_secs_f64() > TOLERATION_S {
         keys.push(format!("toleration_seconds={TOLERATION_S}"));
     }
     keys
 }
 
-/// A PodDisruptionBudget of a workload: its own shorthand, or a listed one.
+/// A workload's PodDisruptionBudget, from its shorthand keys or from the scenario's list.
 struct Budget<'m> {
     limit: Option<DisruptionBudget>,
-    /// The replicas of all workloads that it selects.
+    /// The total replicas of the workloads that the budget selects.
     pods: u32,
     listed: Option<&'m PodDisruptionBudget>,
     evicts_unhealthy: bool,
@@ -135,7 +137,7 @@ impl<'m> Budget<'m> {
         })
     }
 
-    /// The evictions that it allows while all pods are Ready.
+    /// Returns the disruptions allowed while all pods are Ready.
     fn allowed(&self) -> Option<u32> {
         Some(disruptions_allowed(self.limit?, self.pods, self.pods))
     }
@@ -156,18 +158,19 @@ impl<'m> Budget<'m> {
     }
 }
 
-/// Which workload a drain hits differs from run to run, so this covers all that have as few replicas as the diagnosed ones.
+/// Adds budgets to all workloads with no more replicas than the diagnosed ones, because a drain hits different
+/// workloads in each run.
 fn strict_budgets(target: &Target<'_>) -> Vec<Edit> {
-    let most = target.workloads().iter().map(|workload| workload.replicas).max().unwrap_or(0);
+    let max_replicas = target.workloads().iter().map(|workload| workload.replicas).max().unwrap_or(0);
     target
         .exposed_workloads()
         .into_iter()
-        .filter(|workload| workload.replicas <= most)
+        .filter(|workload| workload.replicas <= max_replicas)
         .filter_map(strict_budget)
         .collect()
 }
 
-/// Never a second budget: the Eviction API refuses every pod that two budgets select.
+/// Adds or tightens a budget. Never adds a second one, because the Eviction API rejects a pod that two budgets select.
 fn strict_budget(workload: Workload<'_>) -> Option<Edit> {
     match Budget::of(workload) {
         _ if workload.replicas < 2 => None,
@@ -176,12 +179,12 @@ fn strict_budget(workload: Workload<'_>) -> Option<Edit> {
     }
 }
 
-/// One pod for a budget that blocks every drain, and a quarter of the pods for one that slows it.
+/// Allows one disruption if the budget blocks drains, or a quarter of the pods if it only slows them.
 fn looser_budget(workload: Workload<'_>) -> Option<Edit> {
     let budget = Budget::of(workload)?;
     let allowed = budget.allowed()?;
-    let wanted = if allowed == 0 { 1 } else { budget.pods / 4 };
-    (wanted > allowed).then(|| budget.allowing(workload, wanted).showing(format!("maxUnavailable {wanted}")))
+    let desired = if allowed == 0 { 1 } else { budget.pods / 4 };
+    (desired > allowed).then(|| budget.allowing(workload, desired).showing(format!("maxUnavailable {desired}")))
 }
 
 fn evict_unhealthy(workload: Workload<'_>) -> Option<Edit> {
@@ -202,10 +205,11 @@ fn not_safe_to_evict(workload: Workload<'_>) -> Option<Edit> {
     (has_cluster_autoscaler && lacks_it).then(|| workload.edit(["safe_to_evict=false"]))
 }
 
-/// The strategy of a Deployment whose pods can run side by side: a volume serves one node only.
+/// Returns the update strategy of a Deployment whose pods can overlap. A volume prevents that: it attaches to one node.
 fn strategy(workload: Workload<'_>) -> Option<UpdateStrategy> {
     let applies = workload.control.kind == WorkloadKind::Deployment && !super::placement::has_volume(workload);
-    applies.then(|| workload.model.workload(workload.index).map(|own| own.rollout.strategy.clone()).unwrap_or_default())
+    applies
+        .then(|| workload.model.workload(workload.index).map(|spec| spec.rollout.strategy.clone()).unwrap_or_default())
 }
 
 fn surge_first(workload: Workload<'_>) -> Option<Edit> {
@@ -224,7 +228,7 @@ fn faster_rollout(workload: Workload<'_>) -> Option<Edit> {
     applies.then(|| workload.edit(["max_surge=50%"]))
 }
 
-/// The default after the preStop hook.
+/// Shortens the grace period to the preStop hook plus the default.
 fn shorter_grace_period(workload: Workload<'_>) -> Option<Edit> {
     let stop = workload.control.start.stop;
     let grace = stop.grace.unwrap_or(workload.model.parameters.pod.termination_grace).as_secs_f64();

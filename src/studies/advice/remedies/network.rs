@@ -1,4 +1,4 @@
-//! Remedies in the VPC, in cluster DNS and in dependencies outside the cluster.
+//! Remedies for the VPC, cluster DNS and external dependencies.
 
 use super::placement::keys_to_keep_apart;
 use super::replicas::replica_keys;
@@ -163,13 +163,13 @@ fn vpc_endpoints(model: &Model) -> Option<Edit> {
     let listed = model.cluster.network.vpc_endpoints.iter().map(|service| service.name());
     let others = [("ssm", karpenter.has_ssm_endpoint), ("sqs", karpenter.has_sqs_endpoint)];
     let present: Vec<&str> = listed.chain(others.into_iter().filter(|(_, has)| *has).map(|(name, _)| name)).collect();
-    let of_autoscaler: &[&str] = match model.autoscaler.as_ref().map(|autoscaler| &autoscaler.kind) {
+    let autoscaler_services: &[&str] = match model.autoscaler.as_ref().map(|autoscaler| &autoscaler.kind) {
         Some(AutoscalerKind::Karpenter) => &["eks", "ssm", "sqs"],
         Some(AutoscalerKind::ClusterAutoscaler { .. }) => &["autoscaling"],
         None => &[],
     };
-    let of_balancers = (!model.traffic.load_balancers.is_empty()).then_some("elasticloadbalancing");
-    let needed = NEEDED_BY_NODES.iter().chain(of_autoscaler).copied().chain(of_balancers);
+    let balancer_services = (!model.traffic.load_balancers.is_empty()).then_some("elasticloadbalancing");
+    let needed = NEEDED_BY_NODES.iter().chain(autoscaler_services).copied().chain(balancer_services);
     let missing: Vec<&str> = needed.filter(|service| !present.contains(service)).collect();
     let set = format!("network.vpc_endpoints={}", [&present[..], &missing].concat().join(","));
     (has_private_nodes(model) && !missing.is_empty()).then(|| Edit::of_object(&missing.join(", "), [set]))
@@ -179,7 +179,8 @@ fn host_range(address: IpAddr) -> String {
     format!("{address}/{}", if address.is_ipv4() { 32 } else { 128 })
 }
 
-/// Admits the clients in the VPC or a connected network that no rule admits. The list also repeats the ranges that it had.
+/// Allows the clients in the VPC or a connected network that no rule allows yet. The new list keeps the existing
+/// ranges.
 fn api_rule(target: &Target<'_>) -> Option<Edit> {
     let network = &target.model.cluster.network;
     let rules = network.control_plane_groups.iter().flat_map(|group| &network.security_groups[*group].inbound);
@@ -200,8 +201,8 @@ fn api_rule(target: &Target<'_>) -> Option<Edit> {
             ranges.push(range);
         }
     }
-    let own = network.security_groups.get(Network::CONTROL_PLANE_GROUP)?.inbound.iter();
-    let present = own.filter(|rule| rule.has_port(Network::API_PORT)).filter_map(|rule| match &rule.peer {
+    let inbound_rules = network.security_groups.get(Network::CONTROL_PLANE_GROUP)?.inbound.iter();
+    let present = inbound_rules.filter(|rule| rule.has_port(Network::API_PORT)).filter_map(|rule| match &rule.peer {
         Peer::Cidr(cidr) => Some(cidr.to_string()),
         Peer::Group(_) => None,
     });
@@ -209,7 +210,7 @@ fn api_rule(target: &Target<'_>) -> Option<Edit> {
     (!names.is_empty()).then(|| Edit::of_object(&super::list(&names), [set]).showing(ranges.join(", ")))
 }
 
-/// Opens the ports of the cluster's own webhooks to the control plane, in node groups whose rules close them.
+/// Opens the ports of in-cluster webhooks to the control plane, in node groups whose security groups block them.
 fn webhook_rules(model: &Model) -> Vec<Edit> {
     let network = &model.cluster.network;
     let name = |group: usize| network.security_groups[group].name.clone();
@@ -222,19 +223,23 @@ fn webhook_rules(model: &Model) -> Vec<Edit> {
         Peer::Group(group) => format!("{}-{} from {}", rule.from_port, rule.to_port, name(*group)),
     };
     let edit = |group: &NodeGroup| {
-        let rules = || group.security_groups.iter().flat_map(|own| &network.security_groups[*own].inbound);
+        let rules = || {
+            group.security_groups.iter().flat_map(|security_group| &network.security_groups[*security_group].inbound)
+        };
         let ports = model.webhooks.iter().filter(|hook| hook.deployment.is_some()).map(|hook| hook.port);
         let closed = ports.filter(|port| !rules().any(|rule| rule.has_port(*port) && from_control_plane(rule)));
         let source = name(*network.control_plane_groups.first()?);
         let new: Vec<String> = closed.map(|port| format!("{port} from {source}")).collect();
-        let own = network.security_groups.get(*group.security_groups.first()?).filter(|_| !new.is_empty())?;
-        let inbound = texts(own.inbound.iter().map(text).chain(new));
-        Some(Edit::in_list("network.security_groups", &own.name, [format!("inbound={inbound}")]))
+        let security_group =
+            network.security_groups.get(*group.security_groups.first()?).filter(|_| !new.is_empty())?;
+        let inbound = texts(security_group.inbound.iter().map(text).chain(new));
+        Some(Edit::in_list("network.security_groups", &security_group.name, [format!("inbound={inbound}")]))
     };
     model.cluster.node_groups.iter().filter_map(edit).collect()
 }
 
-/// Edits the endpoint's access as the cluster has it and as the scenario changes it. `edit` gives a key and its object.
+/// Edits the endpoint access of the cluster and of each change in the scenario. `edit` returns a setting and its
+/// display name.
 fn each_access(model: &Model, edit: impl Fn(&EndpointAccess) -> Option<(String, String)>) -> Vec<Edit> {
     let changed = changes(model).enumerate().filter_map(|(index, change)| match change {
         Change::EndpointAccess { access } => Some((format!("changes.{index}"), access)),
@@ -246,7 +251,7 @@ fn each_access(model: &Model, edit: impl Fn(&EndpointAccess) -> Option<(String, 
     vec![Edit::of_object(objects.first().map_or("", String::as_str), sets)]
 }
 
-/// Adds the NAT gateways, where nodes depend on them, and the clients on the internet that the diagnosis names.
+/// Allows the NAT gateways, if nodes depend on them, and the internet clients that the diagnosis names.
 fn allowed_ranges(target: &Target<'_>, access: &EndpointAccess) -> Option<(String, String)> {
     let model = target.model;
     let is_refused = |address: IpAddr| access.public && !access.public_cidrs.iter().any(|cidr| cidr.contains(&address));
@@ -256,9 +261,9 @@ fn allowed_ranges(target: &Target<'_>, access: &EndpointAccess) -> Option<(Strin
         ranges.push("nat-gateways".to_owned());
     }
     for client in &model.clients {
-        let is_asked =
+        let has_api_objective =
             model.objectives.iter().any(|it| it.measure.starts_with("api.") || it.measure.starts_with("ci."));
-        let is_named = is_asked || target.subjects.contains(&Subject::Client(client.name.clone()));
+        let is_named = has_api_objective || target.subjects.contains(&Subject::Client(client.name.clone()));
         if let ClientPlace::Internet(address) = client.place
             && is_named
             && is_refused(address)
@@ -287,15 +292,15 @@ fn has_private_nodes(model: &Model) -> bool {
     !model.cluster.fargate_profiles.is_empty() || model.cluster.node_groups.iter().any(is_private)
 }
 
-/// Whether the nodes, at their largest number and with all their interfaces, could use up a subnet.
+/// Returns whether the nodes could exhaust a subnet at their maximum count with all ENIs attached.
 fn may_lack_addresses(model: &Model) -> bool {
     let groups = &model.cluster.node_groups;
-    let most = |group: &NodeGroup| {
+    let max_addresses = |group: &NodeGroup| {
         u64::from(group.max) * u64::from(group.preferred().max_enis * group.preferred().ipv4_per_eni)
     };
-    let wanted: u64 = groups.iter().map(most).sum();
+    let needed: u64 = groups.iter().map(max_addresses).sum();
     let free = |subnet: &Subnet| subnet.free.map_or(1 << (32 - subnet.cidr.prefix_len()), u64::from);
-    groups.iter().flat_map(|group| subnets(model, group)).any(|subnet| free(subnet) < wanted)
+    groups.iter().flat_map(|group| subnets(model, group)).any(|subnet| free(subnet) < needed)
 }
 
 fn coredns_replicas(target: &Target<'_>) -> Option<Edit> {
@@ -315,7 +320,7 @@ fn standby(dependency: &Dependency) -> Vec<&'static str> {
         DependencyKind::Rds => vec!["type=rds-multi-az"],
         DependencyKind::Regional => Vec::new(),
         _ if dependency.standbys.is_empty() => vec!["standbys=1"],
-        // Its standbys share the primary's zone.
+        // The standbys are in the primary's zone.
         _ if dependency.depends_on_one_zone() => vec!["standby_zones=null", "zones=null", "standbys=1"],
         _ => Vec::new(),
     }

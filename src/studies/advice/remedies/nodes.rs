@@ -1,4 +1,4 @@
-//! Remedies in node groups and NodePools: zones, instance types, Spot, consolidation, repair and updates.
+//! Remedies for node groups and NodePools: zones, instance types, Spot, consolidation, repair and updates.
 
 use super::capacity::edit_group;
 use super::scenario::{affects_a_zone, happens, zone_count};
@@ -114,7 +114,7 @@ fn zone_names(model: &Model, in_cluster: bool) -> Vec<&str> {
     zones.map(|zone| zone.name.as_str()).collect()
 }
 
-/// Only where the groups together lack a zone: one group for each zone is a sound layout.
+/// Extends the groups to all zones, but only if together they miss a zone. One group per zone is a valid layout.
 fn all_zones(target: &Target<'_>) -> Vec<Edit> {
     let (model, groups) = (target.model, target.node_groups());
     let covered: BTreeSet<ZoneId> = groups.iter().flat_map(|group| group.zones.iter().copied()).collect();
@@ -141,13 +141,12 @@ fn third_zone(model: &Model) -> Option<Edit> {
     affects_a_zone(model).then(|| Edit::of_cluster([format!("cluster.zones={first},{second},{third}")]))
 }
 
-/// Another generation of the same size, where EC2 is short of the group's only type.
+/// Adds another generation of the same size if EC2 has no capacity for the group's only instance type.
 fn second_instance_type(model: &Model, group: &NodeGroup) -> Option<Edit> {
     let [only] = &group.offerings[..] else { return None };
-    let own = &only.instance_type;
-    let is_short =
-        |change: &Change| matches!(change, Change::CapacityShortage { instance_type: Some(short), .. } if short == own);
-    let (family, size) = own.split_once('.').filter(|_| group.pool.is_none() && happens(model, is_short))?;
+    let current_type = &only.instance_type;
+    let is_short = |change: &Change| matches!(change, Change::CapacityShortage { instance_type: Some(short), .. } if short == current_type);
+    let (family, size) = current_type.split_once('.').filter(|_| group.pool.is_none() && happens(model, is_short))?;
     let families = match (family.chars().next()?, only.arm) {
         ('t', false) => ["t3".to_owned(), "t3a".to_owned()],
         (category @ ('c' | 'm' | 'r'), true) => [format!("{category}6g"), format!("{category}7g")],
@@ -155,14 +154,17 @@ fn second_instance_type(model: &Model, group: &NodeGroup) -> Option<Edit> {
         _ => return None,
     };
     let other = format!("{}.{size}", families.iter().find(|other| *other != family)?);
-    Some(edit_group(group, ["instance_type=null".to_owned(), format!("instance_types={own},{other}")]).showing(other))
+    Some(
+        edit_group(group, ["instance_type=null".to_owned(), format!("instance_types={current_type},{other}")])
+            .showing(other),
+    )
 }
 
-/// A node group changes as a whole. In a NodePool that allows both, the diagnosed workloads ask for On-Demand.
+/// Switches a whole node group to On-Demand. In a NodePool that allows both, the diagnosed workloads select On-Demand.
 fn on_demand(target: &Target<'_>) -> Vec<Edit> {
     const LABEL: &str = "karpenter.sh/capacity-type";
     let offers = |group: &NodeGroup, spot: bool| group.offerings.iter().any(|offering| offering.spot == spot);
-    let of_groups =
+    let group_edits =
         each_group(target, |it| (it.pool.is_none() && offers(it, true)).then(|| edit_group(it, ["spot=false"])));
     let select = |workload: Workload<'_>| {
         let groups = &target.model.cluster.node_groups;
@@ -171,7 +173,7 @@ fn on_demand(target: &Target<'_>) -> Vec<Edit> {
         let applies = has_choice && workload.namespace != "kube-system" && !workload.node_selector.contains_key(LABEL);
         applies.then(|| workload.edit([format!("node_selector.{LABEL:?}=on-demand")]))
     };
-    [of_groups, target.each_workload(select)].concat()
+    [group_edits, target.each_workload(select)].concat()
 }
 
 fn no_rebalancing(model: &Model, group: &NodeGroup) -> Option<Edit> {
@@ -190,27 +192,27 @@ fn auto_repair(model: &Model, group: &NodeGroup) -> Option<Edit> {
     (group.managed && !group.auto_repair).then_some(edit)
 }
 
-/// Twice as many nodes at a time, and at least a third of the group.
+/// Doubles the nodes that are updated at a time, to at least a third of the group.
 fn faster_update(model: &Model, group: &NodeGroup) -> Option<Edit> {
-    let (index, now) = super::scenario::changes(model).enumerate().find_map(|(index, change)| match change {
+    let (index, current) = super::scenario::changes(model).enumerate().find_map(|(index, change)| match change {
         Change::UpdateNodeGroup { node_group, max_unavailable, .. } => {
             (model.cluster.node_groups[*node_group].name == group.name).then_some((index, *max_unavailable))
         }
         _ => None,
     })?;
-    let nodes = (2 * now).max(group.desired.div_ceil(3)).min(group.desired).min(100);
-    let edit = match now == group.max_unavailable {
+    let nodes = (2 * current).max(group.desired.div_ceil(3)).min(group.desired).min(100);
+    let edit = match current == group.max_unavailable {
         true => edit_group(group, [format!("max_unavailable={nodes}")])
             .or(edit_group(group, [format!("updateConfig.maxUnavailable={nodes}")])),
         false => Edit::of_object(&group.name, [format!("changes.{index}.max_unavailable={nodes}")]),
     };
-    (nodes > now).then(|| edit.showing(nodes))
+    (nodes > current).then(|| edit.showing(nodes))
 }
 
 fn unlimited_credits(model: &Model, group: &NodeGroup) -> Option<Edit> {
-    let own = model.objects.cpu.node_groups.get(&group.name).and_then(|limits| limits.has_unlimited_credits);
+    let configured = model.objects.cpu.node_groups.get(&group.name).and_then(|limits| limits.has_unlimited_credits);
     let instance_type = &group.preferred().instance_type;
-    let is_limited = is_burstable(instance_type) && !own.unwrap_or(!instance_type.starts_with("t2"));
+    let is_limited = is_burstable(instance_type) && !configured.unwrap_or(!instance_type.starts_with("t2"));
     is_limited.then(|| edit_group(group, ["cpu_credits=unlimited"]).or(edit_group(group, ["cpuCredits=unlimited"])))
 }
 

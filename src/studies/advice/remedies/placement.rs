@@ -1,4 +1,4 @@
-//! Remedies for where pods run: topology spread, affinity, node selectors and taints.
+//! Remedies for pod placement: topology spread, affinity, node selectors and taints.
 
 use super::scenario::{affects_a_zone, drains, loses_nodes, zone_count};
 use super::target::Workload;
@@ -71,33 +71,34 @@ pub(super) const ANY_NODE: Kind = Kind {
     edits: |target| target.each_workload(|workload| Some(any_node(workload))),
 };
 
-/// Whose replicas happen to be together differs from run to run, so this covers all that have as few as the diagnosed ones.
+/// Spreads all workloads with no more replicas than the diagnosed ones, because different replicas are co-located in
+/// each run.
 fn spread(target: &Target<'_>, key: &str) -> Vec<Edit> {
     if key != failure_domain(target.model) {
         return Vec::new();
     }
-    let most = target.workloads().iter().map(|workload| workload.replicas).max().unwrap_or(0);
+    let max_replicas = target.workloads().iter().map(|workload| workload.replicas).max().unwrap_or(0);
     let diagnosed: Vec<usize> = target.workloads().iter().map(|workload| workload.index).collect();
     let is_exposed = |workload: &Workload<'_>| {
-        let is_alike = workload.replicas <= most.min(2) && !has_volume(*workload);
+        let is_alike = workload.replicas <= max_replicas.min(2) && !has_volume(*workload);
         workload.replicas > 1 && (diagnosed.contains(&workload.index) || is_alike)
     };
     let exposed = target.exposed_workloads().into_iter().filter(is_exposed);
     exposed.map(|workload| workload.edit(spread_keys(workload, key))).collect()
 }
 
-/// The keys that keep two replicas apart in whatever the scenario takes away.
+/// Returns the settings that put two replicas into different failure domains of the scenario.
 pub(super) fn keys_to_keep_apart(workload: Workload<'_>) -> Vec<String> {
     spread_keys(workload, failure_domain(workload.model))
 }
 
-/// The node label of what the scenario takes away at once: a zone or a node.
+/// Returns the topology key of the scenario's failure domain: zone or hostname.
 fn failure_domain(model: &Model) -> &'static str {
     if affects_a_zone(model) && zone_count(model) > 1 { ZONE_LABEL } else { HOSTNAME_LABEL }
 }
 
-/// The keys of a required spread. It honours taints, because a failed zone would otherwise count as the emptiest one and
-/// keep replacements Pending.
+/// Returns the settings for a required spread. It honors taints, because a failed zone would otherwise count as the
+/// emptiest domain and keep replacement pods Pending.
 fn spread_keys(workload: Workload<'_>, key: &str) -> Vec<String> {
     const REQUIRED: [&str; 3] = ["max_skew=1", "when_unsatisfiable=DoNotSchedule", "node_taints_policy=Honor"];
     let (shorthand, skew) = shorthand_spread(workload, key);
@@ -126,7 +127,8 @@ fn spread_over_usable_nodes(target: &Target<'_>) -> Vec<Edit> {
     target.each_workload(|workload| applies.then(|| relax_spread(workload, "node_taints_policy=Honor")))
 }
 
-/// Gives each required constraint a setting. A shorthand has no such key, and is replaced by the constraint it stands for.
+/// Applies `setting` to each required constraint. A shorthand has no such key, so it is replaced by the full
+/// constraint.
 fn relax_spread(workload: Workload<'_>, setting: &str) -> Edit {
     let is_about_taints = setting.starts_with("node_taints_policy");
     let mut keys = Vec::new();
@@ -151,7 +153,7 @@ fn relax_spread(workload: Workload<'_>, setting: &str) -> Edit {
     if has_min_domains { workload.edit(keys).showing("without minDomains") } else { workload.edit(keys) }
 }
 
-/// The shorthand for a spread over zones or nodes, and the skew that it allows the workload.
+/// Returns the shorthand key for a zone or node spread, and the workload's maxSkew in it.
 fn shorthand_spread(workload: Workload<'_>, key: &str) -> (&'static str, Option<u32>) {
     let placing = &workload.control.placing;
     match key {
@@ -168,7 +170,7 @@ fn constraint(index: usize, settings: &[&str]) -> Vec<String> {
     settings.iter().map(|setting| format!("topology_spread.{index}.{setting}")).collect()
 }
 
-/// Whether its pods are bound to a zone by a volume.
+/// Returns whether a volume binds the workload's pods to a zone.
 pub(super) fn has_volume(workload: Workload<'_>) -> bool {
     workload.control.volume_gib.is_some() || workload.template().is_some_and(|pod| !pod.volume_claims.is_empty())
 }
@@ -190,7 +192,7 @@ fn preferred_affinity(workload: Workload<'_>) -> Edit {
     workload.edit(keys)
 }
 
-/// Drops what ties the pods to zones. Rules that also require something else stay.
+/// Removes the rules that pin the pods to zones. Rules that also require something else are kept.
 fn any_zone(workload: Workload<'_>) -> Option<Edit> {
     let is_zone = |key: &str| canonical_label(key) == ZONE_LABEL;
     let mut keys = Vec::new();
@@ -219,7 +221,8 @@ fn any_node(workload: Workload<'_>) -> Edit {
     workload.edit(rules.into_iter().filter(|(_, is_there)| *is_there).map(|(key, _)| key))
 }
 
-/// For a workload that fits no node and tolerates nothing: the taints of the first group that its selector matches.
+/// For a workload that fits no node and has no tolerations, tolerates the taints of the first group that its selector
+/// matches.
 fn tolerate_taints(workload: Workload<'_>) -> Option<Edit> {
     let applies = workload.demand.fitting_groups[workload.index].is_empty() && workload.tolerations.is_empty();
     let mut tainted = workload.model.cluster.node_groups.iter().filter(|group| !group.taints.is_empty());

@@ -1,62 +1,62 @@
-//! A kind of remedy, applied to particular objects.
+//! A kind of remedy, applied to specific objects.
 
 use super::{Kind, Remedy, quoted};
 use reports::diagnosis::Cause;
 
-/// How much a remedy asks of the cluster's owner. The search tries them in this order.
+/// The effort that a remedy requires from the cluster owner. The search tests remedies in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::studies::advice) enum Effort {
     /// A field of a manifest or of the cluster's configuration.
     Setting,
     /// More pods, nodes or other resources that AWS bills.
     Capacity,
-    /// A new component, a change to a program, or a guarantee that is given up.
+    /// A new component, an application change, or the loss of a guarantee.
     Rework,
-    /// It hides the symptom and leaves the cause.
+    /// A change that hides the symptom without removing the cause.
     Workaround,
 }
 
 /// The settings of one object.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::studies::advice) struct Edit {
-    /// The object's name for people; empty for the cluster.
+    /// The object's display name; empty for the cluster.
     object: String,
-    /// The new value for people, where the remedy's title does not give it.
+    /// The new value for display, if the remedy's title does not include it.
     value: Option<String>,
     sets: Vec<String>,
-    /// The same for input that refuses `sets`, such as an eksctl file.
+    /// The fallback for input that rejects `sets`, such as an eksctl file.
     other_form: Vec<String>,
 }
 
-/// A change that is worth a trial.
+/// A change to test.
 #[derive(Clone)]
 pub(in crate::studies::advice) struct Proposal {
     pub kind: &'static Kind,
-    /// The diagnosed cause that it addresses.
+    /// The diagnosed cause that the change addresses.
     pub cause: Cause,
     edits: Vec<Edit>,
 }
 
-/// Names in a list beyond which the others are only counted.
+/// The maximum number of names that a list shows in full.
 const NAMES: usize = 4;
 
 impl Edit {
-    /// Settings of the cluster as a whole.
+    /// Creates an edit of cluster-wide settings.
     pub(super) fn of_cluster<S: Into<String>>(sets: impl IntoIterator<Item = S>) -> Edit {
         Edit::of_object("", sets)
     }
 
-    /// Settings, each with its whole path, that concern one object.
+    /// Creates an edit of one object from settings with full paths.
     pub(super) fn of_object<S: Into<String>>(object: &str, sets: impl IntoIterator<Item = S>) -> Edit {
         Edit { object: object.to_owned(), sets: sets.into_iter().map(Into::into).collect(), ..Edit::default() }
     }
 
-    /// Keys of the table `name` in a list of the scenario.
+    /// Creates an edit of the entry `name` in a list of the scenario.
     pub(super) fn in_list<K: AsRef<str>>(list: &str, name: &str, keys: impl IntoIterator<Item = K>) -> Edit {
         Edit::of_object(name, keys.into_iter().map(|key| format!("{list}.{}.{}", quoted(name), key.as_ref())))
     }
 
-    /// Adds settings, each with its whole path.
+    /// Adds settings with full paths.
     pub(super) fn and(mut self, sets: impl IntoIterator<Item = String>) -> Edit {
         self.sets.extend(sets);
         self
@@ -66,7 +66,7 @@ impl Edit {
         Edit { value: Some(value.to_string()), ..self }
     }
 
-    /// Falls back on the settings of `other` if the input refuses its own.
+    /// Falls back to the settings of `other` if the input rejects this edit's settings.
     pub(super) fn or(self, other: Edit) -> Edit {
         Edit { other_form: other.sets, ..self }
     }
@@ -81,15 +81,15 @@ impl Edit {
 }
 
 impl Proposal {
-    /// `None` if there is nothing to set.
+    /// Creates a proposal, or returns `None` if there is nothing to set.
     pub(super) fn new(kind: &'static Kind, cause: Cause, mut edits: Vec<Edit>) -> Option<Proposal> {
-        // Workloads that share an object, such as a PodDisruptionBudget, each ask for the same edit.
+        // Workloads that share an object, such as a PodDisruptionBudget, each produce the same edit.
         let mut seen = std::collections::BTreeSet::new();
         edits.retain(|edit| !edit.sets.is_empty() && seen.insert(edit.sets.clone()));
         (!edits.is_empty()).then_some(Proposal { kind, cause, edits })
     }
 
-    /// As an instruction: `set a higher CPU limit for web (1000m)`.
+    /// Returns the proposal as an instruction: `set a higher CPU limit for web (1000m)`.
     pub fn name(&self) -> String {
         let labels: Vec<String> = self.edits.iter().map(Edit::label).filter(|label| !label.is_empty()).collect();
         let is_of_workload = |edit: &Edit| edit.sets.iter().all(|set| set.starts_with("deployments."));
@@ -103,7 +103,7 @@ impl Proposal {
         }
     }
 
-    /// The arguments of `--set` that make it.
+    /// Returns the `--set` arguments that apply the proposal.
     pub fn sets(&self) -> Vec<String> {
         without_overridden(self.edits.iter().flat_map(|edit| edit.sets.iter().cloned()).collect())
     }
@@ -112,7 +112,7 @@ impl Proposal {
         Remedy { name: self.name(), sets: self.sets() }
     }
 
-    /// The part of it that the input can take; `None` if that is nothing.
+    /// Returns the proposal with only the edits that the input accepts, or `None` if it accepts none.
     pub fn accepted_by(&self, accepts: impl Fn(&[String]) -> bool) -> Option<Proposal> {
         let accepted = |edit: &Edit| {
             let sets = [&edit.sets, &edit.other_form].into_iter().find(|sets| !sets.is_empty() && accepts(sets))?;
@@ -121,7 +121,7 @@ impl Proposal {
         Proposal::new(self.kind, self.cause, self.edits.iter().filter_map(accepted).collect())
     }
 
-    /// Takes in an earlier change of the same kind, so that the two are reported as one.
+    /// Merges an earlier proposal of the same kind into this one, so that they are reported together.
     pub fn absorb(&mut self, earlier: &Proposal) {
         let mut edits = earlier.edits.clone();
         for edit in std::mem::take(&mut self.edits) {
@@ -134,7 +134,7 @@ impl Proposal {
     }
 }
 
-/// Leaves out each setting whose path a later one sets again.
+/// Removes each setting that a later one overrides.
 fn without_overridden(sets: Vec<String>) -> Vec<String> {
     let mut paths = std::collections::BTreeSet::new();
     let is_last = |set: &String| paths.insert(set.split('=').next().unwrap_or_default().to_owned());
@@ -143,7 +143,7 @@ fn without_overridden(sets: Vec<String>) -> Vec<String> {
     kept
 }
 
-/// `a, b and c`, or `a, b, c and 9 more`.
+/// Formats names as `a, b and c`, or `a, b, c and 9 more`.
 pub(in crate::studies::advice) fn list(names: &[String]) -> String {
     match names {
         [] => String::new(),

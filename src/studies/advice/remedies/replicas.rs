@@ -13,10 +13,10 @@ use sim_eks::quantity::counted;
 const WINDOWS_MIN: [f64; 2] = [30.0, 60.0];
 /// The lower CPU target of a HorizontalPodAutoscaler.
 const LOW_TARGET: f64 = 0.5;
-/// A quota leaves this factor above the peak, for the surge of a rollout and for pods that wait on a lost node.
+/// The ratio of a quota to the peak demand. It covers rollout surge and pods that are stuck on a lost node.
 const QUOTA_HEADROOM: f64 = 1.5;
 
-/// Images of programs that keep data. Two replicas of one are two different databases.
+/// Images of data stores. Two replicas of such an image would be two separate databases.
 const DATA_STORES: [&str; 13] = [
     "dynamodb-local",
     "elasticsearch",
@@ -33,7 +33,7 @@ const DATA_STORES: [&str; 13] = [
     "valkey",
 ];
 
-/// Words in the names of programs that would do their work twice with two replicas. Assumed.
+/// Words in the names of workloads that would duplicate their work with two replicas. Assumed.
 const SINGLETON_WORDS: [&str; 10] =
     ["beat", "celerybeat", "clock", "cron", "migrate", "migration", "migrations", "migrator", "scheduler", "singleton"];
 
@@ -103,7 +103,7 @@ pub(super) const QUOTA: Kind = Kind {
     edits: |target| target.model.objects.resource_quotas.iter().filter_map(|it| higher_quota(target, it)).collect(),
 };
 
-/// Whether a workload (`namespace/name`) is a StatefulSet, has a volume or runs a known data store.
+/// Returns whether a workload (`namespace/name`) is a StatefulSet, has a volume or runs a known data store.
 pub(in crate::studies::advice) fn keeps_data(model: &Model, name: &str) -> bool {
     let Some(index) = (0..model.deployments.len()).find(|index| model.workload_full_name(*index) == name) else {
         return false;
@@ -112,34 +112,34 @@ pub(in crate::studies::advice) fn keeps_data(model: &Model, name: &str) -> bool 
     let image =
         control.start.image.name.as_deref().and_then(|image| image.rsplit('/').next()?.split([':', '@']).next());
     control.kind == WorkloadKind::StatefulSet
-        || model.workload(index).is_some_and(|own| !own.template.volume_claims.is_empty())
+        || model.workload(index).is_some_and(|spec| !spec.template.volume_claims.is_empty())
         || image.is_some_and(|image| DATA_STORES.iter().any(|store| image.ends_with(store)))
 }
 
-/// Whether a workload (`namespace/name`) seems to be one that must not run twice, by its name or its strategy. `Recreate`
-/// and `maxSurge: 0` keep a second pod from running, but say nothing if the scenario is about that very rollout.
+/// Returns whether the name or strategy of a workload (`namespace/name`) suggests that it must not run twice.
+/// `Recreate` and `maxSurge: 0` prevent a second pod, but are ignored if the scenario tests that workload's rollout.
 pub(in crate::studies::advice) fn looks_like_singleton(model: &Model, name: &str) -> bool {
     let Some(index) = (0..model.deployments.len()).find(|index| model.workload_full_name(*index) == name) else {
         return false;
     };
     let planned = &model.deployments[index];
     let updates = |it: &Change| matches!(it, Change::UpdateDeployment { deployment } if *deployment == index);
-    let recreates = model.workload(index).is_some_and(|own| own.rollout.strategy == UpdateStrategy::Recreate);
+    let recreates = model.workload(index).is_some_and(|spec| spec.rollout.strategy == UpdateStrategy::Recreate);
     let never_overlaps = recreates || (planned.replicas == 1 && planned.control.max_surge == Some(0));
-    let is_named_so = planned.name.split(['-', '.']).any(|word| SINGLETON_WORDS.contains(&word));
-    is_named_so || (never_overlaps && !happens(model, updates))
+    let has_singleton_name = planned.name.split(['-', '.']).any(|word| SINGLETON_WORDS.contains(&word));
+    has_singleton_name || (never_overlaps && !happens(model, updates))
 }
 
-/// Not for what keeps data, which needs replication, nor for what must not run twice.
+/// Adds a second replica, except to stateful workloads, which need replication, and to singletons.
 fn second_replica(workload: Workload<'_>) -> Option<Edit> {
     let (model, name) = (workload.model, workload.full_name());
     let is_stateless = !keeps_data(model, &name) && !looks_like_singleton(model, &name);
-    let least = workload.autoscaler().map_or(workload.replicas, |hpa| hpa.min_replicas.min(workload.replicas));
-    (is_stateless && least == 1)
+    let min_replicas = workload.autoscaler().map_or(workload.replicas, |hpa| hpa.min_replicas.min(workload.replicas));
+    (is_stateless && min_replicas == 1)
         .then(|| workload.edit([replica_keys(workload, 2), keys_to_keep_apart(workload)].concat()))
 }
 
-/// Where the maximum held an autoscaler back, as many as it would ask for, so that it need not catch up.
+/// Adds replicas. If maxReplicas limited the autoscaler, uses its uncapped target, so that it need not scale up.
 fn more_replicas(target: &Target<'_>, workload: Workload<'_>) -> Option<Edit> {
     let autoscaled = if target.cause == Cause::HpaMaximum { workload.autoscaled_replicas() } else { 0 };
     let replicas = workload.needed_replicas().max(autoscaled).max(workload.replicas + workload.replicas.div_ceil(2));
@@ -147,7 +147,7 @@ fn more_replicas(target: &Target<'_>, workload: Workload<'_>) -> Option<Edit> {
     (workload.replicas > 0 && !shares_volume).then(|| workload.edit(replica_keys(workload, replicas)).showing(replicas))
 }
 
-/// Whether new pods would get work: there is some, and it does not all arrive over connections that stay on the old pods.
+/// Returns whether new pods would get load: there is some, and not all of it uses connections pinned to the old pods.
 fn can_use_more(target: &Target<'_>, workload: Workload<'_>) -> bool {
     let Some((index, _)) = workload.server() else { return workload.cpu_use() > 0.0 };
     let (model, traffic) = (target.model, &target.model.traffic);
@@ -159,7 +159,7 @@ fn can_use_more(target: &Target<'_>, workload: Workload<'_>) -> bool {
     is_pinned != [true] || traffic.sources.iter().any(|source| source.server == index)
 }
 
-/// The keys for at least this many replicas, whatever its HorizontalPodAutoscaler does.
+/// Returns the settings for at least `replicas` replicas, including the HorizontalPodAutoscaler's bounds.
 pub(super) fn replica_keys(workload: Workload<'_>, replicas: u32) -> Vec<String> {
     let mut keys = Vec::from_iter((workload.replicas < replicas).then(|| format!("replicas={replicas}")));
     if let Some(hpa) = workload.autoscaler() {
@@ -170,15 +170,17 @@ pub(super) fn replica_keys(workload: Workload<'_>, replicas: u32) -> Vec<String>
 }
 
 fn hpa_maximum(workload: Workload<'_>) -> Option<Edit> {
-    let now = workload.autoscaler()?.max_replicas;
-    let most = workload.autoscaled_replicas().max(workload.needed_replicas()).max(now + now.div_ceil(2));
-    Some(workload.edit([format!("hpa_max={most}")]).showing(most))
+    let current = workload.autoscaler()?.max_replicas;
+    let max_replicas =
+        workload.autoscaled_replicas().max(workload.needed_replicas()).max(current + current.div_ceil(2));
+    Some(workload.edit([format!("hpa_max={max_replicas}")]).showing(max_replicas))
 }
 
 fn hpa_window(workload: Workload<'_>) -> Option<Edit> {
-    let own = workload.autoscaler()?.behavior.as_ref().and_then(|behavior| behavior.scale_down.stabilization_window);
-    let now = own.unwrap_or(workload.model.parameters.hpa.scale_down_stabilization).as_secs_f64() / 60.0;
-    let minutes = WINDOWS_MIN.into_iter().find(|minutes| *minutes > now)?;
+    let configured =
+        workload.autoscaler()?.behavior.as_ref().and_then(|behavior| behavior.scale_down.stabilization_window);
+    let current = configured.unwrap_or(workload.model.parameters.hpa.scale_down_stabilization).as_secs_f64() / 60.0;
+    let minutes = WINDOWS_MIN.into_iter().find(|minutes| *minutes > current)?;
     Some(workload.edit([format!("hpa_scale_down.stabilization_window={minutes}m")]).showing(format!("{minutes}m")))
 }
 
@@ -194,7 +196,7 @@ fn parallel_pods(workload: Workload<'_>) -> Option<Edit> {
     (is_ordered && workload.peak_replicas() > 1).then(|| workload.edit(["pod_management=Parallel"]))
 }
 
-/// Raises each amount that leaves too little above what the namespace's workloads need at their peak.
+/// Raises each quota that leaves too little headroom above the peak demand of the namespace's workloads.
 fn higher_quota(target: &Target<'_>, quota: &ResourceQuota) -> Option<Edit> {
     target.workloads().iter().find(|workload| workload.namespace == quota.namespace)?;
     let workloads: Vec<Workload<'_>> = target.all_workloads().filter(|it| it.namespace == quota.namespace).collect();
@@ -209,13 +211,13 @@ fn higher_quota(target: &Target<'_>, quota: &ResourceQuota) -> Option<Edit> {
             _ => return None,
         };
         let peak: u64 = workloads.iter().map(|workload| per_pod(*workload) * u64::from(workload.peak_replicas())).sum();
-        let wanted = (peak as f64 * QUOTA_HEADROOM).ceil() as u64;
+        let needed = (peak as f64 * QUOTA_HEADROOM).ceil() as u64;
         let shown = if unit.is_empty() {
-            counted(wanted as usize, key.trim_end_matches('s'))
+            counted(needed as usize, key.trim_end_matches('s'))
         } else {
-            format!("{key} {wanted}{unit}")
+            format!("{key} {needed}{unit}")
         };
-        (wanted > *hard).then(|| (format!("{key}={wanted}{unit}"), shown))
+        (needed > *hard).then(|| (format!("{key}={needed}{unit}"), shown))
     };
     let (keys, values): (Vec<String>, Vec<String>) = quota.hard.iter().filter_map(raised).unzip();
     Some(

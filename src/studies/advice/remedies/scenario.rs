@@ -1,30 +1,30 @@
-//! What happens in a scenario, and which causes it can therefore show.
+//! Queries on a scenario's steps, and the causes that are possible in it.
 
 use reports::diagnosis::Cause;
 use sim_eks::plan::{Change, Disturbance, Victims};
 use sim_eks::{Model, Plan};
 
-pub(super) fn happens(plan: &Plan, is_meant: impl Fn(&Change) -> bool) -> bool {
-    plan.steps.iter().any(|step| is_meant(&step.change))
+pub(super) fn happens(plan: &Plan, predicate: impl Fn(&Change) -> bool) -> bool {
+    plan.steps.iter().any(|step| predicate(&step.change))
 }
 
-/// Whether a fault affects a zone or its nodes, or the cluster leaves one.
+/// Returns whether a fault affects a zone or its nodes, or the cluster is shifted away from a zone.
 pub(super) fn affects_a_zone(plan: &Plan) -> bool {
     happens(plan, |change| change.zone().is_some() || matches!(change, Change::ShiftCluster { .. }))
 }
 
-/// The number of zones that have subnets of the cluster.
+/// Returns the number of zones that have cluster subnets.
 pub(super) fn zone_count(plan: &Plan) -> usize {
     plan.cluster.zones.iter().filter(|zone| zone.in_cluster).count()
 }
 
-/// The fraction of evenly spread pods or nodes that a fault of one zone leaves; 1 without such a fault.
+/// Returns the fraction of evenly spread pods or nodes that survive a zone fault, or 1 without such a fault.
 pub(super) fn surviving_share(plan: &Plan) -> f64 {
     let zones = zone_count(plan) as f64;
     if affects_a_zone(plan) && zones > 1.0 { 1.0 - 1.0 / zones } else { 1.0 }
 }
 
-/// Whether nodes may turn NotReady with pods on them.
+/// Returns whether nodes may become NotReady while they have pods.
 pub(super) fn loses_nodes(plan: &Plan) -> bool {
     use Disturbance::{KubeletStop, NodeCredentials, Partition, Reboot, Stop, Termination};
     happens(plan, |change| match change {
@@ -36,7 +36,7 @@ pub(super) fn loses_nodes(plan: &Plan) -> bool {
     })
 }
 
-/// Whether nodes are drained, so that disruption budgets count.
+/// Returns whether nodes are drained, so that disruption budgets matter.
 pub(super) fn drains(plan: &Plan) -> bool {
     use Change::{DrainNodes, NewAmi, PatchFargate, ScaleNodeGroup, SpotReclaim, UpdateNodeGroup};
     happens(plan, |change| {
@@ -52,7 +52,7 @@ pub(super) fn drains(plan: &Plan) -> bool {
     })
 }
 
-/// The causes to suspect where no diagnosis explains a miss.
+/// Returns the causes to test when no diagnosis explains a miss.
 pub(in crate::studies::advice) fn possible_causes(model: &Model) -> Vec<Cause> {
     use Cause::*;
     let updates = happens(model, |change| matches!(change, Change::UpdateDeployment { .. }));
@@ -81,7 +81,7 @@ pub(in crate::studies::advice) fn possible_causes(model: &Model) -> Vec<Cause> {
     causes.into_iter().filter(|(is_possible, _)| *is_possible).flat_map(|(_, causes)| causes).copied().collect()
 }
 
-/// What people change in the run, in the order of time. That is usually the order of the scenario's `changes`, too.
+/// Returns the steps that are not faults, in time order. That is usually also the order of the scenario's `changes`.
 pub(super) fn changes(plan: &Plan) -> impl Iterator<Item = &Change> {
     plan.steps.iter().map(|step| &step.change).filter(|change| !change.is_fault())
 }

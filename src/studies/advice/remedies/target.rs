@@ -8,13 +8,13 @@ use sim_eks::plan::traffic::{Call, LoadBalancer, Server};
 use sim_eks::plan::{Deployment, NodeGroup};
 use std::collections::BTreeSet;
 
-/// A cause in a model, with the objects that have it.
+/// A cause in a model, with the affected objects.
 #[derive(Clone, Copy)]
 pub(in crate::studies::advice) struct Target<'m> {
     pub model: &'m Model,
     pub demand: &'m Demand,
     pub cause: Cause,
-    /// The diagnosed objects. If none is of the kind that a remedy changes, it takes all of that kind.
+    /// The diagnosed objects. If none is of the kind that a remedy changes, the remedy applies to all of that kind.
     pub subjects: &'m [Subject],
     /// Whether the missed metric covers all workloads.
     pub is_cluster_wide: bool,
@@ -35,21 +35,22 @@ impl<'m> Target<'m> {
         all.filter(move |workload| !model.is_bare(workload.index) && workload.control.job.is_none())
     }
 
-    /// The diagnosed workloads, and those behind the diagnosed load balancers, calls and webhooks.
+    /// Returns the diagnosed workloads, and those behind the diagnosed load balancers, calls and webhooks.
     pub(super) fn workloads(&self) -> Vec<Workload<'m>> {
         let named: BTreeSet<usize> = self.subjects.iter().flat_map(|subject| self.workloads_of(subject)).collect();
-        // A cause that is only suspected is no reason to change an add-on.
+        // A merely suspected cause does not justify changing an add-on.
         let is_suspect = |workload: &Workload<'_>| !self.subjects.is_empty() || workload.namespace != "kube-system";
-        let is_meant = |it: &Workload<'_>| if named.is_empty() { is_suspect(it) } else { named.contains(&it.index) };
-        self.all_workloads().filter(is_meant).collect()
+        let is_selected = |it: &Workload<'_>| if named.is_empty() { is_suspect(it) } else { named.contains(&it.index) };
+        self.all_workloads().filter(is_selected).collect()
     }
 
-    /// The same, but all workloads if the metric covers them all: which ones a fault hits differs from run to run.
+    /// Returns all workloads if the metric covers them all, because a fault hits different ones in each run. Otherwise
+    /// returns the diagnosed ones.
     pub(super) fn exposed_workloads(&self) -> Vec<Workload<'m>> {
         if self.is_cluster_wide { self.all_workloads().collect() } else { self.workloads() }
     }
 
-    /// An edit for each diagnosed workload that needs one.
+    /// Returns an edit for each diagnosed workload that needs one.
     pub(super) fn each_workload(&self, edit: impl Fn(Workload<'m>) -> Option<Edit>) -> Vec<Edit> {
         self.workloads().into_iter().filter_map(edit).collect()
     }
@@ -80,7 +81,7 @@ impl<'m> Target<'m> {
         server.map_or_else(Vec::new, |server| workloads_behind(model, server))
     }
 
-    /// The diagnosed node groups and NodePools, or else those that the diagnosed workloads can run on.
+    /// Returns the diagnosed node groups and NodePools, or else those that the diagnosed workloads can run on.
     pub(super) fn node_groups(&self) -> Vec<&'m NodeGroup> {
         let groups = &self.model.cluster.node_groups;
         let is_named = |group: &&NodeGroup| self.subjects.contains(&Subject::NodeGroup(group.name.clone()));
@@ -93,19 +94,19 @@ impl<'m> Target<'m> {
         fitting.into_iter().map(|index| &groups[index]).collect()
     }
 
-    /// The diagnosed load balancers, or else those of the diagnosed workloads. One that stands in for an entry which is
-    /// not modelled has no settings to change.
+    /// Returns the diagnosed load balancers, or else those of the diagnosed workloads. Skips placeholders for unmodeled
+    /// entry points, which have no settings to change.
     pub(super) fn load_balancers(&self) -> Vec<&'m LoadBalancer> {
         let settings = &self.model.objects.traffic.load_balancers;
         let workloads: Vec<usize> = self.workloads().iter().map(|workload| workload.index).collect();
-        let is_real = |balancer: &&LoadBalancer| !settings.get(&balancer.name).is_some_and(|own| own.is_stand_in);
+        let is_real = |balancer: &&LoadBalancer| !settings.get(&balancer.name).is_some_and(|entry| entry.is_stand_in);
         let is_diagnosed = |balancer: &&LoadBalancer| {
             workloads_behind(self.model, balancer.server).iter().any(|workload| workloads.contains(workload))
         };
         self.model.traffic.load_balancers.iter().filter(is_real).filter(is_diagnosed).collect()
     }
 
-    /// The calls that applications make themselves, without a proxy, to the diagnosed workloads.
+    /// Returns the direct calls, without a proxy, to the diagnosed workloads.
     pub(super) fn calls(&self) -> Vec<&'m Call> {
         let workloads: Vec<usize> = self.workloads().iter().map(|workload| workload.index).collect();
         let is_diagnosed =
@@ -114,14 +115,14 @@ impl<'m> Target<'m> {
         direct.filter(is_diagnosed).collect()
     }
 
-    /// Whether a client, dependency or webhook is diagnosed, or none of its kind is.
+    /// Returns whether a client, dependency or webhook is diagnosed, or no object of its kind is.
     pub(super) fn includes(&self, object: &Subject) -> bool {
         let is_same_kind = |subject: &Subject| std::mem::discriminant(subject) == std::mem::discriminant(object);
         self.subjects.contains(object) || !self.subjects.iter().any(is_same_kind)
     }
 }
 
-/// The workloads whose pods answer for a server, which may be a Service over several of them.
+/// Returns the workloads that back a server, which may be a Service that selects several.
 fn workloads_behind(model: &Model, server: usize) -> Vec<usize> {
     let servers = match model.traffic.is_shared_service(server) {
         true => model.service_members().swap_remove(server),
@@ -131,7 +132,7 @@ fn workloads_behind(model: &Model, server: usize) -> Vec<usize> {
 }
 
 impl<'m> Workload<'m> {
-    /// Sets keys of its table. The pods of a node autoscaler are described by the autoscaler's table.
+    /// Sets keys in the workload's table. A node autoscaler's pods are configured in the autoscaler's table.
     pub fn edit<K: AsRef<str>>(self, keys: impl IntoIterator<Item = K>) -> Edit {
         let model = self.model;
         let runs = |autoscaler: &Option<sim_eks::plan::NodeAutoscaler>| {
@@ -159,22 +160,22 @@ impl<'m> Workload<'m> {
         self.model.containers_of(self.index).iter().find(|container| container.is_main)
     }
 
-    /// The program in its pods that answers requests, with its index among the servers.
+    /// Returns the server that runs in the workload's pods, with its index.
     pub fn server(self) -> Option<(usize, &'m Server)> {
         let traffic = &self.model.traffic;
-        let is_own =
+        let runs_here =
             |(index, server): &(usize, &Server)| server.deployment == self.index && !traffic.is_shared_service(*index);
-        traffic.servers.iter().enumerate().find(is_own)
+        traffic.servers.iter().enumerate().find(runs_here)
     }
 
     pub fn autoscaler(self) -> Option<&'m HorizontalPodAutoscaler> {
         self.demand.autoscalers.get(self.index)?.as_ref()
     }
 
-    /// The CPU limit of its main container in millicores.
+    /// Returns the CPU limit of the main container, in millicores.
     pub fn cpu_limit(self) -> Option<u64> {
-        let of_container = self.main_container().and_then(|container| container.milli_cpu_limit);
-        of_container.or_else(|| self.server()?.1.cpu_limit_milli).filter(|limit| *limit > 0)
+        let container_limit = self.main_container().and_then(|container| container.milli_cpu_limit);
+        container_limit.or_else(|| self.server()?.1.cpu_limit_milli).filter(|limit| *limit > 0)
     }
 }
 

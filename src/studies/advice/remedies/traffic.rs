@@ -165,7 +165,7 @@ fn each_balancer(target: &Target<'_>, edit: impl Fn(&LoadBalancer) -> Option<Edi
     target.load_balancers().into_iter().filter_map(edit).collect()
 }
 
-/// Sets keys of all sources of traffic, and of the calls to the diagnosed workloads, whose client needs them.
+/// Sets `keys` on all traffic sources, and on calls to the diagnosed workloads, whose client satisfies `needs_it`.
 fn each_client(target: &Target<'_>, needs_it: impl Fn(&ClientPolicy) -> bool, keys: &[&str]) -> Vec<Edit> {
     let sources = target.model.traffic.sources.iter().filter(|source| needs_it(&source.client));
     let calls = target.calls().into_iter().filter(|call| needs_it(&call.client));
@@ -177,13 +177,13 @@ fn retries(model: &Model, client: &ClientPolicy) -> bool {
     client.retries.map_or(model.parameters.app_client.retries, u64::from) > 0
 }
 
-/// Whether a workload is diagnosed, or else whether the scenario replaces its pods.
+/// Returns whether the workload is diagnosed or, without a diagnosis, whether the scenario replaces its pods.
 fn is_suspect(target: &Target<'_>, workload: Workload<'_>) -> bool {
     let updates = |it: &Change| matches!(it, Change::UpdateDeployment { deployment } if *deployment == workload.index);
     !target.subjects.is_empty() || drains(target.model) || happens(target.model, updates)
 }
 
-/// The pod keeps serving until no new request arrives, and so does its sidecar.
+/// Adds a preStop sleep, so that the pod and its sidecar keep serving until no new requests arrive.
 fn pre_stop(target: &Target<'_>, workload: Workload<'_>) -> Option<Edit> {
     let (model, (server, _)) = (workload.model, workload.server()?);
     let (needed, stop) = (seconds_until_traffic_ends(model, server), workload.control.start.stop);
@@ -199,14 +199,14 @@ fn pre_stop(target: &Target<'_>, workload: Workload<'_>) -> Option<Edit> {
     if keys.is_empty() && native.is_none() {
         return None;
     }
-    // Without a gate an old pod now and then leaves before its replacement is a healthy target. That is too rare for the
-    // search to see, so the gate comes with the hook.
+    // Without a readiness gate, an old pod occasionally exits before its replacement is a healthy target. That is too
+    // rare for the search to detect, so the gate is added together with the hook.
     let gates: Vec<String> = (target.load_balancers().into_iter())
         .filter(|balancer| balancer.server == server && lacks_gate(balancer))
         .map(|balancer| format!("load_balancers.{}.readiness_gate=true", quoted(&balancer.name)))
         .collect();
     let extras = [(native.is_some(), ", with a native sidecar"), (!gates.is_empty(), ", with a readiness gate")];
-    let extras: String = extras.into_iter().filter(|(is_set, _)| *is_set).map(|(_, words)| words).collect();
+    let extras: String = extras.into_iter().filter(|(is_set, _)| *is_set).map(|(_, text)| text).collect();
     Some(workload.edit(keys).and(native).and(gates).showing(format!("{sleep}s{extras}")))
 }
 
@@ -215,7 +215,7 @@ fn lacks_gate(balancer: &LoadBalancer) -> bool {
     balancer.targets() == TargetType::Ip && !balancer.readiness_gate
 }
 
-/// From a pod's deletion to its last new request, rounded up to 5 s.
+/// Returns the time from a pod's deletion to its last new request, rounded up to 5 s.
 fn seconds_until_traffic_ends(model: &Model, server: usize) -> f64 {
     let layout = model.traffic_layout();
     let may_select = |service: usize| service == server || model.traffic.is_shared_service(service);
@@ -249,21 +249,23 @@ fn faster_checks(balancer: &LoadBalancer) -> Option<Edit> {
 
 fn reserved_capacity(model: &Model, balancer: &LoadBalancer) -> Option<Edit> {
     let sources = model.traffic.sources.iter();
-    let own =
+    let balancer_sources =
         sources.filter(|it| it.load_balancer.is_some_and(|at| model.traffic.load_balancers[at].name == balancer.name));
-    let peak = round_up(own.map(|source| source.demand.rates(RESPONSE_S)[1]).sum::<f64>() / UTILIZATION, 10);
+    let peak =
+        round_up(balancer_sources.map(|source| source.demand.rates(RESPONSE_S)[1]).sum::<f64>() / UTILIZATION, 10);
     (balancer.capacity? < peak as f64)
         .then(|| edit_balancer(balancer, [&format!("capacity={peak}/s")]).showing(format!("{peak} requests/s")))
 }
 
-/// Longer than any client or load balancer keeps an idle connection to the server.
+/// Makes the server's keep-alive timeout longer than the idle timeout of every client and load balancer.
 fn longer_keep_alive(workload: Workload<'_>) -> Option<Edit> {
     let (model, (index, server)) = (workload.model, workload.server()?);
     let balancers = model.traffic.load_balancers.iter().filter(|balancer| balancer.server == index);
-    let of_balancers = balancers.map(|balancer| balancer.idle_timeout.unwrap_or(model.parameters.alb.idle_timeout));
+    let balancer_timeouts =
+        balancers.map(|balancer| balancer.idle_timeout.unwrap_or(model.parameters.alb.idle_timeout));
     let calls = model.traffic.calls().filter(|call| call.to == index);
-    let of_proxies = calls.filter_map(|call| model.proxy_policy(&call.name)?.keep_alive);
-    let longest = of_balancers.chain(of_proxies).fold(model.parameters.app_client.idle_timeout, Ord::max);
+    let proxy_timeouts = calls.filter_map(|call| model.proxy_policy(&call.name)?.keep_alive);
+    let longest = balancer_timeouts.chain(proxy_timeouts).fold(model.parameters.app_client.idle_timeout, Ord::max);
     let seconds = longest.as_secs_f64().ceil() + KEEP_ALIVE_MARGIN_S;
     let is_short = server.keep_alive?.as_secs_f64() < seconds;
     is_short.then(|| workload.edit([format!("keep_alive={seconds}s")]).showing(format!("{seconds}s")))
@@ -279,12 +281,13 @@ fn keep_alive_pings(model: &Model) -> Edit {
 
 fn drop_abandoned(workload: Workload<'_>) -> Option<Edit> {
     let (index, server) = workload.server()?;
-    let drops = workload.model.objects.traffic.servers.get(&server.name).is_some_and(|own| own.drops_abandoned);
+    let drops =
+        workload.model.objects.traffic.servers.get(&server.name).is_some_and(|settings| settings.drops_abandoned);
     let is_gateway = workload.model.proxy_of(index).is_some_and(|proxy| !proxy.is_sidecar());
     (!drops && !is_gateway).then(|| workload.edit(["drops_abandoned=true"]))
 }
 
-/// For the Services that kube-proxy balances, where an objective is about cost.
+/// Sets `PreferClose` on the Services that kube-proxy balances, if there is a cost objective.
 fn prefer_close(model: &Model) -> Vec<Edit> {
     let traffic = &model.traffic;
     let is_about_cost = model.objectives.iter().any(|objective| objective.measure.starts_with("cost."));

@@ -1,4 +1,4 @@
-//! Whether a change is a step forward, and which of several is the best.
+//! Decides whether a change is an improvement, and picks the best of several.
 
 use super::{Search, Step};
 use crate::studies::advice::goals::NOTICEABLE;
@@ -6,34 +6,34 @@ use crate::studies::advice::leads::Lead;
 use crate::studies::advice::remedies::Effort;
 use crate::studies::advice::sample::Sample;
 
-/// The rise in a gap that counts as harm and not as the noise of a few runs.
+/// The smallest increase of a gap that counts as harm instead of sampling noise.
 const HARM: f64 = 0.15;
-/// Harm to an objective that is missed anyway counts this much, since a few runs of it scatter widely.
+/// The weight of harm to an objective that is already missed. It is below 1 because such a metric varies widely.
 const MISSED_WEIGHT: f64 = 0.4;
-/// A change that leaves less than this of what its cause had cost has removed the cause.
+/// A cause counts as removed if less than this fraction of its loss remains.
 const REMOVED: f64 = 0.5;
-/// Changes that achieve this much of the best one's gain are as good, and the cheapest of them is taken.
+/// Changes with at least this fraction of the best gain count as equally good, and the cheapest of them is chosen.
 const AS_GOOD: f64 = 0.8;
-/// The monthly price in US dollars at which rework is weighed against more capacity. Assumed.
+/// The monthly cost in US dollars that is charged for rework when comparing it with more capacity. Assumed.
 const REWORK_USD: f64 = 100.0;
 /// Prices that differ by less than this many US dollars are equal.
 const PRICE_STEP_USD: f64 = 10.0;
 
-/// What a change does to a sample.
+/// The effect of a change on a sample.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Progress {
-    /// The fall in the gaps of the failing objectives.
+    /// The total decrease of the failing objectives' gaps.
     gain: f64,
-    /// Whether it closes one of those gaps, and whether it closes all.
+    /// Whether the change closes one of those gaps, and whether it closes all.
     closes_one: bool,
     closes_all: bool,
-    /// The largest rise in the gap of any objective that was not failing, or in those of the failing ones together.
+    /// The largest increase of the gap of any objective that was not failing, or of the failing objectives' total.
     harm: f64,
-    /// The fall in the number of services that go down.
+    /// The decrease in the number of services that go down.
     outages_saved: f64,
-    /// Whether the cause that it addresses has gone, even if another one hides the gain.
+    /// Whether the addressed cause is gone, even if another cause hides the gain.
     removes_cause: bool,
-    /// Whether a rollout or an update that stalled without it completes.
+    /// Whether a rollout or an update completes that stalled without the change.
     completes_update: bool,
     usd_a_month: f64,
 }
@@ -55,39 +55,40 @@ impl Progress {
         self.does_its_job() && !self.is_harmful()
     }
 
-    /// Whether it gets a stalled update done and takes no service down. An update that stalls disturbs nothing, so the
-    /// other objectives may have been met only for that reason.
+    /// Returns whether the change unblocks a stalled update without taking a service down. A stalled update disrupts
+    /// nothing, so the other objectives may have been met only because it stalled.
     pub fn unblocks_update(&self) -> bool {
         self.completes_update && self.improves_objectives() && self.outages_saved >= 0.0
     }
 
-    /// Whether it solves one problem and makes another.
+    /// Returns whether the change solves one problem but causes another.
     pub fn trades_problems(&self) -> bool {
         self.does_its_job() && self.is_harmful()
     }
 }
 
 impl Search<'_> {
-    /// Compares two samples that differ by `sets`. What an objective does that these cannot affect is noise.
+    /// Compares two samples that differ by `sets`. Objectives that `sets` cannot affect are ignored as noise.
     pub(super) fn progress(&self, before: &Sample, after: &Sample, sets: &[String], lead: Option<&Lead>) -> Progress {
-        let (had, has) =
+        let (loss_before, loss_after) =
             lead.map_or((0.0, 0.0), |it| (it.amount_in(&before.diagnoses), it.amount_in(&after.diagnoses)));
         let mut progress = Progress {
             closes_all: true,
             outages_saved: before.outages - after.outages,
-            removes_cause: has < REMOVED * had,
+            removes_cause: loss_after < REMOVED * loss_before,
             completes_update: before.has_stalled_update() && !after.has_stalled_update(),
             usd_a_month: after.usd_a_month() - before.usd_a_month(),
             ..Progress::default()
         };
         for goal in self.goals.iter().filter(|goal| goal.depends_on(sets)) {
-            let (was, is) = (before.gap(goal, 1.0), after.gap(goal, 1.0));
-            if goal.is_failing && was > 0.0 {
-                progress.gain += was - is;
-                progress.closes_one |= is == 0.0;
-                progress.closes_all &= is == 0.0;
+            let (gap_before, gap_after) = (before.gap(goal, 1.0), after.gap(goal, 1.0));
+            if goal.is_failing && gap_before > 0.0 {
+                progress.gain += gap_before - gap_after;
+                progress.closes_one |= gap_after == 0.0;
+                progress.closes_all &= gap_after == 0.0;
             } else {
-                progress.harm = progress.harm.max((is - was) * if was > HARM { MISSED_WEIGHT } else { 1.0 });
+                progress.harm =
+                    progress.harm.max((gap_after - gap_before) * if gap_before > HARM { MISSED_WEIGHT } else { 1.0 });
             }
         }
         progress.harm = progress.harm.max(-progress.gain * MISSED_WEIGHT);
@@ -95,7 +96,7 @@ impl Search<'_> {
     }
 }
 
-/// The index of the best step forward: the cheapest of those that do about as much as any.
+/// Returns the index of the best improvement: the cheapest of those that are about as effective as the best.
 pub(super) fn best(steps: &[Step]) -> Option<usize> {
     let mut chosen: Vec<usize> = (0..steps.len()).filter(|at| steps[*at].progress.is_step_forward()).collect();
     let criteria: [fn(&Progress) -> f64; 3] = [
@@ -104,8 +105,8 @@ pub(super) fn best(steps: &[Step]) -> Option<usize> {
         |progress| progress.outages_saved.max(0.0),
     ];
     for criterion in criteria {
-        let most = chosen.iter().map(|at| criterion(&steps[*at].progress)).fold(0.0, f64::max);
-        chosen.retain(|at| criterion(&steps[*at].progress) >= AS_GOOD * most);
+        let highest = chosen.iter().map(|at| criterion(&steps[*at].progress)).fold(0.0, f64::max);
+        chosen.retain(|at| criterion(&steps[*at].progress) >= AS_GOOD * highest);
     }
     chosen.into_iter().min_by_key(|at| {
         let Step { version, progress, .. } = &steps[*at];

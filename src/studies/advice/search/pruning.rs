@@ -1,4 +1,4 @@
-//! Drops the changes that the others have made unnecessary, or that never did anything.
+//! Removes changes that have no effect or that other changes have made redundant.
 
 use super::Search;
 use crate::studies::advice::goals::NOTICEABLE;
@@ -6,22 +6,22 @@ use crate::studies::advice::remedies::Proposal;
 use crate::studies::advice::sample::{Sample, Version};
 use sim_study::{Findings, StudyError};
 
-/// A change stays if the cluster would use more than this of an allowed loss without it: a close call is no advice.
+/// A change is kept if the cluster would otherwise use more than this fraction of an allowed loss, which is too close.
 const MARGIN: f64 = 0.9;
-/// Where an objective stays missed, a change must take this much off its gap to be worth making.
+/// If an objective stays missed, a change must reduce its gap by at least this much to be kept.
 const WORTHWHILE: f64 = 0.15;
 
-/// What one change adds to the others.
+/// The marginal effect of one change.
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::studies::advice) struct Effect {
     pub usd_a_month: f64,
-    /// Whether an objective needs it. If not, it keeps services up.
+    /// Whether an objective requires the change. If not, it only keeps services up.
     pub serves_objectives: bool,
 }
 
 impl Search<'_> {
-    /// Runs the cluster without each change, the most demanding first, and drops it if nothing is lost. Those in `settled`
-    /// were needed on other runs, so only what has been added to one of them since can go.
+    /// Runs the cluster without each change, highest effort first, and drops the change if nothing gets worse. The
+    /// changes in `settled` were needed in other runs, so only later additions to them can be dropped.
     pub(super) fn prune(&mut self, settled: &[Proposal]) -> Result<(), StudyError> {
         let is_new = |change: &&Proposal| settled.iter().all(|old| old.sets() != change.sets());
         let mut new: Vec<Proposal> = self.current.changes.iter().filter(is_new).cloned().collect();
@@ -32,12 +32,12 @@ impl Search<'_> {
             let others =
                 self.current.changes.iter().filter_map(|it| if it.kind.title == title { earlier } else { Some(it) });
             let is_relied_on = self.current.changes.iter().any(|other| other.kind.relies_on(change.kind));
-            // The input refuses a later change without one that it builds on.
+            // The input rejects a later change without the change that it builds on.
             let Some(without) = self.version(others.cloned().collect()).filter(|_| !is_relied_on) else { continue };
             let samples = self.samples(&[self.current.clone(), without.clone()])?;
             let [with_it, without_it] = &samples[..] else { continue };
             let usd_a_month = with_it.usd_a_month() - without_it.usd_a_month();
-            // Short of meeting an objective, a change must save a larger part of the loss than it adds to the bill.
+            // Unless it meets an objective, a change must reduce the loss by a larger fraction than it raises the cost.
             let price = (usd_a_month / without_it.usd_a_month().max(1.0)).max(0.0);
             let serves_objectives = self.is_needed(&change, with_it, without_it, price);
             let keeps_up = !without_it.down.is_subset(&with_it.down)
@@ -65,8 +65,8 @@ impl Search<'_> {
         })
     }
 
-    /// Compares the verdicts before and after. Where an objective is missed by as much as before, the samples were lucky,
-    /// and the changes that were kept for it alone are dropped. Returns whether there were any.
+    /// Compares the verdicts before and after. If an objective is missed by as much as before, the samples were
+    /// misleading, and the changes kept only for that objective are dropped. Returns whether any were dropped.
     pub(in crate::studies::advice) fn drop_unconfirmed(
         &mut self,
         before: &Findings,
@@ -75,8 +75,8 @@ impl Search<'_> {
         let (model, sets) = (&self.original, self.current.sets());
         let mut is_any_unmoved = false;
         for goal in self.goals.iter_mut().filter(|goal| goal.depends_on(&sets)) {
-            let (was, is) = (goal.gap(model, before, 1.0), goal.gap(model, after, 1.0));
-            goal.is_unmoved = was > WORTHWHILE && was - is < WORTHWHILE;
+            let (gap_before, gap_after) = (goal.gap(model, before, 1.0), goal.gap(model, after, 1.0));
+            goal.is_unmoved = gap_before > WORTHWHILE && gap_before - gap_after < WORTHWHILE;
             is_any_unmoved |= goal.is_unmoved;
         }
         if is_any_unmoved {
@@ -90,8 +90,8 @@ impl Search<'_> {
         Ok(self.current.sets() != sets)
     }
 
-    /// Finds the price of all changes and the services that they keep up, on the same runs. An objective that is still
-    /// missed is out of reach, and is not pursued again.
+    /// Computes the cost of all changes and the services that they keep up, from paired runs. An objective that is
+    /// still missed is marked as out of reach and not pursued again.
     pub(super) fn conclude(&mut self) -> Result<(), StudyError> {
         let original = Version { changes: Vec::new(), model: self.original.clone() };
         let Some(after) = self.sample(&self.current.clone())? else { return Ok(()) };
