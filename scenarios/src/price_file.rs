@@ -18,10 +18,10 @@ const USD_MAX: f64 = 1000.0;
 
 const DOLLARS: [&str; 3] = ["$", "US$", "USD"];
 
-const WHAT: &str = "instance_type";
-const PRICE: &str = "usd_per_hour";
+const NAME_COLUMN: &str = "instance_type";
+const PRICE_COLUMN: &str = "usd_per_hour";
 /// The parameter that holds the prices of instance types.
-const OF_INSTANCES: &str = "cost.instance_prices";
+const INSTANCE_PRICES_PARAMETER: &str = "cost.instance_prices";
 
 /// The parameter overrides from a price file.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -40,15 +40,15 @@ pub fn read(path: &Path) -> Result<OwnPrices, InputErrors> {
     let file_error = |line: usize, why: String| InputErrors::from(InputError::new(path, line, "", why));
     let text = source::read(path, MIB_MAX, "a price file in CSV format")
         .map_err(|problem| file_error(problem.line, problem.why))?;
-    let table = Table::open(path, &text, |key| [WHAT, PRICE].contains(&key));
+    let table = Table::open(path, &text, |key| [NAME_COLUMN, PRICE_COLUMN].contains(&key));
     let place = |column: &'static str| {
         table.column(&[column])?.map(|(place, _)| place).ok_or_else(|| {
             let hint = did_you_mean(column, table.names.iter().map(String::as_str));
-            let problem = format!("missing column{hint}; expected the header {WHAT},{PRICE}");
+            let problem = format!("missing column{hint}; expected the header {NAME_COLUMN},{PRICE_COLUMN}");
             InputError::new(path, table.line, column, problem)
         })
     };
-    let places = match (place(WHAT), place(PRICE)) {
+    let places = match (place(NAME_COLUMN), place(PRICE_COLUMN)) {
         (Ok(item), Ok(price)) => [item, price],
         (item, price) => return Err(InputErrors::new([item.err(), price.err()].into_iter().flatten().collect())),
     };
@@ -64,7 +64,9 @@ pub fn read(path: &Path) -> Result<OwnPrices, InputErrors> {
     if reader.instances.is_empty() && reader.services.is_empty() {
         return Err(file_error(
             0,
-            format!("the file has no prices; expected a row such as m5.large,0.081 below the header {WHAT},{PRICE}"),
+            format!(
+                "the file has no prices; expected a row such as m5.large,0.081 below the header {NAME_COLUMN},{PRICE_COLUMN}"
+            ),
         ));
     }
     Ok(reader.into_prices())
@@ -163,7 +165,7 @@ impl<'a> Reader<'a> {
         let mut sets: Vec<String> = self.services.iter().map(|(path, (_, usd))| format!("{path}={usd}")).collect();
         if !self.instances.is_empty() {
             let prices: Vec<String> = self.instances.iter().map(|(name, (_, usd))| format!("{name} {usd}")).collect();
-            sets.push(format!("{OF_INSTANCES}={}", prices.join(", ")));
+            sets.push(format!("{INSTANCE_PRICES_PARAMETER}={}", prices.join(", ")));
         }
         OwnPrices { sets, notes }
     }

@@ -1,6 +1,5 @@
-//! What is checked although the model does not use it yet: the API endpoint, NAT, address ranges, Auto Mode,
-//! Karpenter, Outposts, add-ons. Contradictions that eksctl refuses are errors where they touch the architecture; all
-//! others are warnings.
+//! Validates the cluster-wide settings: API endpoint, NAT, CIDR blocks, Auto Mode, Karpenter, Outposts and add-ons. A
+//! conflict that eksctl rejects is an error if it affects the architecture, and a warning otherwise.
 
 use super::creation::of_vpc_cni;
 use super::findings::Findings;
@@ -13,10 +12,10 @@ use ipnet::{IpNet, Ipv4Net};
 use sim_eks::plan::{EndpointAccess, Family};
 use std::path::Path;
 
-/// Security groups that a control plane may have beside the cluster's own (EKS quotas).
+/// Maximum number of control plane security groups in addition to the cluster security group (EKS quotas).
 const CONTROL_PLANE_GROUPS_MAX: usize = 4;
 
-/// Checks all of it, and lists the defaults that eksctl fills in.
+/// Runs all checks, and notes the defaults that eksctl applies.
 pub(super) fn check(root: &Node, network: Option<&Network>, findings: &mut Findings<'_>) {
     let private = is_fully_private(root);
     check_endpoints(root, private, findings);
@@ -40,11 +39,11 @@ fn enabled(root: &Node, object: &str) -> bool {
 fn check_endpoints(root: &Node, private: bool, findings: &mut Findings<'_>) {
     let field = "vpc.clusterEndpoints";
     let endpoints = inner(root, "vpc", "clusterEndpoints");
-    let half = |name: &str| endpoints.and_then(|entry| entry.node.get(name));
-    let truth = |name: &str| half(name).and_then(|entry| entry.node.truth());
+    let setting = |name: &str| endpoints.and_then(|entry| entry.node.get(name));
+    let truth = |name: &str| setting(name).and_then(|entry| entry.node.truth());
     let line = endpoints.map_or(0, |entry| entry.line);
     if private {
-        if let Some(entry) = half("publicAccess").or(half("privateAccess")) {
+        if let Some(entry) = setting("publicAccess").or(setting("privateAccess")) {
             let path = format!("{field}.{}", entry.key);
             findings.error(
                 entry.line,
@@ -60,7 +59,7 @@ fn check_endpoints(root: &Node, private: bool, findings: &mut Findings<'_>) {
         return;
     }
     if truth("publicAccess") == Some(false) && truth("privateAccess") != Some(true) {
-        let why = if half("privateAccess").is_some() { "" } else { " (privateAccess defaults to false)" };
+        let why = if setting("privateAccess").is_some() { "" } else { " (privateAccess defaults to false)" };
         findings.error(
             line,
             field,
@@ -68,7 +67,7 @@ fn check_endpoints(root: &Node, private: bool, findings: &mut Findings<'_>) {
         );
     }
     for (name, value) in [("publicAccess", "true"), ("privateAccess", "false")] {
-        if half(name).is_none() {
+        if setting(name).is_none() {
             findings.filled(line, format!("{field}.{name}"), format!("{value} (eksctl's default)"));
         }
     }
@@ -76,10 +75,10 @@ fn check_endpoints(root: &Node, private: bool, findings: &mut Findings<'_>) {
 
 fn check_private_cluster(root: &Node, private: bool, findings: &mut Findings<'_>) {
     let Some(entry) = root.get("privateCluster").filter(|_| private) else { return };
-    let given = inner(root, "vpc", "subnets");
-    let none =
-        given.is_none_or(|subnets| subnets.node.get("private").is_none_or(|kind| kind.node.entries().is_empty()));
-    if let Some(id) = inner(root, "vpc", "id").filter(|_| none) {
+    let configured = inner(root, "vpc", "subnets");
+    let has_no_private_subnets =
+        configured.is_none_or(|subnets| subnets.node.get("private").is_none_or(|kind| kind.node.entries().is_empty()));
+    if let Some(id) = inner(root, "vpc", "id").filter(|_| has_no_private_subnets) {
         findings.error(
             id.line,
             "vpc.subnets.private",
@@ -99,14 +98,14 @@ fn check_private_cluster(root: &Node, private: bool, findings: &mut Findings<'_>
         let Some(name) = item.text().filter(|name| !known.contains(name)) else {
             continue;
         };
-        let near = did_you_mean(name, known.into_iter());
-        let problem = format!("expected one of {}, found {}{near}", known.join(", "), shortened(name));
+        let hint = did_you_mean(name, known.into_iter());
+        let problem = format!("expected one of {}, found {}{hint}", known.join(", "), shortened(name));
         findings.error(item.line, format!("{field}[{index}]"), problem);
     }
 }
 
-/// What is assumed of the NAT gateways of a given VPC.
-const NAT_OF_GIVEN: &str =
+/// The assumed NAT gateway layout of an existing VPC.
+const NAT_OF_EXISTING_VPC: &str =
     "one in each zone that has a private subnet, because the file does not describe the existing VPC";
 
 fn check_nat(root: &Node, private: bool, findings: &mut Findings<'_>) {
@@ -116,7 +115,7 @@ fn check_nat(root: &Node, private: bool, findings: &mut Findings<'_>) {
     let Some(gateway) = nat.and_then(|nat| nat.node.get("gateway")) else {
         let text = match (private, has_subnets(root)) {
             (true, _) => "none, because the cluster is fully private",
-            (false, true) => NAT_OF_GIVEN,
+            (false, true) => NAT_OF_EXISTING_VPC,
             (false, false) => "Single (eksctl's default): one NAT gateway for all zones",
         };
         findings.filled(nat.map_or(0, |nat| nat.line), field, text);
@@ -134,13 +133,13 @@ fn check_nat(root: &Node, private: bool, findings: &mut Findings<'_>) {
         findings.warning(
             gateway.line,
             field,
-            format!("eksctl creates no NAT gateway in an existing VPC; assumed: {NAT_OF_GIVEN}"),
+            format!("eksctl creates no NAT gateway in an existing VPC; assumed: {NAT_OF_EXISTING_VPC}"),
         );
     }
     let Some(mode) = gateway.node.text() else { return };
     if !modes.contains(&mode) {
-        let near = did_you_mean(mode, modes.into_iter());
-        findings.error(gateway.line, field, format!("expected one of {}, found {mode}{near}", modes.join(", ")));
+        let hint = did_you_mean(mode, modes.into_iter());
+        findings.error(gateway.line, field, format!("expected one of {}, found {mode}{hint}", modes.join(", ")));
     } else if mode == "HighlyAvailable" && root.get("localZones").is_some() {
         findings.error(gateway.line, field, "expected Single or Disable with localZones, found HighlyAvailable");
     }
@@ -175,12 +174,12 @@ fn check_addresses(root: &Node, findings: &mut Findings<'_>) {
 }
 
 fn check_family(root: &Node, findings: &mut Findings<'_>) {
-    let six = family(root) == Family::IPv6;
-    if let Some(extra) = inner(root, "vpc", "extraIPv6CIDRs").filter(|_| !six) {
+    let is_ipv6 = family(root) == Family::IPv6;
+    if let Some(extra) = inner(root, "vpc", "extraIPv6CIDRs").filter(|_| !is_ipv6) {
         findings.error(extra.line, "vpc.extraIPv6CIDRs", "cannot be set when ipFamily is IPv4");
     }
-    let own = group::list(root).into_iter().find(|group| !group.managed);
-    if let Some(group) = own.filter(|_| six) {
+    let self_managed = group::list(root).into_iter().find(|group| !group.managed);
+    if let Some(group) = self_managed.filter(|_| is_ipv6) {
         findings.warning(group.node.line, group.path, "eksctl rejects self-managed node groups in an IPv6 cluster");
     }
     let Some(family) = inner(root, "kubernetesNetworkConfig", "ipFamily") else { return };
@@ -191,7 +190,7 @@ fn check_family(root: &Node, findings: &mut Findings<'_>) {
     }
 }
 
-/// EKS's rules for the range of services: private, /12 to /24, and none of the VPC's.
+/// Checks EKS's rules for the Service CIDR: private, /12 to /24, and not overlapping the VPC.
 fn check_services(root: &Node, network: Option<&Network>, findings: &mut Findings<'_>) {
     let field = "kubernetesNetworkConfig.serviceIPv4CIDR";
     let Some(entry) = inner(root, "kubernetesNetworkConfig", "serviceIPv4CIDR") else { return };
@@ -220,7 +219,7 @@ fn check_services(root: &Node, network: Option<&Network>, findings: &mut Finding
     }
 }
 
-/// Where the control plane may lie.
+/// Checks the control plane's subnets.
 fn check_control_plane(root: &Node, network: Option<&Network>, findings: &mut Findings<'_>) {
     let field = "vpc.controlPlaneOnPrivateSubnets";
     let on_private = inner(root, "vpc", "controlPlaneOnPrivateSubnets");
@@ -230,8 +229,8 @@ fn check_control_plane(root: &Node, network: Option<&Network>, findings: &mut Fi
         findings.error(entry.line.max(ids.line), field, "cannot be set together with vpc.controlPlaneSubnetIDs");
     }
     let Some(network) = network else { return };
-    let none = !network.subnets.is_empty() && network.subnets.iter().all(|subnet| subnet.public);
-    if let Some(entry) = on_private.filter(|_| none) {
+    let is_all_public = !network.subnets.is_empty() && network.subnets.iter().all(|subnet| subnet.public);
+    if let Some(entry) = on_private.filter(|_| is_all_public) {
         findings.error(entry.line, field, "cannot be true, because vpc.subnets has only public subnets");
     }
     let zones = network.vpc.control_plane_zones().len();
@@ -239,8 +238,8 @@ fn check_control_plane(root: &Node, network: Option<&Network>, findings: &mut Fi
         let problem = "the subnets are all in one zone, but EKS needs subnets in at least two zones";
         findings.error(ids.line, "vpc.controlPlaneSubnetIDs", problem);
     }
-    let given = inner(root, "vpc", "id").filter(|_| network.vpc.access.private);
-    if let Some(id) = given {
+    let vpc_id = inner(root, "vpc", "id").filter(|_| network.vpc.access.private);
+    if let Some(id) = vpc_id {
         let text = "enableDnsHostnames and enableDnsSupport are assumed to be enabled, because the private endpoint needs \
              them";
         findings.filled(id.line, "vpc.id", text);
@@ -267,10 +266,10 @@ fn check_security(root: &Node, findings: &mut Findings<'_>) {
     }
 }
 
-fn check_vpc_cidr(cidr: &Entry, given: bool, findings: &mut Findings<'_>) {
+fn check_vpc_cidr(cidr: &Entry, is_existing_vpc: bool, findings: &mut Findings<'_>) {
     let Some(text) = cidr.node.text() else { return };
     match range(text) {
-        Some(IpNet::V4(range)) if given || (16..=24).contains(&range.prefix_len()) => {}
+        Some(IpNet::V4(range)) if is_existing_vpc || (16..=24).contains(&range.prefix_len()) => {}
         Some(IpNet::V4(range)) => {
             let problem = format!("expected a prefix length of /16 to /24, found /{}", range.prefix_len());
             findings.error(cidr.line, "vpc.cidr", problem);
@@ -282,7 +281,7 @@ fn check_vpc_cidr(cidr: &Entry, given: bool, findings: &mut Findings<'_>) {
     }
 }
 
-/// Clusters whose pods would run elsewhere than on node groups.
+/// Checks the compute options other than node groups: Auto Mode and Karpenter.
 fn check_without_groups(root: &Node, findings: &mut Findings<'_>) {
     let groups = group::list(root);
     if enabled(root, "autoModeConfig") {
@@ -351,7 +350,7 @@ fn check_addons(root: &Node, findings: &mut Findings<'_>) {
     }
 }
 
-/// The defaults of node groups that the model does not use yet.
+/// Notes eksctl's defaults for each node group's AMI family and root volume.
 fn note_group_defaults(root: &Node, findings: &mut Findings<'_>) {
     for group in group::list(root) {
         let line = group.node.line;

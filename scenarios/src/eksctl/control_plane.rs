@@ -1,19 +1,18 @@
-//! What a file says of the control plane and the model has a parameter for: its tier, and whether its version may go into
-//! extended support.
+//! The control plane settings that map to parameters: the scaling tier and the upgrade policy.
 
 use super::findings::Findings;
 use super::vpc::inner;
 use crate::problem::did_you_mean;
 use crate::yaml::{Entry, Node, shortened};
 
-/// The tiers by their names in the API of EKS (ControlPlaneScalingConfig), and in the parameter.
+/// Each tier's name in the EKS API (ControlPlaneScalingConfig), and its parameter value.
 const TIERS: [(&str, &str); 5] =
     [("standard", "standard"), ("tier-xl", "xl"), ("tier-2xl", "2xl"), ("tier-4xl", "4xl"), ("tier-8xl", "8xl")];
 
-/// The upgrade policies, and whether extended support is wanted with them. Source: eksctl-io/eksctl, `validateSupportType`.
+/// Each upgrade policy, and whether it enables extended support. Source: eksctl-io/eksctl, `validateSupportType`.
 const SUPPORT_TYPES: [(&str, &str); 2] = [("STANDARD", "false"), ("EXTENDED", "true")];
 
-/// The parameters that a file sets: path and value.
+/// Returns the parameters that the file sets, as paths and values.
 pub(super) fn parameters(root: &Node, findings: &mut Findings<'_>) -> Vec<(String, String)> {
     let tier = inner(root, "controlPlaneScalingConfig", "tier");
     let support = inner(root, "upgradePolicy", "supportType");
@@ -24,7 +23,7 @@ pub(super) fn parameters(root: &Node, findings: &mut Findings<'_>) -> Vec<(Strin
     read.into_iter().filter_map(|(path, value)| Some((path.to_owned(), value?.to_owned()))).collect()
 }
 
-/// What one of several words means; any other word is an error.
+/// Maps an enum field to its parameter value. An unknown value is an error.
 fn word(
     entry: Option<&Entry>,
     field: &str,
@@ -37,8 +36,8 @@ fn word(
     if found.is_none() {
         let names = || words.iter().map(|(word, _)| *word);
         let allowed = names().collect::<Vec<_>>().join(", ");
-        let near = did_you_mean(text, names());
-        findings.error(entry.line, field, format!("expected one of {allowed}, found {}{near}", shortened(text)));
+        let hint = did_you_mean(text, names());
+        findings.error(entry.line, field, format!("expected one of {allowed}, found {}{hint}", shortened(text)));
     }
     found.map(|(_, value)| *value)
 }

@@ -1,4 +1,4 @@
-//! What eksctl does beside the cluster itself when it creates one from a file: service accounts and add-ons.
+//! The extra resources that eksctl creates with a cluster: service accounts and add-ons.
 
 use super::vpc::{has_subnets, inner, is_fully_private, truth};
 use crate::yaml::{Node, documents};
@@ -9,7 +9,7 @@ use std::path::Path;
 /// Add-ons for which EKS recommends policies.
 const WITH_POLICIES: [&str; 2] = ["aws-ebs-csi-driver", "aws-efs-csi-driver"];
 
-/// Reads what a file asks for.
+/// Reads the cluster creation options.
 pub(super) fn wishes(root: &Node) -> Wishes {
     Wishes {
         vpc_is_given: has_subnets(root) || inner(root, "vpc", "id").is_some(),
@@ -31,11 +31,11 @@ fn service_accounts(root: &Node) -> Vec<String> {
         let text = |field: &str| metadata.node.get(field).and_then(|entry| entry.node.text());
         Some(format!("{}/{}", text("namespace").unwrap_or("default"), text("name")?))
     };
-    // With a role of its own it gets no stack.
+    // An account with an existing role needs no CloudFormation stack.
     listed.filter(|(_, account)| account.get("attachRoleARN").is_none()).filter_map(name).collect()
 }
 
-/// What the environment of the VPC CNI sets, by its names in the add-on's configuration.
+/// The VPC CNI's environment variables, each with the parameter that it sets.
 pub(crate) const VPC_CNI: [(&str, &str); 6] = [
     ("ENABLE_PREFIX_DELEGATION", "vpc_cni.prefix_delegation"),
     ("AWS_VPC_K8S_CNI_CUSTOM_NETWORK_CFG", "vpc_cni.custom_networking"),
@@ -45,17 +45,18 @@ pub(crate) const VPC_CNI: [(&str, &str); 6] = [
     ("WARM_PREFIX_TARGET", "vpc_cni.warm_prefix_target"),
 ];
 
-/// Whether the add-on vpc-cni gives nodes prefixes of addresses.
+/// Whether the vpc-cni add-on enables prefix delegation.
 pub(super) fn has_prefixes(root: &Node) -> bool {
     of_vpc_cni(root).iter().any(|(path, value)| path == "vpc_cni.prefix_delegation" && value == "true")
 }
 
-/// The parameters that the add-on vpc-cni sets; values that it could not have are left out.
+/// Returns the parameters that the vpc-cni add-on sets. Invalid values are skipped.
 pub(super) fn of_vpc_cni(root: &Node) -> Vec<(String, String)> {
     let addons = root.get("addons").into_iter().flat_map(|list| list.node.items()).map(|(_, addon)| addon);
     let text = |node: &Node, field: &str| Some(node.get(field)?.node.text()?.to_owned());
-    let mut own = addons.filter(|addon| text(addon, "name").is_some_and(|name| name.eq_ignore_ascii_case("vpc-cni")));
-    let values = own.find_map(|addon| text(addon, "configurationValues")).unwrap_or_default();
+    let mut vpc_cni =
+        addons.filter(|addon| text(addon, "name").is_some_and(|name| name.eq_ignore_ascii_case("vpc-cni")));
+    let values = vpc_cni.find_map(|addon| text(addon, "configurationValues")).unwrap_or_default();
     let read = documents(Path::new(""), &values).ok().and_then(|read| read.roots.into_iter().next());
     let environment = read.as_ref().and_then(|values| values.get("env"));
     let set = |(name, path): &(&str, &str)| {
@@ -70,10 +71,10 @@ fn addons(root: &Node) -> Vec<(String, bool)> {
     let listed = root.get("addons").into_iter().flat_map(|list| list.node.items());
     let addon = |(_, addon): (usize, &Node)| {
         let name = addon.get("name")?.node.text()?.to_ascii_lowercase();
-        let own =
+        let has_policies =
             ["attachPolicy", "attachPolicyARNs", "wellKnownPolicies"].iter().any(|field| addon.get(field).is_some());
-        let given = addon.get("serviceAccountRoleARN").is_some();
-        let needs_role = !given && (own || WITH_POLICIES.contains(&name.as_str()));
+        let has_role = addon.get("serviceAccountRoleARN").is_some();
+        let needs_role = !has_role && (has_policies || WITH_POLICIES.contains(&name.as_str()));
         Some((name, needs_role))
     };
     listed.filter_map(addon).collect()

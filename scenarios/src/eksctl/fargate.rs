@@ -1,4 +1,4 @@
-//! Fargate profiles: names, selectors, and the private subnets that their pods are in.
+//! Reads Fargate profiles: names, selectors and private subnets.
 
 use super::findings::Findings;
 use super::network::Network;
@@ -6,7 +6,7 @@ use crate::yaml::{Entry, Node, shortened};
 use sim_eks::plan::{FargateProfile, FargateSelector, ZoneId};
 use std::collections::BTreeMap;
 
-/// Reads all Fargate profiles. Without a network (the region is wrong) they have no subnets.
+/// Reads all Fargate profiles. `network` is `None` if the Region is invalid, and the profiles then have no subnets.
 pub(super) fn read(root: &Node, network: Option<&Network>, findings: &mut Findings<'_>) -> Vec<FargateProfile> {
     let Some(profiles) = root.get("fargateProfiles") else { return Vec::new() };
     if profiles.node.items().count() > 0
@@ -51,8 +51,8 @@ fn selectors(profile: &Node, path: &str, findings: &mut Findings<'_>) -> Vec<Far
     let line = selectors.map_or(profile.line, |entry| entry.line);
     let count = selectors.map_or(0, |entry| entry.node.items().count());
     if !(1..=FargateProfile::SELECTORS_MAX).contains(&count) {
-        let most = FargateProfile::SELECTORS_MAX;
-        let problem = format!("expected 1 to {most} selectors, found {count}");
+        let max = FargateProfile::SELECTORS_MAX;
+        let problem = format!("expected 1 to {max} selectors, found {count}");
         findings.error(line, path.as_str(), problem);
     }
     let mut read = Vec::new();
@@ -69,10 +69,10 @@ fn selectors(profile: &Node, path: &str, findings: &mut Findings<'_>) -> Vec<Far
     read
 }
 
-/// A zone, and the private subnet of the VPC that the pods have there.
+/// A zone, and the index of the private subnet that the pods use there.
 type Place = (ZoneId, usize);
 
-/// Where the pods of a profile are: in the subnets that it names, or in all private ones.
+/// Returns a profile's subnets: those that it lists, or else all private ones.
 fn places(profile: &Node, path: &str, network: &Network, findings: &mut Findings<'_>) -> Vec<Place> {
     let subnets = profile.get("subnets").filter(|entry| entry.node.items().count() > 0);
     let Some(entry) = subnets else {
@@ -102,12 +102,12 @@ fn of_subnets(entry: &Entry, path: &str, network: &Network, findings: &mut Findi
     places
 }
 
-/// The subnet that a profile names by its id or its key, and its zone.
+/// Resolves a subnet that a profile names by ID or key.
 fn of_subnet(
     name: &str,
     line: usize,
     path: &str,
-    place: usize,
+    position: usize,
     network: &Network,
     findings: &mut Findings<'_>,
 ) -> Option<Place> {
@@ -127,15 +127,15 @@ fn of_subnet(
     if !name.starts_with("subnet-") {
         let known = network.subnets.iter().filter(|subnet| !subnet.public).map(|subnet| subnet.name.as_str());
         let known = known.collect::<Vec<_>>().join(", ");
-        let wanted = match known.is_empty() {
+        let hint = match known.is_empty() {
             true => "expected a subnet ID (subnet-...)".to_owned(),
             false => format!("the private subnets in vpc.subnets are {known}"),
         };
-        findings.error(line, path, format!("unknown subnet {}; {wanted}", shortened(name)));
+        findings.error(line, path, format!("unknown subnet {}; {hint}", shortened(name)));
         return None;
     }
-    let own = network.cluster_zones();
-    let zone = *own.get(place % own.len().max(1))?;
+    let cluster_zones = network.cluster_zones();
+    let zone = *cluster_zones.get(position % cluster_zones.len().max(1))?;
     let text = format!(
         "{} is assumed, because the file does not give the zone of {name} (zones are assigned in order)",
         network.names(&[zone])

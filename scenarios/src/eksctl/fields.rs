@@ -1,5 +1,5 @@
-//! Every field that the format knows, with its type and with what becomes of it. A walk over the file finds what is
-//! unknown, of a wrong type, or a placeholder left in, and lists what the model does not use.
+//! Validates a ClusterConfig against eksctl's schema. It reports unknown fields, wrong types and unresolved
+//! placeholders, and notes the fields that the simulation does not use.
 
 use super::findings::Findings;
 use crate::environment::is_variable;
@@ -8,7 +8,7 @@ use crate::yaml::{Node, Value, shortened};
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-/// The table of all fields; its head explains the columns.
+/// The table of all fields. Its header explains the columns.
 const TABLE: &str = include_str!("fields.txt");
 
 static OBJECTS: LazyLock<BTreeMap<&'static str, Vec<Field>>> = LazyLock::new(objects);
@@ -16,7 +16,7 @@ static OBJECTS: LazyLock<BTreeMap<&'static str, Vec<Field>>> = LazyLock::new(obj
 /// The path of the cluster's name.
 const CLUSTER_NAME: &str = "metadata.name";
 
-/// The objects in which a misplaced field is looked for, and how a message names them.
+/// The objects that are searched for a misplaced field, each with its name in messages.
 const HOMES: [(&str, &str); 6] = [
     ("ClusterConfig", "the top level"),
     ("ClusterMeta", "metadata"),
@@ -26,7 +26,7 @@ const HOMES: [(&str, &str); 6] = [
     ("NodeGroupInstancesDistribution", "nodeGroups[].instancesDistribution"),
 ];
 
-/// Fields of earlier versions of the format, and what has taken their place. Source: eksctl-io/eksctl, the history of
+/// Fields of earlier API versions, each with its replacement. Source: eksctl-io/eksctl, the history of
 /// `pkg/apis/eksctl.io`.
 const REPLACED: [(&str, &str); 7] = [
     ("allowSSH", "ssh.allow"),
@@ -45,22 +45,22 @@ struct Field {
     kind: Kind,
 }
 
-/// What becomes of a field.
+/// How the simulation treats a field.
 #[derive(Clone, Copy, PartialEq)]
 enum Class {
-    /// The model uses it, or a part of it.
+    /// Used, at least in part.
     Used,
-    /// It is checked; no effect on a run yet.
+    /// Validated, but without effect on a run.
     Later,
-    /// It says nothing about what is simulated.
+    /// Irrelevant to the simulation.
     Accepted,
 }
 
-/// What may stand in a field.
+/// The type of a field.
 enum Kind {
-    /// A string; of these, if any are named.
+    /// A string, restricted to these values unless the list is empty.
     String(Vec<&'static str>),
-    /// A string in which templates are at home: scripts, policies, certificates.
+    /// Free text that may contain template syntax: scripts, policies and certificates.
     Text,
     Bool,
     Int,
@@ -69,7 +69,7 @@ enum Kind {
     Object(&'static str),
     List(Box<Kind>),
     Named(Box<Kind>),
-    /// A list of taints, or key: value:effect as in old files.
+    /// A list of taints, or the legacy mapping `key: value:effect`.
     Taints,
 }
 
@@ -82,7 +82,7 @@ fn objects() -> BTreeMap<&'static str, Vec<Field>> {
             continue;
         };
         let mut columns = row.splitn(3, ' ');
-        let mut column = || columns.next().expect("the table in the program is whole");
+        let mut column = || columns.next().expect("the embedded table is well-formed");
         let (name, class, kind) = (column(), Class::of_sign(column()), Kind::of_text(column()));
         objects.entry(current).or_default().push(Field { name, class, kind });
     }
@@ -122,7 +122,7 @@ impl Kind {
         }
     }
 
-    /// What is wanted, for messages.
+    /// Describes the expected type, for messages.
     fn wanted(&self) -> &'static str {
         match self {
             Kind::String(_) | Kind::Text => "a string",
@@ -137,16 +137,16 @@ impl Kind {
     }
 }
 
-/// What holds for all that lies below a field.
+/// The context that nested fields inherit.
 #[derive(Clone, Copy)]
 struct Walk {
-    /// Whether fields that the model does not use are to be listed; below one that is listed they are not.
+    /// Whether to note unused fields. It is false below a field that already has such a note.
     noting: bool,
-    /// Whether the model uses the nearest field, so that its value must be a real one.
+    /// Whether the simulation uses the enclosing field, so that a placeholder is an error.
     used: bool,
 }
 
-/// Walks over a ClusterConfig: unknown fields, wrong types, placeholders, and what the model does not use.
+/// Checks a ClusterConfig for unknown fields, wrong types, placeholders and unused fields.
 pub(super) fn check(root: &Node, findings: &mut Findings<'_>) {
     check_object(root, "ClusterConfig", "", true, findings);
 }
@@ -167,14 +167,14 @@ fn check_object(node: &Node, object: &str, path: &str, noting: bool, findings: &
         } else if noting && field.class == Class::Accepted {
             findings.not_modelled(entry.line, path.as_str(), "has no effect on the simulation");
         }
-        // What the cluster is called matters to nothing in a run.
+        // The cluster's name does not affect a run.
         let used = field.class == Class::Used && path != CLUSTER_NAME;
         let walk = Walk { noting: noting && field.class == Class::Used, used };
         check_value(&entry.node, &field.kind, &path, walk, findings);
     }
 }
 
-/// What is missed while a field has no effect.
+/// Explains why a validated field has no effect.
 fn later(field: &str) -> &'static str {
     match field {
         "karpenter" => {
@@ -203,40 +203,40 @@ fn check_value(node: &Node, kind: &Kind, path: &str, walk: Walk, findings: &mut 
         (Kind::Int, _) if node.integer().is_some() => {}
         (Kind::Number, _) if node.number().is_some() => {}
         (Kind::Object(object), Value::Map(_)) => check_object(node, object, path, noting, findings),
-        (Kind::List(of), Value::List(_)) => {
+        (Kind::List(element), Value::List(_)) => {
             for (index, item) in node.items() {
-                check_value(item, of, &format!("{path}[{index}]"), walk, findings);
+                check_value(item, element, &format!("{path}[{index}]"), walk, findings);
             }
         }
         (Kind::Taints, Value::List(_)) => {
-            let of = Kind::Object("NodeGroupTaint");
+            let element = Kind::Object("NodeGroupTaint");
             for (index, item) in node.items() {
-                check_value(item, &of, &format!("{path}[{index}]"), walk, findings);
+                check_value(item, &element, &format!("{path}[{index}]"), walk, findings);
             }
         }
-        (Kind::Named(of), Value::Map(_)) => check_named(node, of, path, walk, findings),
+        (Kind::Named(element), Value::Map(_)) => check_named(node, element, path, walk, findings),
         (Kind::Taints, Value::Map(_)) => check_named(node, &Kind::String(Vec::new()), path, walk, findings),
         _ => {
             // Scripts and tags may hold credentials.
-            let is_free_form =
-                matches!(kind, Kind::Named(_)) || matches!(kind, Kind::List(of) if matches!(**of, Kind::Text));
+            let is_free_form = matches!(kind, Kind::Named(_))
+                || matches!(kind, Kind::List(element) if matches!(**element, Kind::Text));
             let found = if is_free_form { node.described() } else { node.shown() };
             findings.error(node.line, path, format!("expected {}, found {found}", kind.wanted()));
         }
     }
 }
 
-fn check_named(node: &Node, of: &Kind, path: &str, walk: Walk, findings: &mut Findings<'_>) {
+fn check_named(node: &Node, element: &Kind, path: &str, walk: Walk, findings: &mut Findings<'_>) {
     for entry in node.entries() {
         let path = joined(path, &entry.key);
         match placeholder(&entry.key) {
             Some(found) => meet_placeholder(&found, entry.line, &path, walk, findings),
-            None => check_value(&entry.node, of, &path, walk, findings),
+            None => check_value(&entry.node, element, &path, walk, findings),
         }
     }
 }
 
-/// A placeholder is an error where the model needs the value.
+/// Reports a placeholder: as an error if the value is needed, and as a note otherwise.
 fn meet_placeholder(found: &str, line: usize, path: &str, walk: Walk, findings: &mut Findings<'_>) {
     if !walk.used {
         findings.not_modelled(
@@ -247,37 +247,37 @@ fn meet_placeholder(found: &str, line: usize, path: &str, walk: Walk, findings: 
         return;
     }
     let variable = found.trim_matches(['$', '{', '}']);
-    let or = match found.starts_with('$') && is_variable(variable) {
+    let env_hint = match found.starts_with('$') && is_variable(variable) {
         true => format!(", or set the variable {variable} and add --env"),
         false => String::new(),
     };
-    findings.error(line, path, format!("found the placeholder {found}; replace it with a value{or}"));
+    findings.error(line, path, format!("found the placeholder {found}; replace it with a value{env_hint}"));
 }
 
-/// A name outside a closed set changes nothing in a run, so it is passed on with a warning.
+/// Warns about an unknown enum value. It is not an error, because the value does not affect a run.
 fn check_name(text: &str, allowed: &[&'static str], line: usize, path: &str, findings: &mut Findings<'_>) {
     let fits = allowed.iter().any(|name| name.eq_ignore_ascii_case(text));
-    // What the model uses is checked where it is used, as an error.
+    // These fields are validated where they are used, and give errors there.
     if allowed.is_empty()
         || fits
         || matches!(path, "apiVersion" | "kind" | "vpc.nat.gateway" | "kubernetesNetworkConfig.ipFamily")
     {
         return;
     }
-    let near = did_you_mean(text, allowed.iter().copied());
-    findings.warning(line, path, format!("expected one of {}, found {}{near}", allowed.join(", "), shortened(text)));
+    let hint = did_you_mean(text, allowed.iter().copied());
+    findings.warning(line, path, format!("expected one of {}, found {}{hint}", allowed.join(", "), shortened(text)));
 }
 
 fn unknown(key: &str, object: &str, fields: &[Field]) -> String {
     if let Some(found) = placeholder(key) {
         return format!("expected a field, found the placeholder {found}; render the template first");
     }
-    if let Some((_, now)) = REPLACED.iter().find(|(old, _)| *old == key) {
-        return format!("this field is from an earlier version of the format; use {now}");
+    if let Some((_, replacement)) = REPLACED.iter().find(|(old, _)| *old == key) {
+        return format!("this field is from an earlier version of the format; use {replacement}");
     }
     let names = || fields.iter().map(|field| field.name);
-    if let Some(near) = nearest(key, names()) {
-        return format!("unknown field; did you mean {near}");
+    if let Some(hint) = nearest(key, names()) {
+        return format!("unknown field; did you mean {hint}");
     }
     let elsewhere = HOMES.iter().filter(|(home, _)| *home != object);
     let mut holders = elsewhere.filter(|(home, _)| OBJECTS[home].iter().any(|field| field.name == key));
@@ -292,12 +292,12 @@ fn unknown(key: &str, object: &str, fields: &[Field]) -> String {
     }
 }
 
-/// `vpc` and `cidr` make `vpc.cidr`.
+/// Appends a key to a field path: `vpc` and `cidr` give `vpc.cidr`.
 pub(super) fn joined(path: &str, key: &str) -> String {
     if path.is_empty() { shortened(key) } else { format!("{path}.{}", shortened(key)) }
 }
 
-/// A placeholder of a template that was left in: `$NAME`, `${NAME}`, `{{ name }}`, `<name>`.
+/// Finds an unresolved template placeholder: `$NAME`, `${NAME}`, `{{ name }}` or `<name>`.
 pub(super) fn placeholder(text: &str) -> Option<String> {
     let between = |open: &str, close: &str| {
         let start = text.find(open)?;
@@ -311,7 +311,7 @@ pub(super) fn placeholder(text: &str) -> Option<String> {
     found.map(shortened)
 }
 
-/// `$NAME` in a text, but for the two words of EC2 that look like it.
+/// Finds `$NAME` in a text, except for EC2's launch template versions `$Latest` and `$Default`.
 fn bare_variable(text: &str) -> Option<&str> {
     let mut from = 0;
     while let Some(dollar) = text[from..].find('$').map(|at| from + at) {
@@ -330,14 +330,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_table_holds_the_whole_schema() {
+    fn table_covers_the_whole_schema() {
         assert_eq!(OBJECTS["ClusterConfig"].len(), 31);
-        // The schema's 422 properties, where an identity provider has OIDC's nine in place.
+        // The schema has 422 properties, counting OIDC's nine in place of the identity provider's.
         assert_eq!(OBJECTS.values().map(Vec::len).sum::<usize>(), 422);
         fn object_of(kind: &Kind) -> Option<&'static str> {
             match kind {
                 Kind::Object(name) => Some(name),
-                Kind::List(of) | Kind::Named(of) => object_of(of),
+                Kind::List(element) | Kind::Named(element) => object_of(element),
                 _ => None,
             }
         }
@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn placeholders_are_told_from_text() {
+    fn placeholders_are_distinguished_from_plain_text() {
         for (text, found) in [
             ("${CLUSTER_NAME}", Some("${CLUSTER_NAME}")),
             ("a-{{ name }}-b", Some("{{ name }}")),

@@ -1,13 +1,13 @@
-//! What the reading of one file has found: errors and notes, each with its place.
+//! Collects the errors and notes of one eksctl file, each with its line.
 
 use crate::problem::{InputError, InputErrors, legible};
 use sim_eks::plan::{Note, NoteKind};
 use std::path::Path;
 
-/// Errors after which a file is not looked at any further: it is another kind of file, or noise.
+/// Reading stops after this many errors: the file is probably not a ClusterConfig at all.
 const ERRORS_MAX: usize = 100;
 
-/// Errors and notes, as they are found.
+/// The errors and notes found so far.
 pub(super) struct Findings<'a> {
     file: &'a Path,
     errors: Vec<InputError>,
@@ -19,37 +19,37 @@ impl<'a> Findings<'a> {
         Findings { file, errors: Vec::new(), notes: Vec::new() }
     }
 
-    /// Whether so much is wrong that more would help nobody.
+    /// Whether the error limit is reached.
     pub fn is_full(&self) -> bool {
         self.errors.len() >= ERRORS_MAX
     }
 
-    /// Something that must be corrected. Of two errors on one field the first counts: what is a placeholder or of the
-    /// wrong type need not be told a second time for not being a name either.
+    /// Adds an error. Only the first error on a field is kept, so that a placeholder or wrong type causes no follow-up
+    /// errors.
     pub fn error(&mut self, line: usize, field: impl Into<String>, problem: impl Into<String>) {
         let error = InputError::new(self.file, line, field, legible(&problem.into()));
-        let told = |earlier: &InputError| earlier.line == line && earlier.field == error.field;
-        if !self.is_full() && !self.errors.iter().any(told) {
+        let is_duplicate = |earlier: &InputError| earlier.line == line && earlier.field == error.field;
+        if !self.is_full() && !self.errors.iter().any(is_duplicate) {
             self.errors.push(error);
         }
     }
 
-    /// Errors found before.
+    /// Adds errors from an earlier stage.
     pub fn errors(&mut self, errors: Vec<InputError>) {
         self.errors.extend(errors.into_iter().take(ERRORS_MAX));
     }
 
-    /// A default that was filled in, and why.
+    /// Notes an applied default.
     pub fn filled(&mut self, line: usize, field: impl Into<String>, text: impl Into<String>) {
         self.note(NoteKind::Filled, line, field, text);
     }
 
-    /// Something that the file says and the model does not use.
+    /// Notes a setting that the simulation does not use.
     pub fn not_modelled(&mut self, line: usize, field: impl Into<String>, text: impl Into<String>) {
         self.note(NoteKind::NotModelled, line, field, text);
     }
 
-    /// Something to which eksctl or EKS would object.
+    /// Warns about a setting that eksctl or EKS would reject.
     pub fn warning(&mut self, line: usize, field: impl Into<String>, text: impl Into<String>) {
         self.note(NoteKind::Warning, line, field, text);
     }
@@ -62,7 +62,7 @@ impl<'a> Findings<'a> {
         self.notes.push((line, Note { kind, place, field: field.into(), text: legible(&text.into()) }));
     }
 
-    /// The notes in the order of their lines, or all errors.
+    /// Returns the notes sorted by line, or all errors if there are any.
     pub fn into_notes(mut self) -> Result<Vec<Note>, InputErrors> {
         if !self.errors.is_empty() {
             return Err(InputErrors::new(self.errors));

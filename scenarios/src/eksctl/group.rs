@@ -1,12 +1,12 @@
-//! A node group of a file, before anything of it is judged.
+//! Access to the raw YAML of node groups.
 
 use super::fields::joined;
 use crate::yaml::{Entry, Node};
 
-/// A node group as the file has it.
+/// An unvalidated node group.
 pub(super) struct Group<'a> {
     pub node: &'a Node,
-    /// `managedNodeGroups[0]`.
+    /// The field path, such as `managedNodeGroups[0]`.
     pub path: String,
     pub managed: bool,
 }
@@ -22,13 +22,13 @@ impl<'a> Group<'a> {
         joined(&self.path, field)
     }
 
-    /// Whether a field of the group is true; `None` if it is absent or no truth value.
+    /// Returns a boolean field, or `None` if it is absent or not a boolean.
     pub fn truth(&self, field: &str) -> Option<bool> {
         self.get(field).and_then(|entry| entry.node.truth())
     }
 }
 
-/// The node groups of both kinds, in the order of the file.
+/// Returns the managed and self-managed node groups, in file order.
 pub(super) fn list(root: &Node) -> Vec<Group<'_>> {
     let mut groups = Vec::new();
     for entry in root.entries() {

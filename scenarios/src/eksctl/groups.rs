@@ -14,14 +14,14 @@ use crate::yaml::{Entry, Node, Value, shortened};
 use sim_eks::plan::{AmiFamily, NodeGroup, NoteKind, Taint, TaintEffect, ZoneId};
 use std::collections::BTreeMap;
 
-/// Most nodes that a cluster may have: as many as EKS supports.
+/// Maximum number of nodes in a cluster: the EKS limit.
 const NODES_MAX: i64 = 100_000;
-/// Most node groups of a cluster: far more than EKS allows.
+/// Maximum number of node groups, far above the EKS quota.
 const GROUPS_MAX: usize = 1000;
-/// Nodes of a group that says nothing of its size (eksctl).
+/// eksctl's default node group size.
 const NODES_DEFAULT: u32 = 2;
 
-/// Reads all node groups. Without a network (the region is wrong) their zones stay empty.
+/// Reads all node groups. `network` is `None` if the Region is invalid, and the groups then have no zones.
 pub(super) fn read(
     root: &Node,
     cluster: &str,
@@ -68,7 +68,7 @@ fn node_group(
     NodeGroup {
         name: group.get("name").and_then(|name| name.node.text()).unwrap_or_default().to_owned(),
         managed: group.managed,
-        offerings: instance.offerings(max_pods.said),
+        offerings: instance.offerings(max_pods.configured),
         mix: instance.mix(),
         max_unavailable: max_unavailable(group, desired),
         min,
@@ -83,12 +83,12 @@ fn node_group(
         stays_uneven: stays_uneven(group, findings),
         ami: AmiFamily::named(group.get("amiFamily").and_then(|family| family.node.text()).unwrap_or_default()),
         volume_gib: volume_gib(group),
-        max_pods_given: max_pods.given,
+        max_pods_given: max_pods.is_final,
         pool: None,
     }
 }
 
-/// Windows nodes boot, join and cost, and no more is known of them.
+/// Notes that only the boot, registration and cost of Windows nodes are modelled.
 fn note_windows(group: &Group<'_>, findings: &mut Findings<'_>) {
     if let Some(entry) = group.get("amiFamily").filter(|_| is_windows(group)) {
         let text = "Windows is not modeled: the nodes boot and are billed, and only pods that select \
@@ -110,7 +110,7 @@ fn is_windows(group: &Group<'_>) -> bool {
     family.to_ascii_lowercase().starts_with("windows")
 }
 
-/// Whether the Auto Scaling group leaves its zones uneven: the process AZRebalance is suspended.
+/// Whether the Auto Scaling group's AZRebalance process is suspended.
 fn stays_uneven(group: &Group<'_>, findings: &mut Findings<'_>) -> bool {
     let mut suspended = false;
     for (index, node) in group.get("asgSuspendProcesses").into_iter().flat_map(|entry| entry.node.items()) {
@@ -126,20 +126,21 @@ fn stays_uneven(group: &Group<'_>, findings: &mut Findings<'_>) -> bool {
     suspended
 }
 
-/// Old nodes that may be unavailable in an update: a number, or a share of the group, rounded up.
+/// Returns how many nodes may be unavailable during an update. A percentage rounds up.
 fn max_unavailable(group: &Group<'_>, nodes: u32) -> u32 {
     let config = group.get("updateConfig");
     let count = |field: &str| config?.node.get(field)?.node.integer().and_then(|count| u32::try_from(count).ok());
-    let share = count("maxUnavailablePercentage").map(|percent| nodes.saturating_mul(percent.min(100)).div_ceil(100));
-    count("maxUnavailable").or(share).unwrap_or(1).max(1)
+    let from_percentage =
+        count("maxUnavailablePercentage").map(|percent| nodes.saturating_mul(percent.min(100)).div_ceil(100));
+    count("maxUnavailable").or(from_percentage).unwrap_or(1).max(1)
 }
 
-/// Size of the root volume, GiB, where the file has one.
+/// Returns the root volume size in GiB, if it is set.
 fn volume_gib(group: &Group<'_>) -> Option<u64> {
     group.get("volumeSize")?.node.integer().and_then(|size| u64::try_from(size).ok())
 }
 
-/// Gives the node groups the prices of their region, and says what that does not sell, once for the file.
+/// Sets the Regional prices of the node groups, and notes unavailable instance types once per file.
 fn price(groups: &mut [NodeGroup], network: Option<&Network>, findings: &mut Findings<'_>) {
     let Some(region) = network.map(|network| network.region.name) else { return };
     for (kind, text) in catalogue::price(groups, region).notes(region) {
@@ -170,7 +171,7 @@ fn check_names(groups: &[Group<'_>], findings: &mut Findings<'_>) {
     }
 }
 
-/// eksctl's rule for names, which become parts of CloudFormation's names.
+/// Checks a name against eksctl's rule. Names become part of CloudFormation resource names.
 pub(super) fn check_name(name: &str, line: usize, path: &str, findings: &mut Findings<'_>) {
     if name.is_empty() {
         findings.error(line, path, "must not be empty");
@@ -189,7 +190,7 @@ pub(super) fn check_name(name: &str, line: usize, path: &str, findings: &mut Fin
     }
 }
 
-/// Smallest, first and largest number of nodes, as eksctl fills them in.
+/// Returns the minimum, desired and maximum size, with eksctl's defaults.
 fn sizes(group: &Group<'_>, findings: &mut Findings<'_>) -> (u32, u32, u32) {
     let mut given = |field: &str| {
         let entry = group.get(field)?;
@@ -203,26 +204,26 @@ fn sizes(group: &Group<'_>, findings: &mut Findings<'_>) -> (u32, u32, u32) {
     };
     let (min, desired, max) = (given("minSize"), given("desiredCapacity"), given("maxSize"));
     let line = group.node.line;
-    let smallest = min.or(desired).map_or(NODES_DEFAULT, |(size, _)| size);
-    let first = desired.map_or(smallest, |(size, _)| size);
-    let mut largest = max.or(desired).map_or(smallest, |(size, _)| size);
-    if group.managed && largest == 0 {
-        largest = 1;
+    let min_size = min.or(desired).map_or(NODES_DEFAULT, |(size, _)| size);
+    let desired_size = desired.map_or(min_size, |(size, _)| size);
+    let mut max_size = max.or(desired).map_or(min_size, |(size, _)| size);
+    if group.managed && max_size == 0 {
+        max_size = 1;
         findings.filled(max.map_or(line, |(_, line)| line), group.path("maxSize"), "1 (the minimum that EKS allows)");
     } else if max.is_none() {
         let why = if desired.is_some() { "desiredCapacity" } else { "minSize" };
-        findings.filled(line, group.path("maxSize"), format!("{largest} (eksctl defaults to {why})"));
+        findings.filled(line, group.path("maxSize"), format!("{max_size} (eksctl defaults to {why})"));
     }
     if min.is_none() {
         let why = if desired.is_some() { "eksctl defaults to desiredCapacity" } else { "eksctl's default" };
-        findings.filled(line, group.path("minSize"), format!("{smallest} ({why})"));
+        findings.filled(line, group.path("minSize"), format!("{min_size} ({why})"));
     }
     if desired.is_none() {
-        let text = format!("{first} (the group starts at its minSize)");
+        let text = format!("{desired_size} (the group starts at its minSize)");
         findings.filled(line, group.path("desiredCapacity"), text);
     }
     check_sizes(group, min, desired, max, findings);
-    (smallest, first, largest)
+    (min_size, desired_size, max_size)
 }
 
 /// A size and its line, if given.
@@ -255,10 +256,10 @@ fn check_sizes(group: &Group<'_>, min: Size, desired: Size, max: Size, findings:
     }
 }
 
-/// A zone, and the subnet of the VPC that a group's nodes have there.
+/// A zone, and the index of the subnet that a group's nodes use there.
 type Place = (ZoneId, usize);
 
-/// Where the nodes of a group are.
+/// Returns a group's subnet in each of its zones.
 fn places(group: &Group<'_>, network: &Network, root: &Node, findings: &mut Findings<'_>) -> Vec<Place> {
     check_private_cluster(group, root, findings);
     let local = group.get("localZones").filter(|entry| entry.node.items().count() > 0);
@@ -287,28 +288,28 @@ fn places(group: &Group<'_>, network: &Network, root: &Node, findings: &mut Find
     one_for_efa(group, places, network, findings)
 }
 
-/// The subnets of a group in these zones, by its kind of networking.
+/// Returns a group's subnets in `zones`: public ones, or private ones with `privateNetworking`.
 fn in_zones(group: &Group<'_>, network: &Network, zones: Vec<ZoneId>, findings: &mut Findings<'_>) -> Vec<Place> {
     let public = group.truth("privateNetworking") != Some(true);
     let subnets = &network.vpc.subnets;
-    let further = zones.iter().filter(|zone| {
-        let of_kind = network.subnets.iter().filter(|subnet| subnet.zone == **zone && subnet.public == public);
-        of_kind.count() > 1
+    let with_several_subnets = zones.iter().filter(|zone| {
+        let matching = network.subnets.iter().filter(|subnet| subnet.zone == **zone && subnet.public == public);
+        matching.count() > 1
     });
-    for zone in further {
+    for zone in with_several_subnets {
         let name = network.names(&[*zone]);
         let text = format!("{name} has several subnets, and all nodes in that zone use the first");
         findings.not_modelled(group.node.line, group.path("subnets"), text);
     }
     let place = |zone: ZoneId| {
-        let of_kind = network.vpc.subnet_in(zone, public);
+        let matching = network.vpc.subnet_in(zone, public);
         let any = || subnets.iter().position(|subnet| subnet.zone == zone);
-        Some((zone, of_kind.or_else(any)?))
+        Some((zone, matching.or_else(any)?))
     };
     zones.into_iter().filter_map(place).collect()
 }
 
-/// eksctl puts the nodes of a group with EFA into one subnet.
+/// Keeps only the first subnet of a group with EFA, because eksctl puts all its nodes in one.
 fn one_for_efa(
     group: &Group<'_>,
     mut places: Vec<Place>,
@@ -352,10 +353,10 @@ fn of_named_zones(
         match network.zone(&name) {
             Some(zone) => zones.push(zone),
             None => {
-                let of = if local { "listed in localZones" } else { "a zone of the cluster's subnets:" };
-                let own = network.names(&network.cluster_zones());
-                let known = if local { String::new() } else { format!(" {own}") };
-                findings.error(line, path.as_str(), format!("{name} is not {of}{known}"));
+                let expected = if local { "listed in localZones" } else { "a zone of the cluster's subnets:" };
+                let cluster_zones = network.names(&network.cluster_zones());
+                let known = if local { String::new() } else { format!(" {cluster_zones}") };
+                findings.error(line, path.as_str(), format!("{name} is not {expected}{known}"));
             }
         }
     }
@@ -391,13 +392,13 @@ fn of_subnets(group: &Group<'_>, entry: &Entry, network: &Network, findings: &mu
     places
 }
 
-/// The subnet that a group names by its key or its id, and its zone.
+/// Resolves a subnet that a group names by key or ID.
 fn of_subnet(
     group: &Group<'_>,
     name: &str,
     line: usize,
     path: &str,
-    place: usize,
+    position: usize,
     network: &Network,
     findings: &mut Findings<'_>,
 ) -> Option<Place> {
@@ -418,8 +419,8 @@ fn of_subnet(
         return in_zone(zone);
     }
     if name.starts_with("subnet-") {
-        let own = network.cluster_zones();
-        let zone = *own.get(place % own.len().max(1))?;
+        let cluster_zones = network.cluster_zones();
+        let zone = *cluster_zones.get(position % cluster_zones.len().max(1))?;
         let text = format!(
             "{} is assumed, because the file does not give the zone of {name} (zones are assigned in order)",
             network.names(&[zone])
@@ -440,7 +441,7 @@ fn known_subnets(name: &str, network: &Network) -> String {
     format!("vpc.subnets has {allowed}{}", did_you_mean(name, known()))
 }
 
-/// The zones of a group that names neither zones nor subnets: those of all subnets of its kind.
+/// Returns the zones of a group that lists neither zones nor subnets: every zone with a subnet of its type.
 fn of_all_subnets(group: &Group<'_>, network: &Network, findings: &mut Findings<'_>) -> Vec<ZoneId> {
     let private = group.truth("privateNetworking") == Some(true);
     if group.get("privateNetworking").is_none() {
@@ -470,7 +471,7 @@ fn of_all_subnets(group: &Group<'_>, network: &Network, findings: &mut Findings<
     zones
 }
 
-/// Labels of a group's nodes, beside those that say what they were launched as.
+/// Returns the labels of a group's nodes, except those derived from the instance.
 fn labels(group: &Group<'_>, cluster: &str) -> BTreeMap<String, String> {
     let text = |field: &str| group.get(field).and_then(|entry| entry.node.text()).unwrap_or_default();
     let mut added = vec![
@@ -514,7 +515,7 @@ fn taints(group: &Group<'_>, findings: &mut Findings<'_>) -> Vec<Taint> {
     taints
 }
 
-/// Taints as old files have them: `key: value:effect`.
+/// Parses taints in the legacy format `key: value:effect`.
 fn old_taints(group: &Group<'_>, node: &Node, findings: &mut Findings<'_>) -> Vec<Taint> {
     let mut taints = Vec::new();
     if group.managed {
@@ -541,8 +542,8 @@ fn taint_effect(text: &str, line: usize, path: &str, findings: &mut Findings<'_>
         "NoExecute" => Some(TaintEffect::NoExecute),
         _ => {
             let found = if text.is_empty() { "nothing" } else { text };
-            let near = did_you_mean(text, effects.into_iter());
-            findings.error(line, path, format!("expected one of {}, found {found}{near}", effects.join(", ")));
+            let hint = did_you_mean(text, effects.into_iter());
+            findings.error(line, path, format!("expected one of {}, found {found}{hint}", effects.join(", ")));
             None
         }
     }

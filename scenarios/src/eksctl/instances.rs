@@ -1,4 +1,4 @@
-//! The instance types of a node group, out of the five ways to name them.
+//! Resolves a node group's instance types, which eksctl accepts in five forms.
 
 use super::findings::Findings;
 use super::group::Group;
@@ -7,18 +7,18 @@ use crate::problem::did_you_mean;
 use crate::yaml::{Entry, Node};
 use sim_eks::plan::{Mix, Offering};
 
-/// What eksctl launches where nothing is said.
+/// eksctl's default instance type.
 const DEFAULT_TYPE: &str = "m5.large";
 
-/// What a group launches.
+/// The instance types and purchase option of a node group.
 pub(super) struct Chosen {
-    /// The instance types, the preferred one first; there is one at least.
+    /// The instance types, the preferred one first. Never empty.
     pub types: Vec<&'static InstanceType>,
-    /// How they are bought.
+    /// The purchase option.
     pub bought: Bought,
 }
 
-/// How the instances of a group are bought.
+/// The purchase option of a group's instances.
 #[derive(Clone, Copy)]
 pub(super) enum Bought {
     OnDemand,
@@ -27,8 +27,8 @@ pub(super) enum Bought {
 }
 
 impl Chosen {
-    /// What the group may launch, whose nodes hold so many pods, or as many as their type: On-Demand in the order of the
-    /// file, Spot the cheapest first.
+    /// Returns the group's offerings: On-Demand in file order, and Spot from the cheapest. `max_pods` overrides each
+    /// type's default.
     pub fn offerings(&self, max_pods: Option<u32>) -> Vec<Offering> {
         let bought = |spot: bool| {
             let mut types = self.types.clone();
@@ -44,13 +44,13 @@ impl Chosen {
         }
     }
 
-    /// How it mixes them.
+    /// Returns the On-Demand and Spot mix, if the group uses both.
     pub fn mix(&self) -> Option<Mix> {
         if let Bought::Mixed(mix) = self.bought { Some(mix) } else { None }
     }
 }
 
-/// Settles the instance types of a group.
+/// Reads the instance types of a group.
 pub(super) fn read(group: &Group<'_>, findings: &mut Findings<'_>) -> Chosen {
     check_conflicts(group, findings);
     let distribution = group.get("instancesDistribution");
@@ -74,7 +74,7 @@ pub(super) fn read(group: &Group<'_>, findings: &mut Findings<'_>) -> Chosen {
     Chosen { types, bought: bought(group, distribution, findings) }
 }
 
-/// What eksctl refuses: two ways of naming a type that contradict each other.
+/// Rejects `instanceType` together with another way of choosing types, as eksctl does.
 fn check_conflicts(group: &Group<'_>, findings: &mut Findings<'_>) {
     let Some(single) = group.get("instanceType") else { return };
     if single.node.text() == Some("mixed") {
@@ -90,7 +90,7 @@ fn check_conflicts(group: &Group<'_>, findings: &mut Findings<'_>) {
     }
 }
 
-/// The type of this name, or an error with the nearest one.
+/// Looks up an instance type. An unknown name is an error that suggests the nearest one.
 fn known(node: &Node, path: &str, findings: &mut Findings<'_>) -> Option<&'static InstanceType> {
     let name = node.text()?;
     if findings.is_full() {
@@ -105,26 +105,26 @@ fn known(node: &Node, path: &str, findings: &mut Findings<'_>) -> Option<&'stati
     found
 }
 
-/// The nearest type, of the same class (`p` of `p2.xlarge`) before all others, else some of the family.
+/// Suggests the nearest type, preferring the same category (`p` in `p2.xlarge`), or else lists the family's sizes.
 fn remedy(name: &str) -> String {
     let class =
         |name: &str| name.chars().take_while(char::is_ascii_alphabetic).collect::<String>().to_ascii_lowercase();
-    let own = class(name);
-    let near = did_you_mean(name, catalogue::instance_type_names().filter(|each| class(each) == own));
-    let near = if near.is_empty() { did_you_mean(name, catalogue::instance_type_names()) } else { near };
-    if !near.is_empty() {
-        return near;
+    let category = class(name);
+    let hint = did_you_mean(name, catalogue::instance_type_names().filter(|each| class(each) == category));
+    let hint = if hint.is_empty() { did_you_mean(name, catalogue::instance_type_names()) } else { hint };
+    if !hint.is_empty() {
+        return hint;
     }
     let family = name.split('.').next().unwrap_or_default().to_ascii_lowercase();
-    let of_family = |each: &&str| each.split_once('.').is_some_and(|(own, _)| own == family);
-    let sizes: Vec<&str> = catalogue::instance_type_names().filter(of_family).collect();
+    let is_in_family = |each: &&str| each.split_once('.').is_some_and(|(prefix, _)| prefix == family);
+    let sizes: Vec<&str> = catalogue::instance_type_names().filter(is_in_family).collect();
     match sizes.is_empty() {
         true => "; expected a name such as m5.large".to_owned(),
         false => format!("; the {family} sizes are {}", sizes.join(", ")),
     }
 }
 
-/// The types of a list, each once; all must be known, and of one architecture.
+/// Resolves a list of types and removes duplicates. All must be known and have the same architecture.
 fn all(entry: &Entry, path: &str, findings: &mut Findings<'_>) -> Vec<&'static InstanceType> {
     let mut types: Vec<&'static InstanceType> = Vec::new();
     for (index, item) in entry.node.items() {
@@ -141,7 +141,7 @@ fn all(entry: &Entry, path: &str, findings: &mut Findings<'_>) -> Vec<&'static I
     types
 }
 
-/// The type for an instance selector: of those with as many vCPUs and as much memory, the one that costs least.
+/// Resolves an `instanceSelector` to the cheapest type with the requested vCPUs and memory.
 fn selected(group: &Group<'_>, findings: &mut Findings<'_>) -> Option<&'static InstanceType> {
     let entry = group.get("instanceSelector")?;
     let selector = &entry.node;
@@ -155,9 +155,9 @@ fn selected(group: &Group<'_>, findings: &mut Findings<'_>) -> Option<&'static I
             && memory_mib.is_none_or(|memory| each.memory_mib == memory)
             && each.arm == Some(arm)
     };
-    let open = vcpu.is_none() && memory_mib.is_none() || special("gpus") || special("neuron_devices");
+    let is_unresolvable = vcpu.is_none() && memory_mib.is_none() || special("gpus") || special("neuron_devices");
     let candidates = catalogue::instance_types().iter().filter(fits).filter(|each| price(each).is_finite());
-    let found = if open { None } else { candidates.min_by(|a, b| price(a).total_cmp(&price(b))) };
+    let found = if is_unresolvable { None } else { candidates.min_by(|a, b| price(a).total_cmp(&price(b))) };
     let path = group.path("instanceSelector");
     match found {
         Some(found) => {
@@ -177,7 +177,7 @@ fn selected(group: &Group<'_>, findings: &mut Findings<'_>) -> Option<&'static I
     found
 }
 
-/// Memory of an instance selector in MiB: `4`, `4GiB`, `512 MiB`; without a unit it is GiB.
+/// Parses an instance selector's memory as MiB: `4`, `4GiB` or `512 MiB`. The default unit is GiB.
 fn memory_mib(text: &str) -> Option<u64> {
     let lower = text.trim().to_ascii_lowercase();
     let digits = lower.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(lower.len());
@@ -196,9 +196,9 @@ fn price(each: &InstanceType) -> f64 {
     each.usd_per_hour_us_east_1.unwrap_or(f64::INFINITY)
 }
 
-fn default_type(group: &Group<'_>, wrong: bool, findings: &mut Findings<'_>) -> &'static InstanceType {
-    // A type that is wrong has its error; a default beside it would only confuse.
-    if !wrong {
+fn default_type(group: &Group<'_>, has_invalid_type: bool, findings: &mut Findings<'_>) -> &'static InstanceType {
+    // An invalid type already has an error, and a note about the default would be confusing.
+    if !has_invalid_type {
         let text = match group.get("launchTemplate") {
             Some(_) => format!("{DEFAULT_TYPE} is assumed, because the launch template is not in the file"),
             None => format!("{DEFAULT_TYPE} (eksctl's default)"),
@@ -208,7 +208,7 @@ fn default_type(group: &Group<'_>, wrong: bool, findings: &mut Findings<'_>) -> 
     catalogue::instance_type(DEFAULT_TYPE).expect("the catalogue holds eksctl's default")
 }
 
-/// How a group buys its instances.
+/// Reads a group's purchase option.
 fn bought(group: &Group<'_>, distribution: Option<&Entry>, findings: &mut Findings<'_>) -> Bought {
     if group.managed {
         let spot = group.get("spot").and_then(|entry| entry.node.truth()) == Some(true);
@@ -216,16 +216,16 @@ fn bought(group: &Group<'_>, distribution: Option<&Entry>, findings: &mut Findin
     }
     let Some(distribution) = distribution else { return Bought::OnDemand };
     let path = group.path("instancesDistribution");
-    let mut share = |field: &str, most: i64, default: i64| {
+    let mut bounded = |field: &str, max: i64, default: i64| {
         let Some(entry) = distribution.node.get(field) else { return default };
         let Some(value) = entry.node.integer() else { return default };
-        if !(0..=most).contains(&value) {
-            findings.error(entry.line, format!("{path}.{field}"), format!("expected 0 to {most}, found {value}"));
+        if !(0..=max).contains(&value) {
+            findings.error(entry.line, format!("{path}.{field}"), format!("expected 0 to {max}, found {value}"));
         }
         value
     };
-    let base = share("onDemandBaseCapacity", 100_000, 0);
-    match (base, share("onDemandPercentageAboveBaseCapacity", 100, 100)) {
+    let base = bounded("onDemandBaseCapacity", 100_000, 0);
+    match (base, bounded("onDemandPercentageAboveBaseCapacity", 100, 100)) {
         (0, 0) => Bought::Spot,
         (_, 100) => Bought::OnDemand,
         (base, percent) => Bought::Mixed(Mix { base: base as u32, percent: percent as u32 }),

@@ -1,4 +1,4 @@
-//! Applies the network rules of the lint pass to an eksctl file, and finds the line that decides each problem.
+//! Applies the network lint rules to an eksctl file, and locates the field that causes each problem.
 
 use super::creation::of_vpc_cni;
 use super::findings::Findings;
@@ -20,7 +20,7 @@ pub(super) fn check(
 ) {
     let mut parameters = Parameters::default();
     for (path, value) in of_vpc_cni(root) {
-        parameters.set(&path, &value).expect("what the file sets was tried");
+        parameters.set(&path, &value).expect("the values were already validated");
     }
     let has_cluster_autoscaler = cluster_autoscaler(root).is_some();
     let setup = Setup { vpc: &network.vpc, groups, profiles, cni: &parameters.vpc_cni, has_cluster_autoscaler };
@@ -31,7 +31,7 @@ pub(super) fn check(
     }
 }
 
-/// The line and the field that decide a problem.
+/// Returns the line and field that cause a problem.
 fn position(root: &Node, problem: &Problem) -> Option<(usize, String)> {
     let (index, fields): (usize, &[&str]) = match problem {
         Problem::LockedOut => {
@@ -60,18 +60,18 @@ fn remedy(root: &Node, problem: &Problem) -> &'static str {
     }
 }
 
-/// Where the file gives a Cluster Autoscaler its permissions.
+/// Finds the field that grants IAM permissions to a Cluster Autoscaler.
 fn cluster_autoscaler(root: &Node) -> Option<(&Entry, String)> {
     let is_on = |entry: &&Entry| entry.node.truth() == Some(true);
-    let of_group = list(root).into_iter().find_map(|group| {
+    let in_group = list(root).into_iter().find_map(|group| {
         let policies = group.get("iam")?.node.get("withAddonPolicies")?;
         let entry = policies.node.get("autoScaler").filter(is_on)?;
         Some((entry, group.path("iam.withAddonPolicies.autoScaler")))
     });
     let accounts = inner(root, "iam", "serviceAccounts").into_iter().flat_map(|list| list.node.items());
-    let of_account = accounts.into_iter().find_map(|(index, account)| {
+    let in_account = accounts.into_iter().find_map(|(index, account)| {
         let entry = account.get("wellKnownPolicies")?.node.get("autoScaler").filter(is_on)?;
         Some((entry, format!("iam.serviceAccounts[{index}].wellKnownPolicies.autoScaler")))
     });
-    of_group.or(of_account)
+    in_group.or(in_account)
 }

@@ -1,4 +1,4 @@
-//! How many pods the nodes of a group may hold, as far as the file settles it.
+//! Reads a node group's `maxPods` setting.
 
 use super::creation::has_prefixes;
 use super::findings::Findings;
@@ -7,44 +7,45 @@ use super::instances::Chosen;
 use crate::yaml::Node;
 use sim_eks::stations::compute::vpc_cni::pods_recommended;
 
-/// Most pods that a user may ask a node to hold.
+/// The largest accepted `maxPods`.
 const PODS_MAX: i64 = 1000;
 
-/// What a file settles.
+/// A node group's `maxPods` setting.
 pub(super) struct MaxPods {
-    /// What it says.
-    pub said: Option<u32>,
-    /// Whether nobody else has a say: neither EKS, which does it for managed groups with images of its own, nor the
-    /// settings of the VPC CNI, which the image of a self-managed node does not know.
-    pub given: bool,
+    /// The explicit value, if any.
+    pub configured: Option<u32>,
+    /// Whether the limit is final. Otherwise EKS derives it from the VPC CNI settings, which it does only for managed
+    /// groups with an EKS AMI.
+    pub is_final: bool,
 }
 
-/// Reads what a group says of it.
+/// Reads a group's `maxPods`, capped at the EKS limit for managed groups.
 pub(super) fn read(group: &Group<'_>, root: &Node, instance: &Chosen, findings: &mut Findings<'_>) -> MaxPods {
     warn_of_scripts(group, findings);
-    let own_image = group.get("ami").and_then(|ami| ami.node.text()).is_some_and(|ami| ami.starts_with("ami-"));
-    let by_eks = group.managed && !own_image;
-    let mut said = said(group, findings);
-    let most = instance.types.iter().map(|each| pods_recommended(each.vcpu)).min().filter(|_| by_eks);
-    if let (Some((pods, line, field)), Some(most)) = (&mut said, most)
-        && *pods > most
+    let has_custom_ami = group.get("ami").and_then(|ami| ami.node.text()).is_some_and(|ami| ami.starts_with("ami-"));
+    let is_set_by_eks = group.managed && !has_custom_ami;
+    let mut configured = configured_value(group, findings);
+    let eks_limit = instance.types.iter().map(|each| pods_recommended(each.vcpu)).min().filter(|_| is_set_by_eks);
+    if let (Some((pods, line, field)), Some(eks_limit)) = (&mut configured, eks_limit)
+        && *pods > eks_limit
     {
-        let text =
-            format!("EKS limits the nodes of a managed node group without a custom AMI to {most} pods, found {pods}");
+        let text = format!(
+            "EKS limits the nodes of a managed node group without a custom AMI to {eks_limit} pods, found {pods}"
+        );
         findings.warning(*line, field.as_str(), text);
-        *pods = most;
+        *pods = eks_limit;
     }
-    if said.is_none() && !group.managed && has_prefixes(root) {
+    if configured.is_none() && !group.managed && has_prefixes(root) {
         let text = "prefix delegation does not raise the pod limit of self-managed nodes; set the limit here";
         findings.warning(group.node.line, group.path("maxPodsPerNode"), text);
     }
-    MaxPods { given: said.is_some() || !by_eks, said: said.map(|(pods, ..)| pods) }
+    MaxPods { is_final: configured.is_some() || !is_set_by_eks, configured: configured.map(|(pods, ..)| pods) }
 }
 
-/// The number, its line and its field: `maxPodsPerNode`, or the same in the kubelet's configuration.
-fn said(group: &Group<'_>, findings: &mut Findings<'_>) -> Option<(u32, usize, String)> {
-    let of_kubelet = group.get("kubeletExtraConfig").and_then(|config| config.node.get("maxPods"));
-    let (entry, field) = match (group.get("maxPodsPerNode"), of_kubelet) {
+/// Returns the value, line and field of `maxPodsPerNode` or `kubeletExtraConfig.maxPods`.
+fn configured_value(group: &Group<'_>, findings: &mut Findings<'_>) -> Option<(u32, usize, String)> {
+    let in_kubelet_config = group.get("kubeletExtraConfig").and_then(|config| config.node.get("maxPods"));
+    let (entry, field) = match (group.get("maxPodsPerNode"), in_kubelet_config) {
         (Some(entry), _) if entry.node.integer() != Some(0) => (entry, group.path("maxPodsPerNode")),
         (_, Some(entry)) => (entry, format!("{}.maxPods", group.path("kubeletExtraConfig"))),
         _ => return None,
@@ -59,7 +60,7 @@ fn said(group: &Group<'_>, findings: &mut Findings<'_>) -> Option<(u32, usize, S
     }
 }
 
-/// Scripts that set it are not read.
+/// Warns about bootstrap scripts that set `maxPods`, because scripts are not interpreted.
 fn warn_of_scripts(group: &Group<'_>, findings: &mut Findings<'_>) {
     let names = ["max-pods", "maxpods", "max_pods"];
     for field in ["preBootstrapCommands", "overrideBootstrapCommand"] {

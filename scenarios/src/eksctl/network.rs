@@ -1,4 +1,4 @@
-//! Zones and subnets: which zones the cluster is in, and which of them a node group can use.
+//! Reads a cluster's zones and subnets.
 
 use super::fields::joined;
 use super::findings::Findings;
@@ -9,31 +9,31 @@ use crate::yaml::{Entry, Node, shortened};
 use ipnet::Ipv4Net;
 use sim_eks::plan::{Network as Vpc, Zone, ZoneId};
 
-/// Fewest zones, and fewest subnets of a kind, that EKS takes.
+/// Minimum number of zones that EKS requires, and of subnets of each type.
 const ZONES_MIN: usize = 2;
-/// Most subnets that eksctl can cut out of the VPC that it makes.
+/// Maximum number of subnets that eksctl creates in a new VPC.
 const SUBNETS_MAX: usize = 16;
-/// Most subnets of a kind in a given VPC: AWS allows 200 in a VPC.
+/// Maximum number of public or private subnets in an existing VPC. AWS allows 200 per VPC.
 const DRAFTS_MAX: usize = 1000;
-/// Most zones of one cluster, local zones included: far more than AWS has near any region.
+/// Maximum number of zones including Local Zones, far more than any Region has.
 const ZONES_MAX: usize = 64;
-/// Zones that hold the control plane.
+/// The number of zones that the control plane runs in.
 const CONTROL_PLANE_ZONES: usize = 3;
 
-/// The zones of a cluster, and its subnets if the VPC was there before.
+/// A cluster's zones and VPC.
 pub(super) struct Network {
     pub region: &'static Region,
-    /// The cluster's zones, those that only the control plane uses, local zones: in this order.
+    /// The cluster's zones, then those that only the control plane uses, then Local Zones.
     pub zones: Vec<Zone>,
-    /// The subnets that the file names; none if eksctl makes the VPC.
+    /// The existing subnets that the file lists. Empty if eksctl creates the VPC.
     pub subnets: Vec<Given>,
-    /// The VPC as the model has it: the subnets that the file names come first in it.
+    /// The resolved VPC. Its first subnets are those of `subnets`.
     pub vpc: Vpc,
 }
 
-/// A subnet of a VPC that was there before.
+/// A subnet of an existing VPC.
 pub(super) struct Given {
-    /// The key under which the file has it.
+    /// The subnet's key in the file.
     pub name: String,
     pub id: Option<String>,
     pub zone: ZoneId,
@@ -43,13 +43,13 @@ pub(super) struct Given {
     pub path: String,
 }
 
-/// What a name of a zone turns out to be.
+/// The type of a zone.
 enum ZoneName {
     Zone,
     Local,
 }
 
-/// A subnet whose zone is not settled yet.
+/// A subnet whose zone is not resolved yet.
 struct Draft {
     name: String,
     id: Option<String>,
@@ -95,10 +95,10 @@ impl Draft {
 }
 
 impl Network {
-    /// The zones in which the cluster has subnets and which are no local zones.
+    /// Returns the zones in which the cluster has subnets, except Local Zones.
     pub fn cluster_zones(&self) -> Vec<ZoneId> {
-        let own = |zone: &Zone| zone.in_cluster && !self.region.has_local_zone_form(&zone.name);
-        (0..self.zones.len()).filter(|&index| own(&self.zones[index])).map(|index| ZoneId(index as u8)).collect()
+        let is_regular = |zone: &Zone| zone.in_cluster && !self.region.has_local_zone_form(&zone.name);
+        (0..self.zones.len()).filter(|&index| is_regular(&self.zones[index])).map(|index| ZoneId(index as u8)).collect()
     }
 
     /// Looks up a zone by its full name.
@@ -113,7 +113,7 @@ impl Network {
     }
 }
 
-/// What a name of a zone is in this region, or what is wrong with it.
+/// Classifies a zone name, or explains why it is invalid in this Region.
 fn zone_name(name: &str, region: &Region) -> Result<ZoneName, String> {
     if region.has_zone(name) {
         return Ok(ZoneName::Zone);
@@ -121,8 +121,8 @@ fn zone_name(name: &str, region: &Region) -> Result<ZoneName, String> {
     if region.has_local_zone_form(name) {
         return Ok(ZoneName::Local);
     }
-    let own = region.zones();
-    let allowed = own.join(", ");
+    let region_zones = region.zones();
+    let allowed = region_zones.join(", ");
     let other = catalogue::region_names().filter_map(catalogue::region).find(|other| other.has_zone(name));
     if let Some(other) = other {
         return Err(format!(
@@ -130,12 +130,12 @@ fn zone_name(name: &str, region: &Region) -> Result<ZoneName, String> {
             other.name, region.name
         ));
     }
-    let near = did_you_mean(name, own.iter().map(String::as_str));
-    Err(format!("unknown zone {name}; the zones of {} are {allowed}{near}", region.name))
+    let hint = did_you_mean(name, region_zones.iter().map(String::as_str));
+    Err(format!("unknown zone {name}; the zones of {} are {allowed}{hint}", region.name))
 }
 
-/// The zones that a list names, checked, none twice, in the file's order. Where `local` differs from what a name is,
-/// that is an error.
+/// Validates a list of zones, and returns them with their lines in file order, without duplicates. `local` selects
+/// whether Local Zones or Availability Zones are expected.
 pub(super) fn listed_zones(
     list: &Node,
     path: &str,
@@ -181,7 +181,7 @@ fn local_zones(root: &Node, region: &Region, findings: &mut Findings<'_>) -> Vec
     zones.into_iter().map(|(zone, _)| zone).collect()
 }
 
-/// The zones of the region that node groups name, in the order of their letters.
+/// Returns the sorted zones of the Region that node groups list.
 fn zones_named_by_groups(root: &Node, region: &Region) -> Vec<String> {
     let groups = ["nodeGroups", "managedNodeGroups"].into_iter().filter_map(|kind| root.get(kind));
     let mut zones: Vec<String> = Vec::new();
@@ -197,7 +197,7 @@ fn zones_named_by_groups(root: &Node, region: &Region) -> Vec<String> {
     zones
 }
 
-/// The zones of a VPC that eksctl makes: the file's, or what eksctl would choose.
+/// Returns the zones of a new VPC: those in the file, or else eksctl's choice.
 fn zones_of_new_vpc(
     root: &Node,
     region: &Region,
@@ -243,32 +243,33 @@ fn given_zones(entry: &Entry, region: &Region, on_outpost: bool, findings: &mut 
     zones.into_iter().map(|(zone, _)| zone).collect()
 }
 
-/// eksctl draws the zones at random; here they are the first by letter, those that node groups name before all others.
+/// Chooses the default zones. eksctl picks at random; this takes those that node groups list, then the first
+/// alphabetically.
 fn chosen_zones(region: &Region, named: &[String], findings: &mut Findings<'_>) -> Vec<String> {
-    let wanted = if region.name == "us-east-1" { 2 } else { 3 };
+    let count = if region.name == "us-east-1" { 2 } else { 3 };
     let mut zones: Vec<String> = named.to_vec();
     for zone in region.eligible_zones() {
-        if zones.len() < wanted && !zones.contains(&zone) {
+        if zones.len() < count && !zones.contains(&zone) {
             zones.push(zone);
         }
     }
     zones.sort();
     let eligible = region.eligible_zones().len();
-    let how = match eligible < wanted {
+    let how = match eligible < count {
         true => format!("eksctl uses all {eligible} eligible zones of the region"),
-        false => format!("eksctl picks {wanted} zones at random, and ekssim uses the first in alphabetical order"),
+        false => format!("eksctl picks {count} zones at random, and ekssim uses the first in alphabetical order"),
     };
     let first = if named.is_empty() { "" } else { ", starting with those that node groups list" };
-    let passed = match region.passed_over {
+    let skipped = match region.passed_over {
         "" => String::new(),
         letters => format!(" ({}{letters} is skipped, going by its letter)", region.name),
     };
-    let text = format!("{}: {how}{first}{passed}. Zone letters differ between accounts", zones.join(", "));
+    let text = format!("{}: {how}{first}{skipped}. Zone letters differ between accounts", zones.join(", "));
     findings.filled(0, "availabilityZones", text);
     zones
 }
 
-/// The subnets that eksctl cuts out of the VPC that it makes: one public and one private one for each zone.
+/// Notes the subnets that eksctl creates in a new VPC: one public and one private subnet per zone.
 fn note_new_subnets(root: &Node, zones: usize, findings: &mut Findings<'_>) {
     let count = 2 * zones;
     let line = root.get("availabilityZones").or_else(|| root.get("localZones")).map_or(0, |entry| entry.line);
@@ -284,7 +285,7 @@ fn note_new_subnets(root: &Node, zones: usize, findings: &mut Findings<'_>) {
     findings.filled(0, "vpc.subnets", text);
 }
 
-/// The subnets that the file names, with the zones that it gives them.
+/// Reads the subnets in `vpc.subnets`, with their zones where specified.
 fn subnet_drafts(root: &Node, region: &Region, findings: &mut Findings<'_>) -> Vec<Draft> {
     let Some(subnets) = root.get("vpc").and_then(|vpc| vpc.node.get("subnets")) else { return Vec::new() };
     let mut drafts = Vec::new();
@@ -335,7 +336,7 @@ fn subnet_draft(entry: &Entry, path: &str, public: bool, region: &Region, findin
     Draft { name: entry.key.clone(), id, zone: name, public, cidr, line: entry.line, path }
 }
 
-/// The range of a given subnet, where the file has it.
+/// Parses an existing subnet's CIDR block, if it is set.
 fn subnet_range(entry: &Entry, path: &str, findings: &mut Findings<'_>) -> Option<Ipv4Net> {
     let cidr = entry.node.get("cidr")?;
     let text = cidr.node.text()?;
@@ -347,7 +348,7 @@ fn subnet_range(entry: &Entry, path: &str, findings: &mut Findings<'_>) -> Optio
     range.map(|range| range.trunc())
 }
 
-/// Two subnets of a VPC share no address.
+/// Rejects subnets with overlapping CIDR blocks.
 fn check_overlaps(drafts: &[Draft], findings: &mut Findings<'_>) {
     for (index, later) in drafts.iter().enumerate() {
         let Some(range) = later.cidr else { continue };
@@ -360,7 +361,7 @@ fn check_overlaps(drafts: &[Draft], findings: &mut Findings<'_>) {
     }
 }
 
-/// The zones of given subnets, in the file's order; subnets without a zone get the region's zones in order.
+/// Returns the zones of existing subnets in file order. Subnets without a zone are assigned the Region's zones in turn.
 fn zones_of_subnets(
     root: &Node,
     region: &Region,
@@ -391,7 +392,7 @@ fn zones_of_subnets(
             zones.push(zone.clone());
         }
     }
-    // Where no zone is known, each subnet has an error of its own.
+    // If no zone is valid, each subnet already has an error.
     if (1..ZONES_MIN).contains(&zones.len()) && root.get("outpost").is_none() {
         let line = root.get("vpc").map_or(0, |vpc| vpc.line);
         let shown = zones.join(", ");
@@ -404,20 +405,24 @@ fn zones_of_subnets(
     (zones, drafts)
 }
 
-/// Adds the zones that only the control plane uses, until it has three, and the local zones at the end.
+/// Appends control-plane-only zones until there are three, and then the Local Zones.
 fn with_control_plane(
     root: &Node,
     region: &Region,
-    own: Vec<String>,
+    cluster_zones: Vec<String>,
     local_zones: Vec<String>,
     findings: &mut Findings<'_>,
 ) -> Vec<Zone> {
     let line = root.get("availabilityZones").map_or(0, |entry| entry.line);
-    if own.len() > CONTROL_PLANE_ZONES {
-        let text = format!("the control plane uses three of the {} zones: {}", own.len(), own[..3].join(", "));
+    if cluster_zones.len() > CONTROL_PLANE_ZONES {
+        let text = format!(
+            "the control plane uses three of the {} zones: {}",
+            cluster_zones.len(),
+            cluster_zones[..3].join(", ")
+        );
         findings.filled(line, "availabilityZones", text);
     }
-    let mut zones: Vec<Zone> = own.into_iter().map(|name| Zone { name, in_cluster: true }).collect();
+    let mut zones: Vec<Zone> = cluster_zones.into_iter().map(|name| Zone { name, in_cluster: true }).collect();
     for name in region.eligible_zones().into_iter().chain([format!("{}-third-zone", region.name)]) {
         if zones.len() >= CONTROL_PLANE_ZONES {
             break;

@@ -1,4 +1,4 @@
-//! Files that eksctl refuses though the model could run them: a warning for each.
+//! Warnings about files that eksctl rejects but that can still be simulated.
 //!
 //! Source: eksctl-io/eksctl, `pkg/apis/eksctl.io/v1alpha5/validation.go` and `defaults.go`.
 
@@ -9,13 +9,13 @@ use super::vpc::{family, inner};
 use crate::yaml::Node;
 use sim_eks::plan::{Family, KubernetesVersion, NodeGroup};
 
-/// From this version on there are no images of Amazon Linux 2.
+/// The first Kubernetes version without Amazon Linux 2 AMIs.
 const WITHOUT_AMAZON_LINUX_2: KubernetesVersion = KubernetesVersion { major: 1, minor: 33 };
 
 /// The oldest version of Karpenter that eksctl installs.
 const KARPENTER_OLDEST: [u32; 3] = [0, 20, 0];
 
-/// Checks all of it; `read` are the node groups of the file in its order.
+/// Runs all checks. `read` holds the resolved node groups in file order.
 pub(super) fn check(root: &Node, version: KubernetesVersion, read: &[NodeGroup], findings: &mut Findings<'_>) {
     for (group, read) in list(root).iter().zip(read) {
         check_image(group, version, findings);
@@ -26,7 +26,7 @@ pub(super) fn check(root: &Node, version: KubernetesVersion, read: &[NodeGroup],
     check_karpenter(root, findings);
 }
 
-/// eksctl leaves a managed group alone that brings an image of its own.
+/// Warns about Amazon Linux 2 on newer versions. eksctl does not check managed groups with a custom AMI.
 fn check_image(group: &Group<'_>, version: KubernetesVersion, findings: &mut Findings<'_>) {
     let Some(entry) = group.get("amiFamily").filter(|entry| entry.node.text() == Some("AmazonLinux2")) else { return };
     if version >= WITHOUT_AMAZON_LINUX_2 && !(group.managed && group.get("ami").is_some()) {
@@ -83,7 +83,7 @@ fn check_karpenter(root: &Node, findings: &mut Findings<'_>) {
     }
 }
 
-/// `v0.17.1` and `1.2` as numbers; what is missing at the end counts as nothing.
+/// Parses a version such as `v0.17.1` or `1.2`. Missing components are 0.
 fn version_of(text: &str) -> Option<[u32; 3]> {
     let mut version = [0; 3];
     let release = text.trim().trim_start_matches('v').split(['-', '+']).next()?;

@@ -8,16 +8,16 @@ use crate::yaml::Entry;
 use ipnet::IpNet;
 use sim_eks::plan::{Network, NodeSecurity, Peer};
 
-/// The fields by which a file gives a key for ssh, which opens ssh where it is not forbidden.
+/// The fields that set an SSH key. A key enables SSH unless `allow` is false.
 const KEYS: [&str; 3] = ["publicKey", "publicKeyName", "publicKeyPath"];
 
-/// Gives the VPC the security groups of a group's nodes.
+/// Adds a node group's security groups to the VPC, and returns their indices.
 pub(super) fn groups(group: &Group<'_>, vpc: &mut Network, findings: &mut Findings<'_>) -> Vec<usize> {
     let inner = |outer: &str, field: &str| group.get(outer).and_then(|entry| entry.node.get(field));
-    let truth = |field: &str| inner("securityGroups", field).and_then(|entry| entry.node.truth());
+    let flag = |field: &str| inner("securityGroups", field).and_then(|entry| entry.node.truth());
     let name = group.get("name").and_then(|name| name.node.text()).unwrap_or_default();
     for field in ["withLocal", "withShared"] {
-        if group.managed && truth(field) == Some(true) {
+        if group.managed && flag(field) == Some(true) {
             let line = inner("securityGroups", field).map_or(group.node.line, |entry| entry.line);
             let problem = "not supported for managed node groups, whose nodes use the cluster security group";
             findings.error(line, format!("{}.{field}", group.path("securityGroups")), problem);
@@ -31,14 +31,14 @@ pub(super) fn groups(group: &Group<'_>, vpc: &mut Network, findings: &mut Findin
     let security = NodeSecurity {
         managed: group.managed,
         attached: named(attached, vpc),
-        with_shared: truth("withShared") != Some(false),
-        with_local: truth("withLocal") != Some(false),
+        with_shared: flag("withShared") != Some(false),
+        with_local: flag("withLocal") != Some(false),
         ssh: ssh(group, vpc),
     };
     vpc.secure_nodes(name, &security)
 }
 
-/// The groups of a list of ids.
+/// Resolves a list of security group IDs, adding unknown ones to the VPC.
 fn named(list: Option<&Entry>, vpc: &mut Network) -> Vec<usize> {
     let ids = list.into_iter().flat_map(|list| list.node.items());
     let mut groups: Vec<usize> = Vec::new();
@@ -51,7 +51,7 @@ fn named(list: Option<&Entry>, vpc: &mut Network) -> Vec<usize> {
     groups
 }
 
-/// Who may use ssh.
+/// Returns the peers that may connect by SSH.
 fn ssh(group: &Group<'_>, vpc: &mut Network) -> Vec<Peer> {
     let Some(ssh) = group.get("ssh") else { return Vec::new() };
     let allow = ssh.node.get("allow").and_then(|entry| entry.node.truth());

@@ -1,12 +1,12 @@
-//! `--set` on the cluster of an eksctl file: by the keys of a scenario, `cluster.node_groups.general.desired=9`, or by the
-//! file's own, `cluster.managedNodeGroups.general.volumeSize=100`.
+//! Applies `--set` to an eksctl file. A path uses either scenario keys (`cluster.node_groups.general.desired=9`) or
+//! eksctl fields (`cluster.managedNodeGroups.general.volumeSize=100`).
 
 use crate::problem::did_you_mean;
 use crate::scenario::sets::{NODES, Set, several_groups};
 use crate::scenario::tree;
 use crate::yaml::{Entry, Node, Value, shortened};
 
-/// What a scenario calls the fields of a file.
+/// Maps a scenario's cluster keys to eksctl fields.
 const OF_CLUSTER: [(&str, &[&str]); 7] = [
     ("name", &["metadata", "name"]),
     ("region", &["metadata", "region"]),
@@ -17,7 +17,7 @@ const OF_CLUSTER: [(&str, &[&str]); 7] = [
     ("node_groups", &[]),
 ];
 
-/// What a scenario calls the fields of a node group.
+/// Maps a scenario's node group keys to eksctl fields.
 const OF_GROUP: [(&str, &str); 9] = [
     ("min", "minSize"),
     ("desired", "desiredCapacity"),
@@ -32,13 +32,13 @@ const OF_GROUP: [(&str, &str); 9] = [
 
 /// The lists of node groups.
 const GROUPS: [&str; 2] = ["managedNodeGroups", "nodeGroups"];
-/// Fields that are lists of texts.
+/// The fields that hold lists of strings.
 const LISTS: [&str; 3] = ["availabilityZones", "instanceTypes", "subnets"];
 
-/// Changes a file as one `--set` says. Its path begins with `cluster`, or is `nodes`.
+/// Applies one override, whose path starts with `cluster` or is `nodes`.
 ///
 /// # Errors
-/// What of the path or the value the file cannot have.
+/// If the path or value is invalid for this file.
 pub(super) fn apply(root: &mut Node, set: &Set) -> Result<(), String> {
     if set.segments[0] == NODES {
         return set_nodes(root, &set.value);
@@ -66,9 +66,9 @@ fn in_group(root: &mut Node, path: &[&str], value: &str) -> Result<(), String> {
         let hint = if hint.is_empty() { format!("; expected one of {}", names.join(", ")) } else { hint };
         return Err(format!("unknown node group {}{hint}", shortened(name)));
     };
-    let field = OF_GROUP.iter().find(|(ours, _)| ours == key).map_or(*key, |(_, field)| *field);
+    let field = OF_GROUP.iter().find(|(scenario_key, _)| scenario_key == key).map_or(*key, |(_, field)| *field);
     match field {
-        // One type takes the place of several, and the other way round.
+        // `instanceType` and `instanceTypes` replace each other.
         "instanceType" => remove(group, "instanceTypes"),
         "instanceTypes" => remove(group, "instanceType"),
         _ => {}
@@ -76,21 +76,21 @@ fn in_group(root: &mut Node, path: &[&str], value: &str) -> Result<(), String> {
     put(group, &[&[field], rest].concat(), value)
 }
 
-/// The number of nodes: of the only group, whose bounds give way.
+/// Sets the size of the only node group, and widens its bounds if necessary.
 fn set_nodes(root: &mut Node, value: &str) -> Result<(), String> {
-    let wanted: i64 = value.parse().map_err(|_| format!("expected a node count, found {}", shortened(value)))?;
+    let desired: i64 = value.parse().map_err(|_| format!("expected a node count, found {}", shortened(value)))?;
     let mut groups = groups(root);
     let [group] = &mut groups[..] else {
         let names: Vec<&str> = groups.iter().filter_map(|group| name_of(group)).collect();
         return Err(several_groups(&names));
     };
     let size = |group: &Node, field| group.get(field).and_then(|entry| entry.node.integer());
-    let (least, most) = (size(group, "minSize"), size(group, "maxSize"));
+    let (min, max) = (size(group, "minSize"), size(group, "maxSize"));
     put(group, &["desiredCapacity"], value)?;
-    if least.is_some_and(|least| least > wanted) {
+    if min.is_some_and(|min| min > desired) {
         put(group, &["minSize"], value)?;
     }
-    if most.is_some_and(|most| most < wanted) {
+    if max.is_some_and(|max| max < desired) {
         put(group, &["maxSize"], value)?;
     }
     Ok(())
@@ -117,7 +117,7 @@ fn remove(node: &mut Node, field: &str) {
     }
 }
 
-/// Sets a field; mappings on the way to it are made.
+/// Sets the field at `path`, creating missing parent mappings.
 fn put(node: &mut Node, path: &[&str], value: &str) -> Result<(), String> {
     let (field, rest) = path.split_first().expect("a path is not empty");
     let line = node.line;
@@ -126,8 +126,8 @@ fn put(node: &mut Node, path: &[&str], value: &str) -> Result<(), String> {
     }
     if let Value::List(items) = &mut node.value {
         let named = items.iter().position(|item| name_of(item) == Some(field));
-        let place = named.or_else(|| field.parse().ok()).filter(|place| *place < items.len());
-        let item = place.map(|place| &mut items[place]);
+        let index = named.or_else(|| field.parse().ok()).filter(|index| *index < items.len());
+        let item = index.map(|index| &mut items[index]);
         let item = item.ok_or_else(|| format!("the list in the file has no entry {}", shortened(field)))?;
         return match rest {
             [] => Err("the path refers to a whole list entry; add the name of a field".to_owned()),
@@ -142,15 +142,15 @@ fn put(node: &mut Node, path: &[&str], value: &str) -> Result<(), String> {
         entries.push(Entry { key: (*field).to_owned(), line, node: written(field, value, line) });
         return Ok(());
     }
-    let place = entries.iter().position(|entry| entry.key == *field).unwrap_or_else(|| {
+    let index = entries.iter().position(|entry| entry.key == *field).unwrap_or_else(|| {
         let node = Node::new(line, Value::Map(Vec::new()));
         entries.push(Entry { key: (*field).to_owned(), line, node });
         entries.len() - 1
     });
-    put(&mut entries[place].node, rest, value)
+    put(&mut entries[index].node, rest, value)
 }
 
-/// A value as the file would have it.
+/// Parses a `--set` value as a YAML node.
 fn written(field: &str, value: &str, line: usize) -> Node {
     let scalar = |text: &str| Node::new(line, Value::Scalar { text: text.trim().to_owned(), plain: true });
     let parsed = value.starts_with('[').then(|| tree::parse(&format!("list = {value}")).ok()).flatten();
@@ -163,7 +163,7 @@ fn written(field: &str, value: &str, line: usize) -> Node {
     }
 }
 
-/// A value that is written as in a scenario, such as a list of Fargate profiles.
+/// Converts a TOML value, such as a list of Fargate profiles, to a YAML node.
 fn from_toml(item: &tree::Item, line: usize) -> Node {
     let entry = |entry: &tree::Entry| Entry { key: entry.key.clone(), line, node: from_toml(&entry.item, line) };
     let value = match &item.node {

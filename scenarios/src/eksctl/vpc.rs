@@ -1,5 +1,6 @@
-//! The VPC of a file: as eksctl makes it, or as far as the file tells a given one. What the file cannot tell is assumed
-//! and noted: the NAT gateways of a given VPC, the ranges of its subnets, the rules of its security groups.
+//! Builds the VPC of an eksctl file: a new one as eksctl creates it, or an existing one as far as the file describes
+//! it. Missing details of an existing VPC are assumed and noted: NAT gateways, subnet CIDR blocks and security group
+//! rules.
 //!
 //! Source: eksctl-io/eksctl, `pkg/cfn/builder` (`vpc_ipv4.go`, `vpc_ipv6.go`, `vpc_endpoint.go`, `cluster.go`) and
 //! `pkg/vpc`.
@@ -13,28 +14,28 @@ use sim_eks::plan::{
     ZoneId,
 };
 
-/// The smallest subnet of AWS.
+/// The prefix length of the smallest subnet that AWS allows.
 const PREFIX_MAX: u8 = 28;
-/// Blocks that a given VPC is cut into at most, as a power of two: far more than the 200 subnets of a VPC.
+/// An existing VPC is split into at most 2 to this power blocks, far more than its limit of 200 subnets.
 const BITS_MAX: u8 = 12;
 
-/// A field two levels down: `vpc.nat`.
+/// Returns a nested field, such as `vpc.nat`.
 pub(super) fn inner<'a>(root: &'a Node, outer: &str, field: &str) -> Option<&'a Entry> {
     root.get(outer).and_then(|entry| entry.node.get(field))
 }
 
-/// Whether a field two levels down is true; `None` if it is absent or no truth value.
+/// Returns a nested boolean field, or `None` if it is absent or not a boolean.
 pub(super) fn truth(root: &Node, outer: &str, field: &str) -> Option<bool> {
     inner(root, outer, field).and_then(|entry| entry.node.truth())
 }
 
-/// The texts of a list two levels down, each with its line.
+/// Returns the strings of a nested list, each with its line.
 pub(super) fn texts<'a>(root: &'a Node, outer: &str, field: &str) -> Vec<(&'a str, usize)> {
     let list = inner(root, outer, field).into_iter().flat_map(|entry| entry.node.items());
     list.filter_map(|(_, item)| Some((item.text()?, item.line))).collect()
 }
 
-/// Whether the file names the subnets of a given VPC.
+/// Whether the file lists the subnets of an existing VPC.
 pub(super) fn has_subnets(root: &Node) -> bool {
     inner(root, "vpc", "subnets").is_some_and(|subnets| {
         subnets.node.entries().iter().any(|kind| !kind.node.entries().is_empty() && !kind.node.is_null())
@@ -46,13 +47,13 @@ pub(super) fn is_fully_private(root: &Node) -> bool {
     truth(root, "privateCluster", "enabled") == Some(true)
 }
 
-/// The family of the addresses of pods and services.
+/// Returns the IP family of pods and Services.
 pub(super) fn family(root: &Node) -> Family {
     let text = inner(root, "kubernetesNetworkConfig", "ipFamily").and_then(|entry| entry.node.text());
     if text.is_some_and(|text| text.eq_ignore_ascii_case("ipv6")) { Family::IPv6 } else { Family::IPv4 }
 }
 
-/// An address range of either family, its host bits cleared.
+/// Parses an IPv4 or IPv6 CIDR block and clears its host bits.
 pub(super) fn range(text: &str) -> Option<IpNet> {
     text.parse::<IpNet>().ok().map(|range| range.trunc())
 }
@@ -65,28 +66,28 @@ fn ranges(root: &Node, outer: &str, field: &str) -> Vec<IpNet> {
     texts(root, outer, field).into_iter().filter_map(|(text, _)| range(text)).collect()
 }
 
-/// What the VPC is to look like; `given` are the subnets of one that was there before.
-pub(super) fn layout(root: &Node, given: &[Given]) -> VpcLayout {
+/// Returns the VPC's layout. `existing` holds the subnets of an existing VPC.
+pub(super) fn layout(root: &Node, existing: &[Given]) -> VpcLayout {
     let stated = inner(root, "vpc", "cidr").and_then(|entry| entry.node.text()).and_then(range_v4);
-    let of_subnets = || {
-        let first = given.iter().find_map(|subnet| subnet.cidr)?;
+    let from_subnets = || {
+        let first = existing.iter().find_map(|subnet| subnet.cidr)?;
         Ipv4Net::new(first.network(), first.prefix_len().min(16)).ok().map(|range| range.trunc())
     };
     let default = VpcLayout::default();
     VpcLayout {
-        cidr: stated.or_else(of_subnets).unwrap_or(default.cidr),
+        cidr: stated.or_else(from_subnets).unwrap_or(default.cidr),
         family: family(root),
-        nat: nat_mode(root, given),
+        nat: nat_mode(root, existing),
         fully_private: is_fully_private(root),
         access: access(root),
     }
 }
 
-/// eksctl makes no NAT gateway in a given VPC; that there is one in each zone is an assumption.
-fn nat_mode(root: &Node, given: &[Given]) -> NatMode {
+/// Returns the NAT mode. eksctl creates no gateway in an existing VPC, so one per zone is assumed there.
+fn nat_mode(root: &Node, existing: &[Given]) -> NatMode {
     let text = inner(root, "vpc", "nat").and_then(|nat| nat.node.get("gateway")).and_then(|mode| mode.node.text());
     match text {
-        _ if !given.is_empty() => NatMode::HighlyAvailable,
+        _ if !existing.is_empty() => NatMode::HighlyAvailable,
         _ if family(root) == Family::IPv6 => NatMode::Single,
         Some("HighlyAvailable") => NatMode::HighlyAvailable,
         Some("Disable") => NatMode::Disable,
@@ -94,10 +95,11 @@ fn nat_mode(root: &Node, given: &[Given]) -> NatMode {
     }
 }
 
-/// How the endpoint may be reached when eksctl is done.
+/// Returns the API endpoint access once the cluster is created.
 fn access(root: &Node) -> EndpointAccess {
     let endpoints = inner(root, "vpc", "clusterEndpoints");
-    let half = |name: &str| endpoints.and_then(|entry| entry.node.get(name)).and_then(|half| half.node.truth());
+    let setting =
+        |name: &str| endpoints.and_then(|entry| entry.node.get(name)).and_then(|setting| setting.node.truth());
     let private_only = is_fully_private(root) || root.get("outpost").is_some();
     let mut public_cidrs = ranges(root, "vpc", "publicAccessCIDRs");
     if public_cidrs.is_empty() {
@@ -107,49 +109,55 @@ fn access(root: &Node) -> EndpointAccess {
         }
     }
     EndpointAccess {
-        public: !private_only && half("publicAccess") != Some(false),
-        private: private_only || half("privateAccess") == Some(true),
+        public: !private_only && setting("publicAccess") != Some(false),
+        private: private_only || setting("privateAccess") == Some(true),
         public_cidrs,
     }
 }
 
-/// Builds the VPC. The subnets that the file names come first, in its order.
+/// Builds the VPC. The file's subnets come first, in file order.
 pub(super) fn build(
     root: &Node,
     zones: &[Zone],
-    given: &[Given],
+    existing: &[Given],
     is_local: impl Fn(&str) -> bool,
     findings: &mut Findings<'_>,
 ) -> Network {
-    let layout = layout(root, given);
-    let mut vpc = match given {
+    let layout = layout(root, existing);
+    let mut vpc = match existing {
         [] => Network::new(zones, &layout),
-        given => Network::of_subnets(of_given(root, zones, given, layout.cidr, findings), &layout),
+        existing => Network::of_subnets(of_given(root, zones, existing, layout.cidr, findings), &layout),
     };
     if let Some(services) = inner(root, "kubernetesNetworkConfig", "serviceIPv4CIDR")
         && let Some(range) = services.node.text().and_then(range)
     {
         vpc.service_cidr = range;
     }
-    place_control_plane(root, zones, given, &layout, is_local, &mut vpc, findings);
+    place_control_plane(root, zones, existing, &layout, is_local, &mut vpc, findings);
     secure(root, &mut vpc, findings);
-    give_endpoints(root, given, &mut vpc, findings);
-    connect_remote_networks(root, given, &mut vpc, findings);
+    give_endpoints(root, existing, &mut vpc, findings);
+    connect_remote_networks(root, existing, &mut vpc, findings);
     vpc
 }
 
-/// The subnets of a given VPC; those without a range get blocks of the VPC's.
-fn of_given(root: &Node, zones: &[Zone], given: &[Given], cidr: Ipv4Net, findings: &mut Findings<'_>) -> Vec<Subnet> {
-    let taken: Vec<Ipv4Net> = given.iter().filter_map(|subnet| subnet.cidr).collect();
-    let mut blocks = blocks(root, cidr, &taken, given.len() - taken.len(), findings).into_iter();
+/// Converts the subnets of an existing VPC. Those without a CIDR block get a free block of the VPC.
+fn of_given(
+    root: &Node,
+    zones: &[Zone],
+    existing: &[Given],
+    cidr: Ipv4Net,
+    findings: &mut Findings<'_>,
+) -> Vec<Subnet> {
+    let taken: Vec<Ipv4Net> = existing.iter().filter_map(|subnet| subnet.cidr).collect();
+    let mut blocks = blocks(root, cidr, &taken, existing.len() - taken.len(), findings).into_iter();
     let named = |subnet: &Given| {
         let kind = if subnet.public { "public" } else { "private" };
-        let is_of_zone = zones.iter().any(|zone| zone.name == subnet.name);
-        let is_twice = given.iter().any(|other| other.name == subnet.name && other.public != subnet.public);
-        if is_of_zone || is_twice { format!("{kind}-{}", subnet.name) } else { subnet.name.clone() }
+        let is_zone_name = zones.iter().any(|zone| zone.name == subnet.name);
+        let is_duplicate = existing.iter().any(|other| other.name == subnet.name && other.public != subnet.public);
+        if is_zone_name || is_duplicate { format!("{kind}-{}", subnet.name) } else { subnet.name.clone() }
     };
     let mut subnets = Vec::new();
-    for subnet in given {
+    for subnet in existing {
         let cidr = subnet.cidr.or_else(|| {
             let block = blocks.next()?;
             let text = format!(
@@ -171,11 +179,12 @@ fn of_given(root: &Node, zones: &[Zone], given: &[Given], cidr: Ipv4Net, finding
     subnets
 }
 
-/// So many blocks of a VPC that overlap none of those taken, as large as they can be, an eighth of it at most.
+/// Allocates `count` equal blocks of a VPC that do not overlap `taken`. They are as large as possible, up to an eighth
+/// of the VPC.
 fn blocks(root: &Node, cidr: Ipv4Net, taken: &[Ipv4Net], count: usize, findings: &mut Findings<'_>) -> Vec<Ipv4Net> {
     let overlap = |one: &Ipv4Net, other: &Ipv4Net| one.contains(other) || other.contains(one);
-    let most = PREFIX_MAX.min(cidr.prefix_len().saturating_add(BITS_MAX));
-    for prefix in cidr.prefix_len().saturating_add(3)..=most {
+    let prefix_max = PREFIX_MAX.min(cidr.prefix_len().saturating_add(BITS_MAX));
+    for prefix in cidr.prefix_len().saturating_add(3)..=prefix_max {
         let all = cidr.subnets(prefix).into_iter().flatten();
         let free = all.filter(|block| !taken.iter().any(|taken| overlap(taken, block)));
         let free: Vec<Ipv4Net> = free.take(count).collect();
@@ -194,11 +203,11 @@ fn blocks(root: &Node, cidr: Ipv4Net, taken: &[Ipv4Net], count: usize, findings:
     Vec::new()
 }
 
-/// Where the interfaces that EKS owns may lie.
+/// Chooses the subnets for the EKS-managed network interfaces.
 fn place_control_plane(
     root: &Node,
     zones: &[Zone],
-    given: &[Given],
+    existing: &[Given],
     layout: &VpcLayout,
     is_local: impl Fn(&str) -> bool,
     vpc: &mut Network,
@@ -206,34 +215,34 @@ fn place_control_plane(
 ) {
     let ids = texts(root, "vpc", "controlPlaneSubnetIDs");
     if !ids.is_empty() {
-        vpc.control_plane_subnets = control_plane_subnets(root, zones, given, &ids, layout, vpc, findings);
+        vpc.control_plane_subnets = control_plane_subnets(root, zones, existing, &ids, layout, vpc, findings);
         return;
     }
-    let auto_mode = truth(root, "autoModeConfig", "enabled") == Some(true) && given.is_empty();
+    let auto_mode = truth(root, "autoModeConfig", "enabled") == Some(true) && existing.is_empty();
     let on_private =
         auto_mode || root.get("outpost").is_some() || truth(root, "vpc", "controlPlaneOnPrivateSubnets") == Some(true);
     let has_private = vpc.subnets.iter().any(|subnet| !subnet.public);
     let fits = |subnet: &Subnet| {
         let zone = zones.get(subnet.zone.index()).map_or("", |zone| zone.name.as_str());
-        let is_left_out = given.is_empty() && is_local(zone) || on_private && has_private && subnet.public;
+        let is_left_out = existing.is_empty() && is_local(zone) || on_private && has_private && subnet.public;
         !is_left_out
     };
     vpc.control_plane_subnets = (0..vpc.subnets.len()).filter(|index| fits(&vpc.subnets[*index])).collect();
 }
 
-/// The subnets that `controlPlaneSubnetIDs` names; one that the file tells nothing else of becomes a private one.
+/// Resolves `controlPlaneSubnetIDs`. An ID that the file does not describe is added as a private subnet.
 fn control_plane_subnets(
     root: &Node,
     zones: &[Zone],
-    given: &[Given],
+    existing: &[Given],
     ids: &[(&str, usize)],
     layout: &VpcLayout,
     vpc: &mut Network,
     findings: &mut Findings<'_>,
 ) -> Vec<usize> {
-    let own: Vec<ZoneId> =
+    let cluster_zones: Vec<ZoneId> =
         (0u8..).map(ZoneId).zip(zones).filter(|(_, zone)| zone.in_cluster).map(|both| both.0).collect();
-    let known = |id: &str| given.iter().position(|subnet| subnet.id.as_deref() == Some(id) || subnet.name == id);
+    let known = |id: &str| existing.iter().position(|subnet| subnet.id.as_deref() == Some(id) || subnet.name == id);
     let taken: Vec<Ipv4Net> = vpc.subnets.iter().map(|subnet| subnet.cidr).collect();
     let unknown = ids.iter().filter(|(id, _)| known(id).is_none()).count();
     let mut blocks = blocks(root, vpc.cidr, &taken, unknown, findings).into_iter();
@@ -243,7 +252,10 @@ fn control_plane_subnets(
             chosen.push(index);
             continue;
         }
-        let (Some(cidr), Some(zone)) = (blocks.next(), own.get(chosen.len() % own.len().max(1))) else { continue };
+        let (Some(cidr), Some(zone)) = (blocks.next(), cluster_zones.get(chosen.len() % cluster_zones.len().max(1)))
+        else {
+            continue;
+        };
         let name = zones[zone.index()].name.as_str();
         let text =
             format!("{id} is not described in the file, so it is assumed to be a private subnet in {name} with {cidr}");
@@ -261,7 +273,7 @@ fn control_plane_subnets(
     if chosen.is_empty() { vpc.control_plane_subnets.clone() } else { chosen }
 }
 
-/// The security groups of the control plane and of all nodes.
+/// Configures the control plane's security groups and the shared node security group.
 fn secure(root: &Node, vpc: &mut Network, findings: &mut Findings<'_>) {
     let single = inner(root, "vpc", "securityGroup").and_then(|entry| Some((entry.node.text()?, entry.line)));
     let listed = texts(root, "vpc", "controlPlaneSecurityGroupIDs");
@@ -289,7 +301,7 @@ fn secure(root: &Node, vpc: &mut Network, findings: &mut Findings<'_>) {
     share(root, vpc, findings);
 }
 
-/// The group that all nodes share, and what it and the cluster's allow each other.
+/// Configures an existing shared node security group, and the rules between it and the cluster security group.
 fn share(root: &Node, vpc: &mut Network, findings: &mut Findings<'_>) {
     let shared = inner(root, "vpc", "sharedNodeSecurityGroup");
     let Some((name, line)) = shared.and_then(|entry| Some((entry.node.text()?, entry.line))) else { return };
@@ -303,8 +315,8 @@ fn share(root: &Node, vpc: &mut Network, findings: &mut Findings<'_>) {
     }
 }
 
-/// The endpoints of AWS services in a fully private VPC.
-fn give_endpoints(root: &Node, given: &[Given], vpc: &mut Network, findings: &mut Findings<'_>) {
+/// Adds the VPC endpoints of a fully private cluster.
+fn give_endpoints(root: &Node, existing: &[Given], vpc: &mut Network, findings: &mut Findings<'_>) {
     if !is_fully_private(root) {
         return;
     }
@@ -312,7 +324,7 @@ fn give_endpoints(root: &Node, given: &[Given], vpc: &mut Network, findings: &mu
     let needed = VpcLayout::PRIVATE_SERVICES.map(AwsService::name).join(", ");
     if truth(root, "privateCluster", "skipEndpointCreation") == Some(true) {
         let line = inner(root, "privateCluster", "skipEndpointCreation").map_or(0, |entry| entry.line);
-        if given.is_empty() {
+        if existing.is_empty() {
             vpc.vpc_endpoints.clear();
             findings.warning(line, field, format!("the new VPC has no VPC endpoints, but the nodes need {needed}"));
         } else {
@@ -335,7 +347,7 @@ fn give_endpoints(root: &Node, given: &[Given], vpc: &mut Network, findings: &mu
     vpc.vpc_endpoints.dedup();
 }
 
-/// The ranges of hybrid nodes and of their pods, with what they are called.
+/// Returns the named CIDR blocks of hybrid nodes and their pods.
 fn remote_ranges(root: &Node) -> Vec<(String, Ipv4Net)> {
     let mut ranges = Vec::new();
     for (field, name) in [("remoteNodeNetworks", "remote-nodes"), ("remotePodNetworks", "remote-pods")] {
@@ -349,15 +361,15 @@ fn remote_ranges(root: &Node) -> Vec<(String, Ipv4Net)> {
     ranges
 }
 
-/// Hybrid nodes are in networks of their own. eksctl routes to them from the private subnets of a VPC that it makes, and
-/// only where it knows the gateway.
-fn connect_remote_networks(root: &Node, given: &[Given], vpc: &mut Network, findings: &mut Findings<'_>) {
+/// Connects the networks of hybrid nodes. In a new VPC, eksctl routes to them only from private subnets, and only if
+/// the gateway is set.
+fn connect_remote_networks(root: &Node, existing: &[Given], vpc: &mut Network, findings: &mut Findings<'_>) {
     let Some(remote) = root.get("remoteNetworkConfig") else { return };
     let field = "remoteNetworkConfig.vpcGatewayID";
     let gateway = inner(root, "remoteNetworkConfig", "vpcGatewayID");
     let line = gateway.map_or(remote.line, |entry| entry.line);
     let text = gateway.and_then(|entry| entry.node.text()).unwrap_or_default();
-    if given.is_empty() && !(text.starts_with("tgw-") || text.starts_with("vgw-")) {
+    if existing.is_empty() && !(text.starts_with("tgw-") || text.starts_with("vgw-")) {
         findings.warning(
             line,
             field,
@@ -365,15 +377,15 @@ fn connect_remote_networks(root: &Node, given: &[Given], vpc: &mut Network, find
         );
         return;
     }
-    if given.is_empty() && (vpc.family == Family::IPv6 || is_fully_private(root)) {
+    if existing.is_empty() && (vpc.family == Family::IPv6 || is_fully_private(root)) {
         findings.warning(line, field, "eksctl creates no route to remote networks in a fully private or IPv6 VPC");
         return;
     }
     for (name, cidr) in remote_ranges(root) {
         let network = ConnectedNetwork { name, kind: Connection::Vpn, cidr };
-        vpc.connect_from(network, |subnet| !given.is_empty() || !subnet.public);
+        vpc.connect_from(network, |subnet| !existing.is_empty() || !subnet.public);
     }
     let routes =
-        if given.is_empty() { "from the private subnets only, as eksctl creates them" } else { "from every subnet" };
+        if existing.is_empty() { "from the private subnets only, as eksctl creates them" } else { "from every subnet" };
     findings.filled(line, field, format!("remote networks are assumed to be connected by a VPN, with routes {routes}"));
 }
