@@ -1,7 +1,8 @@
-//! Why a metric has its value: the lost time or the failed requests, split into stages and causes and averaged over replications.
+//! Root cause analysis of a metric: splits the lost time or failed requests into stages and causes, averaged over
+//! replications.
 //!
-//! Each run is diagnosed from its typed events as soon as it ends ([`Diagnoses::add`]), since a study keeps only a few records.
-//! `why`, `advise` and the test of assumptions all read the result.
+//! Each run is diagnosed from its typed events as soon as it ends ([`Diagnoses::add`]), because a study keeps only a
+//! few records. `why`, `advise` and the sensitivity analysis all read the result.
 
 mod api;
 pub(crate) mod baseline;
@@ -35,9 +36,9 @@ use sim_eks::{Model, Plan};
 use sim_study::Findings;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The metrics that are diagnosed in a run without objectives.
+/// The maximum number of metrics that are diagnosed in a run without objectives.
 const EFFECTS: usize = 4;
-/// A cause of an outage is named beside its precondition from this fraction of the outage on.
+/// The minimum fraction of an outage that a cause must account for to be named in addition to the precondition.
 const PROLONGS: f64 = 0.3;
 
 /// The causes of one metric's value.
@@ -47,30 +48,30 @@ const PROLONGS: f64 = 0.3;
 pub struct Diagnosis {
     /// The metric, such as `workload.recovery`.
     pub metric: String,
-    /// The number of replications that it rests on.
+    /// The number of replications that the diagnosis is based on.
     pub runs: u32,
-    /// The metric's mean distance from its best value: a duration or count itself, or what an availability lacks of 1.
+    /// The metric's mean distance from its best value: the duration or count itself, or 1 minus an availability.
     pub loss: f64,
     /// The largest loss that meets the objectives on the metric, if it has any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub allowed_loss: Option<f64>,
-    /// The largest impact first. Empty if nothing was lost.
+    /// The contributions to the loss, by descending impact. Empty if nothing was lost.
     pub parts: Vec<Part>,
     /// The number of replications in which each cause had an impact and was not ordinary.
     pub runs_by_cause: BTreeMap<Cause, u32>,
-    /// What kept the metric at its best, if nothing was lost.
+    /// The reason why the metric kept its best value, if nothing was lost.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub remark: Option<String>,
 }
 
 impl Diagnosis {
-    /// Diagnoses one run: the metric of each of the model's objectives, or else those that show the effects of its faults
-    /// and changes, and the outages of its services.
+    /// Diagnoses one run: service downtime and the metric of each objective. Without objectives, it uses the metrics
+    /// that show the effects of the model's faults and changes.
     pub fn of_run(model: &Model, record: &DetailedRecord) -> Vec<Diagnosis> {
-        let of_objectives = model.objectives.iter().map(|objective| objective.measure.as_str());
+        let objective_metrics = model.objectives.iter().map(|objective| objective.measure.as_str());
         let effects = if model.objectives.is_empty() { crate::headline::effect_metrics(model) } else { Vec::new() };
-        let of_effects = effects.iter().take(EFFECTS).map(String::as_str);
-        let mut metrics: Vec<&str> = of_objectives.chain(of_effects).chain([DOWNTIME]).collect();
+        let main_effects = effects.iter().take(EFFECTS).map(String::as_str);
+        let mut metrics: Vec<&str> = objective_metrics.chain(main_effects).chain([DOWNTIME]).collect();
         metrics.sort_unstable();
         metrics.dedup();
         metrics.into_iter().filter_map(|metric| Diagnosis::of_metric(model, record, metric)).collect()
@@ -79,11 +80,11 @@ impl Diagnosis {
     /// Diagnoses one metric of one run; `None` if the run gave it no value.
     pub fn of_metric(model: &Model, record: &DetailedRecord, metric: &str) -> Option<Diagnosis> {
         let measure = record.measures.iter().find(|measure| measure.name == metric)?;
-        let is_share_to_keep = measure.better == sim_study::Better::Up && measure.unit == sim_study::Unit::Share;
-        let loss_of = |value: f64| if is_share_to_keep { 1.0 - value } else { value };
+        let is_success_rate = measure.better == sim_study::Better::Up && measure.unit == sim_study::Unit::Share;
+        let loss_of = |value: f64| if is_success_rate { 1.0 - value } else { value };
         let loss = loss_of(measure.value?);
         let objectives = model.objectives.iter().filter(|objective| objective.measure == metric);
-        let bounding = objectives.filter(|objective| objective.is_upper() != is_share_to_keep);
+        let bounding = objectives.filter(|objective| objective.is_upper() != is_success_rate);
         let allowed_loss = bounding.map(|objective| loss_of(objective.threshold)).min_by(f64::total_cmp);
         let parts = mean::merged(parts(model, record, metric));
         let is_unusual = |part: &&Part| part.impact > 0.0 && !part.is_ordinary;
@@ -92,7 +93,7 @@ impl Diagnosis {
         Some(Diagnosis { metric: metric.to_owned(), runs: 1, loss, allowed_loss, parts, runs_by_cause, remark })
     }
 
-    /// The mean diagnosis of a metric over some runs of a model, for callers that have only stored records.
+    /// Returns the mean diagnosis of a metric over stored records.
     pub fn of_records(model: &Model, records: &[DetailedRecord], metric: &str) -> Option<Diagnosis> {
         let mut all = Diagnoses::default();
         for (index, record) in (0..).zip(records) {
@@ -101,36 +102,36 @@ impl Diagnosis {
         all.mean().pop()
     }
 
-    /// The same for the metric of each of the model's objectives.
+    /// Returns the mean diagnosis over stored records for the metric of each objective.
     pub fn of_objectives(model: &Model, records: &[DetailedRecord]) -> Vec<Diagnosis> {
         let metrics: BTreeSet<&str> = model.objectives.iter().map(|objective| objective.measure.as_str()).collect();
         metrics.into_iter().filter_map(|metric| Diagnosis::of_records(model, records, metric)).collect()
     }
 
-    /// The diagnosis of a metric among those of a run or study.
+    /// Finds the diagnosis of `metric` in `diagnoses`.
     pub fn find<'d>(diagnoses: &'d [Diagnosis], metric: &str) -> Option<&'d Diagnosis> {
         diagnoses.iter().find(|diagnosis| diagnosis.metric == metric)
     }
 
-    /// The diagnosis of the first objective that decides the verdict on a plan.
+    /// Returns the diagnosis of the first objective that decides the plan's verdict.
     pub fn of_verdict<'d>(diagnoses: &'d [Diagnosis], plan: &Plan, findings: &Findings) -> Option<&'d Diagnosis> {
         let verdict = Verdict::of(&plan.objectives, findings);
         verdict.deciding().iter().find_map(|judgement| Diagnosis::find(diagnoses, &judgement.objective.measure))
     }
 }
 
-/// Why a workload (`namespace/name`) went down completely, in a few words for a table.
+/// Returns a short label for the cause of a workload's complete outage. `workload` is `namespace/name`.
 pub fn outage_cause(diagnoses: &[Diagnosis], workload: &str) -> Option<String> {
-    let own = Diagnosis::find(diagnoses, DOWNTIME)?.of_workload(workload);
-    let causes = own.causes();
+    let diagnosis = Diagnosis::find(diagnoses, DOWNTIME)?.of_workload(workload);
+    let causes = diagnosis.causes();
     let precondition = causes.iter().find(|cause| cause.is_precondition());
     let prolongs = |cause: &&RankedCause<'_>| !cause.is_precondition() && !cause.is_ordinary && cause.share >= PROLONGS;
     let named: Vec<String> =
-        precondition.into_iter().chain(causes.iter().find(prolongs)).map(|it| it.cause.label()).collect();
+        precondition.into_iter().chain(causes.iter().find(prolongs)).map(|ranked| ranked.cause.label()).collect();
     if named.is_empty() { Some(causes.first()?.cause.label()) } else { Some(named.join(", ")) }
 }
 
 fn parts(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<Part> {
-    let own = pods::parts(model, record, metric);
-    if own.is_empty() { metrics::parts(model, record, metric) } else { own }
+    let pod_parts = pods::parts(model, record, metric);
+    if pod_parts.is_empty() { metrics::parts(model, record, metric) } else { pod_parts }
 }

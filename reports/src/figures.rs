@@ -1,5 +1,5 @@
-//! Which charts a document has: one per client class for availability and latency, then nodes, pods, and whatever else
-//! the model gives over time. Series are grouped by their names' families; an unknown one gets a chart of its own.
+//! Selects and groups the charts of a report: availability and latency per client class, then nodes, pods and all other
+//! time series. Series are grouped by name prefix, and an unknown series gets its own chart.
 
 mod outages;
 mod stages;
@@ -20,10 +20,10 @@ struct Curve<'a> {
     line: Line,
 }
 
-/// The figures over all replications: bands, or plain lines where there is only one replication.
+/// Returns the figures over all replications, with bands unless there is only one replication.
 pub fn of_all(report: &Report, findings: &Findings) -> Vec<Figure> {
-    let told = findings.bands.iter().filter(|band| band.mean.iter().any(Option::is_some));
-    let curves = told.map(|band| Curve {
+    let with_values = findings.bands.iter().filter(|band| band.mean.iter().any(Option::is_some));
+    let curves = with_values.map(|band| Curve {
         name: &band.name,
         unit: band.unit,
         definition: &band.definition,
@@ -37,10 +37,10 @@ pub fn of_all(report: &Report, findings: &Findings) -> Vec<Figure> {
     figures(report, curves.collect())
 }
 
-/// The figures of one run.
+/// Returns the figures of one run.
 pub fn of_run(report: &Report, record: &Record) -> Vec<Figure> {
-    let told = record.series.iter().filter(|series| series.values.iter().any(Option::is_some));
-    let curves = told.map(|series| Curve {
+    let with_values = record.series.iter().filter(|series| series.values.iter().any(Option::is_some));
+    let curves = with_values.map(|series| Curve {
         name: &series.name,
         unit: series.unit,
         definition: &series.definition,
@@ -49,7 +49,7 @@ pub fn of_run(report: &Report, record: &Record) -> Vec<Figure> {
     figures(report, curves.collect())
 }
 
-/// The figures of a plan and its variants: for each series a chart with a line for each of them.
+/// Returns the figures that compare a plan with its variants: one chart per series, with a line for each.
 pub fn side_by_side(document: &Report) -> Vec<Figure> {
     let mut figure = Figure::named("variants", "The scenario and its variants");
     let names = variants::names(document);
@@ -68,12 +68,12 @@ pub fn side_by_side(document: &Report) -> Vec<Figure> {
             marks: marks(document),
         };
         for (name, findings) in names.iter().zip(all()) {
-            let Some(own) = findings.bands.iter().find(|own| own.name == band.name) else { continue };
-            if own.mean.iter().all(Option::is_none) {
+            let Some(candidate) = findings.bands.iter().find(|candidate| candidate.name == band.name) else { continue };
+            if candidate.mean.iter().all(Option::is_none) {
                 continue;
             }
-            let (label, values) = (name.clone(), own.mean.clone());
-            figure.add(empty.clone(), Line { label, window_s: own.window_s, values, band: None });
+            let (label, values) = (name.clone(), candidate.mean.clone());
+            figure.add(empty.clone(), Line { label, window_s: candidate.window_s, values, band: None });
         }
     }
     figure.in_parts()
@@ -94,7 +94,7 @@ const LATENCY: &str = "api.latency.";
 const NODES: &str = "Number of nodes";
 const PODS: &str = "Number of pods";
 
-/// The series of requests, each with its chart and its label.
+/// The request series, each with its chart title and line label.
 const TRAFFIC: [(&str, &str, &str); 5] = [
     ("traffic.availability", "Request success rate", ""),
     ("traffic.rate.answered", "Requests per second", "successful"),
@@ -145,7 +145,7 @@ fn figures(report: &Report, curves: Vec<Curve<'_>>) -> Vec<Figure> {
     all.into_iter().map(Figure::named_lines).flat_map(Figure::in_parts).collect()
 }
 
-/// Titles of the charts of series that are no measures too, in the words of a reader.
+/// Chart titles for the series that are not also metrics.
 const TITLES: [(&str, &str); 5] = [
     ("traffic.rate.answered", "successful requests per second"),
     ("traffic.rate.failed", "failed requests per second"),
@@ -165,9 +165,9 @@ fn title_of(curve: &Curve<'_>) -> String {
     }
 }
 
-/// Charts of one figure that fit on a page.
+/// The maximum number of charts per figure, so that it fits on a page.
 const CHARTS_MAX: usize = 12;
-/// Lines of one chart that a reader can tell apart.
+/// The maximum number of lines per chart, so that they stay distinguishable.
 const LINES_MAX: usize = 4;
 
 impl Figure {
@@ -175,7 +175,7 @@ impl Figure {
         Figure { name: name.to_owned(), title: title.to_owned(), charts: Vec::new() }
     }
 
-    /// Adds a line to the chart of this title and unit, or to a new one.
+    /// Adds `line` to the chart with the same title and unit as `empty`, or else to a new chart.
     fn add(&mut self, empty: Chart, line: Line) {
         let fits = |chart: &&mut Chart| {
             chart.title == empty.title && chart.unit == empty.unit && chart.lines.len() < LINES_MAX
@@ -186,7 +186,7 @@ impl Figure {
         }
     }
 
-    /// A chart's only line needs no name at its end where the title can say it.
+    /// Moves the label of each chart's only line into the chart's title.
     fn named_lines(mut self) -> Figure {
         for chart in self.charts.iter_mut().filter(|chart| chart.lines.len() == 1) {
             let label = std::mem::take(&mut chart.lines[0].label);
@@ -197,7 +197,7 @@ impl Figure {
         self
     }
 
-    /// A figure that fits on a page as it is, none if it is empty, else several of the same title.
+    /// Splits the figure into page-sized figures with the same title. An empty figure yields none.
     fn in_parts(self) -> Vec<Figure> {
         let part = |(n, charts): (usize, &[Chart])| Figure {
             name: if n == 0 { self.name.clone() } else { format!("{}-{}", self.name, n + 1) },
@@ -208,7 +208,7 @@ impl Figure {
     }
 }
 
-/// The warm-up and the plan's steps, as marks.
+/// Returns chart marks for the warm-up and the plan's steps.
 fn marks(report: &Report) -> Vec<Mark> {
     let plan = &report.plan;
     let end = plan.duration.as_secs_f64();
@@ -232,10 +232,12 @@ fn marks(report: &Report) -> Vec<Mark> {
     marks
 }
 
-/// Steps of one chart that a reader can tell apart. Hundreds of dashed edges also take seconds to draw.
+/// The maximum number of steps marked on a chart. More are indistinguishable, and hundreds of dashed edges take seconds
+/// to draw.
 const MARKS_MAX: usize = 24;
 
-/// Joins marks that are less than `gap_s` apart into one span, which has the label of the first. They come in the order of time.
+/// Merges marks that are less than `gap_s` apart into one span, labeled after the first. `marks` must be sorted by
+/// time.
 fn joined(marks: Vec<Mark>, gap_s: f64) -> Vec<Mark> {
     let mut spans: Vec<(Mark, usize)> = Vec::new();
     for mark in marks {

@@ -1,4 +1,5 @@
-//! The answer of a run in a few sentences: the verdict, its reasons, and what would help. Every format begins with them.
+//! The headline of a run: a few sentences with the verdict, its reasons and a suggested fix. Every format starts with
+//! them.
 
 pub(crate) mod clause;
 mod dependencies;
@@ -17,25 +18,25 @@ use crate::{Judgement, Report, Sentence, story, verdict, warnings};
 use sim_study::{Estimate, Objective, Unit};
 
 impl Report {
-    /// The answer of a run, the most important sentence first.
+    /// Returns the headline of the run, the most important sentence first.
     ///
-    /// | label | what it says |
+    /// | label | content |
     /// | --- | --- |
-    /// | none | the verdict and the figure that decides it; without objectives, the effects |
-    /// | `unhealthy` | pods that could not run even before the first fault, unless `why` says so |
-    /// | `Warning` | something about the input, or found by the runs, that could change the verdict |
-    /// | `but` | the verdict is worse if the fault strikes another zone, or no objective covers a dependency that fails |
+    /// | none | the verdict and the value that decides it; without objectives, the effects |
+    /// | `unhealthy` | pods that could not run even before the first fault, unless `why` covers them |
+    /// | `Warning` | a problem in the input or in the runs that could change the verdict |
+    /// | `but` | the verdict is worse if the fault hits another zone, or no objective covers a dependency that fails |
     /// | `why` | the reason for the verdict, and the margin of an objective that is met |
-    /// | `stages` | where the time went, or where the requests failed |
+    /// | `stages` | the stages in which time was lost or requests failed |
     /// | `also missed` | a further missed objective with its reason |
     /// | `down` | the services that go down completely |
     /// | `dependency` | the outages of dependencies outside the cluster |
     /// | `fix` | the change that helps most |
     /// | `check` | the assumption that decides the verdict, and those for which it holds |
-    /// | `effects` | what the faults and changes of the run did |
-    /// | `outcome` | how updates, lockouts and the like ended in one run |
-    /// | `variant` | the verdict, figures and price of a variant |
-    /// | `zones` | what the fault does in the other zones |
+    /// | `effects` | the effects of the run's faults and changes |
+    /// | `outcome` | the result of updates, lockouts and similar processes in one run |
+    /// | `variant` | the verdict, values and price of a variant |
+    /// | `zones` | the effect of the same fault in the other zones |
     pub fn headline(&self) -> Vec<Sentence> {
         let verdict = verdict(self);
         let deciding = verdict.deciding();
@@ -49,18 +50,18 @@ impl Report {
             sentences.extend(zones::of_every_zone(self, &verdict));
             return sentences;
         };
-        let some = story::objectives(deciding.len(), verdict.objectives.len());
-        let whose = match warnings::has_only_example_pods(&self.plan) {
+        let count = story::objectives(deciding.len(), verdict.objectives.len());
+        let caveat = match warnings::has_only_example_pods(&self.plan) {
             true => ", for example pods only, because no workload was read from your files",
             false => "",
         };
-        let line = format!("{}: {some}{whose}; {}", first.outcome.word().to_uppercase(), against_threshold(first));
+        let line = format!("{}: {count}{caveat}; {}", first.outcome.word().to_uppercase(), against_threshold(first));
         let mut sentences =
             vec![Sentence::answer(Some(first.outcome), line + &zones::scope(self, first, " in every zone"))];
         sentences.extend(why::unhealthy_baseline(self, Some(&first.objective)));
         let further = dependencies::sentences(self, why::main_subject(self, &first.objective).as_ref());
         let (mut worse, outages): (Vec<_>, Vec<_>) = further.into_iter().partition(|it| it.outcome.is_some());
-        let (in_other_zones, alike): (Vec<_>, Vec<_>) =
+        let (in_other_zones, similar_zones): (Vec<_>, Vec<_>) =
             zones::sentences(self, &verdict).into_iter().partition(|sentence| sentence.outcome.is_some());
         worse.extend(in_other_zones);
         let reasons = [why::of_objectives(self, &deciding), self.down_sentences()].concat();
@@ -69,18 +70,18 @@ impl Report {
         sentences.extend(fix::sentence(self));
         sentences.extend(self.sensitivity.iter().flat_map(|sensitivity| sensitivity.sentences()));
         sentences.extend(effects::sentences(self, &verdict));
-        sentences.extend(alike);
+        sentences.extend(similar_zones);
         sentences
     }
 }
 
-/// `recovery time: 5m44s (5m28s to 5m58s), target <= 10m`.
+/// Formats a result with its target: `recovery time: 5m44s (5m28s to 5m58s), target <= 10m`.
 fn against_threshold(judgement: &Judgement) -> String {
     let Objective { measure, text, .. } = &judgement.objective;
     format!("{}: {}, target {text}", heading(measure), judgement.figure())
 }
 
-/// What a measure is called outside its table.
+/// Returns a metric's name for use in a sentence.
 pub(crate) fn heading(measure: &str) -> String {
     match measure {
         "cost.total" => "cost of the run".to_owned(),
@@ -89,12 +90,12 @@ pub(crate) fn heading(measure: &str) -> String {
     }
 }
 
-/// An estimate, without the interval of equal runs.
+/// Formats an estimate, omitting the interval if all runs are equal.
 fn figure(estimate: &Estimate) -> String {
     show_estimate(estimate).trim_end_matches(" ±0").to_owned()
 }
 
-/// What a month costs more or less.
+/// Formats a change in the monthly cost.
 fn price(usd: f64) -> String {
     let amount = show(Unit::Count, usd.abs().round());
     match usd {

@@ -1,4 +1,4 @@
-//! Text for the terminal: the short summary in `brief`, and here the detailed sections of a run.
+//! Terminal output: the detailed sections of a run. The short summary is in `brief`.
 
 mod brief;
 mod fit;
@@ -23,53 +23,54 @@ use sim_eks::{Plan, Record};
 use sim_study::{Estimate, Findings};
 use std::path::{Path, PathBuf};
 
-/// How the summary may look.
+/// Formatting options for terminal output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Style {
-    /// Whether colours may be used (the caller knows `NO_COLOR` and whether it writes to a terminal).
+    /// Whether to use colors. The caller checks `NO_COLOR` and whether the output is a terminal.
     pub colour: bool,
-    /// Columns of a line, at least 60.
+    /// The line width in columns, at least 60.
     pub width: usize,
 }
 
-/// Lines below the title and the answer that a screen of 100 columns holds, without the one that says where the files are.
+/// The line budget below the title and headline at a width of 100 columns, excluding the line that lists the files.
 const LINES: usize = 42;
-/// Fewest and most turning points that are told; the reason for the verdict stands above.
+/// The minimum and maximum number of timeline milestones to show.
 const TURNING_POINTS: [usize; 2] = [4, 12];
-/// Facts that decide the verdict and are told even if the screen is full.
+/// The maximum number of verdict-deciding events that are shown even if the screen is full.
 const DECIDING: usize = 7;
-/// Cases that are listed.
+/// The maximum number of cases to list.
 const CASES: usize = 6;
-/// Measures that are told of each case; the page has them all.
+/// The maximum number of metrics per case. The HTML report has all of them.
 const CASE_MEASURES: usize = 3;
-/// Measures of the cluster that answer a question where an autoscaler orders nodes.
+/// Cluster metrics that are shown only if there is a node autoscaler.
 const OF_SCALING: [&str; 2] = ["nodes.peak", "nodes.start.p50"];
-/// Measures of the cluster that tell nothing new where they are 0: their row is worth more to a turning point.
+/// Cluster metrics that are omitted at 0, to leave more lines for the timeline.
 const QUIET_AT_ZERO: [&str; 5] =
     ["nodes.deleted", "nodes.not_ready_falsely.share", "nodes.replaced", "pods.drained", "pods.restarts.max"];
-/// Columns of a case's name.
+/// The maximum width of a case's name, in columns.
 const CASE_NAME: usize = 48;
-/// Columns of a turning point's text: two lines, as a rule.
+/// The maximum width of an event's text, in columns. This is usually two lines.
 const FACT: usize = 110;
-/// Measures that are told of a plan and its variants side by side.
+/// The maximum number of metrics in the comparison of a plan with its variants.
 const VARIANT_ROWS: usize = 18;
-/// Clients by place that are listed, and closed ways.
+/// The maximum number of client locations, and of blocked network paths, to list.
 const PLACES: usize = 6;
 const CLOSED_WAYS: usize = 3;
-/// Lines of the question, and of a warning.
+/// The maximum number of lines for the scenario's question, and for a warning.
 const QUESTION: usize = 3;
 const WARNING: usize = 2;
-/// Lines that say how a stored result differs from another.
+/// The maximum number of lines that describe how two stored plans differ.
 const DIFFERENCES: usize = 6;
-/// Warnings that are told.
+/// The maximum number of warnings to show.
 const WARNINGS: usize = 3;
-/// Nodes, and workloads, whose CPU is listed.
+/// The maximum number of nodes, and of workloads, in the CPU tables.
 const CPU_ROWS: usize = 3;
-/// Objectives that are listed.
+/// The maximum number of objectives to list.
 const OBJECTIVES: usize = 6;
 
 impl Report {
-    /// The summary of a document: verdict, figures, cases, turning points, and what was assumed. Lines end with `\n`.
+    /// Renders the detailed summary: verdict, metrics, cases, timeline milestones and assumptions. Lines end with
+    /// `\n`.
     pub fn to_text(&self, style: Style) -> String {
         let mut screen = Screen::new(style);
         screen.title(self);
@@ -105,18 +106,19 @@ impl Report {
     }
 }
 
-/// Stored results side by side: what each of the others has in another way, and what that changes.
+/// Renders stored results side by side, with the differences between their plans and their metrics.
 ///
-/// `document` is the first of them, the others are its variants; `differences` says for each of these how its plan differs.
+/// `document` is the first result and holds the others as variants. `differences` lists how each variant's plan
+/// differs.
 pub fn comparison(document: &Document, differences: &[Vec<String>], style: Style) -> String {
     let mut screen = Screen::new(style);
     let names = variants::names(document);
     for (name, differences) in names[1..].iter().zip(differences) {
-        let what = match differences.as_slice() {
+        let caption = match differences.as_slice() {
             [] => format!("{name} has the same plan as {}", names[0]),
             some => format!("{name} differs from {} by: {}", names[0], some.join("; ")),
         };
-        for line in first_lines(&harmless(&what), screen.style.width, DIFFERENCES) {
+        for line in first_lines(&harmless(&caption), screen.style.width, DIFFERENCES) {
             screen.line(Tone::Plain, &line);
         }
     }
@@ -125,25 +127,25 @@ pub fn comparison(document: &Document, differences: &[Vec<String>], style: Style
     screen.text
 }
 
-/// The warnings of an answer alone, for a text that is not rendered from it. Empty if there are none.
+/// Renders only the warnings of `answer`, for output that is produced separately. Empty if there are none.
 pub fn warning_lines(answer: &crate::Answer, style: Style) -> String {
     let mut screen = Screen::new(style);
     screen.sentences(answer.warning_sentences());
     screen.text
 }
 
-/// The first lines of a text; the last one says if there are more.
-pub(crate) fn first_lines(text: &str, width: usize, most: usize) -> Vec<String> {
+/// Wraps `text` to at most `max_lines` lines, and ends with an ellipsis if it was truncated.
+pub(crate) fn first_lines(text: &str, width: usize, max_lines: usize) -> Vec<String> {
     let mut lines = wrap(text, width);
-    if lines.len() > most {
-        lines.truncate(most);
+    if lines.len() > max_lines {
+        lines.truncate(max_lines);
         let last = lines.pop().unwrap_or_default();
         lines.push(format!("{} …", cut(&last, width.saturating_sub(2)).trim_end()));
     }
     lines
 }
 
-/// One line that says where the files are, for the end of the summary.
+/// Returns the last line of the summary, which lists the output directory and its files.
 pub fn where_the_files_are(out: &Path, written: &[PathBuf]) -> String {
     let plots = written.iter().filter(|path| path.parent().is_some_and(|parent| parent.ends_with("plots"))).count();
     let mut named: Vec<String> = ["report.html", "result.json", "record.json", "summary.txt"]
@@ -206,12 +208,12 @@ impl Screen {
         }
         let mut table = Table::new(&[Side::Left; 5]);
         table.wrap(4);
-        // Those that need a reader come first, if not all have room.
-        let mut told: Vec<&Judgement> = verdict.objectives.iter().collect();
-        if told.len() > OBJECTIVES {
-            told.sort_by_key(|judgement| judgement.outcome == Judged::Met);
+        // If not all objectives fit, show those that are not met first.
+        let mut listed: Vec<&Judgement> = verdict.objectives.iter().collect();
+        if listed.len() > OBJECTIVES {
+            listed.sort_by_key(|judgement| judgement.outcome == Judged::Met);
         }
-        for judgement in told.iter().take(OBJECTIVES) {
+        for judgement in listed.iter().take(OBJECTIVES) {
             table.row(vec![
                 (tone_of(judgement.outcome), judgement.outcome.word().to_owned()),
                 (Tone::Plain, harmless(&judgement.objective.measure)),
@@ -227,7 +229,7 @@ impl Screen {
         self.blank();
     }
 
-    /// Warnings about the run itself. Those about the input stand next to the verdict.
+    /// Writes the warnings about the run itself. Warnings about the input appear next to the verdict.
     fn warnings(&mut self, document: &Document) {
         let all = story::warnings(document);
         for warning in all.iter().take(WARNINGS) {
@@ -246,8 +248,8 @@ impl Screen {
 
     fn clients(&mut self, plan: &Plan, findings: &Findings) {
         let rows = story::client_rows(plan, &findings.total);
-        let is_about_requests =
-            plan.has_traffic() && plan.objectives.iter().all(|of| sim_eks::record::is_about_requests(&of.measure));
+        let is_about_requests = plan.has_traffic()
+            && plan.objectives.iter().all(|entry| sim_eks::record::is_about_requests(&entry.measure));
         if rows.is_empty() || is_about_requests {
             return;
         }
@@ -255,10 +257,10 @@ impl Screen {
         let mut head = vec![format!("API clients {}", interval_note(findings))];
         head.extend(CLASS_FAMILIES.iter().map(|(_, heading)| (*heading).to_owned()));
         table.head(head);
-        for (who, figures) in rows {
-            let shown = |figure: Option<&Estimate>| figure.map_or_else(|| NONE.to_owned(), show_estimate);
-            let figures = figures.map(|figure| (Tone::Plain, shown(figure)));
-            table.row(std::iter::once((Tone::Plain, who)).chain(figures).collect());
+        for (client_name, values) in rows {
+            let shown = |value: Option<&Estimate>| value.map_or_else(|| NONE.to_owned(), show_estimate);
+            let values = values.map(|value| (Tone::Plain, shown(value)));
+            table.row(std::iter::once((Tone::Plain, client_name)).chain(values).collect());
         }
         self.table(&table);
         self.blank();
@@ -274,7 +276,7 @@ impl Screen {
         }
     }
 
-    /// The busiest nodes and pods, where CPU was short.
+    /// Writes the busiest nodes and pods, if CPU was short.
     fn cpu(&mut self, report: &Report) {
         let Some(cpu) = crate::cpu::of_report(report).filter(|cpu| crate::cpu::was_short(cpu)) else { return };
         let tables =
@@ -288,7 +290,8 @@ impl Screen {
         }
     }
 
-    /// Clients by place, of the run that is told below; where there are more than the usual, or a way was closed.
+    /// Writes the clients by location for the run whose timeline is shown, if there are custom clients or a path was
+    /// blocked.
     fn places(&mut self, document: &Report) {
         let Some((record, _)) = deciding_run(document) else { return };
         if !places::are_telling(&document.plan, record) {
@@ -303,15 +306,15 @@ impl Screen {
         for (index, client) in record.places.iter().enumerate().take(PLACES) {
             let [name, place, _, _, _, availability, latency, outage] = places::cells(client);
             let is_private = document.details_of(record).map(|details| details.private_clients.contains(&index));
-            let (tone, way) = match (client.way_at_end.open, is_private) {
+            let (tone, path) = match (client.way_at_end.open, is_private) {
                 (false, _) => (Tone::Bad, "closed"),
                 (true, Some(true)) => (Tone::Plain, "private"),
                 (true, Some(false)) => (Tone::Plain, "public"),
                 (true, None) => (Tone::Plain, "open"),
             };
-            let figures = [availability, latency, outage].map(|figure| (Tone::Plain, figure));
-            let who = [(Tone::Plain, format!("{name}: {place}")), (tone, way.to_owned())];
-            table.row(who.into_iter().chain(figures).collect());
+            let values = [availability, latency, outage].map(|value| (Tone::Plain, value));
+            let client_name = [(Tone::Plain, format!("{name}: {place}")), (tone, path.to_owned())];
+            table.row(client_name.into_iter().chain(values).collect());
         }
         self.table(&table);
         for line in places::closed_ways(&document.plan, record).iter().take(CLOSED_WAYS) {
@@ -322,7 +325,7 @@ impl Screen {
         self.blank();
     }
 
-    /// What is not of one client class: nodes, control plane, workloads, in two columns of figures.
+    /// Writes the node, control plane and workload metrics in two columns.
     fn cluster(&mut self, Document { plan, findings, .. }: &Document) {
         let usual = |estimate: &&Estimate| {
             story::is_told(plan, &estimate.name)
@@ -333,14 +336,14 @@ impl Screen {
                 && (estimate.mean != Some(0.0) || !QUIET_AT_ZERO.contains(&estimate.name.as_str()))
                 && estimate.mean.is_some()
         };
-        let told: Vec<&Estimate> = findings.total.iter().filter(usual).collect();
-        if told.is_empty() {
+        let listed: Vec<&Estimate> = findings.total.iter().filter(usual).collect();
+        if listed.is_empty() {
             return;
         }
         self.line(Tone::Strong, "Cluster and workloads");
         let mut table = Table::new(&[Side::Left, Side::Left, Side::Left, Side::Left]);
         [0, 2].into_iter().for_each(|column| table.wrap(column));
-        let half = told.len().div_ceil(2);
+        let half = listed.len().div_ceil(2);
         let cell = |estimate: Option<&&Estimate>| match estimate {
             Some(estimate) => {
                 let never = never_in(estimate).map_or_else(String::new, |never| format!(", {never}"));
@@ -350,14 +353,15 @@ impl Screen {
             None => [(Tone::Plain, String::new()), (Tone::Plain, String::new())],
         };
         for at in 0..half {
-            let [left, right] = [cell(told.get(at)), cell(told.get(half + at).filter(|_| half + at < told.len()))];
+            let [left, right] =
+                [cell(listed.get(at)), cell(listed.get(half + at).filter(|_| half + at < listed.len()))];
             table.row(left.into_iter().chain(right).collect());
         }
         self.table(&table);
         self.blank();
     }
 
-    /// The plan and its variants, a column each.
+    /// Writes a table with a column for the plan and for each variant.
     fn side_by_side(&mut self, document: &Document) {
         let names = variants::names(document);
         let mut sides = vec![Side::Right; names.len() + 1];
@@ -418,35 +422,42 @@ impl Screen {
         self.blank();
     }
 
-    /// As many turning points as leave room for the lines below them.
+    /// Writes as many timeline milestones as fit while leaving `below` lines free.
     fn turning_points(&mut self, document: &Report, below: usize) {
         let Some((record, deciding)) = deciding_run(document) else { return };
-        let points = |most| story::turning_points_with(&record.timeline, document.details_of(record), &deciding, most);
-        let room = LINES.saturating_sub(self.text.lines().skip_while(|line| !line.is_empty()).count() + 2 + below);
-        let [fewest, most] = TURNING_POINTS;
-        let fewest = deciding.len().clamp(fewest, DECIDING);
-        let count_turns = |facts: &[Fact]| facts.iter().filter(|fact| fact.weight >= Weight::Turn).count();
-        let turns = count_turns(&points(usize::MAX));
-        let told = |most: usize| Some((most, turning_point_table(document, record, &points(most))?.lines(self.style)));
-        let fits = |told: &Option<(usize, Vec<String>)>| told.as_ref().is_none_or(|(_, lines)| lines.len() <= room);
-        let told = (fewest..=most).rev().map(told).find(fits).unwrap_or_else(|| told(fewest));
-        let Some((most, lines)) = told else { return };
-        let telling = document.findings.cases.iter().position(|of| of.case.label == record.case.label).unwrap_or(0);
-        let of_case = match document.findings.cases.len() {
+        let points =
+            |max_count| story::turning_points_with(&record.timeline, document.details_of(record), &deciding, max_count);
+        let free_lines =
+            LINES.saturating_sub(self.text.lines().skip_while(|line| !line.is_empty()).count() + 2 + below);
+        let [min_count, max_count] = TURNING_POINTS;
+        let min_count = deciding.len().clamp(min_count, DECIDING);
+        let count_milestones = |events: &[Fact]| events.iter().filter(|event| event.weight >= Weight::Turn).count();
+        let milestone_count = count_milestones(&points(usize::MAX));
+        let rendered = |max_count: usize| {
+            Some((max_count, turning_point_table(document, record, &points(max_count))?.lines(self.style)))
+        };
+        let fits = |rendered: &Option<(usize, Vec<String>)>| {
+            rendered.as_ref().is_none_or(|(_, lines)| lines.len() <= free_lines)
+        };
+        let rendered = (min_count..=max_count).rev().map(rendered).find(fits).unwrap_or_else(|| rendered(min_count));
+        let Some((max_count, lines)) = rendered else { return };
+        let case_index =
+            document.findings.cases.iter().position(|entry| entry.case.label == record.case.label).unwrap_or(0);
+        let case_suffix = match document.findings.cases.len() {
             0 | 1 => String::new(),
-            _ => format!(" in case {}, {}", telling + 1, record.case.label),
+            _ => format!(" in case {}, {}", case_index + 1, record.case.label),
         };
-        let legend = match turns - count_turns(&points(most)) {
+        let legend = match milestone_count - count_milestones(&points(max_count)) {
             0 => "<- n: caused by n".to_owned(),
-            more => format!("{most} of {}; <- caused by", most + more),
+            more => format!("{max_count} of {}; <- caused by", max_count + more),
         };
-        let what = format!("What happened{of_case} ({legend})");
-        let what = if width(&what) > self.style.width {
-            format!("What happened in case {} ({legend})", telling + 1)
+        let caption = format!("What happened{case_suffix} ({legend})");
+        let caption = if width(&caption) > self.style.width {
+            format!("What happened in case {} ({legend})", case_index + 1)
         } else {
-            what
+            caption
         };
-        self.line(Tone::Strong, &cut(&harmless(&what), self.style.width));
+        self.line(Tone::Strong, &cut(&harmless(&caption), self.style.width));
         for line in lines {
             self.text.push_str(&line);
             self.blank();
@@ -455,7 +466,7 @@ impl Screen {
     }
 }
 
-/// The cost, the resource closest to its limit, and what was assumed.
+/// Returns the footnotes: the cost, the resource closest to its limit, and the assumptions.
 fn fine_print(report: &Report) -> Vec<String> {
     let plan = &report.plan;
     let changed = match plan.settings.len() {
@@ -474,27 +485,29 @@ fn fine_print(report: &Report) -> Vec<String> {
     cost::line(report).into_iter().chain([assumed]).collect()
 }
 
-/// Turning points of a run, each with its cause if that is among them; `None` if there is none.
+/// Returns a table of timeline milestones, each with a reference to its cause if that is shown too; `None` if there are
+/// none.
 fn turning_point_table(document: &Report, record: &Record, points: &[Fact]) -> Option<Table> {
     let mut table = Table::new(&[Side::Right, Side::Left, Side::Right, Side::Left, Side::Right, Side::Left]);
     table.wrap(5);
-    for (at, fact) in points.iter().enumerate() {
+    for (at, event) in points.iter().enumerate() {
         let shown = |other: &Fact| points.iter().any(|point| point.id == other.id);
-        let cause = story::shown_cause(&record.timeline, fact, shown);
+        let cause = story::shown_cause(&record.timeline, event, shown);
         let cause = cause.and_then(|cause| points.iter().position(|point| point.id == cause.id));
         table.row(vec![
             (Tone::Strong, (at + 1).to_string()),
             (Tone::Quiet, cause.map_or_else(String::new, |cause| format!("<- {}", cause + 1))),
-            (Tone::Quiet, story::clock(fact.first)),
-            (Tone::Plain, story::since_the_first_step(&document.plan, document.objects(), fact)),
-            (Tone::Plain, if fact.count > 1 { format!("{}×", fact.count) } else { String::new() }),
-            (if fact.weight >= Weight::Turn { Tone::Strong } else { Tone::Plain }, cut(&harmless(&fact.text), FACT)),
+            (Tone::Quiet, story::clock(event.first)),
+            (Tone::Plain, story::since_the_first_step(&document.plan, document.objects(), event)),
+            (Tone::Plain, if event.count > 1 { format!("{}×", event.count) } else { String::new() }),
+            (if event.weight >= Weight::Turn { Tone::Strong } else { Tone::Plain }, cut(&harmless(&event.text), FACT)),
         ]);
     }
     (!points.is_empty()).then_some(table)
 }
 
-/// A case's name without what a reader fills in: `an API server and the etcd leader` becomes `API server, etcd leader`.
+/// Shortens a case's label by removing articles and "and": `an API server and the etcd leader` becomes `API server,
+/// etcd leader`.
 fn brief(label: &str) -> String {
     let label = label.replace(", and ", ", ").replace(" and ", ", ");
     let articles = ["an ", "a ", "the "];
@@ -502,7 +515,7 @@ fn brief(label: &str) -> String {
     label.split(", ").map(bare).collect::<Vec<_>>().join(", ")
 }
 
-/// The cases by probability, then the total. Words with which all cases begin stand in the heading.
+/// Returns a table of the cases by probability, then the total. A prefix that all labels share moves to the heading.
 fn case_table(findings: &Findings) -> Table {
     let keys: Vec<_> = story::key_measures(findings).into_iter().take(CASE_MEASURES).collect();
     let mut table = Table::new(&[&[Side::Left, Side::Right][..], &vec![Side::Right; keys.len()]].concat());
@@ -527,7 +540,7 @@ fn case_table(findings: &Findings) -> Table {
     table
 }
 
-/// The words with which all texts begin, if that leaves something of each.
+/// Returns the leading words that all texts share, leaving at least one word of each.
 fn common_words(texts: &[String]) -> String {
     let Some(first) = texts.first() else { return String::new() };
     let ends = first.match_indices(' ').map(|(at, _)| at);
@@ -535,7 +548,7 @@ fn common_words(texts: &[String]) -> String {
     ends.take_while(shared).last().map_or_else(String::new, |end| first[..end].to_owned())
 }
 
-/// What a judgement needs besides its figures.
+/// Returns the remarks for a judgement: its caveats, and the cases or runs that miss the objective.
 fn remarks(judgement: &Judgement, document: &Document) -> String {
     let mut remarks = judgement.caveats();
     let cases = &document.findings.cases;

@@ -1,4 +1,4 @@
-//! A plan and its variants side by side: which measures are told, and how each variant differs.
+//! Compares a plan with its variants: selects the metrics to show and classifies each difference.
 
 pub(crate) mod survivors;
 
@@ -11,44 +11,44 @@ use sim_eks::Plan;
 use sim_eks::plan::WorkloadClient;
 use sim_study::{Better, Estimate, Findings};
 
-/// How a variant's measure compares with the plan's own.
+/// The result of comparing a variant's metric with the base plan's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// The interval of the difference holds zero, or there is none.
+    /// The confidence interval of the difference includes zero, or there is no interval.
     Unsure,
-    /// Surely better.
+    /// Significantly better.
     Better,
-    /// Surely worse.
+    /// Significantly worse.
     Worse,
-    /// Surely different, of a measure that has no good side, or of a latency that leaves out more failures on its faster side.
+    /// Significantly different, but the metric has no preferred direction, or is a latency with survivor bias.
     Different,
 }
 
-/// One measure, in the plan itself and in each variant.
+/// One metric's values in the base plan and in each variant.
 pub struct Row {
-    /// The measure's name, or what stands for it.
+    /// The metric's name.
     pub name: String,
-    /// What people call it.
+    /// The metric's display name.
     pub heading: String,
-    /// What the measure is.
+    /// The metric's definition.
     pub definition: String,
-    /// The plan's own figure.
+    /// The formatted value in the base plan.
     pub base: String,
-    /// A cell for each variant: its figure, how it compares, and the difference with its interval.
+    /// A cell for each variant: its value, the comparison result, and the difference with its interval.
     pub cells: Vec<(String, Change, String)>,
-    /// Whether a comparison has a line for it.
+    /// Whether comparisons show this metric.
     pub is_told: bool,
-    /// Whether a variant differs: surely, or by a figure that has no interval.
+    /// Whether any variant differs significantly, or has a different value without an interval.
     pub differs: bool,
 }
 
-/// The names of the columns: the plan itself, then its variants.
+/// Returns the column names: the base plan, then its variants.
 pub fn names(document: &Document) -> Vec<String> {
     let base = std::iter::once(harmless(&document.plan.base));
     base.chain(document.variants.iter().map(|variant| harmless(&variant.name))).collect()
 }
 
-/// How many objectives each column meets: `2 of 3`, `1 of 3, 1 open`; nothing if there are none.
+/// Formats the number of objectives that each column meets: `2 of 3`, `1 of 3, 1 open`; `None` without objectives.
 pub fn objectives(document: &Document) -> Option<Vec<String>> {
     let objectives = &document.plan.objectives;
     let met = |findings: &Findings| {
@@ -64,27 +64,27 @@ pub fn objectives(document: &Document) -> Option<Vec<String>> {
     (!objectives.is_empty()).then(|| all.collect())
 }
 
-/// Every measure that has a value somewhere.
+/// Returns a row for every metric that has a value in at least one column.
 pub fn all_rows(document: &Document) -> Vec<Row> {
     (0..document.findings.total.len()).filter_map(|column| row(document, column)).collect()
 }
 
-/// What a reader wants to see first, at most `most` rows: the measures of the objectives and the availability of the API,
-/// then what differs, availability and tail latency by client class before the rest.
-pub fn telling_rows(document: &Document, most: usize) -> Vec<Row> {
+/// Returns the `limit` most relevant rows. The objectives' metrics and API availability rank first, then differing
+/// availability and tail latency by client class, then other differences.
+pub fn telling_rows(document: &Document, limit: usize) -> Vec<Row> {
     let bounded = |name: &str| document.plan.objectives.iter().any(|objective| objective.measure == name);
-    let of_class =
+    let is_per_class =
         |name: &str| ["api.availability.", "api.latency.p99.", "client."].iter().any(|family| name.starts_with(family));
     let rank = |row: &Row| match row.name.as_str() {
         name if bounded(name) || name == "api.availability" => Some(0),
         name if !row.differs || !row.is_told || name.starts_with("api.latency.p50.") => None,
-        name if of_class(name) => Some(1),
+        name if is_per_class(name) => Some(1),
         _ => Some(2),
     };
     let ranked = all_rows(document).into_iter().filter_map(|row| Some((rank(&row)?, row)));
     let mut rows: Vec<(usize, (i32, Row))> = ranked.enumerate().collect();
     rows.sort_by_key(|(at, (rank, _))| (*rank, *at));
-    rows.truncate(most);
+    rows.truncate(limit);
     rows.sort_by_key(|(at, _)| *at);
     rows.into_iter().map(|(_, (_, row))| row).collect()
 }
@@ -92,14 +92,14 @@ pub fn telling_rows(document: &Document, most: usize) -> Vec<Row> {
 fn row(document: &Document, column: usize) -> Option<Row> {
     let base = &document.findings.total[column];
     let cells: Vec<_> = document.variants.iter().map(|variant| cell(variant, &document.findings, column)).collect();
-    let told = base.mean.is_some() || cells.iter().any(|cell| cell.0 != NONE);
-    let has_other_figure = |variant: &VariantFindings| {
-        let figure = story::measure(&variant.findings.total, &base.name);
+    let has_value = base.mean.is_some() || cells.iter().any(|cell| cell.0 != NONE);
+    let has_other_value = |variant: &VariantFindings| {
+        let value = story::measure(&variant.findings.total, &base.name);
         let is_point = |estimate: &Estimate| estimate.half_width.is_none();
-        figure.is_some_and(|figure| (is_point(base) || is_point(figure)) && figure.mean != base.mean)
+        value.is_some_and(|value| (is_point(base) || is_point(value)) && value.mean != base.mean)
     };
-    told.then(|| Row {
-        differs: cells.iter().any(|cell| cell.1 != Change::Unsure) || document.variants.iter().any(has_other_figure),
+    has_value.then(|| Row {
+        differs: cells.iter().any(|cell| cell.1 != Change::Unsure) || document.variants.iter().any(has_other_value),
         is_told: is_told(&document.plan, &base.name),
         name: harmless(&base.name),
         heading: harmless(&story::heading(&base.name)),
@@ -111,12 +111,12 @@ fn row(document: &Document, column: usize) -> Option<Row> {
 
 fn cell(variant: &VariantFindings, findings: &Findings, column: usize) -> (String, Change, String) {
     let base = &findings.total[column];
-    let figure = story::measure(&variant.findings.total, &base.name);
+    let value = story::measure(&variant.findings.total, &base.name);
     let difference = variant.differences.get(column).filter(|difference| difference.mean.is_some());
-    let shown = figure.map_or_else(|| NONE.to_owned(), show_estimate);
-    // A difference that nobody can see is none.
-    let is_seen = amount(&shown) != amount(&show_estimate(base));
-    let change = difference.filter(|_| is_seen).map_or(Change::Unsure, change);
+    let shown = value.map_or_else(|| NONE.to_owned(), show_estimate);
+    // Ignore a difference that disappears after rounding.
+    let is_visible = amount(&shown) != amount(&show_estimate(base));
+    let change = difference.filter(|_| is_visible).map_or(Change::Unsure, change);
     let difference = difference.map_or_else(String::new, show_difference);
     match change != Change::Unsure && survivors::is_biased(&base.name, findings, &variant.findings) {
         true => (shown, Change::Different, format!("{difference}, {}", survivors::REMARK)),
@@ -124,14 +124,14 @@ fn cell(variant: &VariantFindings, findings: &Findings, column: usize) -> (Strin
     }
 }
 
-/// Whether a comparison has a line for a measure: what summaries tell, and what each class of clients or each of several
-/// agents and operators saw.
+/// Returns whether comparisons show a metric: those of the summary, those of each client class, and those of each API
+/// workload client if there are several.
 pub(crate) fn is_told(plan: &Plan, name: &str) -> bool {
-    let is_of =
-        |workload: &WorkloadClient| name.strip_prefix("client.").is_some_and(|own| own.starts_with(&workload.name));
+    let is_of_client =
+        |workload: &WorkloadClient| name.strip_prefix("client.").is_some_and(|rest| rest.starts_with(&workload.name));
     story::is_told(plan, name)
         || story::CLASS_FAMILIES.iter().any(|(family, _)| name.starts_with(family))
-        || plan.workloads.len() > 1 && plan.workloads.iter().any(is_of)
+        || plan.workloads.len() > 1 && plan.workloads.iter().any(is_of_client)
 }
 
 fn change(difference: &Estimate) -> Change {
@@ -145,11 +145,11 @@ fn change(difference: &Estimate) -> Change {
     }
 }
 
-/// `+3.2 s ±0.4`, `-0.11 % ±0.02`.
+/// Formats a difference with its interval: `+3.2 s ±0.4`, `-0.11 % ±0.02`.
 pub(crate) fn show_difference(difference: &Estimate) -> String {
     let Some(mean) = difference.mean else { return String::new() };
     let sign = if mean < 0.0 { "−" } else { "+" };
-    // A run that did not end its wait makes the difference a bound.
+    // If a wait outlasted a run, the difference is only a bound.
     let at_least = if difference.unfinished > 0 { "at least " } else { "" };
     match difference.half_width.filter(|half| half.is_finite() && mean.is_finite()) {
         Some(half) => format!("{at_least}{sign}{}", with_interval(difference.unit, mean.abs(), half)),

@@ -1,4 +1,4 @@
-//! Warnings that could change a verdict, about the input and from the runs. Every format shows them next to it.
+//! Warnings from the input and from the runs that could change a verdict. Every format shows them next to the verdict.
 
 mod of_runs;
 
@@ -15,20 +15,20 @@ use std::collections::BTreeMap;
 
 /// The label of a warning's sentence.
 pub(crate) const LABEL: &str = "Warning";
-/// The end of the sentence that counts the warnings which are not shown.
+/// The suffix of the sentence that counts the hidden warnings.
 const ALL_LISTED: &str = "; result.json lists them all";
 /// The key of all warnings in `result.json`.
 const KEY: &str = "warnings";
-/// Warnings that are shown in full; the others are counted.
+/// The maximum number of warnings that are shown in full. The rest are counted.
 const SHOWN: usize = 3;
-/// The same, in addition, of those about what the run assumes of its requests.
+/// The separate limit for warnings about assumed requests.
 const SHOWN_OF_REQUESTS: usize = 6;
-/// The configurations that a warning from the runs names.
+/// The maximum number of configurations that a run warning lists by name.
 const NAMED: usize = 3;
 /// The field of the warning that the user's files held no workload.
 const NO_WORKLOADS: &str = "workloads";
-/// The field of the note that a scenario's example stands in for the user's cluster or workloads. The report of a run
-/// describes its cluster, but a study does not, so it warns.
+/// The field of the note that a scenario's example replaces the user's cluster or workloads. A run's report describes
+/// its cluster, but a study does not, so studies show this note as a warning.
 const EXAMPLE: &str = "example";
 /// The field of the warnings about several workloads.
 const WORKLOADS: &str = "deployments";
@@ -36,18 +36,18 @@ const WORKLOADS: &str = "deployments";
 const VERSION: &str = "version";
 /// The fields of the warning that no file describes the NAT gateways.
 const ASSUMED_NAT: [&str; 2] = ["network.nat", "network"];
-/// The fields of the warnings that the requests are not the real ones, the most serious first: a guessed workload and rate, an
-/// unknown entry, guessed calls, an undescribed database, service times without a measured spread.
+/// The fields of the warnings about assumed requests, the most serious first: a guessed workload and rate, an unknown
+/// entry point, guessed calls, an undescribed database, and service times without a measured spread.
 const ASSUMED_REQUESTS: [&str; 5] = ["traffic", "entry", "calls", "dependencies", "service_time"];
-/// What the fields of the warnings about measurements begin with: a poor fit, or a load that they do not cover. Such a
-/// warning puts every figure in doubt, so it comes first and is never only counted.
+/// The field prefix of the warnings about measurements: a poor fit, or a load outside the measured range. Such a
+/// warning affects every value, so it comes first and is always shown in full.
 const MEASURED: &str = "measured.";
 
 fn warnings_of(plan: &Plan) -> impl Iterator<Item = &Note> {
     plan.notes.iter().filter(|note| note.kind == NoteKind::Warning)
 }
 
-/// Whether the scenario's example pods ran because the user's files held no workload.
+/// Returns whether the scenario's example pods ran because the user's files held no workload.
 pub(crate) fn has_only_example_pods(plan: &Plan) -> bool {
     warnings_of(plan).any(|note| note.field == NO_WORKLOADS)
 }
@@ -57,41 +57,43 @@ pub(crate) fn counted_in(text: &str) -> Option<usize> {
     text.strip_suffix(ALL_LISTED)?.split(' ').next()?.replace(',', "").parse().ok()
 }
 
-/// Whether `text` is a warning that lists the workloads with a single replica. It has no place in a file.
+/// Returns whether `text` is the warning that lists single-replica workloads, which has no source location.
 pub(crate) fn lists_single_replicas(plan: &Plan, text: &str) -> bool {
     warnings_of(plan).any(|note| note.field == WORKLOADS && note.place.is_empty() && note.text == text)
 }
 
-/// Whether the plan's NAT gateways are an assumption.
+/// Returns whether the plan's NAT gateways are assumed.
 pub(crate) fn is_nat_assumed(plan: &Plan) -> bool {
     warnings_of(plan).any(|note| ASSUMED_NAT.contains(&note.field.as_str()))
 }
 
-/// A warning, and how many plans of a study have it.
+/// A warning, with the number of a study's plans that have it.
 struct Warning<'p> {
     note: &'p Note,
     plans: usize,
-    /// Whether it can change the verdict on its plan, and so belongs next to it.
+    /// Whether the warning can change its plan's verdict, and so is shown next to it.
     matters: bool,
 }
 
-/// The support for a Kubernetes version changes only the price. Warnings about it have no place in a file.
+/// Returns whether a warning can change the verdict. Warnings about version support, which have no source location,
+/// affect only the cost.
 fn can_change_verdict(note: &Note, plan: &Plan) -> bool {
     let is_about_support = note.field == VERSION && note.place.is_empty();
     !is_about_support || plan.objectives.iter().any(|objective| objective.measure.starts_with("cost."))
 }
 
-/// The distinct warnings of some plans: first those about the whole cluster or all requests, then the most common ones, and
-/// last those about the Kubernetes version.
+/// Returns the distinct warnings of `plans`: first those about the whole cluster or all requests, then the most common
+/// ones, and last those about the Kubernetes version.
 ///
-/// Plans share a warning if it has the same place and field, since its counts differ between them. The first text is kept.
-fn distinct<'p>(plans: &[&'p Plan], is_of_study: bool) -> Vec<Warning<'p>> {
-    let is_told = |note: &&Note| note.kind == NoteKind::Warning || is_of_study && note.field == EXAMPLE;
+/// Warnings are matched by location and field, because the counts in their texts differ between plans. The first text
+/// is kept.
+fn distinct<'p>(plans: &[&'p Plan], is_study: bool) -> Vec<Warning<'p>> {
+    let is_included = |note: &&Note| note.kind == NoteKind::Warning || is_study && note.field == EXAMPLE;
     let mut warnings: Vec<Warning<'p>> = Vec::new();
     let mut positions: BTreeMap<(&str, &str, usize), usize> = BTreeMap::new();
     for &plan in plans {
         let mut seen: BTreeMap<(&str, &str), usize> = BTreeMap::new();
-        for note in plan.notes.iter().filter(is_told) {
+        for note in plan.notes.iter().filter(is_included) {
             let (place, field) = (note.place.as_str(), note.field.as_str());
             let occurrence = seen.entry((place, field)).or_default();
             *occurrence += 1;
@@ -116,21 +118,22 @@ fn distinct<'p>(plans: &[&'p Plan], is_of_study: bool) -> Vec<Warning<'p>> {
     warnings
 }
 
-/// A sentence for each of the first few warnings of some plans, then their count. Equal texts share a sentence.
+/// Returns a sentence for each of the first few warnings, then one that counts the rest. Equal texts share a sentence.
 fn sentences(warnings: &[Warning<'_>], plans: usize) -> Vec<Sentence> {
-    let is_of_requests = |warning: &Warning<'_>| ASSUMED_REQUESTS.contains(&warning.note.field.as_str());
-    let is_of_measurements = |warning: &Warning<'_>| warning.note.field.starts_with(MEASURED);
+    let is_about_requests = |warning: &Warning<'_>| ASSUMED_REQUESTS.contains(&warning.note.field.as_str());
+    let is_about_measurements = |warning: &Warning<'_>| warning.note.field.starts_with(MEASURED);
     let mut groups: Vec<(&Warning<'_>, usize)> = Vec::new();
     let mut not_shown = 0;
     for warning in warnings.iter().filter(|warning| warning.matters) {
-        let is_alike =
-            |other: &Warning<'_>| !is_of_measurements(other) && is_of_requests(other) == is_of_requests(warning);
-        let alike = groups.iter().filter(|(other, _)| is_alike(other)).count();
-        let most = if is_of_requests(warning) { SHOWN_OF_REQUESTS } else { SHOWN };
-        let has_room = alike < most || is_of_measurements(warning);
+        let is_same_kind = |other: &Warning<'_>| {
+            !is_about_measurements(other) && is_about_requests(other) == is_about_requests(warning)
+        };
+        let same_kind = groups.iter().filter(|(other, _)| is_same_kind(other)).count();
+        let limit = if is_about_requests(warning) { SHOWN_OF_REQUESTS } else { SHOWN };
+        let fits = same_kind < limit || is_about_measurements(warning);
         match groups.iter().position(|(first, _)| first.note.text == warning.note.text) {
             Some(index) => groups[index].1 += 1,
-            None if has_room => groups.push((warning, 0)),
+            None if fits => groups.push((warning, 0)),
             None => not_shown += 1,
         }
     }
@@ -139,7 +142,7 @@ fn sentences(warnings: &[Warning<'_>], plans: usize) -> Vec<Sentence> {
         let text = match (note.field.as_str(), others) {
             // These texts name their own subjects.
             ("" | EXAMPLE | WORKLOADS, _) => note.text.clone(),
-            _ if is_of_measurements(warning) => note.text.clone(),
+            _ if is_about_measurements(warning) => note.text.clone(),
             (field, 0) => format!("{field}: {}", note.text),
             (field, others) => format!("{field} and {others} more: {}", note.text),
         };
@@ -152,20 +155,21 @@ fn sentences(warnings: &[Warning<'_>], plans: usize) -> Vec<Sentence> {
     shown.chain(rest).map(|text| Sentence { label: Some(LABEL), text, outcome: None }).collect()
 }
 
-/// A sentence for each warning from the runs of a single plan. Of several configurations, one for each kind of warning.
+/// Returns a sentence for each run warning of a single plan, or one per kind of warning if there are several
+/// configurations.
 fn sentences_of_runs(warnings: &[RunWarning]) -> Vec<Sentence> {
     let mut sentences = Vec::new();
     for (at, warning) in warnings.iter().enumerate() {
-        let is_alike = |other: &&RunWarning| other.kind == warning.kind && other.configuration.is_some();
+        let is_same_kind = |other: &&RunWarning| other.kind == warning.kind && other.configuration.is_some();
         let Some(first) = &warning.configuration else {
             let label = if warning.is_about_verdict() { "but" } else { LABEL };
             sentences.push(Sentence { label: Some(label), text: warning.text.clone(), outcome: None });
             continue;
         };
-        if warnings[..at].iter().any(|earlier| is_alike(&earlier)) {
+        if warnings[..at].iter().any(|earlier| is_same_kind(&earlier)) {
             continue;
         }
-        let names = warnings[at..].iter().filter(is_alike).filter_map(|other| other.configuration.as_deref());
+        let names = warnings[at..].iter().filter(is_same_kind).filter_map(|other| other.configuration.as_deref());
         let mut others: Vec<&str> = names.filter(|name| name != first).collect();
         others.dedup();
         let likewise = match others.len() {
@@ -180,24 +184,25 @@ fn sentences_of_runs(warnings: &[RunWarning]) -> Vec<Sentence> {
 }
 
 impl Report {
-    /// The warnings from its runs and those of its variants, after that about a poor fit.
+    /// Returns the warning about a poor fit, followed by the warnings from the runs of the plan and its variants.
     pub fn run_warnings(&self) -> Vec<RunWarning> {
         let mut warnings = Vec::from_iter(self.fit.as_ref().and_then(Fit::warning));
         warnings.extend(RunWarning::of(&self.plan, &self.findings, &self.detailed_records()));
-        let is_there = |name: &String| self.variants.iter().any(|variant| variant.name == *name);
-        let of_variants = self.variant_warnings.iter().filter(|it| it.configuration.as_ref().is_some_and(is_there));
-        warnings.extend(of_variants.cloned());
+        let has_variant = |name: &String| self.variants.iter().any(|variant| variant.name == *name);
+        let variant_warnings =
+            self.variant_warnings.iter().filter(|it| it.configuration.as_ref().is_some_and(has_variant));
+        warnings.extend(variant_warnings.cloned());
         warnings
     }
 
-    /// The texts of the warnings about measurements.
+    /// Returns the texts of the warnings about measurements.
     pub(crate) fn measurement_warnings(&self) -> Vec<String> {
-        let of_input =
+        let input_warnings =
             warnings_of(&self.plan).filter(|note| note.field.starts_with(MEASURED)).map(|note| note.text.clone());
-        self.fit.iter().filter_map(Fit::warning).map(|warning| warning.text).chain(of_input).collect()
+        self.fit.iter().filter_map(Fit::warning).map(|warning| warning.text).chain(input_warnings).collect()
     }
 
-    /// The warnings next to the verdict of a run. The notes of a scenario include those of its variants.
+    /// Returns the warnings that are shown next to a run's verdict. A scenario's notes include those of its variants.
     pub(crate) fn warning_sentences(&self) -> Vec<Sentence> {
         [sentences_of_runs(&self.run_warnings()), sentences(&distinct(&[&self.plan], false), 1)].concat()
     }
@@ -213,7 +218,7 @@ impl Answer {
         self
     }
 
-    /// Adds the warnings from the runs that a study's answer rests on.
+    /// Adds the warnings from the runs on which a study's result is based.
     #[must_use]
     pub fn with_run_warnings(mut self, warnings: &[RunWarning]) -> Answer {
         self.sentences.extend(sentences_of_runs(warnings));
@@ -231,7 +236,7 @@ impl Answer {
         self
     }
 
-    /// The texts of the warnings about measurements.
+    /// Returns the texts of the warnings about measurements.
     pub(crate) fn measurement_warnings(&self) -> Vec<String> {
         self.all_warnings()
             .filter(|[_, field, _]| field.starts_with(MEASURED))
@@ -245,9 +250,9 @@ impl Answer {
         self.list(report.run_warnings().iter().map(entry_of_run));
     }
 
-    /// Adds the warnings of a stored answer that this one rests on, unless it has them already.
+    /// Adds the warnings of a stored result on which this one is based, skipping duplicates.
     pub(crate) fn adopt_warnings(&mut self, other: &Answer) {
-        let is_new = |sentence: &&Sentence| self.sentences.iter().all(|own| own.told() != sentence.told());
+        let is_new = |sentence: &&Sentence| self.sentences.iter().all(|existing| existing.told() != sentence.told());
         let new: Vec<Sentence> = other.warning_sentences().filter(is_new).cloned().collect();
         self.sentences.extend(new);
         let new: Vec<Value> = other.listed().iter().filter(|it| !self.listed().contains(it)).cloned().collect();
@@ -259,12 +264,12 @@ impl Answer {
         self.sentences.iter().filter(|it| it.told().split_once(": ").is_some_and(|(label, _)| label == LABEL))
     }
 
-    /// The place, the field and the text of every warning.
+    /// Returns the location, field and text of every warning.
     pub(crate) fn all_warnings(&self) -> impl Iterator<Item = [&str; 3]> {
         self.listed().iter().map(|entry| ["place", "field", "text"].map(|key| entry[key].as_str().unwrap_or_default()))
     }
 
-    /// The warnings that its sentences only count, for the formats that have room for them.
+    /// Returns the warnings that the sentences only count, for formats with space to list them.
     pub(crate) fn further_warnings(&self) -> impl Iterator<Item = String> {
         let is_shown = |text: &str| self.sentences.iter().any(|sentence| sentence.text.contains(text));
         let further = self.all_warnings().filter(move |[_, _, text]| !is_shown(text));

@@ -1,27 +1,27 @@
-//! Pods that could not run even before the first fault or change.
+//! Describes pods that could not run even before the first fault or change.
 
 use crate::story::counted;
 use sim_eks::Plan;
 use sim_eks::plan::Deployment;
 use sim_eks::record::{DetailedRecord, Details, EventKind, Fact, Record, UnschedulablePods};
 
-/// Workloads that a sentence names. The others are counted.
+/// The maximum number of other workloads that a sentence lists by name.
 const NAMED: usize = 2;
 
-/// What kept pods from running before the first fault or change, if anything did.
+/// Describes why pods could not run before the first fault or change; `None` if the cluster was healthy.
 pub(crate) fn unhealthy(plan: &Plan, record: &Record, details: &Details) -> Option<String> {
     let failing = || lasting_failure(record, details).map(|event| format!("already {}, {}", when(plan), event.text));
     describe_unschedulable(plan, details, None).or_else(failing)
 }
 
-/// The pods that were unschedulable then, if a workload had some. It is named first.
+/// Describes the pods that were unschedulable at the baseline, starting with `workload`; `None` if it had none.
 pub(super) fn unschedulable(plan: &Plan, record: &DetailedRecord, workload: usize) -> Option<String> {
     let name = plan.workload_full_name(workload);
     record.details.baseline.as_ref()?.unschedulable.iter().find(|pods| pods.workload == name)?;
     describe_unschedulable(plan, &record.details, Some(&name))
 }
 
-/// When the baseline was taken.
+/// Returns a phrase for the time of the baseline, such as `before the fault`.
 pub(super) fn when(plan: &Plan) -> &'static str {
     match plan.steps.iter().min_by_key(|step| step.at) {
         Some(step) if step.change.is_fault() => "before the fault",
@@ -30,13 +30,13 @@ pub(super) fn when(plan: &Plan) -> &'static str {
     }
 }
 
-/// A workload's node selector in brackets, since the scheduler's message does not spell it out.
+/// Formats a workload's node selector in parentheses, because the scheduler's message omits it.
 pub(super) fn selector(workload: &Deployment) -> String {
     let labels: Vec<String> = workload.node_selector.iter().map(|(key, value)| format!("{key}={value}")).collect();
     if labels.is_empty() { String::new() } else { format!(" (nodeSelector {})", labels.join(",")) }
 }
 
-/// The first refusal by a quota or crash loop that began before the baseline and went on after it.
+/// Returns the first quota rejection or crash loop that began before the baseline and continued after it.
 fn lasting_failure<'r>(record: &'r Record, details: &Details) -> Option<&'r Fact> {
     const KINDS: [EventKind; 3] = [EventKind::PodOverQuota, EventKind::PodProbeFailed, EventKind::PodCrashLoop];
     let at = details.baseline.as_ref()?.at;
@@ -47,7 +47,10 @@ fn describe_unschedulable(plan: &Plan, details: &Details, first: Option<&str>) -
     let mut all: Vec<&UnschedulablePods> = details.baseline.as_ref()?.unschedulable.iter().collect();
     all.sort_by_key(|pods| Some(pods.workload.as_str()) != first);
     let (main, others) = all.split_first()?;
-    let planned = plan.deployments.iter().find(|of| main.workload.split_once('/') == Some((&of.namespace, &of.name)));
+    let planned = plan
+        .deployments
+        .iter()
+        .find(|workload| main.workload.split_once('/') == Some((&workload.namespace, &workload.name)));
     let (pods, verb) = (counted(u64::from(main.pods), "pod"), if main.pods == 1 { "is" } else { "are" });
     let selector = planned.map(selector).unwrap_or_default();
     let mut text = format!("{pods} of {}{selector} {verb} unschedulable {}", short_name(&main.workload), when(plan));
@@ -65,7 +68,7 @@ fn short_name(workload: &str) -> &str {
     workload.strip_prefix("default/").unwrap_or(workload)
 }
 
-/// `a`, `a and b`, or `a, b and 3 more workloads`.
+/// Formats workload names as `a`, `a and b`, or `a, b and 3 more workloads`.
 fn list<'w>(workloads: impl Iterator<Item = &'w str>) -> String {
     let names: Vec<&str> = workloads.map(short_name).collect();
     match names.len().saturating_sub(NAMED) {

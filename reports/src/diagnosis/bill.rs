@@ -1,4 +1,4 @@
-//! The items of the bill behind a cost.
+//! Splits a cost metric into the line items of the bill.
 
 use super::metrics::scaled_to;
 use super::{Cause, Part, Stage, Subject};
@@ -6,17 +6,17 @@ use crate::numbers::show;
 use sim_eks::record::{BillLine, DetailedRecord};
 use sim_study::Unit;
 
-/// The parts of a cost in USD: the lines of the bill, or of the part of it that the metric names.
+/// Returns a part for each line item that `metric` covers. Amounts are in USD.
 pub(super) fn parts(record: &DetailedRecord, metric: &str, usd: f64) -> Vec<Part> {
     let named = metric.trim_start_matches("cost.").trim_start_matches("month.");
     let is_part = record.bill.iter().any(|line| line.part == named);
     let lines = record.bill.iter().filter(|line| if is_part { line.part == named } else { line.part != "idle" });
-    let of_line = |line: &BillLine| {
+    let to_part = |line: &BillLine| {
         let cause = if line.part == "cross_zone" { Cause::CrossZoneTraffic } else { Cause::Price };
         let part =
             Part::new(Stage::Other, cause, Subject::Cluster, line.usd()?, format!("the cost comes from {}", line.what));
         let part = part.with_detail(format!("one run uses {} {}", show(Unit::Count, line.quantity), line.unit));
         Some(if cause == Cause::Price { part.ordinary() } else { part })
     };
-    scaled_to(usd, lines.filter_map(of_line).collect())
+    scaled_to(usd, lines.filter_map(to_part).collect())
 }

@@ -19,7 +19,7 @@ pub enum Cause {
     DisruptionBudget,
     /// `maxUnavailable`, `maxSurge` or `Recreate`.
     RolloutStrategy,
-    /// The time until a silent node is NotReady, which EKS sets.
+    /// The time until a node without heartbeats is marked NotReady. EKS sets it.
     NodeMonitorGracePeriod,
     /// The rate at which unreachable nodes are tainted, which EKS sets.
     NodeEvictionRate,
@@ -41,7 +41,7 @@ pub enum Cause {
     NodeSelector,
     /// A namespace's ResourceQuota.
     ResourceQuota,
-    /// The nodes have no room, and no autoscaler adds any.
+    /// The nodes have no free capacity, and no autoscaler adds any.
     NoSpareCapacity,
     /// A node group's maximum size, or a NodePool's limits.
     NodeGroupMaximum,
@@ -95,9 +95,9 @@ pub enum Cause {
     PreStop,
     /// A rollout goes on before the load balancer has registered the new pods.
     ReadinessGate,
-    /// A pod gets requests before it can answer, or fails its readiness probe under load.
+    /// A pod receives requests before it can serve them, or fails its readiness probe under load.
     ReadinessProbe,
-    /// The time that a load balancer takes to find a dead target.
+    /// The time that a load balancer takes to detect a dead target.
     HealthCheck,
     /// kube-proxy or a proxy sends to dead pods until their endpoints are removed.
     StaleEndpoints,
@@ -109,11 +109,11 @@ pub enum Cause {
     IdleTimeout,
     /// A load balancer cuts open connections after its deregistration delay.
     DeregistrationDelay,
-    /// A load balancer has not grown enough for the traffic.
+    /// A load balancer has not scaled out enough for the traffic.
     LoadBalancerCapacity,
     /// Requests stay in a zone with too few pods: cross-zone load balancing is off, or `trafficDistribution` is set.
     ZonalRouting,
-    /// The round trips of the network.
+    /// Network round-trip time.
     NetworkLatency,
     /// A node's network bandwidth.
     NodeBandwidth,
@@ -141,7 +141,7 @@ pub enum Cause {
     VersionSkew,
     /// Traffic between zones, which AWS charges for.
     CrossZoneTraffic,
-    /// Another item of the bill.
+    /// Any other line item of the bill.
     Price,
     /// API servers or etcd members fail over.
     ControlPlaneFailover,
@@ -165,14 +165,14 @@ pub enum Cause {
 }
 
 impl Cause {
-    /// Its name in records, such as `single-replica`.
+    /// Returns the name used in records, such as `single-replica`.
     pub fn name(self) -> String {
         serde_json::to_value(self).ok().and_then(|name| name.as_str().map(str::to_owned)).unwrap_or_default()
     }
 
-    /// A few words for a table.
+    /// Returns a short label for a table cell.
     pub fn label(self) -> String {
-        let words = match self {
+        let label = match self {
             Cause::SingleReplica => "single replica",
             Cause::ReplicasInOneZone => "all replicas in one zone",
             Cause::ReplicasOnOneNode => "all replicas on the affected nodes",
@@ -202,6 +202,6 @@ impl Cause {
             Cause::Fault => "the fault itself",
             _ => return self.name().replace('-', " "),
         };
-        words.to_owned()
+        label.to_owned()
     }
 }

@@ -1,4 +1,5 @@
-//! The diagnosis of any other metric: the timeline events that it counts or waits for, and the setting behind those.
+//! The fallback diagnosis: finds the timeline events that a metric counts or waits for, and the setting that caused
+//! them.
 
 use super::metrics::value;
 use super::{Cause, Part, Stage, Subject, api, cpu};
@@ -8,7 +9,7 @@ use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, EventKind, Fact, Weight};
 use sim_kernel::SimDuration;
 
-/// Kinds of events that keep nodes from being added.
+/// Event kinds that prevent new nodes from being added.
 const NO_ROOM: &[EventKind] = &[
     EventKind::AutoscalerIdle,
     EventKind::PodNoService,
@@ -29,7 +30,7 @@ const NO_ROOM: &[EventKind] = &[
     EventKind::KarpenterThrottled,
     EventKind::FargateThrottled,
 ];
-/// Kinds of events that keep a pod from being created, or from starting.
+/// Event kinds that prevent a pod from being created or from starting.
 const NO_START: &[EventKind] = &[
     EventKind::PodOverQuota,
     EventKind::PodProbeFailed,
@@ -39,7 +40,7 @@ const NO_START: &[EventKind] = &[
     EventKind::AwsNoImage,
     EventKind::PodBoundToZone,
 ];
-/// Kinds of events that bring new nodes.
+/// Event kinds that add nodes.
 const NEW_NODES: &[EventKind] = &[
     EventKind::KarpenterProvisions,
     EventKind::AutoscalerDecides,
@@ -47,7 +48,7 @@ const NEW_NODES: &[EventKind] = &[
     EventKind::UpdateScaleUp,
     EventKind::InstanceReplaced,
 ];
-/// Kinds of events that cost serving pods.
+/// Event kinds that take serving pods out of service.
 const LOST_PODS: &[EventKind] = &[
     EventKind::PodsDead,
     EventKind::PodsKilled,
@@ -70,7 +71,8 @@ const LOST_PODS: &[EventKind] = &[
     EventKind::FaultBegins,
 ];
 
-/// The kinds of events behind the metrics whose names begin so, the most telling first. The first row that matches counts.
+/// Maps metric name prefixes to the event kinds that explain them, the most significant first. The first matching row
+/// applies.
 const BEHIND: &[(&[&str], &[&[EventKind]])] = &[
     (&["nodes.not_ready_falsely"], &[&[EventKind::NodeNotReadyFalsely]]),
     (&["nodes.not_ready", "nodes.last_not_ready"], &[&[EventKind::NodeNotReady, EventKind::NodeNotReadyFalsely]]),
@@ -151,30 +153,31 @@ const BEHIND: &[(&[&str], &[&[EventKind]])] = &[
     (&["consolidation."], &[&[EventKind::KarpenterRefuses]]),
 ];
 
-/// The one part of a metric: its most frequent event of the most telling kind.
+/// Returns a single part for a metric: the most frequent event of the most significant kind.
 pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str, total: f64) -> Vec<Part> {
     let row = BEHIND.iter().find(|(names, _)| names.iter().any(|name| metric.starts_with(name)));
     let mut kinds = row.into_iter().flat_map(|(_, kinds)| kinds.iter().copied().flatten());
-    let of_kind = |kind: &EventKind| {
+    let part_for_kind = |kind: &EventKind| {
         most_frequent(model, record, &record.timeline.iter().filter(|event| event.is(*kind)).collect::<Vec<_>>())
     };
     // The events of release 0.1.0 have no kinds.
     let has_kinds = record.timeline.iter().all(|event| !event.kind.is_empty());
-    let part = kinds.find_map(of_kind).or_else(|| has_kinds.then(|| untraced(model, record)));
+    let part = kinds.find_map(part_for_kind).or_else(|| has_kinds.then(|| untraced(model, record)));
     // A count that should be high, such as that of free addresses, may be 0.
     Vec::from_iter(part.map(|part| part.scaled(if total > 0.0 { total } else { 1.0 })))
 }
 
-/// The cause behind an event, as a part with amount 1. The nearest event of its chain that names a setting decides.
+/// Returns the cause behind `event`, as a part with amount 1. It comes from the nearest event in the causal chain that
+/// identifies a setting.
 pub(super) fn of_event(model: &Model, record: &DetailedRecord, event: &Fact) -> Part {
     let typed = causes(record, event).find_map(|event| Some((event, cause_of(record, event)?)));
-    if let Some(part) = api::of_event(model, record, event).filter(|of| typed.is_none() && !of.is_ordinary) {
+    if let Some(part) = api::of_event(model, record, event).filter(|found| typed.is_none() && !found.is_ordinary) {
         return part;
     }
-    let is_of_fault = model.steps.iter().any(|step| step.change.is_fault());
-    let (named, cause) = typed.unwrap_or((event, if is_of_fault { Cause::Fault } else { Cause::Other }));
+    let has_fault = model.steps.iter().any(|step| step.change.is_fault());
+    let (named, cause) = typed.unwrap_or((event, if has_fault { Cause::Fault } else { Cause::Other }));
     let details = record.details.of(named);
-    let workload = details.and_then(|of| of.workload.clone());
+    let workload = details.and_then(|found| found.workload.clone());
     // A probe that fails for lack of CPU is only the symptom.
     let is_starved = named.is_any(&[EventKind::CpuRestarted, EventKind::CpuUnready]);
     let is_named = |index: &usize| is_starved && workload == Some(model.workload_full_name(*index));
@@ -182,14 +185,14 @@ pub(super) fn of_event(model: &Model, record: &DetailedRecord, event: &Fact) -> 
     {
         return part.resting_on(events::ids(record, event));
     }
-    let source = workload.as_ref().and_then(|name| model.objects.workloads.get(name)).map_or("", |of| &of.source);
-    let group = || details.and_then(|of| of.node_group.clone()).map(Subject::NodeGroup);
+    let source = workload.as_ref().and_then(|name| model.objects.workloads.get(name)).map_or("", |found| &found.source);
+    let group = || details.and_then(|found| found.node_group.clone()).map(Subject::NodeGroup);
     let subject = workload.map(Subject::Workload).or_else(group).unwrap_or(Subject::Cluster);
     let part = Part::new(Stage::Other, cause, subject, 1.0, clause(model, record, event));
     part.defined_at(source).resting_on(events::ids(record, event))
 }
 
-/// The setting or limit that an event shows.
+/// Maps an event to the setting or limit that it reveals.
 fn cause_of(record: &DetailedRecord, event: &Fact) -> Option<Cause> {
     use EventKind::*;
     if record.details.of(event).is_some_and(|details| details.nat_gateway.is_some()) {
@@ -236,19 +239,21 @@ fn cause_of(record: &DetailedRecord, event: &Fact) -> Option<Cause> {
     })
 }
 
-/// The most frequent of some events of one kind, with how often and for how long they happened.
+/// Returns a part for the most frequent of `events`, which are all of one kind, with their count and duration as its
+/// detail.
 fn most_frequent(model: &Model, record: &DetailedRecord, events: &[&Fact]) -> Option<Part> {
     let event = events.iter().rev().max_by_key(|event| event.count)?;
-    // A scale-in is no repeat of a scale-out.
+    // Scale-ins and scale-outs share an event kind but are counted separately.
     let is_scale_in = |event: &Fact| record.details.of(event).is_some_and(|details| details.is_scale_in);
     let repeats: Vec<&Fact> = events.iter().copied().filter(|other| is_scale_in(other) == is_scale_in(event)).collect();
     let fault = model.steps.iter().find(|step| event.cause.is_none() && step.at == event.first);
     let stop = record.timeline.iter().find(|event| event.is(EventKind::FaultStopped));
     let until_stop =
         fault.filter(|step| step.change.is_fault()).zip(stop).map(|(step, stop)| stop.first.saturating_since(step.at));
-    let lasts = fault.and_then(|step| step.change.lasts()).map(|lasts| lasts.min(until_stop.unwrap_or(lasts)));
-    let time = match (lasts, repeats.iter().map(|event| event.count).sum()) {
-        (Some(lasts), _) => format!("it lasts for {}", of_the_run(model, lasts)),
+    let duration =
+        fault.and_then(|step| step.change.lasts()).map(|duration| duration.min(until_stop.unwrap_or(duration)));
+    let time = match (duration, repeats.iter().map(|event| event.count).sum()) {
+        (Some(duration), _) => format!("it lasts for {}", of_the_run(model, duration)),
         (None, 1) => format!("in one run, it happens {}", when(&repeats)),
         (None, times) => format!("in one run, it happens {} {}", counted(times, "time"), when(&repeats)),
     };
@@ -257,7 +262,7 @@ fn most_frequent(model: &Model, record: &DetailedRecord, events: &[&Fact]) -> Op
     Some(of_event(model, record, event).with_detail(rule.unwrap_or(time)).resting_on(follows.map(|next| next.id)))
 }
 
-/// The rule by which a kind of event does harm, where its text does not say so.
+/// Explains the mechanism by which an event kind does harm, for kinds whose text does not.
 fn rule(model: &Model, record: &DetailedRecord, kind: EventKind) -> Option<String> {
     match kind {
         EventKind::NodeNotReadyFalsely => {
@@ -288,9 +293,9 @@ fn rule(model: &Model, record: &DetailedRecord, kind: EventKind) -> Option<Strin
     }
 }
 
-/// What can be said where the timeline has no event on a metric.
+/// Returns the fallback part for a metric that no timeline event explains.
 fn untraced(model: &Model, record: &DetailedRecord) -> Part {
-    // The faults of dependencies are no steps of the plan.
+    // Dependency faults are not among the plan's steps.
     let has_fault = record.timeline.iter().any(|event| event.is(EventKind::FaultBegins));
     let text = match model.steps.is_empty() && !has_fault {
         true => "this is the cluster's steady state, because the run has no fault and no change",

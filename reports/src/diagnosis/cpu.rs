@@ -1,4 +1,4 @@
-//! What kept pods from the CPU: their limit, a saturated node, or its CPU credits.
+//! Diagnoses CPU starvation of pods: a CPU limit, a saturated node, or exhausted CPU credits.
 
 use super::metrics::{of_workload, scaled_to};
 use super::{Cause, Part, Stage, Subject, faults};
@@ -7,33 +7,33 @@ use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, NodeLoad, WorkloadLoad};
 use sim_kernel::SimTime;
 
-/// A neighbour is to blame for a saturated node if it uses this many times its request.
+/// A co-located workload is blamed for a saturated node if it uses more than this multiple of its request.
 const BEYOND_REQUEST: f64 = 1.2;
 
-/// The parts of a metric of CPU or bandwidth, in its unit.
+/// Returns the parts of a CPU or bandwidth metric, in the metric's unit.
 pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str, value: f64) -> Vec<Part> {
     let Some(cpu) = &record.details.cpu else { return Vec::new() };
-    let node_by = |of: fn(&NodeLoad) -> f64| cpu.nodes.iter().max_by(|one, other| of(one).total_cmp(&of(other)));
-    let shortest = |of: fn(&WorkloadLoad) -> f64| {
-        let usage = cpu.workloads.iter().max_by(|one, other| of(one).total_cmp(&of(other)))?;
+    let node_by = |key: fn(&NodeLoad) -> f64| cpu.nodes.iter().max_by(|one, other| key(one).total_cmp(&key(other)));
+    let worst_workload = |key: fn(&WorkloadLoad) -> f64| {
+        let usage = cpu.workloads.iter().max_by(|one, other| key(one).total_cmp(&key(other)))?;
         Some(parts_of(model, record, index_of(model, usage)?, Shortage::of(cpu, usage)?))
     };
-    let of_cluster = |cause, text| vec![Part::new(Stage::Serving, cause, Subject::Cluster, 1.0, text)];
+    let cluster_part = |cause, text| vec![Part::new(Stage::Serving, cause, Subject::Cluster, 1.0, text)];
     let parts = match metric {
         "cpu.node.mean" => node_by(|node| node.utilization).map(|node| of_node(model, node)),
         "cpu.node.peak" | "cpu.saturated" => cpu.nodes.first().map(|node| of_node(model, node)),
-        "cpu.throttled" => shortest(|usage| usage.throttled),
-        "cpu.starved" => shortest(|usage| usage.starved),
-        "cpu.surplus_cost" => surplus(cpu).map(|text| of_cluster(Cause::CpuCredits, text)),
+        "cpu.throttled" => worst_workload(|usage| usage.throttled),
+        "cpu.starved" => worst_workload(|usage| usage.starved),
+        "cpu.surplus_cost" => surplus(cpu).map(|text| cluster_part(Cause::CpuCredits, text)),
         "network.node.peak" => {
-            node_by(NodeLoad::network_utilization).map(|node| of_cluster(Cause::NodeBandwidth, bandwidth(node)))
+            node_by(NodeLoad::network_utilization).map(|node| cluster_part(Cause::NodeBandwidth, bandwidth(node)))
         }
         _ => None,
     };
     scaled_to(value, parts.unwrap_or_default())
 }
 
-/// What the pods of a workload used.
+/// Returns the CPU usage of a workload's pods.
 pub(super) fn usage<'r>(model: &Model, record: &'r DetailedRecord, workload: usize) -> Option<&'r WorkloadLoad> {
     let name = model.workload_full_name(workload);
     record.details.cpu.as_ref()?.workloads.iter().find(|usage| usage.workload == name)
@@ -43,13 +43,14 @@ fn index_of(model: &Model, usage: &WorkloadLoad) -> Option<usize> {
     (0..model.workload_count()).find(|index| model.workload_full_name(*index) == usage.workload)
 }
 
-/// What kept the pods of a workload from the CPU, as a part with amount 1.
+/// Returns the cause of a workload's CPU starvation, as a part with amount 1.
 pub(super) fn shortage(model: &Model, record: &DetailedRecord, workload: usize) -> Option<Part> {
     let shortage = Shortage::of(record.details.cpu.as_ref()?, usage(model, record, workload)?)?;
     parts_of(model, record, workload, shortage).into_iter().next()
 }
 
-/// A shortage as a part with amount 1. A neighbour that causes it follows as a precondition.
+/// Converts a CPU shortage to a part with amount 1. If a noisy neighbor caused it, a second part names that as a
+/// precondition.
 pub(super) fn parts_of(model: &Model, record: &DetailedRecord, workload: usize, shortage: Shortage<'_>) -> Vec<Part> {
     let name = model.workload_name(workload);
     let part = |cause, text| of_workload(model, workload, Stage::Queueing, cause, text);
@@ -64,16 +65,16 @@ pub(super) fn parts_of(model: &Model, record: &DetailedRecord, workload: usize, 
     if let Some(fault) = stress.filter(|_| is_stressed) {
         return vec![fault.with_detail(state_of(node))];
     }
-    let own = format!("{name} {}", request_of(usage(model, record, workload)));
+    let victim = format!("{name} {}", request_of(usage(model, record, workload)));
     let Some((neighbour, usage)) = noisy_neighbour(model, record, node, name) else {
-        let text = format!("{own}, and the pods on its node need more CPU than the node has");
+        let text = format!("{victim}, and the pods on its node need more CPU than the node has");
         return vec![part(Cause::NodeCpu, text).with_detail(state_of(node))];
     };
     let limit = usage.limit_milli.map_or_else(|| "has no limit".to_owned(), |limit| format!("has a limit of {limit}m"));
     let (other, request) = (model.workload_name(neighbour), request_of(Some(usage)));
-    let text = format!("{other}, which {request} and {limit}, saturates a node on which {own}");
-    let of_neighbour = of_workload(model, neighbour, Stage::Precondition, Cause::NodeCpu, text.clone());
-    [part(Cause::NodeCpu, text), of_neighbour].map(|part| part.with_detail(state_of(node))).into()
+    let text = format!("{other}, which {request} and {limit}, saturates a node on which {victim}");
+    let neighbour_part = of_workload(model, neighbour, Stage::Precondition, Cause::NodeCpu, text.clone());
+    [part(Cause::NodeCpu, text), neighbour_part].map(|part| part.with_detail(state_of(node))).into()
 }
 
 fn request_of(usage: Option<&WorkloadLoad>) -> String {
@@ -83,28 +84,29 @@ fn request_of(usage: Option<&WorkloadLoad>) -> String {
     }
 }
 
-/// The largest user of a node, if that is another workload and takes far more than the victim and than its own request.
+/// Returns the workload that uses the most CPU on `node`, if it uses far more than both the victim and its own request.
 fn noisy_neighbour<'r>(
     model: &Model,
     record: &'r DetailedRecord,
     node: &NodeLoad,
     victim: &str,
 ) -> Option<(usize, &'r WorkloadLoad)> {
-    let (largest, own) = (node.users.first()?, node.users.iter().find(|user| user.workload.as_deref() == Some(victim)));
+    let (largest, victim_use) =
+        (node.users.first()?, node.users.iter().find(|user| user.workload.as_deref() == Some(victim)));
     let index = index_by_short_name(model, largest.workload.as_deref().filter(|name| *name != victim)?)?;
     let usage = usage(model, record, index)?;
-    let modest = (usage.request_milli as f64).max(own.map_or(0.0, |own| own.milli_cpu));
-    (largest.milli_cpu > BEYOND_REQUEST * modest).then_some((index, usage))
+    let fair_use = (usage.request_milli as f64).max(victim_use.map_or(0.0, |victim_use| victim_use.milli_cpu));
+    (largest.milli_cpu > BEYOND_REQUEST * fair_use).then_some((index, usage))
 }
 
 fn index_by_short_name(model: &Model, name: &str) -> Option<usize> {
     (0..model.workload_count()).find(|index| model.workload_name(*index) == name)
 }
 
-/// The users of a node's CPU, in millicores.
+/// Returns a part for each consumer of the node's CPU. Amounts are in millicores.
 fn of_node(model: &Model, node: &NodeLoad) -> Vec<Part> {
     let cause = if held_at(node).is_some() { Cause::CpuCredits } else { Cause::NodeCpu };
-    let of_user = |user: &sim_eks::record::CpuUser| {
+    let to_part = |user: &sim_eks::record::CpuUser| {
         let part = match user.workload.as_deref().and_then(|name| index_by_short_name(model, name)) {
             Some(index) => {
                 let text = format!("{} uses the CPU of the busiest node", model.workload_name(index));
@@ -121,5 +123,5 @@ fn of_node(model: &Model, node: &NodeLoad) -> Vec<Part> {
         let part = part.scaled(user.milli_cpu).with_detail(state_of(node));
         if node.was_saturated() { part } else { part.ordinary() }
     };
-    node.users.iter().map(of_user).collect()
+    node.users.iter().map(to_part).collect()
 }

@@ -1,4 +1,4 @@
-//! Why a dependency outside the cluster was unusable: its failover, the lack of a standby, or its clients' reconnection.
+//! Diagnoses outages of external dependencies: a failover, a missing standby, or slow client reconnection.
 
 use super::{Cause, Part, Stage, Subject, faults};
 use crate::numbers::show;
@@ -11,12 +11,13 @@ use sim_eks::record::{
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::Unit;
 
-/// The parts of a metric of dependencies, in seconds. Of the longest downtime, only one dependency has an impact.
+/// Returns the parts of a dependency metric, in seconds. For the longest downtime, only the worst dependency has an
+/// impact.
 pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<Part> {
-    let own = metric.strip_prefix("dependency.").and_then(|rest| rest.rsplit_once('.'));
+    let named = metric.strip_prefix("dependency.").and_then(|rest| rest.rsplit_once('.'));
     let mut all: Vec<Vec<Part>> = Vec::new();
     for dependency in &model.objects.dependencies {
-        if metric == DEPENDENCY_DOWNTIME || own.is_some_and(|(name, _)| name == dependency.name) {
+        if metric == DEPENDENCY_DOWNTIME || named.is_some_and(|(name, _)| name == dependency.name) {
             let whole_run = (SimTime::ZERO, model.end());
             all.push(outages(record, dependency).flat_map(|outage| of_outage(dependency, outage, whole_run)).collect());
         }
@@ -28,7 +29,7 @@ pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str) -> Vec
     all.into_iter().flatten().filter(is_counted).collect()
 }
 
-/// Why calls that were sent to a dependency between two times failed, in any scale.
+/// Returns the causes of failed calls that were sent to `dependency` during `span`. Amounts are relative weights.
 pub(super) fn of_failures(
     model: &Model,
     record: &DetailedRecord,
@@ -36,7 +37,7 @@ pub(super) fn of_failures(
     cause: FailureCause,
     span @ (first, last): (SimTime, SimTime),
 ) -> Vec<Part> {
-    // A request that was sent just before an outage can fail by it.
+    // A request that was sent just before an outage can still fail because of it.
     let within = |margin: SimDuration| -> Vec<Part> {
         let overlapping = |outage| of_outage(dependency, outage, (first, last + margin));
         outages(record, dependency).flat_map(overlapping).map(|part| Part { detail: None, ..part }).collect()
@@ -57,14 +58,15 @@ pub(super) fn of_failures(
 }
 
 fn outages<'r>(record: &'r DetailedRecord, dependency: &Dependency) -> impl Iterator<Item = &'r DependencyOutage> {
-    record.details.dependencies.iter().filter(|of| of.name == dependency.name).flat_map(|of| &of.outages)
+    record.details.dependencies.iter().filter(|entry| entry.name == dependency.name).flat_map(|entry| &entry.outages)
 }
 
 fn part(dependency: &Dependency, stage: Stage, cause: Cause, text: String) -> Part {
     Part::new(stage, cause, Subject::Dependency(dependency.name.clone()), 1.0, text).defined_at(&dependency.source)
 }
 
-/// The seconds of an outage between two times: those of the service, and then those of its clients.
+/// Splits the portion of an outage between `from` and `until` into the dependency's downtime and its clients'
+/// reconnection time, in seconds.
 pub(crate) fn of_outage(
     dependency: &Dependency,
     outage: &DependencyOutage,
@@ -77,11 +79,11 @@ pub(crate) fn of_outage(
     ];
     let scaled = timed.into_iter().map(|(part, begins, ends): (Part, SimTime, Option<SimTime>)| {
         let seconds = ends.unwrap_or(until).min(until).saturating_since(begins.max(from)).as_secs_f64();
-        let lasts = ends.map_or_else(
+        let detail = ends.map_or_else(
             || "it lasts until the end of the run".to_owned(),
             |ends| format!("in one run, it takes {}", show(Unit::Seconds, ends.saturating_since(begins).as_secs_f64())),
         );
-        part.scaled(seconds).with_detail(lasts).resting_on(outage.events.iter().copied())
+        part.scaled(seconds).with_detail(detail).resting_on(outage.events.iter().copied())
     });
     scaled.filter(|part| part.amount > 0.0).collect()
 }

@@ -1,33 +1,33 @@
-//! Timeline events with their chains of causes, and times in words.
+//! Follows the causal chains of timeline events, and formats times for sentences.
 
 use sim_eks::plan::{Change, ZoneId};
 use sim_eks::record::{DetailedRecord, EventKind, Fact};
 use sim_eks::{Plan, Record};
 use sim_kernel::SimDuration;
 
-/// An event and what brought it about, step by step.
+/// Iterates over `event`, its cause, and so on up to the root cause.
 pub(super) fn causes<'r>(record: &'r Record, event: &'r Fact) -> impl Iterator<Item = &'r Fact> {
     std::iter::successors(Some(event), |event| by_id(record, event.cause.filter(|cause| *cause < event.id)))
 }
 
-/// The event with an id, if the timeline lists it.
+/// Looks up a timeline event by id.
 pub(super) fn by_id(record: &Record, id: Option<u32>) -> Option<&Fact> {
     record.timeline.binary_search_by_key(&id?, |event| event.id).ok().map(|index| &record.timeline[index])
 }
 
-/// The ids of the event that began a chain, of an event of that chain, and of those between.
+/// Returns the ids of an event's causal chain: the root cause first, then the event itself, then those in between.
 pub(super) fn ids(record: &Record, event: &Fact) -> Vec<u32> {
     let mut chain: Vec<u32> = causes(record, event).map(|event| event.id).collect();
     chain.rotate_right(1);
     chain
 }
 
-/// An event as a clause, with the event that began its chain in brackets.
+/// Describes an event as a clause, with its root cause in parentheses.
 pub(super) fn clause(plan: &Plan, record: &DetailedRecord, event: &Fact) -> String {
     let details = record.details.of(event);
     // The text of these events begins with the state that kubectl shows for the pod, which explains nothing.
-    let own_reason = details.filter(|_| event.is_any(&[EventKind::PodNoImage, EventKind::PodNoService]));
-    let text = own_reason.and_then(|details| details.reason.as_deref()).unwrap_or(&event.text);
+    let with_reason = details.filter(|_| event.is_any(&[EventKind::PodNoImage, EventKind::PodNoService]));
+    let text = with_reason.and_then(|details| details.reason.as_deref()).unwrap_or(&event.text);
     if details.is_some_and(|details| details.nat_gateway.is_some()) {
         return format!("{}{text}", if_nat_is_assumed(plan));
     }
@@ -37,7 +37,7 @@ pub(super) fn clause(plan: &Plan, record: &DetailedRecord, event: &Fact) -> Stri
     }
 }
 
-/// What a clause about NAT gateways begins with if they are a guess.
+/// Returns the caveat that precedes a clause about NAT gateways if they are assumed, or else an empty string.
 pub(super) fn if_nat_is_assumed(plan: &Plan) -> &'static str {
     if crate::warnings::is_nat_assumed(plan) {
         "if the NAT gateways are as assumed (no file describes them), "
@@ -46,7 +46,7 @@ pub(super) fn if_nat_is_assumed(plan: &Plan) -> &'static str {
     }
 }
 
-/// Whether the event that began a chain says something that a later event does not.
+/// Returns whether the root cause adds information to the text of `event`.
 fn adds_to(root: &Fact, event: &Fact) -> bool {
     // These events quote the outage of an AWS service that blocks them.
     let quotes_root = root.is(EventKind::FaultBegins)
@@ -54,7 +54,7 @@ fn adds_to(root: &Fact, event: &Fact) -> bool {
     root.id != event.id && (root.kind != event.kind || root.kind.is_empty()) && !quotes_root
 }
 
-/// The zones that lose power or are cut off.
+/// Returns the zones that lose power or are partitioned.
 pub(crate) fn lost_zones(plan: &Plan) -> impl Iterator<Item = ZoneId> {
     plan.steps.iter().filter_map(|step| match step.change {
         Change::ZonePowerLoss { zone, .. } | Change::ZoneCut { zone, .. } => Some(zone),
@@ -62,12 +62,12 @@ pub(crate) fn lost_zones(plan: &Plan) -> impl Iterator<Item = ZoneId> {
     })
 }
 
-/// A length of time, as reports show it.
+/// Formats a duration in the style of the reports.
 pub(super) fn brief(time: SimDuration) -> String {
     crate::numbers::show(sim_study::Unit::Seconds, time.as_secs_f64())
 }
 
-/// A part of a whole in percent: `94 %`, `under 1 %`.
+/// Formats `part` as a percentage of `whole`: `94 %`, `under 1 %`.
 pub(super) fn percent(part: f64, whole: f64) -> String {
     match (100.0 * part / whole.max(f64::MIN_POSITIVE)).min(100.0) {
         small if small < 1.0 => "under 1 %".to_owned(),
@@ -75,13 +75,13 @@ pub(super) fn percent(part: f64, whole: f64) -> String {
     }
 }
 
-/// A time with its share of the measured run: `30m (55 % of the run)`.
+/// Formats a duration with its fraction of the measured period: `30m (55 % of the run)`.
 pub(super) fn of_the_run(plan: &Plan, time: SimDuration) -> String {
     let measured = plan.duration.as_secs_f64() - plan.warm_up.as_secs_f64();
     format!("{} ({} of the run)", brief(time), percent(time.as_secs_f64(), measured))
 }
 
-/// When some events happened: `at 0:10:02`, `over 30m`.
+/// Formats the time at which `events` occurred: `at 0:10:02`, `over 30m`.
 pub(super) fn when(events: &[&Fact]) -> String {
     let first = events.iter().map(|event| event.first).min().unwrap_or_default();
     match events.iter().map(|event| event.last).max().unwrap_or_default().saturating_since(first) {

@@ -1,4 +1,4 @@
-//! The injected faults that were in force when requests failed or were slow.
+//! Finds the injected faults that were active when requests failed or were slow.
 
 use super::{Cause, Part, Stage, Subject};
 use sim_eks::Model;
@@ -7,12 +7,12 @@ use sim_eks::plan::{Change, Disturbance, Step, Victims};
 use sim_eks::record::{DetailedRecord, EventKind};
 use sim_kernel::{SimDuration, SimTime};
 
-/// The most faults that a clause names. A run cannot tell which of several has failed a request.
+/// The maximum number of faults that a clause names. A run does not record which of several faults failed a request.
 const NAMED: usize = 2;
 /// A request that was sent this long before a fault, or after its end, may still be affected by it.
 const MARGIN: SimDuration = SimDuration::from_secs(10);
 
-/// The chosen faults that were in force between two times, as a part with amount 1.
+/// Returns the faults that match `is_chosen` and were active between `from` and `until`, as a part with amount 1.
 pub(super) fn in_force(
     model: &Model,
     record: &DetailedRecord,
@@ -21,7 +21,7 @@ pub(super) fn in_force(
     is_chosen: impl Fn(&Change) -> bool,
 ) -> Option<Part> {
     let overlaps = |step: &&Step| {
-        step.at <= until + MARGIN && step.change.lasts().is_none_or(|lasts| step.at + lasts + MARGIN >= from)
+        step.at <= until + MARGIN && step.change.lasts().is_none_or(|duration| step.at + duration + MARGIN >= from)
     };
     let candidates = model.steps.iter().filter(|step| step.change.is_fault() && is_chosen(&step.change));
     let (mut texts, mut events) = (Vec::new(), Vec::new());
@@ -29,27 +29,27 @@ pub(super) fn in_force(
         let text = model.describe(&step.change);
         if texts.len() < NAMED && !texts.contains(&text) && has_found_a_target(model, record, step) {
             texts.push(text);
-            let beginnings = record.timeline.iter().filter(|event| event.first == step.at && event.cause.is_none());
-            events.extend(beginnings.map(|event| event.id).take(NAMED));
+            let start_events = record.timeline.iter().filter(|event| event.first == step.at && event.cause.is_none());
+            events.extend(start_events.map(|event| event.id).take(NAMED));
         }
     }
     let part = Part::new(stage, Cause::Fault, Subject::Cluster, 1.0, texts.join(", and ")).resting_on(events);
     (!texts.is_empty()).then_some(part)
 }
 
-/// Faults of pods and nodes that begin at the same time do so in the order of the plan, each with one event.
+/// Returns whether a fault found a target. Simultaneous pod and node faults start in plan order, each with one event.
 fn has_found_a_target(model: &Model, record: &DetailedRecord, step: &Step) -> bool {
-    let is_alike = |other: &&Step| other.at == step.at && matches!(other.change, Change::Disturbance { .. });
-    let Some(position) = model.steps.iter().filter(is_alike).position(|other| std::ptr::eq(other, step)) else {
+    let is_simultaneous = |other: &&Step| other.at == step.at && matches!(other.change, Change::Disturbance { .. });
+    let Some(position) = model.steps.iter().filter(is_simultaneous).position(|other| std::ptr::eq(other, step)) else {
         return true;
     };
-    let mut beginnings =
+    let mut start_events =
         record.timeline.iter().filter(|event| event.first == step.at && event.is(EventKind::FaultBegins));
-    let next = beginnings.nth(position).and_then(|event| record.timeline.get(event.id as usize + 1));
+    let next = start_events.nth(position).and_then(|event| record.timeline.get(event.id as usize + 1));
     next.is_none_or(|next| !next.is(EventKind::FaultNoTarget))
 }
 
-/// Whether a fault can reach the pods of a workload.
+/// Returns whether a fault can affect the pods of a workload.
 pub(super) fn may_affect(change: &Change, workload: usize) -> bool {
     match *change {
         Change::Traffic { what: TrafficFault::Impairment { deployment, .. }, .. }
@@ -62,7 +62,7 @@ pub(super) fn may_affect(change: &Change, workload: usize) -> bool {
     }
 }
 
-/// Whether a fault makes pods work more slowly, so that requests queue.
+/// Returns whether a fault slows down pods, so that requests queue.
 pub(super) fn slows_pods(change: &Change) -> bool {
     match *change {
         Change::Traffic { what: TrafficFault::Impairment { slowdown, .. }, .. } => slowdown > 1.0,
@@ -73,7 +73,7 @@ pub(super) fn slows_pods(change: &Change) -> bool {
     }
 }
 
-/// Whether a fault delays the requests that meet it.
+/// Returns whether a fault adds latency to requests.
 pub(super) fn slows_requests(change: &Change) -> bool {
     match *change {
         Change::Disturbance { what, .. } => what.slows_requests(),
@@ -82,7 +82,7 @@ pub(super) fn slows_requests(change: &Change) -> bool {
     }
 }
 
-/// Whether a fault delays or drops packets while the pods behind it stay ready.
+/// Returns whether a fault delays or drops packets while the affected pods stay Ready.
 pub(super) fn degrades_network(change: &Change) -> bool {
     use Disturbance::{Latency, PacketLoss, Partition, PortBlackhole, SlowZone};
     match change {
@@ -94,7 +94,7 @@ pub(super) fn degrades_network(change: &Change) -> bool {
     }
 }
 
-/// Whether a fault makes pods answer with errors.
+/// Returns whether a fault makes pods respond with errors.
 pub(super) fn injects_errors(change: &Change) -> bool {
     match *change {
         Change::Traffic { what: TrafficFault::Impairment { errors, .. }, .. } => errors > 0.0,
@@ -103,13 +103,13 @@ pub(super) fn injects_errors(change: &Change) -> bool {
     }
 }
 
-/// Whether a fault acts on the cluster's DNS.
+/// Returns whether a fault affects cluster DNS.
 pub(super) fn impairs_dns(change: &Change) -> bool {
     use Disturbance::{DnsErrors, DnsLoss, SlowDns, UpstreamDnsLoss};
     matches!(change, Change::Disturbance { what: DnsLoss(_) | DnsErrors(_) | SlowDns(_) | UpstreamDnsLoss, .. })
 }
 
-/// Whether a fault fails the health checks of healthy targets.
+/// Returns whether a fault fails the health checks of healthy targets.
 pub(super) fn fails_health_checks(change: &Change) -> bool {
     matches!(change, Change::Traffic { what: TrafficFault::ChecksFail(_), .. })
 }

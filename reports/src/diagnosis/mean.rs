@@ -4,37 +4,38 @@ use super::{Cause, Diagnosis, Part, Stage, Subject};
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-/// The parts that a mean keeps: those with the largest impacts, then amounts.
+/// The maximum number of parts that a mean keeps, ranked by impact and then by amount.
 const PARTS_MAX: usize = 2_000;
 
-/// The diagnoses of the runs of one model. They are added up in the order of the replications, so that memory does not grow with
-/// their number and the result does not depend on threads.
+/// Accumulates the diagnoses of a model's runs. They are summed in replication order, so memory use stays constant and
+/// the result does not depend on thread timing.
 #[derive(Clone, Debug, Default)]
 pub struct Diagnoses {
-    /// By metric: the sum of the replications before `next`.
+    /// The sum of the replications before `next`, by metric.
     sums: BTreeMap<String, Sum>,
     next: u32,
-    /// The replications that have ended before an earlier one.
+    /// Replications that finished out of order and wait for an earlier one.
     waiting: BTreeMap<u32, Vec<Diagnosis>>,
 }
 
-/// The diagnoses of one metric.
+/// The running sum for one metric.
 #[derive(Clone, Debug)]
 struct Sum {
-    /// With the sum of the losses, and without parts.
+    /// Holds the sum of the losses. Its `parts` stay empty.
     diagnosis: Diagnosis,
     parts: PartSums,
 }
 
-/// The sums of parts with the same stage, cause, subject and workload, the ordinary ones apart. Each has the text of its largest
-/// part, whose amount is kept beside it.
+/// Sums of parts, grouped by stage, cause, subject, workload and whether they are ordinary. Each sum keeps the text of
+/// its largest part, and is stored with that part's amount.
 #[derive(Clone, Debug, Default)]
 struct PartSums(BTreeMap<PartKey, (Part, f64)>);
 
 type PartKey = (Stage, Cause, Subject, Option<String>, bool);
 
 impl Diagnoses {
-    /// Keeps what [`Diagnosis::of_run`] found in a replication. The order of calls does not matter, and a repeat is ignored.
+    /// Adds the result of [`Diagnosis::of_run`] for a replication. Calls may come in any order, and duplicates are
+    /// ignored.
     pub fn add(&mut self, replication: u32, diagnoses: Vec<Diagnosis>) {
         if replication >= self.next {
             self.waiting.insert(replication, diagnoses);
@@ -45,7 +46,7 @@ impl Diagnoses {
         }
     }
 
-    /// The mean over the replications, for each metric.
+    /// Returns the mean over the replications, for each metric.
     pub fn mean(&self) -> Vec<Diagnosis> {
         let mut sums = self.sums.clone();
         self.waiting.values().flatten().for_each(|run| add_run(&mut sums, run.clone()));
@@ -77,7 +78,7 @@ impl Sum {
     }
 }
 
-/// The parts of one run, with one for each stage, cause and subject.
+/// Merges the parts of one run that have the same stage, cause and subject.
 pub(super) fn merged(parts: Vec<Part>) -> Vec<Part> {
     let mut sums = PartSums::default();
     sums.extend(parts);
@@ -107,7 +108,7 @@ impl PartSums {
         }
     }
 
-    /// Those with the largest impacts first, then amounts.
+    /// Returns the sums by descending impact, then amount.
     fn into_sorted(self) -> Vec<Part> {
         let mut parts: Vec<Part> = self.0.into_values().map(|(sum, _)| sum).collect();
         parts.sort_by(|a, b| b.impact.total_cmp(&a.impact).then(b.amount.total_cmp(&a.amount)));
@@ -126,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn runs_are_added_in_the_order_of_their_replications_and_only_once() {
+    fn runs_are_summed_once_in_replication_order() {
         // The sum of these depends on their order.
         let losses = [1e16, 1.0, -1e16, 1.0];
         for order in [&[0, 1, 2, 3][..], &[3, 1, 0, 2], &[2, 2, 0, 0, 1, 3, 1]] {
@@ -138,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn runs_after_a_missing_replication_count_too() {
+    fn mean_includes_runs_after_a_missing_replication() {
         let mut all = Diagnoses::default();
         all.add(5, run(3.0));
         all.add(0, run(1.0));

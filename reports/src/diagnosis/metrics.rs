@@ -1,4 +1,4 @@
-//! The diagnosis of every metric that is not about the waits of pods.
+//! Dispatches the diagnosis of all metrics other than pod wait times, and provides shared helpers.
 
 use super::{Part, Stage, api, bill, counted, cpu, dependencies, traffic};
 use sim_eks::Model;
@@ -7,25 +7,25 @@ use sim_study::{Better, Unit};
 
 pub(super) use super::remarks::spared;
 
-/// The parts of a metric in one run; none if it is at its best.
+/// Returns the parts of a metric in one run, or nothing if the metric has its best possible value.
 pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<Part> {
     let Some(value) = value(record, metric).filter(|_| !is_at_its_best(record, metric)) else { return Vec::new() };
-    let own = match metric {
+    let specific = match metric {
         _ if is_about_requests(metric) => traffic::parts(model, record, metric, value),
         _ if is_about_dependencies(metric) => dependencies::parts(model, record, metric),
         _ if metric.starts_with("cpu.") || metric.starts_with("network.") => cpu::parts(model, record, metric, value),
         _ if metric.starts_with("cost.") => bill::parts(record, metric, value),
         _ => api::parts(model, record, metric, value),
     };
-    if own.is_empty() { counted::parts(model, record, metric, value) } else { own }
+    if specific.is_empty() { counted::parts(model, record, metric, value) } else { specific }
 }
 
-/// The value of a metric in a run.
+/// Returns the value of a metric in a run.
 pub(super) fn value(record: &Record, metric: &str) -> Option<f64> {
     record.measures.iter().find(|found| found.name == metric)?.value
 }
 
-/// Whether a metric could not be better.
+/// Returns whether a metric has its best possible value.
 pub(super) fn is_at_its_best(record: &Record, metric: &str) -> bool {
     record.measures.iter().find(|found| found.name == metric).is_some_and(|found| match found.better {
         Better::Up => found.unit == Unit::Share && found.value == Some(1.0),
@@ -34,7 +34,7 @@ pub(super) fn is_at_its_best(record: &Record, metric: &str) -> bool {
     })
 }
 
-/// Scales parts so that their stages add up to `total`. No precondition accounts for more than that.
+/// Scales `parts` so that their stages add up to `total`. Preconditions are capped at `total`.
 pub(super) fn scaled_to(total: f64, parts: Vec<Part>) -> Vec<Part> {
     let stages = parts.iter().filter(|part| part.stage != Stage::Precondition);
     let sum: f64 = stages.map(|part| part.amount).sum();
@@ -48,8 +48,8 @@ pub(super) fn scaled_to(total: f64, parts: Vec<Part>) -> Vec<Part> {
     parts.into_iter().filter(|part| part.amount > 0.0).map(scale).collect()
 }
 
-/// A part with amount 1 whose subject is a workload, with the file and line of that.
+/// Creates a part with amount 1 whose subject is a workload, including the workload's source location.
 pub(super) fn of_workload(model: &Model, workload: usize, stage: Stage, cause: super::Cause, text: String) -> Part {
     let subject = super::Subject::Workload(model.workload_full_name(workload));
-    Part::new(stage, cause, subject, 1.0, text).defined_at(model.workload(workload).map_or("", |of| &of.source))
+    Part::new(stage, cause, subject, 1.0, text).defined_at(model.workload(workload).map_or("", |object| &object.source))
 }

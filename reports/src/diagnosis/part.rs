@@ -1,36 +1,36 @@
-//! The unit of a diagnosis: what one cause costs one object in one stage.
+//! The building block of a diagnosis: the loss attributed to one cause, object and stage.
 
 use super::{Cause, Stage};
 use serde::{Deserialize, Serialize};
 
-/// What one cause costs one object in one stage.
+/// The loss that is attributed to one cause, for one object, in one stage.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Part {
-    /// Where the time went, or where the requests failed.
+    /// The stage in which the time was lost or the requests failed.
     pub stage: Stage,
-    /// The setting, limit or client behind it.
+    /// The responsible setting, limit or client.
     pub cause: Cause,
     /// The object that has this setting or limit.
     pub subject: Subject,
-    /// The workload that lacked pods because of it, as `namespace/name`. It need not be the subject.
+    /// The workload that lacked pods as a result, as `namespace/name`. It may differ from the subject.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workload: Option<String>,
-    /// What it costs the subject, as the mean over all replications: seconds for a metric of workloads or a duration,
-    /// otherwise the number of requests, pods or events.
+    /// The subject's loss, as the mean over all replications. It is in seconds for workload metrics and durations, and
+    /// otherwise a number of requests, pods or events.
     pub amount: f64,
-    /// How much of the amount counts in the metric. Of a longest time, only that of the slowest workload counts, and the
-    /// others have an amount but no impact. Apart from preconditions, the impacts add up to the loss.
+    /// The portion of the amount that counts toward the metric. If the metric is a maximum, only the slowest workload
+    /// has an impact; the others have only an amount. Excluding preconditions, the impacts add up to the loss.
     pub impact: f64,
     /// The number of replications in which it occurred.
     pub runs: u32,
-    /// Whether a healthy cluster has it too, as it has the default toleration or a start of usual length.
+    /// Whether the cause also occurs in a healthy cluster, such as the default toleration or a normal startup time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_ordinary: bool,
     /// Whether it kept pods from running even before the first fault or change.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub predates_fault: bool,
-    /// The cause as a clause, without figures of a single run.
+    /// The cause as a clause, without values from any single run.
     pub text: String,
     /// A clause with evidence from the run in which the part was largest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -38,7 +38,8 @@ pub struct Part {
     /// The file and line of the subject, such as `web.yaml:12`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
-    /// The ids of the timeline events that show it, the most telling first. Only the diagnosis of a single run has them.
+    /// The ids of the supporting timeline events, the most significant first. Empty except in the diagnosis of a single
+    /// run.
     #[serde(skip)]
     pub(crate) events: Vec<u32>,
 }
@@ -72,7 +73,7 @@ pub enum Subject {
 }
 
 impl Part {
-    /// A part of one run, whose whole amount counts in the metric.
+    /// Creates a part of a single run, with an impact equal to its amount.
     pub(crate) fn new(stage: Stage, cause: Cause, subject: Subject, amount: f64, text: impl Into<String>) -> Part {
         Part {
             stage,
@@ -91,7 +92,7 @@ impl Part {
         }
     }
 
-    /// Adds timeline events that show it.
+    /// Adds timeline events as evidence, skipping duplicates.
     pub(crate) fn resting_on(mut self, events: impl IntoIterator<Item = u32>) -> Part {
         for event in events {
             if !self.events.contains(&event) {
@@ -101,7 +102,7 @@ impl Part {
         self
     }
 
-    /// Marks it as something that a healthy cluster has too.
+    /// Marks the part as one that also occurs in a healthy cluster.
     pub(crate) fn ordinary(self) -> Part {
         Part { is_ordinary: true, ..self }
     }
@@ -116,7 +117,7 @@ impl Part {
         Part { source: (!source.is_empty()).then(|| source.to_owned()), ..self }
     }
 
-    /// Multiplies its amount and its impact.
+    /// Multiplies the amount and the impact by `factor`.
     pub(crate) fn scaled(self, factor: f64) -> Part {
         Part { amount: self.amount * factor, impact: self.impact * factor, ..self }
     }

@@ -1,7 +1,8 @@
-//! Why workloads lacked serving pods: the time that each missing replica spent in each stage, and what exposed the workload.
+//! Diagnoses missing serving pods: the time that each missing replica spent in each stage, and the preconditions of the
+//! loss.
 //!
-//! The engine records the phases of every wait. `spans` decides which wait counts at each moment, `phases` and `scheduling`
-//! name the cause of each phase, and `exposure` adds the preconditions.
+//! The engine records the phases of every wait for a replica. `spans` selects the wait that counts at each moment,
+//! `phases` and `scheduling` find the cause of each phase, and `exposure` adds the preconditions.
 
 mod earlier;
 mod exposure;
@@ -23,14 +24,14 @@ use sim_eks::record::{
 use sim_kernel::{SimDuration, SimTime};
 use spans::{Blame, Span};
 
-/// The workloads or services that have parts in one run's diagnosis: those that lost most time.
+/// The maximum number of workloads or services in one run's diagnosis. Those that lost the most time are kept.
 const WORKLOADS_MAX: usize = 500;
-/// An ordinary part of a workload that does not decide the metric is left out below this fraction of the workload's time.
+/// For a workload that does not determine the metric, ordinary parts below this fraction of its lost time are dropped.
 const MINOR: f64 = 0.15;
-/// The slowest pods that stand for a high percentile.
+/// The number of slowest pods that represent a high percentile.
 const SLOWEST_PODS: usize = 5;
 
-/// The parts of a metric of pods or nodes; none for other metrics.
+/// Returns the parts of a pod or node metric, or nothing for other metrics.
 pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str) -> Vec<Part> {
     let run = Run::new(model, record);
     let Some(value) = run.value(metric) else { return Vec::new() };
@@ -53,7 +54,7 @@ pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str) -> Vec
     }
 }
 
-/// Why the workload with an index in the plan lacked serving pods between two times. Amounts are seconds.
+/// Returns the reasons why a workload lacked serving pods between `from` and `until`. Amounts are in seconds.
 pub(super) fn shortage(
     model: &Model,
     record: &DetailedRecord,
@@ -62,24 +63,28 @@ pub(super) fn shortage(
     until: SimTime,
 ) -> Vec<Part> {
     let run = Run::new(model, record);
-    let Some(own) = run.waits_of(workload) else { return Vec::new() };
+    let Some(waits) = run.waits_of(workload) else { return Vec::new() };
     let name = model.workload_full_name(workload);
-    let asked = (from, until.max(from + SimDuration::from_secs(1)));
+    let window = (from, until.max(from + SimDuration::from_secs(1)));
     let services = record.details.services.iter().filter(|service| service.workloads.contains(&name));
-    let of_outages = services.map(|service| outages(&run, service, asked)).find(|parts| !parts.is_empty());
-    of_outages.unwrap_or_else(|| {
-        let mut parts = spans::parts(&run, &spans::blame(&[own], &[asked], Blame::Slowest).spans);
-        for shortage in own.shortages.iter().filter(|it| run::overlap((it.from, it.until), asked).is_some()) {
-            let lost = run::seconds(run::overlap((shortage.from, shortage.until), asked).unwrap_or(asked));
-            parts.extend(exposure::of_shortage(&run, own, shortage).into_iter().map(|part| part.scaled(lost)));
+    let outage_parts = services.map(|service| outages(&run, service, window)).find(|parts| !parts.is_empty());
+    outage_parts.unwrap_or_else(|| {
+        let mut parts = spans::parts(&run, &spans::blame(&[waits], &[window], Blame::Slowest).spans);
+        for shortage in waits
+            .shortages
+            .iter()
+            .filter(|shortage_period| run::overlap((shortage_period.from, shortage_period.until), window).is_some())
+        {
+            let lost = run::seconds(run::overlap((shortage.from, shortage.until), window).unwrap_or(window));
+            parts.extend(exposure::of_shortage(&run, waits, shortage).into_iter().map(|part| part.scaled(lost)));
         }
         parts
     })
 }
 
-/// A wait for all replicas of some workloads that took `value` seconds and ended with `last`.
+/// Splits a wait for all replicas of `workloads`, which took `value` seconds and ended with the pod `last`.
 fn longest_wait(run: &Run<'_>, last: Option<&LastPod>, value: f64, workloads: &[&WorkloadWaits]) -> Vec<Part> {
-    let shortages = workloads.iter().flat_map(|own| &own.shortages);
+    let shortages = workloads.iter().flat_map(|workload_waits| &workload_waits.shortages);
     let longest = shortages.max_by_key(|shortage| shortage.until.saturating_since(shortage.from));
     let Some(from) = last.map(|pod| pod.missed_since).or(longest.map(|shortage| shortage.from)) else {
         return Vec::new();
@@ -92,15 +97,17 @@ fn longest_wait(run: &Run<'_>, last: Option<&LastPod>, value: f64, workloads: &[
         parts.push(before_the_loss(&parts).scaled(unexplained));
     }
     if workloads.len() > 1 {
-        // The wait is over only when every workload is whole, so each has the amounts of its own wait.
+        // Only the slowest workload determines the metric, but each one reports the amounts of its own wait.
         parts.iter_mut().for_each(|part| part.amount = 0.0);
-        let own = |waits| spans::parts_with_triggers(run, &spans::blame(&[waits], &[window], Blame::Slowest).spans);
-        parts.extend(without_impact(workloads.iter().copied().map(own).collect()));
+        let workload_waits =
+            |waits| spans::parts_with_triggers(run, &spans::blame(&[waits], &[window], Blame::Slowest).spans);
+        parts.extend(without_impact(workloads.iter().copied().map(workload_waits).collect()));
     }
     parts
 }
 
-/// The time from a fault until it cost a pod. It belongs to whatever took the pods, if that is known.
+/// Returns a part for the delay between a fault and the first lost pod, attributed to the cause of that loss if it is
+/// known.
 fn before_the_loss(parts: &[Part]) -> Part {
     let takes_pods = |part: &&Part| {
         matches!(part.cause, Cause::MemoryLimit | Cause::MemoryRequest | Cause::DiskPressure | Cause::SingleNatGateway)
@@ -114,43 +121,45 @@ fn before_the_loss(parts: &[Part]) -> Part {
     }
 }
 
-/// The main parts of the workloads or services that lost most time, for those that do not decide the metric.
-fn without_impact(mut each: Vec<Vec<Part>>) -> Vec<Part> {
+/// Returns the main parts of the workloads or services that lost the most time, with zero impact because they do not
+/// determine the metric.
+fn without_impact(mut groups: Vec<Vec<Part>>) -> Vec<Part> {
     let total =
         |parts: &[Part]| parts.iter().filter(|part| part.stage != Stage::Precondition).map(|part| part.amount).sum();
-    each.sort_by(|a, b| f64::total_cmp(&total(b), &total(a)));
+    groups.sort_by(|a, b| f64::total_cmp(&total(b), &total(a)));
     let mut kept = Vec::new();
-    for parts in each.into_iter().take(WORKLOADS_MAX) {
-        let least = MINOR * total(&parts);
-        let main = parts.into_iter().filter(|part| !part.is_ordinary || part.amount >= least);
+    for parts in groups.into_iter().take(WORKLOADS_MAX) {
+        let min_amount = MINOR * total(&parts);
+        let main = parts.into_iter().filter(|part| !part.is_ordinary || part.amount >= min_amount);
         kept.extend(main.map(|part| Part { impact: 0.0, ..part }));
     }
     kept
 }
 
-/// The time for which each replica was missing, summed.
+/// Splits the total time for which replicas were missing.
 fn missing_replicas(run: &Run<'_>, workloads: &[&WorkloadWaits]) -> Vec<Part> {
-    let mut workloads: Vec<_> = workloads.iter().filter(|own| own.missing_s > 0.0).collect();
+    let mut workloads: Vec<_> = workloads.iter().filter(|waits| waits.missing_s > 0.0).collect();
     workloads.sort_by(|a, b| b.missing_s.total_cmp(&a.missing_s));
     let mut parts = Vec::new();
-    for own in workloads.into_iter().take(WORKLOADS_MAX) {
-        let spans = spans::during_shortages(own, &[run.measured()]);
-        parts.extend(scaled_to(spans::parts_with_triggers(run, &spans), own.missing_s));
+    for waits in workloads.into_iter().take(WORKLOADS_MAX) {
+        let spans = spans::during_shortages(waits, &[run.measured()]);
+        parts.extend(scaled_to(spans::parts_with_triggers(run, &spans), waits.missing_s));
     }
     parts
 }
 
-/// The same parts, with stages that add up to `total`. The engine lists only the longest waits.
+/// Scales `parts` so that their stages add up to `total`. This is needed because the engine records only the longest
+/// waits.
 fn scaled_to(parts: Vec<Part>, total: f64) -> Vec<Part> {
     let listed: f64 = parts.iter().filter(|part| part.stage != Stage::Precondition).map(|part| part.amount).sum();
     if listed > 0.0 { parts.into_iter().map(|part| part.scaled(total / listed)).collect() } else { Vec::new() }
 }
 
-/// The downtime or the degraded time of one service or of all.
+/// Splits the downtime or degraded time of one service or of all services.
 fn of_services(run: &Run<'_>, metric: &str) -> Vec<Part> {
     let Some(deciding) = run.record.details.deciding_service(metric) else { return Vec::new() };
     let is_degraded = metric.ends_with("degraded");
-    let own_parts = |service: &ServiceImpact| match is_degraded {
+    let service_parts = |service: &ServiceImpact| match is_degraded {
         true => {
             let blamed = spans::blame(&run.waits_behind(service), &[run.measured()], Blame::Slowest);
             scaled_to(spans::parts_with_triggers(run, &blamed.spans), service.degraded.as_secs_f64())
@@ -165,19 +174,19 @@ fn of_services(run: &Run<'_>, metric: &str) -> Vec<Part> {
     if metric == SERVICES_DOWN {
         let as_one = |service: &ServiceImpact| {
             let seconds = service.down.as_secs_f64();
-            own_parts(service).into_iter().map(move |part| Part { impact: part.amount / seconds, ..part })
+            service_parts(service).into_iter().map(move |part| Part { impact: part.amount / seconds, ..part })
         };
         return services.take(WORKLOADS_MAX).flat_map(as_one).collect();
     }
-    let mut parts = own_parts(deciding);
+    let mut parts = service_parts(deciding);
     if service_metric(metric).is_none() {
         let others = services.filter(|service| service.service != deciding.service);
-        parts.extend(without_impact(others.map(own_parts).collect()));
+        parts.extend(without_impact(others.map(service_parts).collect()));
     }
     parts
 }
 
-/// The outages of a service within a window. An outage ends with the first pod that serves.
+/// Splits the outages of a service within a window. An outage ends as soon as one pod serves.
 fn outages(run: &Run<'_>, service: &ServiceImpact, within: Window) -> Vec<Part> {
     let workloads = run.waits_behind(service);
     let mut parts = Vec::new();
@@ -194,21 +203,21 @@ fn outages(run: &Run<'_>, service: &ServiceImpact, within: Window) -> Vec<Part> 
     parts
 }
 
-/// A metric such as `workload.web.recovery`.
+/// Returns the parts of a per-workload metric, such as `workload.web.recovery`.
 fn of_named_workload(run: &Run<'_>, metric: &str, value: f64) -> Option<Vec<Part>> {
-    let (name, what) = metric.strip_prefix("workload.")?.rsplit_once('.')?;
-    let own = run.waits_of(run.workload_named(name)?)?;
+    let (name, suffix) = metric.strip_prefix("workload.")?.rsplit_once('.')?;
+    let workload_waits = run.waits_of(run.workload_named(name)?)?;
     let served = |shortage: &sim_eks::record::Shortage| f64::from(shortage.serving) / f64::from(shortage.wanted.max(1));
-    let measured = own.shortages.iter().filter(|shortage| shortage.until > run.measured().0);
-    Some(match what {
-        "recovery" => longest_wait(run, run.record.last_pods.get(metric), value, &[own]),
-        "availability" => missing_replicas(run, &[own]),
+    let measured = workload_waits.shortages.iter().filter(|shortage| shortage.until > run.measured().0);
+    Some(match suffix {
+        "recovery" => longest_wait(run, run.record.last_pods.get(metric), value, &[workload_waits]),
+        "availability" => missing_replicas(run, &[workload_waits]),
         "serving" => {
             let worst = measured.min_by(|a, b| served(a).total_cmp(&served(b)))?;
-            let exposed = exposure::of_shortage(run, own, worst);
+            let exposed = exposure::of_shortage(run, workload_waits, worst);
             let window = (worst.worst_at, worst.until);
-            let waits = || spans::parts(run, &spans::blame(&[own], &[window], Blame::Fastest).spans);
-            // How many pods are missing at once does not depend on how long they take to return.
+            let waits = || spans::parts(run, &spans::blame(&[workload_waits], &[window], Blame::Fastest).spans);
+            // The number of pods missing at once does not depend on their recovery time.
             let majority = match run.value(&format!("workload.{name}.quorum")).map(|share| 1.0 - share) {
                 Some(lost) if lost > 0.0 => {
                     let measured = run.end.saturating_since(run.measured().0);
@@ -226,8 +235,8 @@ fn of_named_workload(run: &Run<'_>, metric: &str, value: f64) -> Option<Vec<Part
             let mut parts = Vec::new();
             for shortage in measured.filter(|shortage| served(shortage) <= 0.5) {
                 let window = (shortage.worst_at, shortage.until);
-                parts.extend(spans::parts(run, &spans::blame(&[own], &[window], Blame::Fastest).spans));
-                let exposed = exposure::of_shortage(run, own, shortage);
+                parts.extend(spans::parts(run, &spans::blame(&[workload_waits], &[window], Blame::Fastest).spans));
+                let exposed = exposure::of_shortage(run, workload_waits, shortage);
                 parts.extend(exposed.into_iter().map(|part| part.scaled(run::seconds(window))));
             }
             parts
@@ -236,20 +245,21 @@ fn of_named_workload(run: &Run<'_>, metric: &str, value: f64) -> Option<Vec<Part
     })
 }
 
-/// What the pods that are Pending at the end have waited for last. Amounts are pods.
+/// Returns the last blocker of the pods that are still Pending at the end of the run. Amounts are pod counts.
 fn pending_at_end(run: &Run<'_>) -> Vec<Part> {
     let mut parts = Vec::new();
-    for own in run.all_waits().into_iter().filter(|own| own.pending_at_end > 0).take(WORKLOADS_MAX) {
+    for waits in run.all_waits().into_iter().filter(|waits| waits.pending_at_end > 0).take(WORKLOADS_MAX) {
         let last_steps =
-            own.waits.iter().filter(|wait| wait.is_unfinished).filter_map(|wait| Span::all(own, wait).last());
+            waits.waits.iter().filter(|wait| wait.is_unfinished).filter_map(|wait| Span::all(waits, wait).last());
         let is_pending = |span: &Span<'_>| (WaitPhase::Gated..=WaitPhase::Starting).contains(&span.step.phase);
         let causes = last_steps.filter(is_pending).flat_map(|span| causes_at_end(run, &span));
-        parts.extend(scaled_to(causes.collect(), f64::from(own.pending_at_end)));
+        parts.extend(scaled_to(causes.collect(), f64::from(waits.pending_at_end)));
     }
     parts
 }
 
-/// A startup of usual length does not explain a Pending pod. What matters is why the pod was created so late.
+/// Returns the causes for a pod that is Pending at the end. A normal startup does not explain that, so it reports why
+/// the pod was created so late.
 fn causes_at_end(run: &Run<'_>, span: &Span<'_>) -> Vec<Part> {
     let mut parts = phases::causes(run, span);
     for part in parts.iter_mut().filter(|part| part.is_ordinary && span.step.phase >= WaitPhase::Attachment) {
@@ -260,14 +270,16 @@ fn causes_at_end(run: &Run<'_>, span: &Span<'_>) -> Vec<Part> {
     parts
 }
 
-/// A high percentile or the maximum of the time from a pod's creation on, explained by the slowest pods that it counts.
+/// Splits a high percentile or the maximum of the pod startup latency, using the slowest pods that the metric covers.
 fn slowest_pods(run: &Run<'_>, metric: &str, value: f64) -> Vec<Part> {
     let is_start = metric.starts_with("pods.start.");
-    let had = |wait: &PodWait, phase| wait.steps.iter().any(|step| step.phase == phase);
+    let has_phase = |wait: &PodWait, phase| wait.steps.iter().any(|step| step.phase == phase);
     let is_counted = |wait: &&PodWait| match metric {
-        "pods.ready.p99_without_room" => had(wait, WaitPhase::Unschedulable) || had(wait, WaitPhase::NodeLaunch),
-        _ if is_start => !had(wait, WaitPhase::Unschedulable),
-        _ => had(wait, WaitPhase::NodeLaunch),
+        "pods.ready.p99_without_room" => {
+            has_phase(wait, WaitPhase::Unschedulable) || has_phase(wait, WaitPhase::NodeLaunch)
+        }
+        _ if is_start => !has_phase(wait, WaitPhase::Unschedulable),
+        _ => has_phase(wait, WaitPhase::NodeLaunch),
     };
     let is_timed = |span: &Span<'_>| match span.step.phase {
         phase if is_start => (WaitPhase::Gated..=WaitPhase::Attachment).contains(&phase),
@@ -275,9 +287,9 @@ fn slowest_pods(run: &Run<'_>, metric: &str, value: f64) -> Vec<Part> {
         phase => phase >= WaitPhase::Gated,
     };
     let mut pods: Vec<Vec<Span<'_>>> = Vec::new();
-    for own in run.all_waits() {
-        let waits = own.waits.iter().filter(is_counted).filter(|wait| wait.until > run.measured().0);
-        pods.extend(waits.map(|wait| Span::all(own, wait).filter(is_timed).collect::<Vec<_>>()));
+    for workload_waits in run.all_waits() {
+        let waits = workload_waits.waits.iter().filter(is_counted).filter(|wait| wait.until > run.measured().0);
+        pods.extend(waits.map(|wait| Span::all(workload_waits, wait).filter(is_timed).collect::<Vec<_>>()));
     }
     let time = |spans: &[Span<'_>]| spans.iter().map(|span| span.seconds).sum::<f64>();
     pods.sort_by(|a, b| time(b).total_cmp(&time(a)));

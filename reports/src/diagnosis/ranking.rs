@@ -1,11 +1,11 @@
-//! Orders the causes of a diagnosis by what their removal would do toward the objective.
+//! Ranks the causes of a diagnosis by how much removing each would help to meet the objective.
 
 use super::{Cause, Diagnosis, Part, Stage, Subject};
 use std::collections::BTreeMap;
 
-/// An ordinary cause counts this much beside an unusual one of the same size, since it can only be shortened, not removed.
+/// The weight of an ordinary cause relative to an unusual one, because it can only be shortened, not removed.
 const ORDINARY_WEIGHT: f64 = 0.5;
-/// The same for an ordinary setting of the control plane, which only EKS can shorten.
+/// The weight of an ordinary control plane setting, which only EKS can change.
 const MANAGED_WEIGHT: f64 = 0.25;
 
 /// One cause of a diagnosis, with all its subjects and stages.
@@ -14,37 +14,37 @@ const MANAGED_WEIGHT: f64 = 0.25;
 pub struct RankedCause<'d> {
     /// The setting, limit or client.
     pub cause: Cause,
-    /// The fraction of the metric's loss that goes if the cause goes, 0 to 1.
+    /// The fraction of the metric's loss that removing the cause would eliminate, from 0 to 1.
     pub share: f64,
-    /// Whether a healthy cluster has it too.
+    /// Whether the cause also occurs in a healthy cluster.
     pub is_ordinary: bool,
     /// The number of replications in which it had an impact.
     pub runs: u32,
-    /// Its parts, the largest impact first. There is at least one.
+    /// The cause's parts, by descending impact. Never empty.
     pub parts: Vec<&'d Part>,
 }
 
 impl<'d> RankedCause<'d> {
-    /// The clause of its largest part.
+    /// Returns the text of the largest part.
     pub fn text(&self) -> &'d str {
         &self.parts[0].text
     }
 
-    /// The objects that have it, each once, the largest impact first.
+    /// Returns the distinct objects that have this cause, by descending impact.
     pub fn subjects(&self) -> Vec<&'d Subject> {
         let mut seen = std::collections::BTreeSet::new();
         self.parts.iter().map(|part| &part.subject).filter(|subject| seen.insert(*subject)).collect()
     }
 
-    /// Whether it exposed the service to the loss, instead of taking some of the time.
+    /// Returns whether the cause made the loss possible, as opposed to accounting for part of its duration.
     pub fn is_precondition(&self) -> bool {
         self.parts[0].stage == Stage::Precondition
     }
 }
 
 impl Diagnosis {
-    /// All causes, first the one whose removal would do most toward the objective. A cause may be listed twice, as
-    /// ordinary for some subjects and as unusual for others.
+    /// Returns all causes, starting with the one whose removal would help most to meet the objective. A cause may be
+    /// listed twice: as ordinary for some subjects and as unusual for others.
     pub fn causes(&self) -> Vec<RankedCause<'_>> {
         let mut groups: BTreeMap<(Cause, bool), Vec<&Part>> = BTreeMap::new();
         for part in &self.parts {
@@ -58,7 +58,7 @@ impl Diagnosis {
                 chosen.map(|part| part.impact).sum()
             };
             let share = if total > 0.0 { (impact_of(true).max(impact_of(false)) / total).min(1.0) } else { 0.0 };
-            // Causes that account for the same time must not be told apart by rounding errors.
+            // Round, so that floating-point error does not decide the order of causes that account for the same time.
             let share = (share * 1e6).round() / 1e6;
             let counted = self.runs_by_cause.get(&cause).copied().filter(|_| !is_ordinary);
             let runs = counted.or(parts.iter().map(|part| part.runs).max()).unwrap_or(0);
@@ -75,12 +75,12 @@ impl Diagnosis {
         causes
     }
 
-    /// The cause whose removal would do most toward the objective.
+    /// Returns the cause whose removal would help most to meet the objective.
     pub fn main_cause(&self) -> Option<RankedCause<'_>> {
         self.causes().into_iter().next()
     }
 
-    /// The impact of each stage that has any, in the order of the stages. Preconditions are left out.
+    /// Returns the nonzero impact of each stage, in stage order. Preconditions are excluded.
     pub fn stages(&self) -> Vec<(Stage, f64)> {
         let mut stages: BTreeMap<Stage, f64> = BTreeMap::new();
         for part in self.parts.iter().filter(|part| part.stage != Stage::Precondition && part.impact > 0.0) {
@@ -89,28 +89,34 @@ impl Diagnosis {
         stages.into_iter().collect()
     }
 
-    /// The parts that cost one workload (`namespace/name`) its pods, as if the metric were that workload's own.
+    /// Returns the diagnosis restricted to one workload (`namespace/name`), as if the metric covered only that
+    /// workload.
     pub fn of_workload(&self, workload: &str) -> Diagnosis {
-        let is_own = |part: &&Part| match (&part.workload, &part.subject) {
+        let is_about_workload = |part: &&Part| match (&part.workload, &part.subject) {
             (Some(name), _) | (None, Subject::Workload(name)) => name == workload,
             _ => false,
         };
-        let mut parts: Vec<Part> =
-            self.parts.iter().filter(is_own).map(|part| Part { impact: part.amount, ..part.clone() }).collect();
+        let mut parts: Vec<Part> = self
+            .parts
+            .iter()
+            .filter(is_about_workload)
+            .map(|part| Part { impact: part.amount, ..part.clone() })
+            .collect();
         parts.sort_by(|a, b| b.impact.total_cmp(&a.impact));
         let runs_by_cause =
             parts.iter().rev().filter(|part| !part.is_ordinary).map(|part| (part.cause, part.runs)).collect();
-        let own = Diagnosis { metric: self.metric.clone(), runs: self.runs, parts, runs_by_cause, ..Self::default() };
-        Diagnosis { loss: own.total_impact(), ..own }
+        let restricted =
+            Diagnosis { metric: self.metric.clone(), runs: self.runs, parts, runs_by_cause, ..Self::default() };
+        Diagnosis { loss: restricted.total_impact(), ..restricted }
     }
 
-    /// The sum of the impacts of the stages, or of the preconditions if there are only those.
+    /// Returns the total impact of the stages, or of the preconditions if there are no stages.
     pub(super) fn total_impact(&self) -> f64 {
-        let of_stages: f64 = self.stages().iter().map(|(_, impact)| impact).sum();
-        if of_stages > 0.0 { of_stages } else { self.parts.iter().map(|part| part.impact).sum() }
+        let stage_total: f64 = self.stages().iter().map(|(_, impact)| impact).sum();
+        if stage_total > 0.0 { stage_total } else { self.parts.iter().map(|part| part.impact).sum() }
     }
 
-    /// How far the removal of a cause goes toward the objective. Removing more than the objective needs is worth no more.
+    /// Scores the removal of a cause, capped at the improvement that the objective requires.
     fn benefit(&self, cause: &RankedCause<'_>) -> f64 {
         let excess = self.allowed_loss.filter(|allowed| *allowed < self.loss).map(|allowed| 1.0 - allowed / self.loss);
         let weight = match cause.cause {

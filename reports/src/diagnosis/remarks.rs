@@ -1,4 +1,4 @@
-//! What kept a metric at its best.
+//! Explains why a metric kept its best possible value.
 
 use super::metrics::{is_at_its_best, value};
 use crate::diagnosis::events::{brief, clause, percent};
@@ -7,12 +7,12 @@ use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, EventKind, is_about_dependencies, is_about_requests};
 use sim_kernel::{SimDuration, SimTime};
 
-/// A clause on a metric that could not be better in this run; `None` for any other.
+/// Returns a clause that explains why a metric has its best possible value; `None` if it does not.
 pub(super) fn spared(model: &Model, record: &DetailedRecord, metric: &str) -> Option<String> {
     if !is_at_its_best(record, metric) {
         return None;
     }
-    let is_of_pods = metric.starts_with("workload.") || metric == "pods.evicted";
+    let is_pod_metric = metric.starts_with("workload.") || metric == "pods.evicted";
     let stop = record.timeline.iter().find(|event| event.is(EventKind::EvictionsStop));
     Some(match (metric, stop, api_clients(metric)) {
         (_, _, Some(clients)) => no_api_failure(record, clients),
@@ -27,21 +27,21 @@ pub(super) fn spared(model: &Model, record: &DetailedRecord, metric: &str) -> Op
             "none of the requests that this objective covers failed".to_owned()
         }
         _ if metric.starts_with("nodes.not_ready") => kubelets(model, record),
-        _ if is_of_pods && value(record, "nodes.not_ready") == Some(0.0) => {
+        _ if is_pod_metric && value(record, "nodes.not_ready") == Some(0.0) => {
             format!("running pods keep serving because their nodes stay Ready. Meanwhile, {}", kubelets(model, record))
         }
-        _ if is_of_pods => "none of these pods was lost on the nodes that became NotReady".to_owned(),
+        _ if is_pod_metric => "none of these pods was lost on the nodes that became NotReady".to_owned(),
         _ => format!("{}: none", story::heading(metric)),
     })
 }
 
-/// The clients whose failed requests to the API a metric counts.
+/// Returns the clients whose failed API requests a metric counts.
 fn api_clients(metric: &str) -> Option<&str> {
-    let of_client = |rest| str::strip_suffix(rest, ".availability").or_else(|| str::strip_suffix(rest, ".outage"));
+    let client_name = |rest| str::strip_suffix(rest, ".availability").or_else(|| str::strip_suffix(rest, ".outage"));
     (metric == "api.availability")
         .then_some("any client")
         .or_else(|| metric.strip_prefix("api.availability.").or_else(|| metric.strip_prefix("api.outage.")))
-        .or_else(|| of_client(metric.strip_prefix("client.")?))
+        .or_else(|| client_name(metric.strip_prefix("client.")?))
 }
 
 fn no_api_failure(record: &DetailedRecord, clients: &str) -> String {
@@ -59,17 +59,19 @@ fn no_api_failure(record: &DetailedRecord, clients: &str) -> String {
 
 fn unharmed_dependency(record: &DetailedRecord, metric: &str) -> String {
     let name = metric.strip_prefix("dependency.").and_then(|rest| rest.rsplit_once('.')).map(|(name, _)| name);
-    match record.details.dependencies.iter().find(|of| Some(of.name.as_str()) == name) {
-        Some(of) if !of.outages.is_empty() => format!("the clients of {} reconnect at once", of.name),
-        Some(of) => match &of.zone {
-            Some(zone) => format!("no fault affected the primary of {} in {zone}", of.name),
-            None => format!("no fault affected {}", of.name),
+    match record.details.dependencies.iter().find(|dependency| Some(dependency.name.as_str()) == name) {
+        Some(dependency) if !dependency.outages.is_empty() => {
+            format!("the clients of {} reconnect at once", dependency.name)
+        }
+        Some(dependency) => match &dependency.zone {
+            Some(zone) => format!("no fault affected the primary of {} in {zone}", dependency.name),
+            None => format!("no fault affected {}", dependency.name),
         },
         None => "no fault affected a dependency".to_owned(),
     }
 }
 
-/// Why no running node turned NotReady.
+/// Explains why no running node became NotReady.
 fn kubelets(model: &Model, record: &DetailedRecord) -> String {
     let silence = value(record, "api.outage.kubelet").map(SimDuration::from_secs_f64).unwrap_or_default();
     let grace = model.parameters.node_lifecycle.grace_period;
@@ -90,7 +92,7 @@ fn kubelets(model: &Model, record: &DetailedRecord) -> String {
     }
 }
 
-/// Where the time goes when a cluster is created, and when its first pods serve.
+/// Describes the longest tasks of cluster creation, and the time at which the first pods serve.
 fn creation(record: &DetailedRecord) -> Option<String> {
     let creation = record.creation.as_ref()?;
     let whole = creation.ended?.saturating_since(SimTime::ZERO);
@@ -98,8 +100,11 @@ fn creation(record: &DetailedRecord) -> Option<String> {
     let mut tasks: Vec<_> = timed.collect();
     tasks.sort_by_key(|(took, _)| std::cmp::Reverse(*took));
     let share = |took: &SimDuration| percent(took.as_secs_f64(), whole.as_secs_f64());
-    let longest: Vec<String> =
-        tasks.iter().take(3).map(|(took, what)| format!("{what} {} ({})", brief(*took), share(took))).collect();
+    let longest: Vec<String> = tasks
+        .iter()
+        .take(3)
+        .map(|(took, task_name)| format!("{task_name} {} ({})", brief(*took), share(took)))
+        .collect();
     let last = record.last_pods.get("workload.growth");
     let serves = last.and_then(|pod| Some(format!("; {} is Ready at {}", pod.workload, story::clock(pod.serves?))));
     Some(format!("eksctl takes {}: {}{}", brief(whole), longest.join(", "), serves.unwrap_or_default()))

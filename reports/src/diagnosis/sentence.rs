@@ -1,4 +1,4 @@
-//! A diagnosis in words: the `why` sentence, the line of stages, and the JSON for programs.
+//! Renders a diagnosis as the `why` sentence, the `stages` line, and JSON.
 
 use super::events::percent;
 use super::{Diagnosis, RankedCause, Stage, Subject};
@@ -8,17 +8,17 @@ use crate::view::prose;
 use serde_json::{Value, json};
 use sim_study::{Estimate, Unit};
 
-/// A cause below this fraction of the loss is not named beside the main one.
+/// The minimum fraction of the loss for a secondary cause to be named.
 const NOTABLE: f64 = 0.2;
-/// A cause or stage with this fraction of the loss has all of it.
+/// A cause or stage with at least this fraction of the loss is treated as accounting for all of it.
 const ALL: f64 = 0.995;
-/// A stage below this fraction of the loss is left out of the line of stages.
+/// A stage below this fraction of the loss is omitted from the `stages` line.
 const NEGLIGIBLE: f64 = 0.005;
-/// The causes, and the subjects of each, that `result.json` lists.
+/// The maximum number of causes, and of subjects per cause, that `result.json` lists.
 const LISTED: usize = 20;
 
 impl Diagnosis {
-    /// The main cause as a clause without figures, for a table.
+    /// Returns the main cause as a clause without values, for a table cell.
     pub fn summary(&self) -> Option<String> {
         let Some(main) = self.main_cause() else { return self.remark.clone() };
         Some(match self.in_some_runs(&main) {
@@ -27,8 +27,8 @@ impl Diagnosis {
         })
     }
 
-    /// Why the metric has its value, without a final period. Its figures are fractions of `estimate`, so that they agree
-    /// with the verdict's.
+    /// Explains the metric's value, without a final period. Quoted values are fractions of `estimate`, so that they
+    /// agree with the verdict.
     pub fn sentence(&self, estimate: Option<&Estimate>) -> Option<String> {
         let causes = self.causes();
         let Some((main, others)) = causes.split_first() else { return self.remark.clone() };
@@ -54,21 +54,22 @@ impl Diagnosis {
         Some(sentences.join(". "))
     }
 
-    /// The stages with their times or percentages: `detection 48 s, toleration 5m, readiness 9 s`. `None` unless there are several.
+    /// Lists the stages with their times or percentages: `detection 48 s, toleration 5m, readiness 9 s`. Returns `None`
+    /// unless there are several.
     pub fn stages_in_words(&self, estimate: Option<&Estimate>) -> Option<String> {
         let total = self.total_impact();
         let stages = self.stages().into_iter().map(|(stage, impact)| (stage, impact / total));
         let shown: Vec<(Stage, f64)> = stages.filter(|(_, share)| *share >= NEGLIGIBLE).collect();
-        let figure = |share: f64| match duration(estimate) {
+        let format_share = |share: f64| match duration(estimate) {
             Some(seconds) => part_of(share, seconds),
             None => percent(share, 1.0),
         };
-        let each: Vec<String> =
-            shown.iter().map(|(stage, share)| format!("{} {}", stage.label(), figure(*share))).collect();
-        (each.len() > 1).then(|| each.join(", "))
+        let entries: Vec<String> =
+            shown.iter().map(|(stage, share)| format!("{} {}", stage.label(), format_share(*share))).collect();
+        (entries.len() > 1).then(|| entries.join(", "))
     }
 
-    /// The diagnosis as an entry of `diagnosis` in `result.json`.
+    /// Converts the diagnosis to an entry of `diagnosis` in `result.json`.
     pub(crate) fn to_result(&self, estimate: Option<&Estimate>) -> Value {
         let total = self.total_impact();
         let stage = |(stage, impact): (Stage, f64)| {
@@ -93,20 +94,20 @@ impl Diagnosis {
         json!({ "metric": self.metric, "runs": self.runs, "causes": causes, "stages": stages })
     }
 
-    /// Whether a further cause is large, or would miss the objective by itself once the main one is gone.
+    /// Returns whether a secondary cause is large, or would miss the objective even after the main cause is removed.
     fn is_notable(&self, cause: &RankedCause<'_>) -> bool {
         let is_longest_time = self.parts.iter().any(|part| part.impact == 0.0) && self.metric.starts_with("workload.");
         let misses_alone = |allowed: f64| cause.parts.iter().any(|part| part.impact == 0.0 && part.amount > allowed);
         !cause.is_ordinary && (cause.share >= NOTABLE || is_longest_time && self.allowed_loss.is_some_and(misses_alone))
     }
 
-    /// `in 5 of 18 runs`, unless a cause is in all or is ordinary.
+    /// Formats a cause's frequency as `in 5 of 18 runs`; `None` if it is ordinary or occurs in all runs.
     fn in_some_runs(&self, cause: &RankedCause<'_>) -> Option<String> {
         let is_in_some = !cause.is_ordinary && (1..self.runs).contains(&cause.runs);
         is_in_some.then(|| format!("in {} of {} runs", cause.runs, self.runs))
     }
 
-    /// `5m of the 5m44s`, `62 % of the loss`; `None` for all of it.
+    /// Formats a fraction of the loss as `5m of the 5m44s` or `62 % of the total`; `None` for the whole loss.
     fn part_of_loss(&self, share: f64, estimate: Option<&Estimate>) -> Option<String> {
         if share >= ALL || share <= 0.0 {
             return None;
@@ -124,7 +125,7 @@ impl Diagnosis {
     }
 }
 
-/// A cause's clause with its file and line, and the number of other workloads that have it.
+/// Returns a cause's text with its source location and the number of other workloads that share it.
 fn named(cause: &RankedCause<'_>) -> String {
     let others = cause.subjects().iter().skip(1).filter(|subject| matches!(subject, Subject::Workload(_))).count();
     let is_general = cause.is_ordinary || cause.parts[0].predates_fault;
@@ -133,12 +134,12 @@ fn named(cause: &RankedCause<'_>) -> String {
     if remarks.is_empty() { cause.text().to_owned() } else { format!("{} [{}]", cause.text(), remarks.join(", ")) }
 }
 
-/// The mean of a metric that is a time.
+/// Returns the mean in seconds if the metric is a duration.
 fn duration(estimate: Option<&Estimate>) -> Option<f64> {
     estimate.filter(|estimate| estimate.unit == Unit::Seconds)?.mean
 }
 
-/// A fraction of a time, in whole seconds unless that time is short.
+/// Formats a fraction of a duration, in whole seconds unless the duration is short.
 fn part_of(share: f64, seconds: f64) -> String {
     let part = share * seconds;
     show(Unit::Seconds, if seconds >= 30.0 && part >= 1.0 { part.round() } else { part })

@@ -2,13 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Where time is lost or a request fails. The stages of a pod come first, in their order.
+/// The stage in which time is lost or a request fails. The pod stages come first, in chronological order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Stage {
-    /// Not a stage: without this cause the loss would not have happened at all. Its amount is the loss that it
-    /// made possible, which the other stages divide among themselves.
+    /// Not a stage: without this cause the loss would not have happened at all. Its amount is the loss that it made
+    /// possible, and overlaps the amounts of the other stages.
     Precondition,
     /// Until the control plane marks the node NotReady.
     Detection,
@@ -20,7 +20,7 @@ pub enum Stage {
     Eviction,
     /// Until a controller creates the replacement.
     Creation,
-    /// While no node fits the pod and none is on its way.
+    /// While no node fits the pod and none is being launched.
     Scheduling,
     /// While a node for the pod is launched and joins.
     NodeLaunch,
@@ -32,7 +32,7 @@ pub enum Stage {
     Readiness,
     /// A request finds no route, address or connection.
     Connection,
-    /// A request is sent to a pod that cannot answer, or there is no pod to send it to.
+    /// A request is sent to a pod that cannot respond, or there is no pod to send it to.
     Routing,
     /// A request waits for CPU, a worker or a seat, or is rejected for lack of one.
     Queueing,
@@ -44,7 +44,7 @@ pub enum Stage {
 }
 
 impl Stage {
-    /// Its name in a report.
+    /// Returns the name shown in reports.
     pub fn label(self) -> &'static str {
         match self {
             Stage::Precondition => "precondition",
@@ -66,7 +66,7 @@ impl Stage {
         }
     }
 
-    /// What a pod waits for in this stage, in a few words; empty for the stages that are not a pod's.
+    /// Returns a short description of a pod stage, or an empty string for other stages.
     pub(crate) fn description(self) -> &'static str {
         match self {
             Stage::Detection => "until the failure is detected",

@@ -1,7 +1,7 @@
-//! Why the requests of applications failed or were slow.
+//! Diagnoses failed or slow application requests.
 //!
-//! The failures of a metric come in episodes, each with the state of the server at which they happened. That may be far
-//! down the chain of calls. Each episode is traced to a setting of that server, or of the hop that leads to it.
+//! Failures are recorded in episodes, each with the state of the server at which they occurred, which may be far down
+//! the call chain. Each episode is traced to a setting of that server, or of the hop that leads to it.
 
 mod context;
 mod dns;
@@ -20,22 +20,23 @@ use sim_kernel::{SimDuration, SimTime};
 
 const MINUTE: SimDuration = SimDuration::from_secs(60);
 
-/// The parts of a metric of requests. Amounts are failed requests, or else in the unit of the metric.
+/// Returns the parts of a request metric. Amounts are failed requests, or else in the unit of the metric.
 pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str, value: f64) -> Vec<Part> {
     let context = Context::new(model, record);
     if let Some(name) = metric.strip_prefix("service.").and_then(|rest| rest.strip_suffix(".busiest_pod")) {
         let server = context.server_named(name);
         return scaled_to(value, Vec::from_iter(server.and_then(|server| overload::busiest_pod(&context, server))));
     }
-    let split = |what| Some((metric.strip_suffix(what)?.strip_suffix('.')?, what));
-    let of_ejections = || metric.strip_suffix(".ejections").map(|whose| (whose, "ejections"));
-    let Some((whose, what)) = request_measures().find_map(split).or_else(of_ejections) else { return Vec::new() };
-    let (flows, phase) = (context.flows_of(whose), RunPhase::of_metric(what));
-    let is_meant = |episode: &Episode<'_>| {
-        flows.contains(&episode.flow) && (phase.is_none() || episode.phase.is_none_or(|own| Some(own) == phase))
+    let split = |suffix| Some((metric.strip_suffix(suffix)?.strip_suffix('.')?, suffix));
+    let split_ejections = || metric.strip_suffix(".ejections").map(|prefix| (prefix, "ejections"));
+    let Some((prefix, suffix)) = request_measures().find_map(split).or_else(split_ejections) else { return Vec::new() };
+    let (flows, phase) = (context.flows_of(prefix), RunPhase::of_metric(suffix));
+    let is_selected = |episode: &Episode<'_>| {
+        flows.contains(&episode.flow)
+            && (phase.is_none() || episode.phase.is_none_or(|episode_phase| Some(episode_phase) == phase))
     };
-    let mut episodes: Vec<Episode<'_>> = context.episodes.iter().copied().filter(is_meant).collect();
-    match what.split('.').collect::<Vec<_>>()[..] {
+    let mut episodes: Vec<Episode<'_>> = context.episodes.iter().copied().filter(is_selected).collect();
+    match suffix.split('.').collect::<Vec<_>>()[..] {
         ["latency", quantile, ..] => {
             let quantile = quantile.trim_start_matches('p').parse::<f64>().unwrap_or(99.0) / 100.0;
             latency::parts(&context, &latency::Question { flows, phase, quantile, seconds: value }, &episodes)
@@ -51,7 +52,7 @@ pub(super) fn parts(model: &Model, record: &DetailedRecord, metric: &str, value:
     }
 }
 
-/// The parts of some episodes, in failed requests.
+/// Returns the parts of `episodes`, weighted by their numbers of failed requests.
 fn by_count(context: &Context<'_>, episodes: &[Episode<'_>]) -> Vec<Part> {
     weighted(context, episodes, episodes.iter().map(|episode| episode.count as f64).collect())
 }
@@ -71,7 +72,7 @@ fn weighted(context: &Context<'_>, episodes: &[Episode<'_>], weights: Vec<f64>) 
     parts
 }
 
-/// The causes of one episode, in any scale.
+/// Returns the causes of one episode. Amounts are relative weights.
 fn explain(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
     use FailureCause::*;
     let (model, record, failed) = (context.model, context.record, episode.failed);
@@ -94,7 +95,8 @@ fn explain(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
     }
 }
 
-/// The seconds for which each episode keeps the longest burst going. Episodes that overlap share the time by their rates.
+/// Returns the seconds that each episode contributes to the longest error burst. Overlapping episodes split the time in
+/// proportion to their failure rates.
 fn time_in_longest_burst(model: &Model, episodes: &[Episode<'_>]) -> Vec<f64> {
     let mut bursts: Vec<(SimTime, SimTime)> = episodes.iter().map(Episode::span).collect();
     bursts.sort_unstable();
@@ -121,7 +123,7 @@ fn time_in_longest_burst(model: &Model, episodes: &[Episode<'_>]) -> Vec<f64> {
     seconds
 }
 
-/// The requests of each episode in the minute with the most failures.
+/// Returns each episode's failed requests in the minute with the most failures.
 fn failures_in_worst_minute(episodes: &[Episode<'_>]) -> Vec<f64> {
     let from = |start: &Episode<'_>| -> Vec<f64> {
         episodes.iter().map(|episode| episode.count_between(start.first, start.first + MINUTE)).collect()

@@ -1,7 +1,8 @@
-//! The outage bars: when each service, dependency and API client was down or degraded in one run.
+//! The outage chart: bars for the periods in which each service, dependency and API client was down or degraded in one
+//! run.
 //!
-//! A mean duration has no place on a time axis, so the chart shows the stored run with the most downtime. If that has none, it
-//! shows the worst variant, of which only the mean success rates over time are stored.
+//! A mean duration cannot be placed on a time axis, so the chart shows the stored run with the most downtime. If no
+//! stored run has any, it shows the worst variant, for which only mean success rates over time are stored.
 
 use crate::Report;
 use crate::blast_radius::duration;
@@ -12,10 +13,10 @@ use sim_eks::record::{ClosedWay, DependencyRecord, ServiceImpact};
 use sim_kernel::SimTime;
 use sim_study::Findings;
 
-/// Requests count as down in a window with a lower success rate, or else as degraded.
+/// Requests count as down or degraded in a window whose success rate is below these thresholds.
 const DOWN_BELOW: f64 = 0.5;
 const DEGRADED_BELOW: f64 = 0.99;
-/// An API client without an outage of a whole window is shown if it is degraded for this many seconds.
+/// An API client whose longest outage is shorter than a window is shown only if it is degraded for this many seconds.
 const CLIENT_DEGRADED_MIN_S: f64 = 60.0;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -26,14 +27,14 @@ enum Kind {
     Client,
 }
 
-/// The most rows of each kind, and its name in the singular and the plural.
+/// The maximum number of rows of each kind, with the kind's singular and plural name.
 const LIMITS: [(Kind, usize, &str, &str); 3] = [
     (Kind::Service, 8, "service", "services"),
     (Kind::Dependency, 3, "dependency", "dependencies"),
     (Kind::Client, 5, "API client", "API clients"),
 ];
 
-/// One row, with what it is ranked by.
+/// A chart row with its sort keys.
 struct Affected {
     kind: Kind,
     down_s: f64,
@@ -53,7 +54,7 @@ struct SuccessRate<'a> {
     values: &'a [Option<f64>],
 }
 
-/// The chart, and its replication if it shows a single run; `None` if nothing was down or degraded.
+/// Returns the chart, and its replication if it shows a single run; `None` if nothing was down or degraded.
 pub(crate) fn outages(report: &Report) -> Option<(Gantt, Option<u32>)> {
     let runs = || report.records.iter().chain(&report.follow_up.missed_runs);
     if let Some((record, rows)) = worst(runs().map(|record| (record, affected(report, record)))) {
@@ -73,12 +74,12 @@ pub(crate) fn outages(report: &Report) -> Option<(Gantt, Option<u32>)> {
     Some((chart, None))
 }
 
-/// The first of the candidates with the most downtime, that of services above all.
+/// Returns the candidate with the most service downtime, then total downtime, then degraded time. Ties go to the first.
 fn worst<T>(candidates: impl DoubleEndedIterator<Item = (T, Vec<Affected>)>) -> Option<(T, Vec<Affected>)> {
     let severity = |rows: &[Affected]| {
         let hit = || rows.iter().filter(|row| !row.never_served);
-        let of_services = hit().filter(|row| row.kind == Kind::Service).map(|row| row.down_s).sum::<f64>();
-        [of_services, hit().map(|row| row.down_s).sum(), hit().map(|row| row.degraded_s).sum()].map(|s| s as u64)
+        let service_down_s = hit().filter(|row| row.kind == Kind::Service).map(|row| row.down_s).sum::<f64>();
+        [service_down_s, hit().map(|row| row.down_s).sum(), hit().map(|row| row.degraded_s).sum()].map(|s| s as u64)
     };
     candidates.filter(|(_, rows)| !rows.is_empty()).rev().max_by_key(|(_, rows)| severity(rows))
 }
@@ -121,16 +122,20 @@ fn chart(report: &Report, subtitle: String, mut rows: Vec<Affected>) -> Gantt {
 fn which_run(report: &Report, record: &Record, stored: usize) -> String {
     let (replication, runs) = (record.replication, report.findings.replications);
     let variant = crate::variants::names(report).into_iter().next().filter(|_| !report.variants.is_empty());
-    let of = variant.map_or_else(String::new, |name| format!(" of \"{name}\""));
+    let variant_suffix = variant.map_or_else(String::new, |name| format!(" of \"{name}\""));
     match stored {
-        _ if runs == 1 => format!("The only run{of}."),
-        _ if stored == runs as usize => format!("The worst of {runs} runs{of} (replication {replication})."),
-        1 => format!("One of {runs} runs{of} (replication {replication})."),
-        _ => format!("One of {runs} runs{of}: replication {replication}, the worst of the {stored} recorded in full."),
+        _ if runs == 1 => format!("The only run{variant_suffix}."),
+        _ if stored == runs as usize => {
+            format!("The worst of {runs} runs{variant_suffix} (replication {replication}).")
+        }
+        1 => format!("One of {runs} runs{variant_suffix} (replication {replication})."),
+        _ => format!(
+            "One of {runs} runs{variant_suffix}: replication {replication}, the worst of the {stored} recorded in full."
+        ),
     }
 }
 
-/// Everything that a run affected.
+/// Returns a row for everything that was down or degraded in a run.
 fn affected(report: &Report, record: &Record) -> Vec<Affected> {
     let end_s = report.plan.duration.as_secs_f64();
     let mut rows = Vec::new();
@@ -138,20 +143,27 @@ fn affected(report: &Report, record: &Record) -> Vec<Affected> {
         rows.extend(details.services.iter().map(|impact| service(impact, end_s)));
         rows.extend(details.dependencies.iter().map(|found| dependency(found, end_s)));
     }
-    // The nodes of a failed zone always lose their path to the API, and their kubelets have a row.
+    // Skip node paths: nodes in a failed zone always lose API access, and the kubelets have their own row.
     rows.extend(record.closed_ways.iter().filter(|path| path.nodes.is_none()).map(|path| unreachable(path, end_s)));
     let value = |metric: &str| record.measures.iter().find(|measure| measure.name == metric)?.value;
-    let rates =
-        record.series.iter().map(|it| SuccessRate { name: &it.name, window_s: it.window_s, values: &it.values });
+    let rates = record.series.iter().map(|series| SuccessRate {
+        name: &series.name,
+        window_s: series.window_s,
+        values: &series.values,
+    });
     rows.extend(rates.filter_map(|rate| requests(report, &rate, value)));
     rows.retain(|row| row.degraded_s > 0.0);
     rows
 }
 
-/// The requests and API clients whose mean success rate drops.
+/// Returns rows for the requests and API clients whose mean success rate drops.
 fn affected_on_average(report: &Report, findings: &Findings) -> Vec<Affected> {
     let value = |metric: &str| story::measure(&findings.total, metric)?.mean;
-    let rates = findings.bands.iter().map(|it| SuccessRate { name: &it.name, window_s: it.window_s, values: &it.mean });
+    let rates = findings.bands.iter().map(|series| SuccessRate {
+        name: &series.name,
+        window_s: series.window_s,
+        values: &series.mean,
+    });
     rates.filter_map(|rate| requests(report, &rate, value)).filter(|row| row.degraded_s > 0.0).collect()
 }
 
@@ -186,7 +198,7 @@ fn unreachable(path: &ClosedWay, end_s: f64) -> Affected {
     of_spans(Kind::Client, format!("API path from {}", path.from), spans.collect())
 }
 
-/// The row of a success rate over time; `None` for other series, and for clients that lose only a few requests.
+/// Returns the row for a success rate series; `None` for other series, and for clients that lose only a few requests.
 fn requests(report: &Report, series: &SuccessRate<'_>, value_of: impl Fn(&str) -> Option<f64>) -> Option<Affected> {
     let spans = || failing_periods(series, report.plan.warm_up.as_secs_f64(), report.plan.duration.as_secs_f64());
     if series.name == "traffic.availability" {
@@ -194,7 +206,7 @@ fn requests(report: &Report, series: &SuccessRate<'_>, value_of: impl Fn(&str) -
     }
     let class = series.name.strip_prefix(super::AVAILABILITY)?;
     let mut client = of_spans(Kind::Client, format!("API client {class}"), spans());
-    // One failed request can fill a window, so the duration that is written is the metric, which the summary has too.
+    // One failed request can mark a whole window, so print the outage metric instead, which matches the summary.
     let outage_s = value_of(&format!("api.outage.{class}"))?;
     if outage_s >= series.window_s {
         let is_ongoing = client.row.spans.iter().any(|span| span.is_unfinished && span.style == SpanStyle::Down);
@@ -206,7 +218,7 @@ fn requests(report: &Report, series: &SuccessRate<'_>, value_of: impl Fn(&str) -
     Some(client)
 }
 
-/// The periods after the warm-up with a low success rate. A window without requests continues the state before it.
+/// Returns the periods after the warm-up with a low success rate. A window without requests keeps the previous state.
 fn failing_periods(series: &SuccessRate<'_>, warm_up_s: f64, end_s: f64) -> Vec<Span> {
     let mut spans = Vec::new();
     for (style, below) in [(SpanStyle::Degraded, DEGRADED_BELOW), (SpanStyle::Down, DOWN_BELOW)] {
@@ -227,7 +239,7 @@ fn failing_periods(series: &SuccessRate<'_>, warm_up_s: f64, end_s: f64) -> Vec<
     spans
 }
 
-/// A row whose durations are those of its bars.
+/// Creates a row whose durations are the sums of its bars.
 fn of_spans(kind: Kind, name: String, spans: Vec<Span>) -> Affected {
     let is_ongoing = |style| spans.iter().any(|span| span.is_unfinished && span.style == style);
     let down_s = length(&spans, SpanStyle::Down);
@@ -246,7 +258,8 @@ fn length(spans: &[Span], style: SpanStyle) -> f64 {
     spans.iter().filter(|span| span.style == style).map(|span| span.to_s - span.from_s).sum()
 }
 
-/// `down 6m20s` and `degraded 31m`. Each time comes with whether it was ongoing at the end of the run.
+/// Formats `down 6m20s` and `degraded 31m`. Each argument is a duration in seconds and whether it was ongoing at the
+/// end of the run.
 fn durations(down: (f64, bool), degraded: (f64, bool)) -> Vec<String> {
     let down_text = (down.0 > 0.0).then(|| format!("down {}", duration(down.0, down.1)));
     let adds_time = down_text.is_none() || degraded.0 >= down.0 + 1.0;
@@ -254,8 +267,11 @@ fn durations(down: (f64, bool), degraded: (f64, bool)) -> Vec<String> {
 }
 
 /// Removes the rows of a kind beyond its limit, and returns a sentence that counts them.
-fn remove_excess(rows: &mut Vec<Affected>, (kind, most, one, several): (Kind, usize, &str, &str)) -> Option<String> {
-    let (first, _) = rows.iter().enumerate().filter(|(_, row)| row.kind == kind).nth(most)?;
+fn remove_excess(
+    rows: &mut Vec<Affected>,
+    (kind, limit, singular, plural): (Kind, usize, &str, &str),
+) -> Option<String> {
+    let (first, _) = rows.iter().enumerate().filter(|(_, row)| row.kind == kind).nth(limit)?;
     let (excess, kept): (Vec<_>, Vec<_>) = rows.split_off(first).into_iter().partition(|row| row.kind == kind);
     rows.extend(kept);
     let clause = |state: &str, times: Vec<f64>| {
@@ -266,7 +282,12 @@ fn remove_excess(rows: &mut Vec<Affected>, (kind, most, one, several): (Kind, us
     let down = clause("down", down.iter().map(|row| row.down_s).collect());
     let degraded = clause("degraded", degraded.iter().map(|row| row.degraded_s).collect());
     let clauses: Vec<String> = down.into_iter().chain(degraded).collect();
-    Some(format!("{} more {}: {}.", excess.len(), if excess.len() == 1 { one } else { several }, clauses.join(", ")))
+    Some(format!(
+        "{} more {}: {}.",
+        excess.len(),
+        if excess.len() == 1 { singular } else { plural },
+        clauses.join(", ")
+    ))
 }
 
 /// Counts the services that go down in some run, but not in the one that is shown.

@@ -1,4 +1,4 @@
-//! The waterfall of a recovery: its stages one after the other, as the diagnosis has them.
+//! The waterfall chart of a recovery, with one bar for each stage of its diagnosis.
 
 use crate::blast_radius::duration;
 use crate::chart::{Gantt, GanttRow, Mark, MarkKind, Span, SpanStyle};
@@ -8,28 +8,35 @@ use crate::view::prose;
 use crate::{Report, Verdict};
 use sim_study::{Estimate, Objective, Unit};
 
-/// The metrics that are shown without an objective on them.
+/// The metrics that are charted even without an objective.
 const WITHOUT_OBJECTIVE: [&str; 2] = ["workload.recovery", "workload.growth"];
-/// A target beyond this multiple of the total would squeeze the bars, and is only written.
+/// A target above this multiple of the total would compress the bars, so it is printed but not drawn.
 const TARGET_SCALE_MAX: f64 = 5.0;
-/// From this total on, stages are rounded to seconds. Shorter ones are rounded to tenths.
+/// The total in seconds from which stages are rounded to whole seconds instead of tenths.
 const WHOLE_SECONDS_FROM: f64 = 100.0;
 
-/// The chart of the recovery that matters most to the verdict; `None` if no pod had to wait.
+/// Returns the chart of the recovery that matters most to the verdict; `None` if no pod had to wait.
 pub(crate) fn stages(report: &Report) -> Option<Gantt> {
     let verdict = Verdict::of(&report.plan.objectives, &report.findings);
     let by_importance = verdict.deciding().into_iter().chain(&verdict.objectives);
-    let objectives = by_importance.map(|judgement| &judgement.objective).filter(|it| it.variant.is_none());
+    let objectives =
+        by_importance.map(|judgement| &judgement.objective).filter(|candidate| candidate.variant.is_none());
     let with_objective = objectives.map(|objective| (objective.measure.as_str(), Some(objective)));
     let candidates = with_objective.chain(WITHOUT_OBJECTIVE.map(|metric| (metric, None)));
     candidates.filter(|(metric, _)| is_wait_for_pods(metric)).find_map(|(metric, objective)| {
-        let estimate = story::measure(&report.findings.total, metric).filter(|it| it.unit == Unit::Seconds)?;
+        let estimate =
+            story::measure(&report.findings.total, metric).filter(|candidate| candidate.unit == Unit::Seconds)?;
         let total_s = estimate.mean.filter(|mean| *mean >= 1.0)?;
-        waterfall(report, report.diagnosis(metric)?.as_ref(), (estimate, total_s), objective.filter(|it| it.is_upper()))
+        waterfall(
+            report,
+            report.diagnosis(metric)?.as_ref(),
+            (estimate, total_s),
+            objective.filter(|candidate| candidate.is_upper()),
+        )
     })
 }
 
-/// The stages of other times, such as a latency or an update, do not follow each other.
+/// Returns whether a metric is a wait for pods. Only those have sequential stages, unlike a latency or an update.
 fn is_wait_for_pods(metric: &str) -> bool {
     ["workload.", "pods.", "fargate."].iter().any(|prefix| metric.starts_with(prefix))
 }
@@ -86,9 +93,12 @@ fn waterfall(
 
 fn which_runs(report: &Report, diagnosis: &Diagnosis, estimate: &Estimate) -> String {
     let variant = crate::variants::names(report).into_iter().next().filter(|_| !report.variants.is_empty());
-    let of = variant.map_or_else(String::new, |name| format!(" of \"{name}\""));
-    let mut text =
-        if estimate.n == 1 { format!("The only run{of}.") } else { format!("Mean of {} runs{of}.", estimate.n) };
+    let variant_suffix = variant.map_or_else(String::new, |name| format!(" of \"{name}\""));
+    let mut text = if estimate.n == 1 {
+        format!("The only run{variant_suffix}.")
+    } else {
+        format!("Mean of {} runs{variant_suffix}.", estimate.n)
+    };
     if diagnosis.runs < estimate.n {
         text += &format!(" The stages are those of the {} recorded in full.", counted(diagnosis.runs.into(), "run"));
     }
@@ -98,11 +108,11 @@ fn which_runs(report: &Report, diagnosis: &Diagnosis, estimate: &Estimate) -> St
     text
 }
 
-/// Divides a time among the stages by their impacts, so that the rounded parts add up to the rounded total.
+/// Divides `total_s` among the stages by impact, so that the rounded parts add up to the rounded total.
 fn apportioned(impacts: &[(Stage, f64)], total_s: f64) -> Vec<(Stage, f64)> {
     let per_second = if total_s >= WHOLE_SECONDS_FROM { 1.0 } else { 10.0 };
     let all: f64 = impacts.iter().map(|(_, impact)| impact).sum();
-    // Rounding the boundaries instead of the lengths keeps the sum.
+    // Rounding the boundaries instead of the lengths preserves the sum.
     let (mut so_far, mut boundary, mut parts) = (0.0, 0.0, Vec::new());
     for (stage, impact) in impacts {
         so_far += impact;
@@ -115,14 +125,14 @@ fn apportioned(impacts: &[(Stage, f64)], total_s: f64) -> Vec<(Stage, f64)> {
     parts
 }
 
-/// The stage in which the highest-ranked cause loses most of its time.
+/// Returns the stage in which the highest-ranked cause loses most of its time.
 fn main_stage(diagnosis: &Diagnosis, shown: &[(Stage, f64)]) -> Option<Stage> {
     let causes = diagnosis.causes();
     let mut parts = causes.iter().flat_map(|cause| &cause.parts).filter(|part| part.impact > 0.0);
     parts.find(|part| shown.iter().any(|(stage, _)| *stage == part.stage)).map(|part| part.stage)
 }
 
-/// `Toleration: pods stay on an unreachable node for 5m.`
+/// Describes a stage's largest part: `Toleration: pods stay on an unreachable node for 5m.`
 fn explanation(diagnosis: &Diagnosis, stage: Stage) -> Option<String> {
     let largest = diagnosis.parts.iter().find(|part| part.stage == stage)?;
     Some(format!("{}: {}.", prose::capitalized(stage.label()), largest.text))

@@ -1,4 +1,4 @@
-//! A metric's value as a plain clause: `recovery takes 5m44s`, `no request fails`.
+//! Formats a metric's value as a clause: `recovery takes 5m44s`, `no request fails`.
 
 use super::{figure, heading};
 use crate::numbers::{amount, show};
@@ -6,8 +6,8 @@ use crate::view::prose;
 use sim_eks::measures;
 use sim_study::{Better, Estimate, Unit};
 
-/// A metric, its clause, and the clause for its best value. `{}` stands for the value, and `*` for the client, workload or
-/// other object that the metric is about. No clause begins with a name, so that each can be capitalized.
+/// Each entry has a metric, its clause, and the clause for its best value. `{}` is a placeholder for the value, and `*`
+/// for the client, workload or other object. No clause starts with a name, so each can be capitalized.
 const CLAUSES: &[(&str, &str, &str)] = &[
     ("workload.recovery", "restoring all replicas takes {}", "no replica is lost"),
     ("workload.*.recovery", "recovery of * takes {}", "no * replica is lost"),
@@ -78,7 +78,7 @@ const CLAUSES: &[(&str, &str, &str)] = &[
     ("cost.month.cross_zone", "cross-zone traffic costs {} a month", ""),
 ];
 
-/// The singular of the words that follow a count of 1.
+/// Plural-to-singular replacements for the words that follow a count of 1.
 const SINGULARS: [(&str, &str); 7] = [
     ("s are ", " is "),
     ("s become ", " becomes "),
@@ -89,25 +89,25 @@ const SINGULARS: [(&str, &str); 7] = [
     ("s  ", " "),
 ];
 
-/// The clause with the mean alone, for the first screen.
+/// Returns the clause with only the mean, for the short summary.
 pub(crate) fn plain(estimate: &Estimate) -> String {
     at_best(estimate).unwrap_or_else(|| {
-        let is_fraction =
-            estimate.unit == Unit::Count && estimate.mean.is_some_and(|it| it < 10.0 && it.fract() != 0.0);
+        let is_fraction = estimate.unit == Unit::Count
+            && estimate.mean.is_some_and(|average| average < 10.0 && average.fract() != 0.0);
         with_value(estimate, &mean(estimate)) + if is_fraction { " on average" } else { "" }
     })
 }
 
-/// The clause with the mean and its interval.
+/// Returns the clause with the mean and its confidence interval.
 pub(crate) fn exact(estimate: &Estimate) -> String {
     at_best(estimate).unwrap_or_else(|| with_value(estimate, &mean_and_interval(estimate)))
 }
 
-/// The clause with any text in place of the value.
+/// Returns the clause with `value` in place of the metric's value.
 pub(crate) fn with_value(estimate: &Estimate, value: &str) -> String {
     let Some((clause, _)) = clauses(&estimate.name) else {
         let label = heading(&estimate.name);
-        let label = label.split_once(", ").map_or(label.clone(), |(what, whose)| format!("{what} ({whose})"));
+        let label = label.split_once(", ").map_or(label.clone(), |(quantity, owner)| format!("{quantity} ({owner})"));
         let subject = if estimate.unit == Unit::Count { "the value of" } else { "the" };
         return format!("{subject} {label} is {value}");
     };
@@ -120,12 +120,12 @@ pub(crate) fn with_value(estimate: &Estimate, value: &str) -> String {
     format!("{before}{value}{}", after.trim_end())
 }
 
-/// The mean: `5m44s`. A time that outlasts the run is a lower bound.
+/// Formats the mean: `5m44s`. A duration that outlasts the run is shown as a lower bound.
 pub(crate) fn mean(estimate: &Estimate) -> String {
     lower_bound(estimate).unwrap_or_else(|| amount(&figure(estimate)).to_owned())
 }
 
-/// `5m44s ±12s`.
+/// Formats the mean and its confidence interval: `5m44s ±12s`.
 pub(crate) fn mean_and_interval(estimate: &Estimate) -> String {
     lower_bound(estimate).unwrap_or_else(|| figure(estimate))
 }
@@ -138,7 +138,7 @@ fn lower_bound(estimate: &Estimate) -> Option<String> {
     })
 }
 
-/// Whether every run has the best value that the metric can have.
+/// Returns whether the metric has its best possible value in every run.
 pub(crate) fn is_at_best(estimate: &Estimate) -> bool {
     let best = if estimate.better == Better::Up && estimate.unit == Unit::Share { 1.0 } else { 0.0 };
     estimate.mean == Some(best) && estimate.unfinished == 0
@@ -148,9 +148,9 @@ fn at_best(estimate: &Estimate) -> Option<String> {
     clauses(&estimate.name).map(|(_, best)| best).filter(|best| !best.is_empty() && is_at_best(estimate))
 }
 
-/// Both clauses of a metric, with the name of its object filled in.
+/// Returns the regular and the best-value clause of a metric, with the object's name filled in.
 fn clauses(metric: &str) -> Option<(String, String)> {
-    // `workload.web.replicas.peak` must not pass for a metric of a workload `web.replicas`.
+    // `workload.web.replicas.peak` must not be mistaken for a metric of a workload named `web.replicas`.
     let declared = measures::find(metric)?.name;
     let find = |(pattern, clause, best): &(&str, &str, &str)| {
         let object = match pattern.split_once('*') {

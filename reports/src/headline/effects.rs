@@ -1,4 +1,4 @@
-//! What the faults and changes of a run did, whether an objective asks or not, and what each variant makes of it.
+//! Sentences on the effects of a run's faults and changes, with or without objectives, and on how each variant differs.
 
 use super::{clause, deciding_run, figure, heading, labelled, price, why};
 use crate::numbers::amount;
@@ -11,15 +11,15 @@ use sim_eks::record::{DEPENDENCY_DOWNTIME, EventKind, is_about_dependencies};
 use sim_study::{Better, Estimate, Objective, Unit};
 use std::collections::BTreeSet;
 
-/// Figures in the sentence on effects, and in that on a variant.
+/// The maximum number of values in the `effects` sentence and in a `variant` sentence.
 const EFFECTS: usize = 4;
 const DIFFERENCES: usize = 3;
-/// The share of a figure by which another may differ from it and still read as the same.
+/// The relative difference up to which two values are reported as the same.
 const NEAR: f64 = 0.1;
-/// Clients under one heading, and facts in the sentence on the outcome.
+/// The maximum number of clients in the list of API outages, and of events in the `outcome` sentence.
 const CLIENTS: usize = 5;
 const OUTCOMES: usize = 3;
-/// Kinds of facts that say how something ended.
+/// Event kinds that report how a process ended.
 const ENDINGS: &[EventKind] = &[
     EventKind::ControlPlaneUpdated,
     EventKind::ControlPlaneReturns,
@@ -38,26 +38,26 @@ const ENDINGS: &[EventKind] = &[
     EventKind::FaultNoTarget,
     EventKind::FaultStopped,
 ];
-/// Measures that are no news at 0.
+/// Metrics that are not worth reporting when they are 0.
 const QUIET: &[&str] =
     &["nodes.limited.capacity", "nodes.drained", "nodes.moved", "evictions.refused", "pods.pending.end"];
-/// What is told of a run in which nothing happens.
+/// The metrics that are reported for a run without faults or changes.
 const STEADY: &[&str] = &["api.availability", "slo.mutating", "pods.start.p99", "pods.pending.end", "cost.month.total"];
 
-/// The effects that the verdict has not named, and the variants.
+/// Returns sentences on the effects that the verdict does not mention, and on the variants.
 pub(super) fn sentences(report: &Report, verdict: &Verdict) -> Vec<Sentence> {
     let deciding = verdict.deciding();
-    let told = deciding.iter().take(if verdict.missed { usize::MAX } else { 1 });
-    let told: Vec<&str> = told.map(|judgement| judgement.objective.measure.as_str()).collect();
-    let effects = effects(report, &told).map(|text| labelled("effects", text));
+    let reported = deciding.iter().take(if verdict.missed { usize::MAX } else { 1 });
+    let reported: Vec<&str> = reported.map(|judgement| judgement.objective.measure.as_str()).collect();
+    let effects = effects(report, &reported).map(|text| labelled("effects", text));
     effects
         .into_iter()
         .chain(outcome(report))
-        .chain(report.variants.iter().map(|found| variant(report, found, &told)))
+        .chain(report.variants.iter().map(|found| variant(report, found, &reported)))
         .collect()
 }
 
-/// The answer of a run that has no objectives: its effects, the reason for the first, and the variants.
+/// Returns the headline of a run without objectives: its effects, the reason for the first one, and the variants.
 pub(super) fn without_objectives(report: &Report) -> Vec<Sentence> {
     let answer = effects(report, &[]).map(|text| Sentence::answer(None, text));
     let reasons = touched(report).first().map(|first| why::of_metric(report, &first.name)).unwrap_or_default();
@@ -65,15 +65,16 @@ pub(super) fn without_objectives(report: &Report) -> Vec<Sentence> {
     answer.into_iter().chain(reasons).chain(outcome(report)).chain(variants).collect()
 }
 
-/// A sentence for each effect on the plan itself. The outages of all clients share one.
-fn effects(report: &Report, told: &[&str]) -> Option<String> {
-    let new: Vec<&Estimate> = touched(report).into_iter().filter(|of| !told.contains(&of.name.as_str())).collect();
-    let first_outage = new.iter().position(|of| client_of_outage(&of.name).is_some());
+/// Returns a sentence for each effect on the base plan. The API outages of all clients share one sentence.
+fn effects(report: &Report, reported: &[&str]) -> Option<String> {
+    let new: Vec<&Estimate> =
+        touched(report).into_iter().filter(|found| !reported.contains(&found.name.as_str())).collect();
+    let first_outage = new.iter().position(|found| client_of_outage(&found.name).is_some());
     let sentence = |(at, estimate): (usize, &&Estimate)| match client_of_outage(&estimate.name) {
         None => Some(clause::exact(estimate)),
         Some(_) => (first_outage == Some(at)).then(|| outages(&new)),
     };
-    // Two metrics can read the same at 0: no request fails.
+    // Two metrics can have the same clause at 0, such as "no request fails".
     let mut seen = BTreeSet::new();
     let sentences = new.iter().enumerate().filter_map(sentence).filter(|text| seen.insert(text.clone()));
     let text = prose::joined(sentences.take(EFFECTS))?;
@@ -81,15 +82,16 @@ fn effects(report: &Report, told: &[&str]) -> Option<String> {
     Some(if base.is_empty() || base == "base" { text } else { format!("with \"{base}\", {text}") })
 }
 
-/// `the longest API outage is 30m for ci and 2 s for admin`, the longest first.
+/// Lists API outages, the longest first: `the longest API outage is 30m for ci and 2 s for admin`.
 fn outages(estimates: &[&Estimate]) -> String {
-    let mut clients: Vec<_> = estimates.iter().filter_map(|of| Some((client_of_outage(&of.name)?, *of))).collect();
+    let mut clients: Vec<_> =
+        estimates.iter().filter_map(|found| Some((client_of_outage(&found.name)?, *found))).collect();
     clients.sort_by(|(_, a), (_, b)| b.mean.unwrap_or(0.0).total_cmp(&a.mean.unwrap_or(0.0)));
-    let each = clients.iter().map(|(name, outage)| format!("{} for {name}", figure(outage)));
-    format!("the longest API outage is {}", prose::list(each, CLIENTS))
+    let entries = clients.iter().map(|(name, outage)| format!("{} for {name}", figure(outage)));
+    format!("the longest API outage is {}", prose::list(entries, CLIENTS))
 }
 
-/// The client or component whose longest API outage a metric is.
+/// Returns the client or component name if `metric` is a longest API outage.
 pub(crate) fn client_of_outage(metric: &str) -> Option<&str> {
     match metric {
         "api.outage.kubelet" => Some("kubelets"),
@@ -98,21 +100,24 @@ pub(crate) fn client_of_outage(metric: &str) -> Option<&str> {
     }
 }
 
-/// How what takes its own course ended, in the run that the summary tells.
+/// Describes how long-running processes, such as updates, ended in the run that the summary shows.
 fn outcome(report: &Report) -> Option<Sentence> {
     let (record, _) = deciding_run(report)?;
-    let mut endings: Vec<_> = record.timeline.iter().filter(|fact| fact.is_any(ENDINGS)).collect();
-    if endings.iter().any(|fact| fact.is(EventKind::EndpointClosed)) {
-        // Beside a lockout it is no news that a change of access replaces the API servers.
-        endings.retain(|fact| !fact.is(EventKind::ControlPlaneUpdated));
+    let mut endings: Vec<_> = record.timeline.iter().filter(|event| event.is_any(ENDINGS)).collect();
+    if endings.iter().any(|event| event.is(EventKind::EndpointClosed)) {
+        // After a lockout, it is not worth reporting that the access change also replaced the API servers.
+        endings.retain(|event| !event.is(EventKind::ControlPlaneUpdated));
     }
-    endings.dedup_by_key(|fact| (fact.kind.clone(), fact.first));
-    let told: Vec<String> =
-        endings.iter().take(OUTCOMES).map(|fact| format!("at {}: {}", story::clock(fact.first), fact.text)).collect();
-    (!told.is_empty()).then(|| labelled("outcome", format!("in one run, {}", told.join(". Then "))))
+    endings.dedup_by_key(|event| (event.kind.clone(), event.first));
+    let descriptions: Vec<String> = endings
+        .iter()
+        .take(OUTCOMES)
+        .map(|event| format!("at {}: {}", story::clock(event.first), event.text))
+        .collect();
+    (!descriptions.is_empty()).then(|| labelled("outcome", format!("in one run, {}", descriptions.join(". Then "))))
 }
 
-/// The measures that show the effects of a plan's steps; those that stayed at their best come last.
+/// Returns the metrics that show the effects of a plan's steps. Those that kept their best value come last.
 pub(crate) fn touched(report: &Report) -> Vec<&Estimate> {
     let found = measures(&report.plan).into_iter().filter_map(|name| story::measure(&report.findings.total, &name));
     let mut found: Vec<&Estimate> =
@@ -121,7 +126,7 @@ pub(crate) fn touched(report: &Report) -> Vec<&Estimate> {
     found
 }
 
-/// The names of those measures: the first of each step, then the second of each, and so on.
+/// Returns the names of the metrics that show the effects of a plan's steps, interleaved round-robin by step.
 pub(crate) fn measures(plan: &Plan) -> Vec<String> {
     let mut lists: Vec<&[&str]> = plan.steps.iter().map(|step| shown_by(&step.change)).collect();
     lists.dedup();
@@ -134,17 +139,18 @@ pub(crate) fn measures(plan: &Plan) -> Vec<String> {
     let longest = lists.iter().map(|list| list.len()).max().unwrap_or(0);
     let mut names: Vec<String> = Vec::new();
     for name in (0..longest).flat_map(|at| lists.iter().filter_map(move |list| list.get(at))) {
-        let each: Vec<String> = match name.contains('*') {
+        let entries: Vec<String> = match name.contains('*') {
             true => plan.clients.iter().map(|client| name.replace('*', &client.name)).collect(),
             false => vec![(*name).to_owned()],
         };
-        let new: Vec<String> = each.into_iter().filter(|name| !names.contains(name)).collect();
+        let new: Vec<String> = entries.into_iter().filter(|name| !names.contains(name)).collect();
         names.extend(new);
     }
     names
 }
 
-/// The measures that show what a fault or a change does, the most telling first; `*` stands for each client.
+/// Returns the metrics that show the effect of a fault or change, the most significant first. `*` expands to each
+/// client.
 fn shown_by(change: &Change) -> &'static [&'static str] {
     use Change::*;
     match change {
@@ -208,73 +214,89 @@ fn shown_by(change: &Change) -> &'static [&'static str] {
     }
 }
 
-/// A variant's verdict on the plan's objectives, the figures in which it surely differs, and its price.
-fn variant(report: &Report, variant: &VariantFindings, told: &[&str]) -> Sentence {
+/// Describes a variant's verdict on the plan's objectives, its significant differences, and its price.
+fn variant(report: &Report, variant: &VariantFindings, reported: &[&str]) -> Sentence {
     let objectives = &report.plan.objectives;
     let verdict = Verdict::of(objectives, &variant.findings);
-    let missed: Vec<&Objective> =
-        verdict.objectives.iter().filter(|of| of.outcome == Judged::Missed).map(|of| &of.objective).collect();
+    let missed: Vec<&Objective> = verdict
+        .objectives
+        .iter()
+        .filter(|found| found.outcome == Judged::Missed)
+        .map(|found| &found.objective)
+        .collect();
     let bounded = objectives.iter().map(|objective| objective.measure.clone());
     let downtime = (!report.objects().dependencies.is_empty()).then(|| DEPENDENCY_DOWNTIME.to_owned());
-    let is_new = told.iter().all(|name| !is_about_dependencies(name));
+    let is_new = reported.iter().all(|name| !is_about_dependencies(name));
     let shown = downtime.filter(|_| is_new).into_iter().chain(measures(&report.plan));
-    // What a variant misses comes first, unless the verdict is about that anyway.
-    let is_told = |objective: &&&Objective| told.contains(&objective.measure.as_str());
-    let own_miss = missed.first().filter(|_| !missed.iter().any(|objective| is_told(&objective)));
-    let first =
-        own_miss.map(|objective| objective.measure.clone()).into_iter().chain(told.iter().map(|it| (*it).to_owned()));
-    let (mut names, mut figures): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
+    // An objective that the variant misses comes first, unless the main verdict already covers it.
+    let is_reported = |objective: &&&Objective| reported.contains(&objective.measure.as_str());
+    let own_miss = missed.first().filter(|_| !missed.iter().any(|objective| is_reported(&objective)));
+    let first = own_miss
+        .map(|objective| objective.measure.clone())
+        .into_iter()
+        .chain(reported.iter().map(|entry| (*entry).to_owned()));
+    let (mut names, mut values): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
     for name in first.chain(missed.iter().map(|objective| objective.measure.clone())).chain(shown).chain(bounded) {
         if names.contains(&name) {
             continue;
         }
-        // The first figure decides the verdict, and is told in any case.
+        // The first value decides the verdict, so it is always reported.
         let text = difference(report, variant, &name);
-        let text = text.or_else(|| without_sure_difference(report, variant, &name).filter(|_| figures.is_empty()));
-        let bound =
-            own_miss.filter(|it| it.measure == name).map_or_else(String::new, |it| format!(" (target {})", it.text));
-        figures.extend(text.map(|text| text + &bound));
+        let text = text.or_else(|| without_sure_difference(report, variant, &name).filter(|_| values.is_empty()));
+        let bound = own_miss
+            .filter(|entry| entry.measure == name)
+            .map_or_else(String::new, |entry| format!(" (target {})", entry.text));
+        values.extend(text.map(|text| text + &bound));
         names.push(name);
     }
-    figures.truncate(DIFFERENCES);
-    // No measure says how long the replacement of drifted nodes takes.
-    let replaced = variant.timeline.iter().find(|fact| fact.is(EventKind::KarpenterNoDrift));
-    figures.extend(replaced.map(|fact| format!("in one run, at {}: {}", story::clock(fact.first), fact.text)));
+    values.truncate(DIFFERENCES);
+    // No metric covers the time to replace drifted nodes.
+    let replaced = variant.timeline.iter().find(|event| event.is(EventKind::KarpenterNoDrift));
+    values.extend(replaced.map(|event| format!("in one run, at {}: {}", story::clock(event.first), event.text)));
     let judged = match verdict.outcome() {
         None => "was run too".to_owned(),
         Some(Judged::Met) => "meets every objective".to_owned(),
         Some(Judged::Missed) => format!("misses {}", story::objectives(missed.len(), objectives.len())),
         Some(other) => format!("leaves {} {}", story::objectives(verdict.count(other), objectives.len()), other.word()),
     };
-    let more = story::measure(&variant.differences, "cost.month.total").and_then(|of| of.mean);
+    let more = story::measure(&variant.differences, "cost.month.total").and_then(|found| found.mean);
     let price = more.filter(|usd| usd.abs() >= 0.5).map_or_else(String::new, |usd| format!(", {}", price(usd)));
     let first = format!("\"{}\" {judged}{price}", variant.name);
-    labelled("variant", prose::joined(std::iter::once(first).chain(figures)).unwrap_or_default())
+    labelled("variant", prose::joined(std::iter::once(first).chain(values)).unwrap_or_default())
 }
 
-/// A measure of a variant, if it differs from the plan's by more than its interval and visibly.
+/// Describes a variant's metric if its difference from the base plan is statistically significant and visible after
+/// rounding.
 fn difference(report: &Report, variant: &VariantFindings, name: &str) -> Option<String> {
-    let [here, there, change] =
+    let [in_base, in_variant, change] =
         [&report.findings.total, &variant.findings.total, &variant.differences].map(|all| story::measure(all, name));
-    let (here, there, change) = (here?, there.filter(|_| name != "cost.month.total")?, change?);
-    let size = if here.unit == Unit::Share && here.better == Better::Up { 1.0 - here.mean? } else { here.mean?.abs() };
-    let is_sure = change.mean?.abs() > change.half_width.unwrap_or(0.0).max(0.02 * size);
-    let before = figure(here);
+    let (in_base, in_variant, change) = (in_base?, in_variant.filter(|_| name != "cost.month.total")?, change?);
+    let size = if in_base.unit == Unit::Share && in_base.better == Better::Up {
+        1.0 - in_base.mean?
+    } else {
+        in_base.mean?.abs()
+    };
+    let is_significant = change.mean?.abs() > change.half_width.unwrap_or(0.0).max(0.02 * size);
+    let before = figure(in_base);
     let is_biased = survivors::is_biased(name, &report.findings, &variant.findings);
     let remark = if is_biased { format!(" ({})", survivors::REMARK) } else { String::new() };
-    let is_visible = amount(&figure(there)) != amount(&before);
-    let clause = clause::with_value(there, &clause::mean_and_interval(there));
-    (is_sure && is_visible).then(|| format!("{clause}, instead of {}{remark}", amount(&clause::mean(here))))
+    let is_visible = amount(&figure(in_variant)) != amount(&before);
+    let clause = clause::with_value(in_variant, &clause::mean_and_interval(in_variant));
+    (is_significant && is_visible).then(|| format!("{clause}, instead of {}{remark}", amount(&clause::mean(in_base))))
 }
 
-/// A measure of a variant whose difference from the plan's is too small to see, or too uncertain to count.
+/// Describes a variant's metric whose difference from the base plan is too small to show or not significant.
 fn without_sure_difference(report: &Report, variant: &VariantFindings, name: &str) -> Option<String> {
-    let (here, there) = (story::measure(&report.findings.total, name)?, story::measure(&variant.findings.total, name)?);
-    let Some(other) = there.mean else { return Some(format!("no run has a value for {}", heading(name))) };
-    let lack = |mean: f64| if here.unit == Unit::Share && here.better == Better::Up { 1.0 - mean } else { mean };
-    let is_near = here.mean.is_some_and(|own| (own - other).abs() <= NEAR * lack(own).max(lack(other)));
-    Some(match is_near || amount(&figure(here)) == amount(&figure(there)) {
-        true => format!("{} (no difference found)", clause::exact(there)),
-        false => format!("{}, compared with {} (too few runs to be sure)", clause::exact(there), clause::mean(here)),
+    let (in_base, in_variant) =
+        (story::measure(&report.findings.total, name)?, story::measure(&variant.findings.total, name)?);
+    let Some(other) = in_variant.mean else { return Some(format!("no run has a value for {}", heading(name))) };
+    let loss = |mean: f64| if in_base.unit == Unit::Share && in_base.better == Better::Up { 1.0 - mean } else { mean };
+    let is_near =
+        in_base.mean.is_some_and(|base_mean| (base_mean - other).abs() <= NEAR * loss(base_mean).max(loss(other)));
+    Some(match is_near || amount(&figure(in_base)) == amount(&figure(in_variant)) {
+        true => format!("{} (no difference found)", clause::exact(in_variant)),
+        false => {
+            format!("{}, compared with {} (too few runs to be sure)", clause::exact(in_variant), clause::mean(in_base))
+        }
     })
 }

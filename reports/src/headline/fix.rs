@@ -1,4 +1,4 @@
-//! The change that would help most, in a sentence.
+//! The `fix` sentence, which names the change that would help most.
 
 use super::{clause, price};
 use crate::numbers::number_of_runs;
@@ -6,32 +6,32 @@ use crate::story::{counted, shell_word};
 use crate::view::prose;
 use crate::{Document, Figure, Fix, Judged, Sentence};
 
-/// Settings that a summary spells out; `ekssim advise` has all of them.
+/// The maximum number of settings that a summary spells out. `ekssim advise` lists all of them.
 const SETS: usize = 3;
 
-/// Settings as a shell takes them: `--set network.nat=HighlyAvailable`.
+/// Formats settings as shell-quoted flags: `--set network.nat=HighlyAvailable`.
 pub fn set_flags(sets: &[String]) -> String {
     sets.iter().map(|set| format!("--set {}", shell_word(set))).collect::<Vec<_>>().join(" ")
 }
 
-/// What the search for a fix has found, if there was one.
+/// Describes the result of the search for a fix, if one was run.
 pub(super) fn sentence(document: &Document) -> Option<Sentence> {
     let fix = document.follow_up.fix.as_ref()?;
-    let how = match fix {
+    let next_step = match fix {
         Fix::Found { sets, .. } if sets.len() <= SETS => format!(". Try it with {}", set_flags(sets)),
         Fix::Found { .. } => ". Run ekssim advise for the settings".to_owned(),
         Fix::NotFound { .. } => ". Run ekssim advise for a wider search".to_owned(),
     };
-    Some(Sentence::fix(fix.told() + &how))
+    Some(Sentence::fix(fix.told() + &next_step))
 }
 
 impl Fix {
-    /// What a change adds to the monthly bill, in words: `at no extra cost`, `for 68 USD a month more`.
+    /// Formats a change in the monthly bill: `at no extra cost`, `for 68 USD a month more`.
     pub fn price(usd_a_month: f64) -> String {
         price(usd_a_month)
     }
 
-    /// The change, its price and what it achieves, without a final period.
+    /// Describes the change, its price and its result, without a final period.
     pub fn told(&self) -> String {
         match self {
             Fix::Found { change, usd_a_month, .. } => {

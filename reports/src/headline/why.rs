@@ -1,4 +1,4 @@
-//! The reasons in a run's answer: `why`, `stages`, `also missed` and `unhealthy`. All of them come from the diagnoses.
+//! The headline sentences that come from the diagnoses: `why`, `stages`, `also missed` and `unhealthy`.
 
 use super::{against_threshold, labelled};
 use crate::diagnosis::{Diagnosis, Subject, baseline};
@@ -9,12 +9,12 @@ use sim_eks::Record;
 use sim_study::{Objective, Unit};
 use std::borrow::Cow;
 
-/// The causes whose events the timeline shows, and the events of each.
+/// The maximum number of causes whose events the timeline shows, and of events per cause.
 const SHOWN_CAUSES: usize = 2;
 const SHOWN_EVENTS: usize = 6;
 
 impl Report {
-    /// Why an objective came out as it did, without a final period; `None` if no run gave its metric a value.
+    /// Explains the result of an objective, without a final period; `None` if no run gave its metric a value.
     pub fn why(&self, objective: &Objective) -> Option<String> {
         match &objective.variant {
             None => {
@@ -26,8 +26,8 @@ impl Report {
         }
     }
 
-    /// The diagnosis of a metric over all replications. Where that was not stored, as in the records of earlier versions,
-    /// it is that of the runs that the record keeps.
+    /// Returns the diagnosis of a metric over all replications. If none is stored, as in records of earlier versions,
+    /// it is computed from the stored runs.
     pub fn diagnosis(&self, metric: &str) -> Option<Cow<'_, Diagnosis>> {
         if let Some(stored) = Diagnosis::find(&self.diagnoses, metric) {
             return Some(Cow::Borrowed(stored));
@@ -36,13 +36,13 @@ impl Report {
         Diagnosis::of_records(&self.model(), &records, metric).map(Cow::Owned)
     }
 
-    /// The diagnosis of the first objective that decides the verdict.
+    /// Returns the diagnosis of the first objective that decides the verdict.
     pub(crate) fn diagnosis_of_verdict(&self) -> Option<Cow<'_, Diagnosis>> {
         let verdict = Verdict::of(&self.plan.objectives, &self.findings);
         verdict.deciding().iter().find_map(|judgement| self.diagnosis(&judgement.objective.measure))
     }
 
-    /// [`Report::diagnosis`] for the metric of each objective, in their order.
+    /// Returns [`Report::diagnosis`] for the metric of each objective, in order.
     pub fn diagnoses_of_objectives(&self) -> Vec<Diagnosis> {
         let mut all: Vec<Diagnosis> = Vec::new();
         for objective in &self.plan.objectives {
@@ -53,7 +53,7 @@ impl Report {
         all
     }
 
-    /// The same as `result.json` has it.
+    /// Returns the diagnoses of the objectives in the format of `result.json`.
     pub(crate) fn diagnoses_for_programs(&self) -> Value {
         let entry =
             |diagnosis: &Diagnosis| diagnosis.to_result(story::measure(&self.findings.total, &diagnosis.metric));
@@ -69,7 +69,7 @@ impl Report {
     }
 }
 
-/// `why` and `stages` for a metric that has no objective.
+/// Returns the `why` and `stages` sentences for a metric that has no objective.
 pub(super) fn of_metric(report: &Report, metric: &str) -> Vec<Sentence> {
     let (Some(diagnosis), estimate) = (report.diagnosis(metric), story::measure(&report.findings.total, metric)) else {
         return Vec::new();
@@ -78,7 +78,7 @@ pub(super) fn of_metric(report: &Report, metric: &str) -> Vec<Sentence> {
     diagnosis.sentence(estimate).map(Sentence::why).into_iter().chain(stages).collect()
 }
 
-/// `why` and `stages` for the first of the deciding objectives, and `also missed` for each other one that is missed.
+/// Returns `why` and `stages` for the first deciding objective, and `also missed` for each other missed objective.
 pub(super) fn of_objectives(report: &Report, deciding: &[&Judgement]) -> Vec<Sentence> {
     let Some((first, others)) = deciding.split_first() else { return Vec::new() };
     let why = match (report.why(&first.objective), margin(first)) {
@@ -88,12 +88,14 @@ pub(super) fn of_objectives(report: &Report, deciding: &[&Judgement]) -> Vec<Sen
     let estimate = story::measure(&report.findings.total, &first.objective.measure);
     let stages = report.diagnosis_of(&first.objective).and_then(|diagnosis| diagnosis.stages_in_words(estimate));
     let mut sentences: Vec<Sentence> =
-        why.map(Sentence::why).into_iter().chain(stages.map(|it| labelled("stages", it))).collect();
-    let main_of =
-        |objective| report.diagnosis_of(objective)?.main_cause().map(|it| (it.cause, it.parts[0].subject.clone()));
+        why.map(Sentence::why).into_iter().chain(stages.map(|found| labelled("stages", found))).collect();
+    let main_of = |objective| {
+        report.diagnosis_of(objective)?.main_cause().map(|found| (found.cause, found.parts[0].subject.clone()))
+    };
     let main = main_of(&first.objective);
-    let is_new =
-        |(at, other): &(usize, &&Judgement)| deciding[..=*at].iter().all(|told| told.objective != other.objective);
+    let is_new = |(at, other): &(usize, &&Judgement)| {
+        deciding[..=*at].iter().all(|earlier| earlier.objective != other.objective)
+    };
     let missed = others
         .iter()
         .enumerate()
@@ -112,12 +114,13 @@ pub(super) fn of_objectives(report: &Report, deciding: &[&Judgement]) -> Vec<Sen
     sentences
 }
 
-/// The object behind the main cause of an objective's value.
+/// Returns the subject of the main cause of an objective's value.
 pub(super) fn main_subject(report: &Report, objective: &Objective) -> Option<Subject> {
     Some(report.diagnosis_of(objective)?.main_cause()?.parts[0].subject.clone())
 }
 
-/// Says so if pods could not run even before the first fault, unless that is the reason for the objective `explained`.
+/// Returns a sentence if pods could not run even before the first fault, unless that is already the reason given for
+/// `explained`.
 pub(super) fn unhealthy_baseline(report: &Report, explained: Option<&Objective>) -> Option<Sentence> {
     let diagnosis = explained.and_then(|objective| report.diagnosis_of(objective));
     if diagnosis.is_some_and(|diagnosis| diagnosis.main_cause().is_some_and(|main| main.parts[0].predates_fault)) {
@@ -127,7 +130,7 @@ pub(super) fn unhealthy_baseline(report: &Report, explained: Option<&Objective>)
     report.records.iter().find_map(unhealthy).map(|text| labelled("unhealthy", text))
 }
 
-/// The run that the summary shows, and the ids of its events that decide the verdict.
+/// Returns the run that the summary shows, and the ids of its events that decide the verdict.
 pub(crate) fn deciding_run(report: &Report) -> Option<(&Record, Vec<u32>)> {
     let verdict = Verdict::of(&report.plan.objectives, &report.findings);
     let decided = verdict.deciding().first().and_then(|first| {
@@ -140,11 +143,11 @@ pub(crate) fn deciding_run(report: &Report) -> Option<(&Record, Vec<u32>)> {
         }
         Some((record, events))
     });
-    let telling = || Some((report.records.get(story::telling_case(&report.findings))?, Vec::new()));
-    decided.filter(|(_, events)| !events.is_empty()).or_else(telling)
+    let representative = || Some((report.records.get(story::telling_case(&report.findings))?, Vec::new()));
+    decided.filter(|(_, events)| !events.is_empty()).or_else(representative)
 }
 
-/// The stored run that is worst for an objective; of equal ones the first.
+/// Returns the stored run with the worst value for an objective. Ties go to the first.
 fn worst_run<'r>(report: &'r Report, objective: &Objective) -> Option<&'r Record> {
     let sign = if objective.is_upper() { -1.0 } else { 1.0 };
     let value = |record: &Record| record.measures.iter().find(|found| found.name == objective.measure)?.value;
@@ -152,21 +155,24 @@ fn worst_run<'r>(report: &'r Report, objective: &Objective) -> Option<&'r Record
     valued.min_by(|(_, a), (_, b)| a.total_cmp(b)).map(|(record, _)| record)
 }
 
-/// How much is left of an objective that is met; `None` if the threshold leaves no margin, or nothing failed.
+/// Describes the margin of an objective that is met; `None` if the threshold leaves no margin, or nothing failed.
 fn margin(judgement: &Judgement) -> Option<String> {
     let Judgement { objective, estimate: Some(estimate), outcome: Judged::Met, .. } = judgement else { return None };
     let [low, high] = estimate.range?;
-    let (value, whose) = match objective.share_of_runs {
+    let (value, qualifier) = match objective.share_of_runs {
         None => (estimate.mean?, ""),
         Some(_) => (if objective.is_upper() { high } else { low }, " in the worst run"),
     };
     let left = Some((objective.threshold - value).abs()).filter(|left| *left > 0.0 && objective.keeps(value))?;
     Some(match estimate.unit {
         Unit::Share if !objective.is_upper() && value >= 1.0 => return None,
-        Unit::Count if objective.is_upper() => format!("The target allows {} more{whose}", show(Unit::Count, left)),
+        Unit::Count if objective.is_upper() => format!("The target allows {} more{qualifier}", show(Unit::Count, left)),
         Unit::Share if !objective.is_upper() => {
-            format!("{:.0} % of the error budget is left{whose}", (100.0 * left / (1.0 - objective.threshold)).floor())
+            format!(
+                "{:.0} % of the error budget is left{qualifier}",
+                (100.0 * left / (1.0 - objective.threshold)).floor()
+            )
         }
-        unit => format!("The margin to the target is {}{whose}", show(unit, left)),
+        unit => format!("The margin to the target is {}{qualifier}", show(unit, left)),
     })
 }

@@ -1,7 +1,7 @@
-//! The short summary: a view within a budget of lines.
+//! The short summary, which renders a view within a line budget.
 //!
-//! It starts with the answer and the last line alone, and then adds table rows and sentences in order of importance, each
-//! if the whole still fits. What is left out is counted.
+//! It starts with only the headline and the last line, then adds table rows and sentences in order of importance as
+//! long as they fit. Omitted items are counted.
 
 mod grid;
 
@@ -13,31 +13,31 @@ use crate::text::{cut, harmless, width, wrap_within};
 use crate::view::{Importance, Note, TableKind, prose};
 use std::path::Path;
 
-/// The size of the summary, including its last line.
+/// The maximum number of lines, including the last, and the minimum and maximum width.
 const LINES: usize = 25;
 const WIDTHS: [usize; 2] = [40, 100];
-/// Columns of a note's label, with the gap after it.
+/// The width of a note's label in columns, including the gap after it.
 const LABEL: usize = 9;
-/// Columns of text that the answer or the first sentence of a note may take, in at most `SENTENCE_LINES`.
+/// The maximum length of the headline or of a note's first sentence, in columns and in lines.
 const SENTENCE: usize = 270;
 const SENTENCE_LINES: usize = 4;
-/// Rows of a table: before any context is added, and at most.
+/// The number of table rows to show before any context is added, and the maximum.
 const ROWS: [usize; 2] = [3, 6];
 const STUDY_ROWS: usize = 12;
-/// Sentences of a note, and notes of one importance, that are considered.
+/// The maximum number of sentences per note, and of notes per importance level.
 const SENTENCES: usize = 4;
 const NOTES: usize = 12;
 
 /// One addition to the summary.
 #[derive(Clone, Copy)]
 enum Step {
-    /// So many rows of a table.
+    /// Shows `count` rows of a table.
     Rows { table: usize, count: usize },
-    /// So many sentences of a note.
+    /// Shows `count` sentences of a note.
     Sentences { note: usize, count: usize },
 }
 
-/// The number of rows that are shown of each table, and of sentences of each note.
+/// The number of rows shown for each table, and of sentences for each note.
 #[derive(Clone)]
 struct Selection {
     rows: Vec<usize>,
@@ -45,8 +45,8 @@ struct Selection {
 }
 
 impl View {
-    /// The short summary: at most 25 lines of at most 100 columns, for any input. `page` is the path of the HTML report, if
-    /// one was written. Lines end with `\n`.
+    /// Renders the short summary: at most 25 lines of at most 100 columns, for any input. `page` is the path of the
+    /// HTML report, if one was written. Lines end with `\n`.
     pub fn to_brief(&self, style: Style, page: Option<&Path>) -> String {
         let layout =
             Layout { view: self, style: Style { width: style.width.clamp(WIDTHS[0], WIDTHS[1]), ..style }, page };
@@ -64,19 +64,19 @@ impl View {
         layout.lines(&selection).into_iter().map(|line| line + "\n").collect()
     }
 
-    /// All additions, the most important first.
+    /// Returns all possible additions, the most important first.
     fn steps(&self) -> Vec<Step> {
         let rows = |from: usize, to: usize| {
-            let of_count = move |count| {
-                let has = move |table: &usize| {
+            let steps_for_count = move |count| {
+                let has_row = move |table: &usize| {
                     let table = &self.tables[*table];
-                    let most = if table.kind == TableKind::Alternatives { STUDY_ROWS } else { ROWS[1] };
-                    count <= table.rows.len().min(most)
+                    let limit = if table.kind == TableKind::Alternatives { STUDY_ROWS } else { ROWS[1] };
+                    count <= table.rows.len().min(limit)
                 };
                 // The objectives are the last table and the first to get a row.
-                (0..self.tables.len()).rev().filter(has).map(move |table| Step::Rows { table, count })
+                (0..self.tables.len()).rev().filter(has_row).map(move |table| Step::Rows { table, count })
             };
-            (from..=to).flat_map(of_count)
+            (from..=to).flat_map(steps_for_count)
         };
         let [caveats, main, context] = [Importance::Caveat, Importance::Main, Importance::Context]
             .map(|importance| self.notes_in_turn(importance));
@@ -97,13 +97,13 @@ impl View {
         steps
     }
 
-    /// The notes of one importance: the pinned ones, the first with each label, then the second with each, and so on.
+    /// Returns the notes of one importance: pinned notes first, then round-robin by label.
     fn notes_in_turn(&self, importance: Importance) -> Vec<usize> {
         let mut notes: Vec<usize> =
             (0..self.notes.len()).filter(|at| self.notes[*at].importance == importance).collect();
         notes.sort_by_cached_key(|&at| {
-            let is_alike = |other: &&Note| other.importance == importance && other.label == self.notes[at].label;
-            (!self.notes[at].is_pinned, self.notes[..at].iter().filter(is_alike).count())
+            let has_same_label = |other: &&Note| other.importance == importance && other.label == self.notes[at].label;
+            (!self.notes[at].is_pinned, self.notes[..at].iter().filter(has_same_label).count())
         });
         notes.truncate(NOTES);
         notes
@@ -164,10 +164,10 @@ impl Layout<'_> {
 
     fn note(&self, note: &Note, sentences: usize, is_repeated: bool) -> Vec<String> {
         let (text, columns) = (harmless(&note.text), self.style.width - LABEL);
-        let beginnings = prose::whole_sentences(&text);
-        let mut lines = match sentences.min(beginnings.len()) {
-            1 => shortened(beginnings[0], columns),
-            count => wrap_within(beginnings[count - 1], columns),
+        let prefixes = prose::whole_sentences(&text);
+        let mut lines = match sentences.min(prefixes.len()) {
+            1 => shortened(prefixes[0], columns),
+            count => wrap_within(prefixes[count - 1], columns),
         };
         keep_settings_together(&mut lines, columns);
         let is_caveat = note.importance == Importance::Caveat;
@@ -186,7 +186,7 @@ impl Layout<'_> {
         lines.iter().enumerate().map(line).collect()
     }
 
-    /// The path of the page and the way to the details, in one line if both fit.
+    /// Returns the report path and the hint about `--verbose`, on one line if both fit.
     fn last_lines(&self, omitted: usize) -> Vec<String> {
         let count = if omitted > 0 { format!(" ({})", counted(omitted as u64, "more item")) } else { String::new() };
         let more = format!("More: --verbose{count}");
@@ -203,7 +203,7 @@ impl Layout<'_> {
     }
 }
 
-/// Moves a `--set` at the end of a line to its value on the next, where that fits.
+/// Moves a trailing `--set` to the next line, next to its value, if it fits there.
 fn keep_settings_together(lines: &mut [String], columns: usize) {
     const FLAG: &str = " --set";
     for next in 1..lines.len() {
@@ -214,18 +214,18 @@ fn keep_settings_together(lines: &mut [String], columns: usize) {
     }
 }
 
-/// The lines of one sentence. One that is too long loses its last clauses, and is cut only if its first is too long.
+/// Wraps one sentence. If it is too long, drops its last clauses, and truncates only if the first clause is too long.
 fn shortened(sentence: &str, columns: usize) -> Vec<String> {
-    let most = SENTENCE.div_ceil(columns).min(SENTENCE_LINES);
+    let limit = SENTENCE.div_ceil(columns).min(SENTENCE_LINES);
     let mut lines = wrap_within(sentence, columns);
-    if lines.len() <= most {
+    if lines.len() <= limit {
         return lines;
     }
-    let beginnings = [prose::whole_sentences(sentence), prose::whole_clauses(sentence)].concat();
-    let wrapped = beginnings.into_iter().map(|beginning| wrap_within(&format!("{beginning} …"), columns));
-    wrapped.filter(|lines| lines.len() <= most).max_by_key(|lines| lines.concat().len()).unwrap_or_else(|| {
-        lines.truncate(most);
-        lines[most - 1] = cut(&format!("{} …", lines[most - 1]), columns);
+    let prefixes = [prose::whole_sentences(sentence), prose::whole_clauses(sentence)].concat();
+    let wrapped = prefixes.into_iter().map(|prefix| wrap_within(&format!("{prefix} …"), columns));
+    wrapped.filter(|lines| lines.len() <= limit).max_by_key(|lines| lines.concat().len()).unwrap_or_else(|| {
+        lines.truncate(limit);
+        lines[limit - 1] = cut(&format!("{} …", lines[limit - 1]), columns);
         lines
     })
 }

@@ -5,11 +5,12 @@ use crate::fit::{Fit, FitRow, Quality};
 use crate::story::counted;
 use crate::table::{Side, Table, Tone};
 
-/// The rows in the detailed summary of a run. The page has them all.
+/// The maximum number of rows in a run's detailed summary. The HTML report has all of them.
 pub(super) const ROWS_OF_RUN: usize = 6;
 
 impl Fit {
-    /// The comparison for a terminal, with at most `rows` workloads. `rest` says where the others are. Lines end with `\n`.
+    /// Renders the comparison for a terminal, with at most `rows` workloads. `rest` says where to find the others.
+    /// Lines end with `\n`.
     pub fn to_text(&self, style: Style, rows: usize, rest: &str) -> String {
         let mut screen = Screen::new(style);
         screen.fit(self, rows, rest);
@@ -21,10 +22,10 @@ impl Fit {
 }
 
 impl Screen {
-    pub(super) fn fit(&mut self, fit: &Fit, most: usize, rest: &str) {
+    pub(super) fn fit(&mut self, fit: &Fit, max_rows: usize, rest: &str) {
         let all = fit.table();
         self.paragraph(Tone::Strong, 0, &all.summary);
-        let (shown, others) = all.rows.split_at(most.min(all.rows.len()));
+        let (shown, others) = all.rows.split_at(max_rows.min(all.rows.len()));
         if shown.is_empty() {
             return;
         }
@@ -45,7 +46,7 @@ impl Screen {
     }
 }
 
-/// `380 more workloads, 12 with a poor fit`.
+/// Describes the omitted rows: `380 more workloads, 12 with a poor fit`.
 fn count_of(rows: &[FitRow]) -> String {
     let more = counted(rows.len() as u64, "more workload");
     match rows.iter().filter(|row| row.fit == Quality::Poor).count() {

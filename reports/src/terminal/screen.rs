@@ -1,4 +1,4 @@
-//! The renderer of all detailed text: sentences, tables and notes, for runs and studies alike.
+//! Renders sentences, tables and notes for the detailed text of both runs and studies.
 
 use super::Style;
 use crate::table::{Table, Tone};
@@ -8,10 +8,10 @@ use crate::{Judged, Sentence};
 
 /// The narrowest screen that the detailed text is laid out for.
 const WIDTH_MIN: usize = 60;
-/// Columns by which the further lines of a paragraph are indented.
+/// The hanging indent of a paragraph, in columns.
 const HANGING: usize = 2;
 
-/// The text so far, and its style.
+/// A text buffer with its style.
 pub(super) struct Screen {
     pub style: Style,
     pub text: String,
@@ -22,7 +22,7 @@ impl Screen {
         Screen { style: Style { width: style.width.max(WIDTH_MIN), ..style }, text: String::new() }
     }
 
-    /// A line of one tone, cut to the screen.
+    /// Writes a line in one tone, truncated to the screen width.
     pub fn line(&mut self, tone: Tone, text: &str) {
         let shown = tone.paint(&cut(text, self.style.width), self.style.colour);
         self.text.push_str(&shown);
@@ -33,7 +33,7 @@ impl Screen {
         self.text.push('\n');
     }
 
-    /// A whole text, whose further lines are indented more than its first.
+    /// Writes a wrapped paragraph with a hanging indent.
     pub fn paragraph(&mut self, tone: Tone, indent: usize, text: &str) {
         let (text, columns) = (harmless(text), self.style.width - indent);
         let Some(first) = wrap(&text, columns).into_iter().next() else { return };
@@ -44,7 +44,7 @@ impl Screen {
         }
     }
 
-    /// The sentences of an answer, each with its label.
+    /// Writes sentences, each with its label.
     pub fn sentences<'s>(&mut self, sentences: impl IntoIterator<Item = &'s Sentence>) {
         for sentence in sentences {
             let tone = match importance_of(sentence) {
@@ -56,7 +56,7 @@ impl Screen {
         }
     }
 
-    /// The fine print below the tables.
+    /// Writes the footnotes below the tables.
     pub fn notes(&mut self, notes: &[String]) {
         notes.iter().for_each(|note| self.paragraph(Tone::Quiet, 0, note));
     }

@@ -5,11 +5,11 @@ use crate::Report;
 use crate::table::{Side, Table, Tone};
 use crate::text::harmless;
 
-/// The most objectives that get a column. The page has them all.
+/// The maximum number of objectives that get a column. The HTML report has all of them.
 const OBJECTIVES: usize = 2;
 
 impl Screen {
-    /// The ends that move a figure, with the verdict at each.
+    /// Writes the parameter range endpoints that change a metric, with the verdict at each.
     pub(super) fn sensitivity(&mut self, report: &Report) {
         let Some(sensitivity) = report.sensitivity.as_ref().filter(|sensitivity| sensitivity.is_full) else { return };
         let (detail, shown) = (sensitivity.table(), sensitivity.objectives.len().min(OBJECTIVES));
@@ -18,9 +18,11 @@ impl Screen {
         let metrics = detail.columns[..shown].iter().map(|column| harmless(&column.name));
         table.head([String::new(), detail.heading.clone()].into_iter().chain(metrics).collect());
         for row in detail.rows.iter().filter(|row| !row.is_minor) {
-            let verdict = row.outcome.map_or((Tone::Plain, String::new()), |it| (tone_of(it), it.word().to_owned()));
-            let figures = row.cells.iter().take(shown).map(|cell| (Tone::Plain, cell.text.clone()));
-            table.row([verdict, (Tone::Plain, harmless(&row.name))].into_iter().chain(figures).collect());
+            let verdict = row
+                .outcome
+                .map_or((Tone::Plain, String::new()), |outcome| (tone_of(outcome), outcome.word().to_owned()));
+            let values = row.cells.iter().take(shown).map(|cell| (Tone::Plain, cell.text.clone()));
+            table.row([verdict, (Tone::Plain, harmless(&row.name))].into_iter().chain(values).collect());
         }
         self.table(&table);
         let others = detail.rows.iter().filter(|row| row.is_minor).count();

@@ -1,4 +1,4 @@
-//! The sections on services: which go down, and when each workload recovers.
+//! The terminal sections on service outages and workload recovery times.
 
 use super::{Screen, Style, first_lines};
 use crate::numbers::show_estimate;
@@ -7,11 +7,11 @@ use crate::text::{harmless, width, wrap};
 use crate::{Document, Report, blast_radius};
 use sim_study::Estimate;
 
-/// Lines that say when each workload is back; the page has them all.
+/// The maximum number of lines for workload recovery times. The HTML report has all of them.
 const WORKLOADS: usize = 6;
 
 impl Screen {
-    /// The services and dependencies that go down.
+    /// Writes the services and dependencies that go down.
     pub(super) fn blast_radius(&mut self, report: &Report) {
         let blast_radius::TextTable { mut headings, mut rows } = report.blast_radius.text_table(true);
         if rows.is_empty() {
@@ -29,27 +29,29 @@ impl Screen {
             let Some(cause) = causes.get(index).filter(|cause| !cause.is_empty()) else { continue };
             if causes.get(index + 1) != Some(cause) {
                 let sharing = causes[..=index].iter().rev().take_while(|other| *other == cause).count();
-                let whose = if sharing > 1 { format!("cause of these {sharing}") } else { "cause".to_owned() };
-                let lines = wrap(&format!("{whose}: {cause}"), self.style.width - 4);
+                let prefix = if sharing > 1 { format!("cause of these {sharing}") } else { "cause".to_owned() };
+                let lines = wrap(&format!("{prefix}: {cause}"), self.style.width - 4);
                 lines.iter().for_each(|line| self.line(Tone::Plain, &format!("    {line}")));
             }
         }
         self.blank();
     }
 
-    /// When each workload serves again with all its pods, the last one first.
+    /// Writes the time until each workload has all its pods serving again, the slowest first.
     pub(super) fn workloads(&mut self, document: &Document) {
-        let name = |of: &Estimate| Some(of.name.strip_prefix("workload.")?.strip_suffix(".recovery")?.to_owned());
-        let named = document.findings.total.iter().filter_map(|of| Some((name(of)?, of)));
-        let (mut late, unharmed): (Vec<_>, Vec<_>) = named.partition(|(_, of)| of.mean.is_some_and(|mean| mean > 0.0));
-        if late.len() + unharmed.len() < 2 || late.is_empty() {
+        let name =
+            |estimate: &Estimate| Some(estimate.name.strip_prefix("workload.")?.strip_suffix(".recovery")?.to_owned());
+        let named = document.findings.total.iter().filter_map(|estimate| Some((name(estimate)?, estimate)));
+        let (mut late, unaffected): (Vec<_>, Vec<_>) =
+            named.partition(|(_, estimate)| estimate.mean.is_some_and(|mean| mean > 0.0));
+        if late.len() + unaffected.len() < 2 || late.is_empty() {
             return;
         }
         late.sort_by(|(_, a), (_, b)| b.mean.unwrap_or(0.0).total_cmp(&a.mean.unwrap_or(0.0)));
-        let back = late.iter().map(|(name, of)| format!("{name} {}", show_estimate(of)));
-        let mut text = format!("Recovery time by workload: {}", back.collect::<Vec<_>>().join(", "));
-        if !unharmed.is_empty() {
-            let names = unharmed.into_iter().map(|(name, _)| name).collect::<Vec<_>>().join(", ");
+        let recovery_times = late.iter().map(|(name, estimate)| format!("{name} {}", show_estimate(estimate)));
+        let mut text = format!("Recovery time by workload: {}", recovery_times.collect::<Vec<_>>().join(", "));
+        if !unaffected.is_empty() {
+            let names = unaffected.into_iter().map(|(name, _)| name).collect::<Vec<_>>().join(", ");
             text.push_str(&format!(". No replica lost: {names}"));
         }
         for line in first_lines(&harmless(&text), self.style.width, WORKLOADS) {
@@ -59,7 +61,7 @@ impl Screen {
     }
 }
 
-/// The headings are an ordinary row, since the first column of a table with headings would wrap.
+/// Builds a table whose headings are an ordinary row, because real headings would make the first column wrap.
 fn text_table(headings: &[(String, bool)], rows: &[Vec<String>]) -> Table {
     let sides: Vec<Side> =
         headings.iter().map(|(_, has_words)| if *has_words { Side::Left } else { Side::Right }).collect();

@@ -6,13 +6,12 @@ use crate::table::{Side, Table, Tone};
 use crate::text::{harmless, width};
 use std::ops::Range;
 
-/// Terminal columns for the names of the rows, at least and at most, and for a column of words, at most, unless
-/// one word is longer.
+/// The minimum and maximum width of the row names, and the maximum width of a text column unless one word is longer.
 const NAMES: [usize; 2] = [18, 44];
 const WORDS: usize = 24;
 
 impl Answer {
-    /// The answer for a terminal. Lines end with `\n`.
+    /// Renders the result for a terminal. Lines end with `\n`.
     pub fn to_text(&self, style: Style) -> String {
         let mut screen = Screen::new(style);
         screen.sentences(&self.sentences);
@@ -31,13 +30,13 @@ impl Answer {
     }
 }
 
-/// A table, with the remarks on each row below that row. One that is too wide loses its intervals if that is enough, and
-/// otherwise goes on below itself: no figure is cut.
+/// Writes a table with each row's remarks below that row. If it is too wide, it drops the intervals if that helps, and
+/// otherwise continues in a second table. Values are never truncated.
 fn rows(screen: &mut Screen, sheet: Sheet<'_>) {
     let [whole, brief] = [true, false].map(|has_intervals| Layout { sheet, has_intervals });
-    let room = screen.style.width;
-    let layout = if brief.parts(room).len() < whole.parts(room).len() { brief } else { whole };
-    for part in layout.parts(room) {
+    let available = screen.style.width;
+    let layout = if brief.parts(available).len() < whole.parts(available).len() { brief } else { whole };
+    for part in layout.parts(available) {
         screen.text.push('\n');
         let is_last = part.end == sheet.columns.len();
         let remarks = sheet.major().map(|row| if is_last { sheet.remarks(row) } else { Vec::new() });
@@ -56,15 +55,15 @@ struct Layout<'a> {
 }
 
 impl Layout<'_> {
-    /// The columns, in as few runs as fit beside the names of the rows.
-    fn parts(self, room: usize) -> Vec<Range<usize>> {
+    /// Splits the columns into as few groups as possible that each fit next to the row names.
+    fn parts(self, available: usize) -> Vec<Range<usize>> {
         let names = self.sheet.major().map(|row| longest_word(&row.name)).max().unwrap_or(0).clamp(NAMES[0], NAMES[1]);
-        let room = room.saturating_sub(2 + names + if self.sheet.is_judged() { "  missed".len() } else { 0 });
+        let available = available.saturating_sub(2 + names + if self.sheet.is_judged() { "  missed".len() } else { 0 });
         let (mut parts, mut used) = (Vec::<Range<usize>>::new(), 0);
         for column in 0..self.sheet.columns.len() {
             let width = 2 + self.width(column);
             match parts.last_mut() {
-                Some(part) if used + width <= room => (part.end, used) = (column + 1, used + width),
+                Some(part) if used + width <= available => (part.end, used) = (column + 1, used + width),
                 _ => {
                     parts.push(column..column + 1);
                     used = width;
@@ -75,27 +74,27 @@ impl Layout<'_> {
     }
 
     fn width(self, column: usize) -> usize {
-        let [heading, wanted] = self.heading(column);
+        let [heading, target] = self.heading(column);
         let lines = self.sheet.major().filter_map(|row| row.cells.get(column)).flat_map(|cell| self.lines(cell));
         let has_words = self.sheet.has_words(column);
         let needed =
             |line: String| if has_words { width(&line).min(WORDS).max(longest_word(&line)) } else { width(&line) };
         let widest = lines.map(needed).max().unwrap_or(0);
-        widest.max(longest_word(&heading)).max(width(&wanted))
+        widest.max(longest_word(&heading)).max(width(&target))
     }
 
-    /// A column's heading, and the bound at its end, which gets a line of its own.
+    /// Splits a column's heading into its name and its trailing target, which gets its own line.
     fn heading(self, column: usize) -> [String; 2] {
         let heading = &self.sheet.columns[column].heading;
-        let wanted = self.sheet.rows[0].cells.get(column).and_then(|cell| cell.wanted.as_deref()).unwrap_or_default();
-        heading.strip_suffix(wanted).map_or([heading, ""], |rest| [rest.trim_end(), wanted]).map(harmless)
+        let target = self.sheet.rows[0].cells.get(column).and_then(|cell| cell.wanted.as_deref()).unwrap_or_default();
+        heading.strip_suffix(target).map_or([heading, ""], |rest| [rest.trim_end(), target]).map(harmless)
     }
 
-    /// A cell's figure, and its difference.
+    /// Returns a cell's value and its difference.
     fn lines(self, cell: &Cell) -> [String; 2] {
-        let figure = if self.has_intervals && cell.difference.is_none() { &cell.text } else { cell.brief() };
-        let difference = cell.difference.as_ref().map_or_else(String::new, |of| format!("({})", of.text));
-        [format!("{}{figure}", cell.mark()), difference].map(|line| harmless(&line))
+        let value = if self.has_intervals && cell.difference.is_none() { &cell.text } else { cell.brief() };
+        let difference = cell.difference.as_ref().map_or_else(String::new, |found| format!("({})", found.text));
+        [format!("{}{value}", cell.mark()), difference].map(|line| harmless(&line))
     }
 
     fn table(self, part: Range<usize>) -> Table {
@@ -118,7 +117,7 @@ impl Layout<'_> {
 fn name_and_verdict(row: &Row) -> [(Tone, String); 2] {
     let name = harmless(&row.name);
     let name = if row.is_chosen { (Tone::Strong, format!("→ {name}")) } else { (Tone::Plain, name) };
-    [name, row.outcome.map_or((Tone::Plain, String::new()), |of| (tone_of(of), of.word().to_owned()))]
+    [name, row.outcome.map_or((Tone::Plain, String::new()), |found| (tone_of(found), found.word().to_owned()))]
 }
 
 fn longest_word(text: &str) -> usize {

@@ -1,16 +1,17 @@
-//! Survivor bias: a latency counts only what succeeded, so it can fall because the slow requests or pods fail.
+//! Survivor bias: a latency counts only successes, so it can fall because the slow requests or pods fail.
 
 use crate::story;
 use sim_study::Findings;
 
-/// What follows a difference that may come from that.
+/// The remark appended to a difference that may be due to survivor bias.
 pub(crate) const REMARK: &str = "not comparable, because the faster side has more failures";
 
-/// The difference in the share of successes from which two latencies are of different populations. Assumed: half of the
-/// tail beyond the 99th percentile.
+/// The difference in success rate above which two latencies describe different populations. Assumed: half of the tail
+/// beyond the 99th percentile.
 const SHARE_GAP: f64 = 0.005;
 
-/// Whether one of two results has both the lower latency and clearly more failures, which that latency leaves out.
+/// Returns whether one of two results has both the lower latency and clearly more failures, which that latency
+/// excludes.
 pub(crate) fn is_biased(metric: &str, one: &Findings, other: &Findings) -> bool {
     let gap = |name: &str| {
         let mean = |findings: &Findings| story::measure(&findings.total, name)?.mean;
@@ -29,17 +30,17 @@ fn is_of_started_pods(metric: &str) -> bool {
     families.iter().any(|family| metric.starts_with(family))
 }
 
-/// The share of successes among the requests whose latency a metric is.
+/// Returns the name of the success rate metric for the requests that a latency metric covers.
 pub(crate) fn success_rate_of(metric: &str) -> Option<String> {
-    let of_all_calls = ["slo.", "etcd.write.", "etcd.read.", "api.queue_wait.", "api.watch_lag."];
-    if of_all_calls.iter().any(|family| metric.starts_with(family)) {
+    let cluster_wide = ["slo.", "etcd.write.", "etcd.read.", "api.queue_wait.", "api.watch_lag."];
+    if cluster_wide.iter().any(|family| metric.starts_with(family)) {
         return Some("api.availability".to_owned());
     }
-    // What follows the percentile is a class of API clients, or a phase of the run.
-    let (whose, percentile) = metric.rsplit_once(".latency.")?;
+    // The segment after the percentile is an API client class or a phase of the run.
+    let (prefix, percentile) = metric.rsplit_once(".latency.")?;
     Some(match percentile.split('.').nth(1) {
-        Some(part) => format!("{whose}.availability.{part}"),
-        None => format!("{whose}.availability"),
+        Some(part) => format!("{prefix}.availability.{part}"),
+        None => format!("{prefix}.availability"),
     })
 }
 
@@ -48,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_latency_has_the_success_rate_of_its_own_requests() {
+    fn latency_metrics_map_to_their_success_rates() {
         for (metric, rate) in [
             ("api.latency.p99.kubelet.struck_zone", Some("api.availability.kubelet")),
             ("client.ci.latency.p99", Some("client.ci.availability")),

@@ -1,4 +1,4 @@
-//! Warnings that only the runs can give: a resource that was exhausted, or a verdict that many runs contradict.
+//! Warnings that come from the simulation runs, such as an exhausted resource or a verdict that many runs contradict.
 
 use crate::numbers::show;
 use crate::variants::survivors::success_rate_of;
@@ -9,19 +9,20 @@ use sim_eks::plan::Change;
 use sim_eks::record::{CpuRecord, DetailedRecord, EventKind};
 use sim_study::{Findings, Unit};
 
-/// The share of runs from which their misses qualify an objective that the mean meets. Assumed: one run in five is no outlier.
+/// The fraction of runs that must miss an objective for a warning that only the mean meets it. Assumed: one run in five
+/// is not an outlier.
 const MANY_MISSES: f64 = 0.2;
-/// The kind of the warning about that.
+/// The kind of the warning that an objective is met only on average.
 const MET_ON_AVERAGE: &str = "met_on_average";
 
-/// The kind of the warning that a latency is met by the requests that did not fail.
+/// The kind of the warning that a latency objective is met only by the successful requests.
 const SURVIVORS: &str = "survivors";
-/// The success rate below which the failures would decide a 99th percentile.
+/// The success rate below which failed requests would determine a 99th percentile.
 const FEW_SURVIVORS: f64 = 0.99;
 
 /// The kind of the warning that a change is not complete when the run ends.
 const UNFINISHED_CHANGE: &str = "unfinished_change";
-/// The metrics that time a change, each with its name in a sentence.
+/// The metrics that measure the duration of a change, each with a noun phrase for that change.
 const CHANGES: [(&str, &str); 3] = [
     ("deployments.rollout", "a rollout"),
     ("node_groups.update", "a node group update"),
@@ -29,48 +30,50 @@ const CHANGES: [(&str, &str); 3] = [
 ];
 const CONTROL_PLANE_UPDATE: &str = "control_plane.update";
 
-/// Something that the runs of a plan have shown, and that could change its verdict or its cost.
+/// A finding from a plan's runs that could change its verdict or its cost.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct RunWarning {
-    /// What it is about, for programs: `cpu_overload`, `bandwidth`, `cpu_credits`, `cpu_shortage`, `met_on_average`,
+    /// The machine-readable kind: `cpu_overload`, `bandwidth`, `cpu_credits`, `cpu_shortage`, `met_on_average`,
     /// `survivors`, `unfinished_change` or `measured.fit`.
     pub kind: String,
     /// The warning, without a final period.
     pub text: String,
-    /// The variant or configuration whose runs gave it, if there are several.
+    /// The variant or configuration whose runs produced the warning, if there are several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub configuration: Option<String>,
 }
 
 impl RunWarning {
-    /// The warnings from the runs of a plan. `records` holds one record for each case of the findings.
+    /// Returns the warnings from a plan's runs. `records` holds one record for each case of the findings.
     pub fn of(plan: &Plan, findings: &Findings, records: &[DetailedRecord]) -> Vec<RunWarning> {
         let cpu: Vec<&CpuRecord> = records.iter().filter_map(|record| record.details.cpu.as_ref()).collect();
         let verdict = Verdict::of(&plan.objectives, findings);
-        // A miss is the answer already, and its reason names a shortage of CPU.
+        // A missed objective needs no caveat, and its explanation already names any CPU shortage.
         let judgements = || verdict.objectives.iter().filter(|_| !verdict.missed);
         let misses = judgements().filter_map(many_misses).map(|text| (MET_ON_AVERAGE, text));
-        let failures = judgements().find_map(|it| ignored_failures(it, findings)).map(|text| (SURVIVORS, text));
+        let failures =
+            judgements().find_map(|judgement| ignored_failures(judgement, findings)).map(|text| (SURVIVORS, text));
         let changes = unfinished_changes(plan, findings, records).filter(|_| judgements().next().is_some());
         let changes = changes.map(|text| (UNFINISHED_CHANGE, text));
         let found = changes.chain(misses).chain(failures).chain(crate::cpu::warnings(plan, &cpu, verdict.missed));
         found.map(|(kind, text)| RunWarning { kind: kind.to_owned(), text, configuration: None }).collect()
     }
 
-    /// Whether it qualifies the verdict on an objective, and says nothing else about the runs.
+    /// Returns whether the warning only qualifies the verdict on an objective.
     pub fn is_about_verdict(&self) -> bool {
         [MET_ON_AVERAGE, SURVIVORS, UNFINISHED_CHANGE].contains(&self.kind.as_str())
     }
 
-    /// The same warning as one of a variant or of a row of a study.
+    /// Attributes the warning to a variant or to a row of a study.
     #[must_use]
     pub fn in_configuration(self, name: &str) -> RunWarning {
         RunWarning { configuration: Some(name.to_owned()), ..self }
     }
 }
 
-/// Names the changes that fail or outlast the run without an objective on them. A rollout that is stuck loses no request.
+/// Describes the changes that fail or outlast the run and have no objective. A stuck rollout fails no requests, so it
+/// would go unnoticed.
 fn unfinished_changes<'p>(
     plan: &'p Plan,
     findings: &'p Findings,
@@ -90,8 +93,8 @@ fn unfinished_changes<'p>(
     })
 }
 
-/// Whether the scenario, or the end of support, updates the control plane. The same metric also times the automatic scaling of
-/// the control plane, which nobody waits for.
+/// Returns whether the scenario or the end of version support updates the control plane. The update metric also covers
+/// automatic control plane scaling, which users do not wait for.
 fn updates_control_plane(plan: &Plan, records: &[DetailedRecord]) -> bool {
     let is_update = |change: &Change| {
         matches!(change, Change::UpgradeControlPlane | Change::ChangeTier { .. } | Change::EndpointAccess { .. })
@@ -100,7 +103,8 @@ fn updates_control_plane(plan: &Plan, records: &[DetailedRecord]) -> bool {
         || records.iter().any(|record| record.timeline.iter().any(|event| event.is(EventKind::ControlPlaneUpdate)))
 }
 
-/// Says so if the mean meets an objective that many single runs miss. An incident is one run, not the mean of many.
+/// Returns a warning if the mean meets an objective that many single runs miss. A real incident is one run, not the
+/// mean of many.
 fn many_misses(judgement: &Judgement) -> Option<String> {
     let Judgement { objective, outcome: Judged::Met, estimate: Some(estimate), missed_runs: (missed, runs), .. } =
         judgement
@@ -117,7 +121,7 @@ fn many_misses(judgement: &Judgement) -> Option<String> {
     })
 }
 
-/// Says so if an objective on a latency is met while many of its requests fail.
+/// Returns a warning if a latency objective is met while many of its requests fail.
 fn ignored_failures(judgement: &Judgement, findings: &Findings) -> Option<String> {
     let Judgement { objective, outcome: Judged::Met, .. } = judgement else { return None };
     let succeeded = story::measure(&findings.total, &success_rate_of(&objective.measure)?)?.mean?;

@@ -1,4 +1,4 @@
-//! Why etcd was without a leader.
+//! Diagnoses periods in which etcd had no leader.
 
 use crate::diagnosis::events::{causes, ids};
 use crate::diagnosis::metrics::value;
@@ -7,10 +7,10 @@ use sim_eks::Model;
 use sim_eks::record::{DetailedRecord, EventKind, Fact};
 use sim_kernel::{SimDuration, SimTime};
 
-/// Longer than any election among members that reach each other.
+/// An upper bound on an election among members that can reach each other.
 const ELECTION: SimDuration = SimDuration::from_secs(30);
 
-/// The longest time between two moments in which etcd had no leader. The amount is seconds.
+/// Returns the longest period between `from` and `until` in which etcd had no leader. The amount is in seconds.
 pub(in crate::diagnosis) fn leaderless(
     model: &Model,
     record: &DetailedRecord,

@@ -1,4 +1,4 @@
-//! Who overloads the control plane, and at which priority level.
+//! Finds the client that overloads the control plane, and its priority level.
 
 use crate::diagnosis::metrics::value;
 use crate::diagnosis::{Cause, Part, Stage, Subject};
@@ -10,15 +10,17 @@ use sim_eks::record::{ApiUser, DetailedRecord, EventKind};
 use sim_eks::{Model, Resource};
 use sim_study::Unit;
 
-/// The demand for a resource, as a fraction of its capacity, from which requests queue for it.
+/// The utilization of a resource at which requests start to queue for it.
 const BUSY: f64 = 0.9;
-/// The fraction of the API servers' CPU time from which a client is to blame for an overload.
+/// The minimum fraction of the API servers' CPU time that a client must use to be blamed for an overload.
 const LARGE_USER: f64 = 0.2;
 
-/// The resource of API servers or etcd that came closest to its limit.
+/// Returns the API server or etcd resource with the highest peak utilization.
 fn busiest(record: &DetailedRecord) -> Option<(Resource, f64)> {
     let serving = [Resource::ApiServerCpu, Resource::ApiServerSeats, Resource::ApiServerMemory, Resource::EtcdCpu];
-    let demands = serving.into_iter().filter_map(|of| Some((of, value(record, &format!("limit.{}", of.name()))?)));
+    let demands = serving
+        .into_iter()
+        .filter_map(|resource| Some((resource, value(record, &format!("limit.{}", resource.name()))?)));
     demands.max_by(|(_, one), (_, other)| one.total_cmp(other))
 }
 
@@ -31,13 +33,14 @@ fn has_run_out_of_memory(record: &DetailedRecord) -> bool {
 }
 
 pub(super) fn peak_demand(record: &DetailedRecord) -> Option<String> {
-    busiest(record).map(|(of, demand)| format!("demand for the {} peaks at {}", of.words(), show(Unit::Share, demand)))
+    busiest(record)
+        .map(|(resource, demand)| format!("demand for the {} peaks at {}", resource.words(), show(Unit::Share, demand)))
 }
 
-/// The cause of a metric of rejections or of the demand for a resource, as a part with amount 1.
+/// Returns the cause behind a rejection or utilization metric, as a part with amount 1.
 pub(super) fn of_metric(model: &Model, record: &DetailedRecord, metric: &str) -> Part {
-    let of_controllers = [Resource::Scheduler, Resource::SchedulerClient, Resource::ControllerClients];
-    let part = match of_controllers.into_iter().find(|of| metric.strip_prefix("limit.") == Some(of.name())) {
+    let controller_resources = [Resource::Scheduler, Resource::SchedulerClient, Resource::ControllerClients];
+    let part = match controller_resources.into_iter().find(|of| metric.strip_prefix("limit.") == Some(of.name())) {
         Some(resource) => {
             let text = format!("creating and deleting pods uses the {}", resource.words());
             Part::new(Stage::Queueing, Cause::ControllerRate, Subject::Cluster, 1.0, text)
@@ -47,12 +50,13 @@ pub(super) fn of_metric(model: &Model, record: &DetailedRecord, metric: &str) ->
     if metric.starts_with("limit.") && value(record, metric) < Some(BUSY) { part.ordinary() } else { part }
 }
 
-/// The largest user of the API servers, as a part with amount 1. `full` is the priority level that rejected requests.
+/// Attributes an overload to the heaviest API client, as a part with amount 1. `full` is the priority level that
+/// rejected requests.
 pub(super) fn overload(model: &Model, record: &DetailedRecord, full: Option<Level>) -> Part {
     let users = &record.details.requests.api_users;
     let all: f64 = users.iter().map(|user| user.cpu_s).sum();
     let planned = |user: &ApiUser| model.workloads.iter().find(|client| user.client.as_ref() == Some(&client.name));
-    // A full priority level is the fault of its own clients, however little CPU their requests got.
+    // A full priority level is blamed on its own clients, however little CPU their requests used.
     let is_to_blame = |user: &ApiUser, client| user.cpu_s >= LARGE_USER * all || full == Some(level_of(client));
     let client = users.iter().find_map(|user| planned(user).filter(|client| is_to_blame(user, *client)));
     // Records of earlier versions do not list the users.
@@ -70,9 +74,9 @@ pub(super) fn overload(model: &Model, record: &DetailedRecord, full: Option<Leve
             Part::new(Stage::Queueing, Cause::ApiClientLoad, Subject::Client(client.name.clone()), 1.0, text)
         }
         None => {
-            let who = users.first().map(|user| user.client.as_deref().unwrap_or(user.class.name()));
-            let whose =
-                who.map_or_else(|| "the cluster's own requests".to_owned(), |who| format!("requests from {who}"));
+            let sender = users.first().map(|user| user.client.as_deref().unwrap_or(user.class.name()));
+            let source = sender
+                .map_or_else(|| "the cluster's own requests".to_owned(), |sender| format!("requests from {sender}"));
             let level = full.or_else(|| most_waiting(record));
             let level =
                 level.map_or_else(String::new, |level| format!(", and priority level {} is full", level.name()));
@@ -81,7 +85,7 @@ pub(super) fn overload(model: &Model, record: &DetailedRecord, full: Option<Leve
                 Cause::ControlPlaneCapacity,
                 Subject::Cluster,
                 1.0,
-                format!("{whose} {target}{level}"),
+                format!("{source} {target}{level}"),
             )
         }
     };
@@ -90,7 +94,7 @@ pub(super) fn overload(model: &Model, record: &DetailedRecord, full: Option<Leve
     Part { detail: peak_demand(record), ..part }.resting_on(reached.take(2).map(|event| event.id))
 }
 
-/// The priority level whose requests waited longest for seats, if any waited.
+/// Returns the priority level whose requests waited longest for seats, if any waited.
 fn most_waiting(record: &DetailedRecord) -> Option<Level> {
     let wait = |level: Level| Some((level, value(record, &format!("api.queue_wait.p99.{}", level.name()))?));
     let waits = Level::ALL.into_iter().filter_map(wait).filter(|(_, seconds)| *seconds > 0.0);
@@ -101,10 +105,10 @@ fn level_of(client: &WorkloadClient) -> Level {
     if client.system { Level::WorkloadHigh } else { Level::WorkloadLow }
 }
 
-/// `the LISTs of all pods that node-agent sends from every node`.
+/// Describes a client's requests: `the LISTs of all pods that node-agent sends from every node`.
 fn requests_of(client: &WorkloadClient) -> String {
     let is_narrowed = client.selection != Default::default();
-    let what = match client.does {
+    let verb = match client.does {
         WorkloadCall::List | WorkloadCall::Watch if is_narrowed => "LISTs",
         WorkloadCall::List | WorkloadCall::Watch => "LISTs of all pods",
         WorkloadCall::Get => "GETs",
@@ -114,5 +118,5 @@ fn requests_of(client: &WorkloadClient) -> String {
         Some(replicas) => counted(u64::from(replicas) * u64::from(client.workers), "worker"),
         None => "every node".to_owned(),
     };
-    format!("the {what} that {} sends from {from}", client.name)
+    format!("the {verb} that {} sends from {from}", client.name)
 }

@@ -1,4 +1,4 @@
-//! What blocks a client's network path to the API endpoint.
+//! Diagnoses blocked network paths from clients to the API endpoint.
 
 use crate::diagnosis::{Cause, Part, Stage, Subject, faults};
 use crate::warnings::is_nat_assumed;
@@ -10,11 +10,11 @@ use sim_eks::record::{ApiFailures, Blockage, DetailedRecord};
 use sim_eks::stations::network::Closure;
 use sim_kernel::SimTime;
 
-/// A blocked path, as a part with amount 1.
+/// Returns the cause of a blocked path, as a part with amount 1.
 pub(super) fn blocked(model: &Model, failures: &ApiFailures, blockage: &Blockage) -> Part {
     let outside = failures.client.as_ref().filter(|_| matches!(failures.class, ClientClass::Admin | ClientClass::Ci));
     let subject = outside.map_or(Subject::Cluster, |name| Subject::Client(name.clone()));
-    let who = outside.map_or("nodes", String::as_str);
+    let sender = outside.map_or("nodes", String::as_str);
     let part = |cause, text| Part::new(Stage::Connection, cause, subject.clone(), 1.0, text);
     match blockage {
         Blockage::Setting(closure) => {
@@ -25,61 +25,64 @@ pub(super) fn blocked(model: &Model, failures: &ApiFailures, blockage: &Blockage
                 Closure::Dead { .. } => Cause::Fault,
                 _ => Cause::EndpointAccess,
             };
-            part(cause, format!("{closure}, so {who} cannot reach the API server"))
+            part(cause, format!("{closure}, so {sender} cannot reach the API server"))
         }
         Blockage::NatGateway(zone) => {
-            let (cause, text) = behind_nat_gateway(model, who, zone);
+            let (cause, text) = behind_nat_gateway(model, sender, zone);
             part(cause, text)
         }
         _ => {
             let ttl = show_duration(model.parameters.dns.ttl);
             let text = format!(
-                "{who} cannot reach the API server at its old address, which stays cached for at least the DNS TTL of {ttl}"
+                "{sender} cannot reach the API server at its old address, which stays cached for at least the DNS TTL of {ttl}"
             );
             part(Cause::ClientDnsCache, text)
         }
     }
 }
 
-fn behind_nat_gateway(model: &Model, who: &str, zone: &str) -> (Cause, String) {
+fn behind_nat_gateway(model: &Model, sender: &str, zone: &str) -> (Cause, String) {
     let assumed =
         if is_nat_assumed(model) { "if the NAT gateways are as assumed (no file describes them), " } else { "" };
     match model.cluster.network.nat_gateways.len() {
         1 => (
             Cause::SingleNatGateway,
             format!(
-                "{assumed}{who} cannot reach the API server because the only NAT gateway, in {zone}, is unreachable"
+                "{assumed}{sender} cannot reach the API server because the only NAT gateway, in {zone}, is unreachable"
             ),
         ),
         _ => (
             Cause::EndpointAccess,
             format!(
-                "{assumed}{who} cannot reach the public API endpoint because the NAT gateway in {zone} is unreachable"
+                "{assumed}{sender} cannot reach the public API endpoint because the NAT gateway in {zone} is unreachable"
             ),
         ),
     }
 }
 
-/// The cause of one of a record's closed paths, as a part with amount 1.
+/// Returns the cause of the blocked path `record.closed_ways[index]`, as a part with amount 1.
 pub(in crate::diagnosis) fn closed_way(model: &Model, record: &DetailedRecord, index: usize) -> Part {
-    let way = &record.closed_ways[index];
-    let who = if way.nodes.is_some() { "nodes" } else { &way.from };
-    let is_own = |failures: &&ApiFailures| match way.nodes {
+    let path = &record.closed_ways[index];
+    let sender = if path.nodes.is_some() { "nodes" } else { &path.from };
+    let is_on_path = |failures: &&ApiFailures| match path.nodes {
         Some(_) => failures.class == ClientClass::Kubelet,
-        None => failures.client.as_ref() == Some(&way.from),
+        None => failures.client.as_ref() == Some(&path.from),
     };
-    let own = record.details.requests.api_failures.iter().filter(is_own);
-    let most = own.filter_map(|of| Some((of, of.blocked_by.as_ref()?))).max_by_key(|(of, _)| of.count);
-    let (cause, text) = match (most, record.details.closed_by_nat_gateway.get(&index)) {
-        (_, Some(zone)) => behind_nat_gateway(model, who, zone),
+    let path_failures = record.details.requests.api_failures.iter().filter(is_on_path);
+    let most_frequent = path_failures
+        .filter_map(|entry| Some((entry, entry.blocked_by.as_ref()?)))
+        .max_by_key(|(entry, _)| entry.count);
+    let (cause, text) = match (most_frequent, record.details.closed_by_nat_gateway.get(&index)) {
+        (_, Some(zone)) => behind_nat_gateway(model, sender, zone),
         (Some((failures, blockage)), None) => return blocked(model, failures, blockage),
-        (None, None) => (Cause::Fault, format!("{}, so {who} cannot reach the API server", way.why)),
+        (None, None) => (Cause::Fault, format!("{}, so {sender} cannot reach the API server", path.why)),
     };
-    let subject = if way.nodes.is_some() { Subject::Cluster } else { Subject::Client(way.from.clone()) };
+    let subject = if path.nodes.is_some() { Subject::Cluster } else { Subject::Client(path.from.clone()) };
     Part::new(Stage::Connection, cause, subject, 1.0, text)
 }
 
-/// The commands that a client could not begin since its host had no power. `sent` is the number of its other failures.
+/// Returns a part for the commands that a client never started because its host had no power. `sent` is the number of
+/// its other failures.
 pub(super) fn host_down(model: &Model, record: &DetailedRecord, name: &str, sent: f64) -> Option<Part> {
     let missed = record.places.iter().find(|client| client.name == name)?.failed as f64 - sent;
     let loses_power = |change: &Change| matches!(change, Change::ZonePowerLoss { .. });

@@ -1,4 +1,4 @@
-//! The waits of a record from before the engine recorded them, rebuilt from the last pod of each recovery.
+//! Reconstructs pod waits for records of earlier versions, which store only the last pod of each recovery.
 
 use super::run::Run;
 use sim_eks::record::{
@@ -6,29 +6,30 @@ use sim_eks::record::{
 };
 use std::collections::BTreeMap;
 
-/// One wait for each last pod of the record, in the order of the workloads.
+/// Returns one wait for each last pod in the record, ordered by workload.
 pub(super) fn waits(run: &Run<'_>) -> Vec<WorkloadWaits> {
     let mut all: BTreeMap<usize, WorkloadWaits> = BTreeMap::new();
     for pod in run.record.last_pod.iter().chain(run.record.last_pods.values()) {
         let Some(workload) = run.workload_named(&pod.workload) else { continue };
-        let (own, wait) = (all.entry(workload).or_default(), wait_of(run, workload, pod));
-        if own.waits.iter().all(|known| known.until != wait.until) {
-            own.workload = workload;
-            own.missing_s += super::run::seconds((wait.from(), wait.until));
-            own.pending_at_end = own.pending_at_end.max(pod.missing);
+        let (entry, wait) = (all.entry(workload).or_default(), wait_of(run, workload, pod));
+        if entry.waits.iter().all(|known| known.until != wait.until) {
+            entry.workload = workload;
+            entry.missing_s += super::run::seconds((wait.from(), wait.until));
+            entry.pending_at_end = entry.pending_at_end.max(pod.missing);
             let mut shortage = Shortage::default();
             (shortage.from, shortage.worst_at, shortage.until) = (wait.from(), wait.from(), wait.until);
             (shortage.serving, shortage.wanted) =
                 (run.model.deployments[workload].replicas.saturating_sub(1), run.model.deployments[workload].replicas);
-            own.shortages.push(shortage);
-            own.waits.push(wait);
-            own.rejections = vec![any_rejection(run)];
+            entry.shortages.push(shortage);
+            entry.waits.push(wait);
+            entry.rejections = vec![any_rejection(run)];
         }
     }
     all.into_values().collect()
 }
 
-/// Such a record does not say which filter rejected a pod, or which groups fit it.
+/// Returns a generic scheduling failure, because these records store neither the rejecting filter nor the eligible node
+/// groups.
 fn any_rejection(run: &Run<'_>) -> SchedulingFailure {
     let mut failure = SchedulingFailure::default();
     failure.groups = (0..run.model.cluster.node_groups.len()).collect();
@@ -40,8 +41,8 @@ fn wait_of(run: &Run<'_>, workload: usize, pod: &LastPod) -> PodWait {
     let mut wait = PodWait::default();
     (wait.until, wait.is_unfinished, wait.origin) = (pod.serves.unwrap_or(run.end), pod.serves.is_none(), pod.story);
     let window = (pod.missed_since, wait.until);
-    let is_about_it = |event: &&Fact| run.workload_of(event).is_none_or(|other| other == workload);
-    let first = |kinds: &[EventKind]| kinds.iter().find_map(|kind| run.events_in(*kind, window).find(is_about_it));
+    let is_relevant = |event: &&Fact| run.workload_of(event).is_none_or(|other| other == workload);
+    let first = |kinds: &[EventKind]| kinds.iter().find_map(|kind| run.events_in(*kind, window).find(is_relevant));
     let has_volume = run.model.deployments[workload].control.volume_gib.is_some();
     wait.volume_zone =
         first(&[EventKind::PodBoundToZone]).filter(|_| has_volume).and_then(|_| run.failed_zones(window).next());

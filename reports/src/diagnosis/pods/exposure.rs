@@ -1,4 +1,5 @@
-//! Preconditions: what removed a workload's pods, and why that took so many at once.
+//! Finds the preconditions of a shortage: the trigger that removed a workload's pods, and the reason why it hit so many
+//! at once.
 
 use super::run::Run;
 use super::{memory, obstacles};
@@ -9,12 +10,12 @@ use sim_eks::record::{EventKind, Fact, PodWait, Shortage, WaitPhase, WorkloadWai
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeSet;
 
-/// The time in which the endpoints follow the loss of a pod.
+/// The time for endpoints to reflect the loss of a pod.
 const PROPAGATION: SimDuration = SimDuration::from_secs(2);
-/// Twice the two minutes for which EC2 announces a Spot interruption.
+/// Twice EC2's two-minute Spot interruption notice.
 const TWO_SPOT_NOTICES: SimDuration = SimDuration::from_secs(240);
 
-/// What removed a pod from a working node.
+/// The reason why a pod was removed from a healthy node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Trigger {
     Spot,
@@ -26,27 +27,27 @@ enum Trigger {
     Preemption,
     Memory,
     Disk,
-    /// A fault that strikes pods.
+    /// A fault that targets pods.
     Fault,
 }
 
 /// The replicas that were missing at one moment.
 struct Loss<'w> {
-    /// The workload and the wait of the one that was lost last.
+    /// The waits of the workload whose replica was lost last. `last` is the wait for that replica.
     of: &'w WorkloadWaits,
     last: &'w PodWait,
-    /// Where they had served.
+    /// The node and zone in which each missing replica had been running.
     places: Vec<(u32, ZoneId)>,
     missing: u32,
     wanted: u32,
 }
 
-/// What began a wait, with its event.
-fn trigger<'r>(run: &Run<'r>, of: &WorkloadWaits, wait: &PodWait) -> Option<(Trigger, &'r Fact)> {
+/// Returns the trigger that started a wait, and its event.
+fn trigger<'r>(run: &Run<'r>, waits: &WorkloadWaits, wait: &PodWait) -> Option<(Trigger, &'r Fact)> {
     let first = wait.steps.first()?;
     if first.phase == WaitPhase::Stopping {
         let evictions = [EventKind::MemoryEvicted, EventKind::DiskEvicted];
-        if let Some(event) = run.event_about(of.workload, &evictions, (first.at, first.at)) {
+        if let Some(event) = run.event_about(waits.workload, &evictions, (first.at, first.at)) {
             return Some((if event.is(EventKind::DiskEvicted) { Trigger::Disk } else { Trigger::Memory }, event));
         }
     }
@@ -64,15 +65,15 @@ fn trigger<'r>(run: &Run<'r>, of: &WorkloadWaits, wait: &PodWait) -> Option<(Tri
             | EventKind::KarpenterExpired
             | EventKind::KarpenterRemovesSurplus
             | EventKind::FargatePatch => Trigger::Drain,
-            EventKind::DeploymentUpdated if run.workload_of(event) == Some(of.workload) => Trigger::Rollout,
+            EventKind::DeploymentUpdated if run.workload_of(event) == Some(waits.workload) => Trigger::Rollout,
             EventKind::PodPreempted => Trigger::Preemption,
             EventKind::FaultBegins if drain.is_none() => Trigger::Fault,
-            // Why the node was one too many follows further up.
+            // The reason for the drain may be further up the causal chain.
             EventKind::NodeDrained => {
                 drain = Some((Trigger::Drain, event));
                 continue;
             }
-            // What lies behind these is the story of a node's or pod's arrival.
+            // Earlier events in the chain explain why a node or pod was added, not why it was lost.
             EventKind::NodeReady
             | EventKind::NodeReplacementReady
             | EventKind::NodeReadyAgain
@@ -84,30 +85,33 @@ fn trigger<'r>(run: &Run<'r>, of: &WorkloadWaits, wait: &PodWait) -> Option<(Tri
     drain
 }
 
-/// Whether a wait began with the drain of a node.
-pub(super) fn is_drained(run: &Run<'_>, of: &WorkloadWaits, wait: &PodWait) -> bool {
-    matches!(trigger(run, of, wait), Some((Trigger::Drain | Trigger::Spot, _)))
+/// Returns whether a wait began with a node drain.
+pub(super) fn is_drained(run: &Run<'_>, waits: &WorkloadWaits, wait: &PodWait) -> bool {
+    matches!(trigger(run, waits, wait), Some((Trigger::Drain | Trigger::Spot, _)))
 }
 
-/// The setting that removed a pod, as the precondition of one second of its wait. Faults and the user's own drains are none.
-pub(super) fn avoidable_loss(run: &Run<'_>, of: &WorkloadWaits, wait: &PodWait) -> Option<Part> {
-    let (trigger, event) = trigger(run, of, wait)?;
-    let (name, workload) = (run.name(of.workload), of.workload);
-    let of_cluster = |cause, text: String| Part::new(Stage::Precondition, cause, Subject::Cluster, 1.0, text);
+/// Returns the setting that removed a pod, as a precondition for one second of its wait. Injected faults and manual
+/// drains do not count.
+pub(super) fn avoidable_loss(run: &Run<'_>, waits: &WorkloadWaits, wait: &PodWait) -> Option<Part> {
+    let (trigger, event) = trigger(run, waits, wait)?;
+    let (name, workload) = (run.name(waits.workload), waits.workload);
+    let cluster_part = |cause, text: String| Part::new(Stage::Precondition, cause, Subject::Cluster, 1.0, text);
     let part = match trigger {
         Trigger::Consolidation => {
             let autoscaler =
                 if event.is(EventKind::AutoscalerRemoves) { "the Cluster Autoscaler" } else { "Karpenter" };
-            of_cluster(
+            cluster_part(
                 Cause::Consolidation,
                 format!("{autoscaler} removes underutilized nodes and evicts pods before their replacements are Ready"),
             )
         }
         Trigger::Rebalancing => {
             let text = "an Auto Scaling group rebalances its zones (AZRebalance) and evicts pods before their replacements are Ready";
-            let subject =
-                run.details(event).and_then(|it| it.node_group.clone()).map_or(Subject::Cluster, Subject::NodeGroup);
-            Part { subject, ..of_cluster(Cause::ZoneRebalancing, text.to_owned()).ordinary() }
+            let subject = run
+                .details(event)
+                .and_then(|found| found.node_group.clone())
+                .map_or(Subject::Cluster, Subject::NodeGroup);
+            Part { subject, ..cluster_part(Cause::ZoneRebalancing, text.to_owned()).ordinary() }
         }
         Trigger::Rollout => rollout_strategy(run, workload),
         Trigger::Preemption => {
@@ -116,9 +120,10 @@ pub(super) fn avoidable_loss(run: &Run<'_>, of: &WorkloadWaits, wait: &PodWait) 
             run.part_of(workload, Stage::Precondition, Cause::Preemption, text)
         }
         Trigger::Memory => memory::cause_of(run, event),
-        Trigger::Disk => {
-            of_cluster(Cause::DiskPressure, "node disks fill up (DiskPressure), so the kubelets evict pods".to_owned())
-        }
+        Trigger::Disk => cluster_part(
+            Cause::DiskPressure,
+            "node disks fill up (DiskPressure), so the kubelets evict pods".to_owned(),
+        ),
         Trigger::Spot | Trigger::Drain | Trigger::Fault => return None,
     };
     Some(as_precondition(run, workload, part.resting_on(run.chain_ids(Some(event.id)))))
@@ -136,29 +141,36 @@ fn rollout_strategy(run: &Run<'_>, workload: usize) -> Part {
         true => format!("{name} uses the Recreate strategy, which stops all old pods before it starts a new one"),
         false => format!("a rollout of {name} stops old pods before their replacements are Ready (maxUnavailable)"),
     };
-    let is_default = planned.control.max_unavailable.is_none() && rollout.is_none_or(|it| it.max_unavailable.is_none());
+    let is_default =
+        planned.control.max_unavailable.is_none() && rollout.is_none_or(|found| found.max_unavailable.is_none());
     Part {
         is_ordinary: is_default && !is_recreated,
         ..run.part_of(workload, Stage::Precondition, Cause::RolloutStrategy, text)
     }
 }
 
-/// The preconditions of one second of an outage that began at a time.
+/// Returns the preconditions for one second of an outage that began at `at`.
 pub(super) fn of_outage(run: &Run<'_>, workloads: &[&WorkloadWaits], at: SimTime, replicas: u32) -> Vec<Part> {
     loss_at(workloads, at, replicas, replicas).map(|loss| preconditions(run, &loss, at)).unwrap_or_default()
 }
 
-/// The preconditions of the worst moment of a shortage.
-pub(super) fn of_shortage(run: &Run<'_>, of: &WorkloadWaits, shortage: &Shortage) -> Vec<Part> {
-    let loss = loss_at(&[of], shortage.worst_at, shortage.wanted.saturating_sub(shortage.serving), shortage.wanted);
+/// Returns the preconditions at the worst moment of a shortage.
+pub(super) fn of_shortage(run: &Run<'_>, waits: &WorkloadWaits, shortage: &Shortage) -> Vec<Part> {
+    let loss = loss_at(&[waits], shortage.worst_at, shortage.wanted.saturating_sub(shortage.serving), shortage.wanted);
     loss.map(|loss| preconditions(run, &loss, shortage.worst_at)).unwrap_or_default()
 }
 
-fn loss_at<'w>(workloads: &[&'w WorkloadWaits], at: SimTime, missing: u32, wanted: u32) -> Option<Loss<'w>> {
-    let all = workloads.iter().flat_map(|of| of.waits.iter().map(move |wait| (*of, wait)));
+fn loss_at<'w>(workloads: &[&'w WorkloadWaits], at: SimTime, missing: u32, desired: u32) -> Option<Loss<'w>> {
+    let all = workloads.iter().flat_map(|waits| waits.waits.iter().map(move |wait| (*waits, wait)));
     let open: Vec<_> = all.filter(|(_, wait)| wait.from() <= at + PROPAGATION && wait.until > at).collect();
-    let (of, last) = *open.iter().max_by_key(|(_, wait)| (wait.lost_on.is_some(), wait.from()))?;
-    Some(Loss { of, last, places: open.iter().filter_map(|(_, wait)| wait.lost_on).collect(), missing, wanted })
+    let (waits, last) = *open.iter().max_by_key(|(_, wait)| (wait.lost_on.is_some(), wait.from()))?;
+    Some(Loss {
+        of: waits,
+        last,
+        places: open.iter().filter_map(|(_, wait)| wait.lost_on).collect(),
+        missing,
+        wanted: desired,
+    })
 }
 
 fn preconditions(run: &Run<'_>, loss: &Loss<'_>, at: SimTime) -> Vec<Part> {
@@ -184,7 +196,7 @@ fn preconditions(run: &Run<'_>, loss: &Loss<'_>, at: SimTime) -> Vec<Part> {
         {
             of_drain(run, loss, drain)
         }
-        // Nodes that all lose the API at once would have taken any placement down.
+        // If all nodes lose the API server at once, no pod placement would have helped.
         _ if is_cut_off => Vec::new(),
         // The last replica was not lost, so the placement is not to blame.
         _ if loss.wanted > 1 && obstacles::kubelet_failover(run, loss.last).is_some() => Vec::new(),
@@ -214,7 +226,7 @@ fn preconditions(run: &Run<'_>, loss: &Loss<'_>, at: SimTime) -> Vec<Part> {
 }
 
 impl Loss<'_> {
-    /// `both replicas`, `all 3 replicas`, `2 of the 3 replicas`.
+    /// Formats the number of missing replicas: `both replicas`, `all 3 replicas`, `2 of the 3 replicas`.
     fn replicas(&self) -> String {
         match (self.missing >= self.wanted, self.wanted) {
             (true, 2) => "both replicas".to_owned(),
@@ -233,7 +245,7 @@ fn single_replica(run: &Run<'_>, loss: &Loss<'_>, circumstance: &str) -> Part {
     run.part_of(loss.of.workload, Stage::Precondition, Cause::SingleReplica, text)
 }
 
-/// Why the failure of a zone or of some nodes took so many replicas.
+/// Explains why a zone or node failure took out so many replicas.
 fn placement(run: &Run<'_>, loss: &Loss<'_>, at: SimTime) -> Option<Part> {
     let (workload, name, replicas) = (loss.of.workload, run.name(loss.of.workload), loss.replicas());
     let (_, zone) = *loss.places.first()?;
@@ -258,20 +270,20 @@ fn placement(run: &Run<'_>, loss: &Loss<'_>, at: SimTime) -> Option<Part> {
     Some(Part { is_ordinary, ..run.part_of(workload, Stage::Precondition, Cause::ReplicasOnOneNode, text) })
 }
 
-/// Why a drain evicted so many replicas at once.
+/// Explains why a drain evicted so many replicas at once.
 fn of_drain(run: &Run<'_>, loss: &Loss<'_>, drain: Trigger) -> Vec<Part> {
     let (workload, name, replicas) = (loss.of.workload, run.name(loss.of.workload), loss.replicas());
-    let who = match drain {
+    let actor = match drain {
         Trigger::Spot => "a Spot interruption",
         Trigger::Consolidation => "the node autoscaler",
         Trigger::Rebalancing => "zone rebalancing",
         _ => "node maintenance",
     };
     if loss.wanted == 1 {
-        return vec![single_replica(run, loss, &format!(", and {who} drains its node"))];
+        return vec![single_replica(run, loss, &format!(", and {actor} drains its node"))];
     }
     let nodes = if loss.nodes() == 1 { "the node" } else { "the nodes" };
-    let drained = format!("{who} drains {nodes} with {replicas} of {name}");
+    let drained = format!("{actor} drains {nodes} with {replicas} of {name}");
     let budget = match loss.of.has_disruption_budget {
         true => "whose PodDisruptionBudget allows that",
         false => "which has no PodDisruptionBudget",
@@ -279,7 +291,8 @@ fn of_drain(run: &Run<'_>, loss: &Loss<'_>, drain: Trigger) -> Vec<Part> {
     let unprotected =
         run.part_of(workload, Stage::Precondition, Cause::NoDisruptionBudget, format!("{drained}, {budget}"));
     let is_ordinary = loss.missing == 1 || loss.of.has_disruption_budget && 2 * loss.missing < loss.wanted;
-    // A budget keeps a pod only until EC2 takes its instance, which is less than half of such a wait.
+    // A PodDisruptionBudget protects a pod only until EC2 reclaims its instance, which covers less than half of such a
+    // wait.
     let outlasts_notice =
         drain == Trigger::Spot && loss.last.until.saturating_since(loss.last.from()) > TWO_SPOT_NOTICES;
     let mut parts = vec![Part { is_ordinary: is_ordinary || outlasts_notice, ..unprotected }];

@@ -1,4 +1,4 @@
-//! Why containers were OOM-killed and pods evicted for memory.
+//! Diagnoses OOM kills and memory pressure evictions.
 
 use super::phases::of_cluster;
 use super::run::Run;
@@ -6,7 +6,7 @@ use crate::diagnosis::{Cause, Part, Stage};
 use sim_eks::plan::Disturbance;
 use sim_eks::record::{EventKind, Fact};
 
-/// The parts of `memory.killed` or `memory.evicted`. Amounts are containers or pods.
+/// Returns the parts of `memory.killed` or `memory.evicted`. Amounts are container or pod counts.
 pub(super) fn counted(run: &Run<'_>, metric: &str) -> Vec<Part> {
     let kinds: &[EventKind] = if metric == "memory.killed" {
         &[EventKind::MemoryLimit, EventKind::MemoryNoneLeft]
@@ -17,7 +17,7 @@ pub(super) fn counted(run: &Run<'_>, metric: &str) -> Vec<Part> {
     events.map(|event| cause_of(run, event).scaled(event.count as f64)).collect()
 }
 
-/// The limit or the request behind an OOM kill or an eviction.
+/// Returns the memory limit or request that caused an OOM kill or an eviction.
 pub(super) fn cause_of(run: &Run<'_>, event: &Fact) -> Part {
     let victim = run.workload_of(event).filter(|victim| *victim < run.model.deployments.len());
     let part = match victim.filter(|_| event.is(EventKind::MemoryLimit)) {
@@ -43,7 +43,8 @@ fn at_limit(run: &Run<'_>, workload: usize, event: &Fact) -> Part {
     run.part_of(workload, Stage::Other, Cause::MemoryLimit, text)
 }
 
-/// Blames the workload that leaks, or else the one that uses most beyond its request. That need not be the victim.
+/// Blames the workload that leaks memory, or else the one that exceeds its request the most. That may not be the
+/// victim.
 fn node_without_memory(run: &Run<'_>, victim: Option<usize>, event: &Fact) -> Part {
     let workloads = &run.model.deployments;
     let excess = |index: usize| {

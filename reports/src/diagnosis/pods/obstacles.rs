@@ -1,4 +1,4 @@
-//! The causes behind timeline events that hold pods up: the API, admission, AWS and the autoscalers.
+//! Finds the causes of timeline events that block pods: API outages, admission, AWS errors and the node autoscalers.
 
 use super::phases::of_cluster;
 use super::run::{Run, Window, overlap, recurs_for, seconds};
@@ -8,12 +8,13 @@ use sim_eks::plan::{AwsService, Disturbance};
 use sim_eks::record::{ClosedWay, EventKind, Fact, PodWait, SUBNET_IS_FULL, WaitPhase};
 use sim_kernel::SimDuration;
 
-/// How long the Cluster Autoscaler and Karpenter leave a node group or an instance type alone after a refusal, at least.
+/// The minimum time for which the Cluster Autoscaler and Karpenter back off from a node group or instance type after a
+/// failed launch.
 const BACKOFF: SimDuration = SimDuration::from_secs(180);
-/// The longest time for which the failover of a kubelet leaves its node NotReady, in seconds. Assumed.
+/// The longest time for which a node stays NotReady while its kubelet fails over, in seconds. Assumed.
 const FAILOVER_S: f64 = 60.0;
 
-/// Whether an event recurs through a third of a window. What recurs only briefly is no obstacle.
+/// Returns whether an event recurs for more than a third of a window. Briefer events do not count as blockers.
 fn persists(event: &Fact, window: Window) -> bool {
     3.0 * recurs_for(event, window) > seconds(window)
 }
@@ -22,34 +23,35 @@ fn of_event(run: &Run<'_>, cause: Cause, event: &Fact) -> Part {
     of_cluster(cause, &event.text).resting_on(run.chain_ids(Some(event.id)))
 }
 
-/// An event as a consequence of the injected fault, in the words of that fault.
+/// Attributes an event to the injected fault that caused it, using the fault's description.
 fn of_fault(run: &Run<'_>, event: &Fact) -> Part {
     let fault = run.chain(Some(event.id)).find(|event| event.is(EventKind::FaultBegins)).unwrap_or(event);
     of_cluster(Cause::Fault, &fault.text).resting_on(run.chain_ids(Some(event.id)))
 }
 
-/// What kept etcd or the nodes of healthy zones from working for more than half of a window.
+/// Returns the cause if etcd had no leader, or nodes in healthy zones had no API access, for more than half of
+/// `window`.
 pub(super) fn api_outage(run: &Run<'_>, window: Window) -> Option<Part> {
     let has_long_election = run.value("etcd.election").is_some_and(|longest| 2.0 * longest > seconds(window));
     let leaderless = has_long_election.then(|| api::leaderless(run.model, run.record, window.0, window.1)).flatten();
     if let Some(part) = leaderless.filter(|part| 2.0 * part.amount > seconds(window)) {
         return Some(Part { amount: 1.0, impact: 1.0, ..part });
     }
-    let closed_for = |way: &ClosedWay| -> f64 {
-        let closed = way.closed.iter().filter_map(|(from, until)| overlap((*from, until.unwrap_or(run.end)), window));
+    let closed_for = |path: &ClosedWay| -> f64 {
+        let closed = path.closed.iter().filter_map(|(from, until)| overlap((*from, until.unwrap_or(run.end)), window));
         closed.map(seconds).sum()
     };
-    let is_of_healthy_zone =
-        |way: &ClosedWay| way.nodes.as_ref().is_some_and(|nodes| !run.has_failed(nodes.zone, window));
-    let mut ways = run.record.closed_ways.iter().enumerate().filter(|(_, way)| is_of_healthy_zone(way));
-    let (index, _) = ways.find(|(_, way)| 2.0 * closed_for(way) > seconds(window))?;
+    let is_from_healthy_zone =
+        |path: &ClosedWay| path.nodes.as_ref().is_some_and(|nodes| !run.has_failed(nodes.zone, window));
+    let mut paths = run.record.closed_ways.iter().enumerate().filter(|(_, path)| is_from_healthy_zone(path));
+    let (index, _) = paths.find(|(_, path)| 2.0 * closed_for(path) > seconds(window))?;
     let effects = [EventKind::NodeNotReadyFalsely, EventKind::EvictionsStop];
     let events =
         effects.into_iter().filter_map(|kind| run.events(kind).first()).flat_map(|event| run.chain_ids(Some(event.id)));
     Some(api::closed_way(run.model, run.record, index).resting_on(events))
 }
 
-/// Why the kubelets' requests failed, if that made most running nodes NotReady and cost this wait its pod.
+/// Returns the cause of failed kubelet requests, if they made most running nodes NotReady and started this wait.
 pub(super) fn rejected_kubelets(run: &Run<'_>, wait: &PodWait) -> Option<Part> {
     let first =
         wait.steps.first().filter(|step| matches!(step.phase, WaitPhase::TaintQueue | WaitPhase::Toleration))?;
@@ -58,7 +60,7 @@ pub(super) fn rejected_kubelets(run: &Run<'_>, wait: &PodWait) -> Option<Part> {
     run.kubelet_failure.get_or_init(|| api::main_cause(run.model, run.record, ClientClass::Kubelet)).clone()
 }
 
-/// The failover of a kubelet, if a wait is only the brief time in which its node is NotReady although another zone has failed.
+/// Returns a failover part if the wait is only a brief NotReady period of a node while another zone has failed.
 pub(super) fn kubelet_failover(run: &Run<'_>, wait: &PodWait) -> Option<Part> {
     let is_on_unready_node = |phase| matches!(phase, WaitPhase::TaintQueue | WaitPhase::Toleration);
     let first = wait.steps.first().filter(|step| is_on_unready_node(step.phase))?;
@@ -81,7 +83,7 @@ fn failed_nat_gateway(run: &Run<'_>, zone: &str) -> Part {
     )
 }
 
-/// Why a pod or a node could not reach an AWS service, by the event that says so.
+/// Returns the reason why a pod or node could not reach an AWS service, given the event that reports it.
 pub(super) fn aws_unreachable(run: &Run<'_>, event: &Fact) -> Part {
     let details = run.details(event);
     let window = (event.first, event.last);
@@ -96,16 +98,16 @@ pub(super) fn aws_unreachable(run: &Run<'_>, event: &Fact) -> Part {
     } else {
         let is_after_change = run.chain(Some(event.id)).any(|event| event.is(EventKind::VpcChange));
         let cause = if is_after_change { Cause::SecurityGroup } else { Cause::MissingVpcEndpoint };
-        let is_of_pod = event.is(EventKind::PodNoService);
+        let is_pod_event = event.is(EventKind::PodNoService);
         of_cluster(
             cause,
-            details.and_then(|details| details.reason.as_deref()).filter(|_| is_of_pod).unwrap_or(&event.text),
+            details.and_then(|details| details.reason.as_deref()).filter(|_| is_pod_event).unwrap_or(&event.text),
         )
     };
     part.resting_on(run.chain_ids(Some(event.id)))
 }
 
-/// What refused the creation of a workload's pods during a window.
+/// Returns the reason why a workload's pods could not be created during `window`.
 pub(super) fn refused_creation(run: &Run<'_>, workload: usize, window: Window) -> Option<Part> {
     if let Some(event) = run.event_about(workload, &[EventKind::PodOverQuota], window) {
         let namespace = run.model.namespace_of(workload);
@@ -117,14 +119,15 @@ pub(super) fn refused_creation(run: &Run<'_>, workload: usize, window: Window) -
         part.detail = run
             .details(event)
             .and_then(|details| details.reason.as_ref())
-            .map(|it| format!("the API server returned \"{it}\""));
+            .map(|found| format!("the API server returned \"{found}\""));
         return Some(Part { predates_fault, ..part.defined_at(quota.map_or("", |quota| &quota.source)) });
     }
     let unanswered = run.events_in(EventKind::WebhookUnanswered, window).max_by_key(|event| event.count);
     let all_unanswered: f64 =
         run.events_in(EventKind::WebhookUnanswered, window).map(|event| recurs_for(event, window)).sum();
-    if let Some(part) =
-        unanswered.filter(|_| 4.0 * all_unanswered > seconds(window)).and_then(|it| closed_webhook(run, it, window))
+    if let Some(part) = unanswered
+        .filter(|_| 4.0 * all_unanswered > seconds(window))
+        .and_then(|found| closed_webhook(run, found, window))
     {
         return Some(part);
     }
@@ -132,12 +135,13 @@ pub(super) fn refused_creation(run: &Run<'_>, workload: usize, window: Window) -
     Some(of_event(run, Cause::EtcdQuota, full))
 }
 
-/// The webhook that fails closed and did not answer: one whose own pods were missing, if there are several.
+/// Returns a part for the unresponsive webhook that fails closed. If there are several, it prefers one whose own pods
+/// were missing.
 fn closed_webhook(run: &Run<'_>, event: &Fact, window: Window) -> Option<Part> {
     let ignores_all = run.model.parameters.webhook.ignore_failures;
     let closed = run.model.webhooks.iter().filter(|webhook| !webhook.ignores_failure && !ignores_all);
     let lacked_pods = |workload: usize| {
-        let mut shortages = run.waits_of(workload).into_iter().flat_map(|own| &own.shortages);
+        let mut shortages = run.waits_of(workload).into_iter().flat_map(|waits| &waits.shortages);
         shortages.any(|shortage| shortage.serving == 0 && overlap((shortage.from, shortage.until), window).is_some())
     };
     let name = &closed.min_by_key(|webhook| !webhook.deployment.is_some_and(lacked_pods))?.name;
@@ -146,15 +150,15 @@ fn closed_webhook(run: &Run<'_>, event: &Fact, window: Window) -> Option<Part> {
     Some(part.resting_on(run.chain_ids(Some(event.id))))
 }
 
-/// Why a pod's node had no IP address for it.
+/// Returns the reason why a node had no IP address for a pod.
 pub(super) fn no_address(run: &Run<'_>, event: &Fact, window: Window) -> Part {
     let before = (run.measured().0.min(window.0), window.1);
-    let behind = run.event(event.cause);
+    let cause_event = run.event(event.cause);
     if let Some(unreached) = run.events_in(EventKind::Ec2Unreached, window).next() {
         return aws_unreachable(run, unreached);
     }
-    if let Some(short) = behind
-        .filter(|it| it.is(EventKind::SubnetShort))
+    if let Some(short) = cause_event
+        .filter(|found| found.is(EventKind::SubnetShort))
         .or_else(|| run.events_in(EventKind::SubnetShort, before).next())
     {
         let part =
@@ -172,7 +176,7 @@ pub(super) fn no_address(run: &Run<'_>, event: &Fact, window: Window) -> Part {
     }
 }
 
-/// Why a pod's image could not be pulled.
+/// Returns the reason why a pod's image could not be pulled.
 pub(super) fn no_image(run: &Run<'_>, workload: usize, event: &Fact) -> Part {
     match event.event_kind() {
         Some(EventKind::PodNoService) => aws_unreachable(run, event),
@@ -185,7 +189,7 @@ pub(super) fn no_image(run: &Run<'_>, workload: usize, event: &Fact) -> Part {
     }
 }
 
-/// What kept new nodes of some groups from coming during a window.
+/// Returns the reason why `groups` could not add nodes during `window`.
 pub(super) fn no_new_nodes(run: &Run<'_>, window: Window, groups: &[usize]) -> Option<Part> {
     let lasting = |kind| run.events_in(kind, window).find(|event| persists(event, window));
     let since_backoff = (window.0 - BACKOFF.min(window.0.saturating_since(sim_kernel::SimTime::ZERO)), window.1);
@@ -218,7 +222,8 @@ fn idle_autoscaler(run: &Run<'_>, event: &Fact) -> Part {
         return aws_unreachable(run, event);
     }
     let planned = run.model.autoscaler.as_ref();
-    let text = format!("{} is itself down, so no node is added", planned.map_or("the autoscaler", |it| it.name()));
+    let text =
+        format!("{} is itself down, so no node is added", planned.map_or("the autoscaler", |found| found.name()));
     let part = match planned.and_then(|autoscaler| autoscaler.deployment) {
         Some(workload) => run.part_of(workload, Stage::Other, Cause::AutoscalerUnavailable, text),
         None => of_cluster(Cause::AutoscalerUnavailable, text),
@@ -226,7 +231,8 @@ fn idle_autoscaler(run: &Run<'_>, event: &Fact) -> Part {
     part.resting_on(run.chain_ids(Some(event.id)))
 }
 
-/// Why EC2 refused a launch of one of some groups; `None` if it was another group, or only the failed zone was tried.
+/// Returns the reason why EC2 rejected a launch in one of `groups`; `None` for other groups, or if only the failed zone
+/// was tried.
 fn refused_launch(run: &Run<'_>, event: &Fact, groups: &[usize]) -> Option<Part> {
     let index = run.group_of(event).filter(|group| groups.contains(group))?;
     let group = &run.model.cluster.node_groups[index];
@@ -255,7 +261,7 @@ fn refused_launch(run: &Run<'_>, event: &Fact, groups: &[usize]) -> Option<Part>
     Some(part.resting_on(run.chain_ids(Some(event.id))))
 }
 
-/// What kept Fargate from launching a micro-VM during a window.
+/// Returns the reason why Fargate could not launch a micro-VM during `window`.
 pub(super) fn no_micro_vm(run: &Run<'_>, workload: usize, window: Window) -> Option<Part> {
     const OBSTACLES: [(EventKind, Cause); 3] = [
         (EventKind::FargateQuota, Cause::AwsQuota),
@@ -265,13 +271,14 @@ pub(super) fn no_micro_vm(run: &Run<'_>, workload: usize, window: Window) -> Opt
     if let Some(event) = run.event_about(workload, &[EventKind::FargateNoSize], window) {
         return Some(run.part_of(workload, Stage::Other, Cause::NoSpareCapacity, &event.text).resting_on([event.id]));
     }
-    let is_meant =
+    let is_blocking =
         |event: &&Fact| persists(event, window) || event.is(EventKind::FargateThrottled) && seconds(window) > 90.0;
-    let of_kind = |(kind, cause)| run.events_in(kind, window).find(is_meant).map(|event| of_event(run, cause, event));
-    OBSTACLES.into_iter().find_map(of_kind)
+    let part_for_kind =
+        |(kind, cause)| run.events_in(kind, window).find(is_blocking).map(|event| of_event(run, cause, event));
+    OBSTACLES.into_iter().find_map(part_for_kind)
 }
 
-/// The taint that kept pods off some nodes in the middle of a window.
+/// Returns a part for the taint that kept pods off nodes at the midpoint of `window`.
 pub(super) fn taint_in_force(run: &Run<'_>, window: Window) -> Option<Part> {
     let middle = window.0 + window.1.saturating_since(window.0) / 2;
     let so_far = |kinds: [EventKind; 2]| {

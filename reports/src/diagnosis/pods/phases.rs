@@ -1,4 +1,4 @@
-//! The cause of each phase of a wait, and whether a healthy cluster has it too.
+//! Finds the cause of each phase of a wait, and decides whether its length is normal for a healthy cluster.
 
 use super::run::{Run, Window};
 use super::spans::Span;
@@ -9,17 +9,17 @@ use sim_eks::quantity::show_duration;
 use sim_eks::record::{EventKind, WaitPhase};
 use sim_kernel::SimDuration;
 
-// A phase is ordinary up to these lengths. They are assumed, and decide only the order and the wording of causes.
-/// The `tolerationSeconds` that admission gives every pod.
+// A phase counts as ordinary up to these lengths. They are assumed, and affect only the order and wording of causes.
+/// The `tolerationSeconds` that the DefaultTolerationSeconds admission plugin gives every pod.
 const DEFAULT_TOLERATION: SimDuration = SimDuration::from_secs(300);
-/// The taint queue of six nodes, a start, or the attachment of a volume.
+/// The normal time to taint six nodes, start a pod, or attach a volume, in seconds.
 const USUAL_S: f64 = 60.0;
-/// An image pull, or the default grace period with the kubelet's reports.
+/// The normal time for an image pull, or for the default grace period plus kubelet status updates, in seconds.
 const SHORT_S: f64 = 40.0;
-/// A step that takes only requests to the API.
+/// The normal time for a step that consists only of API requests, in seconds.
 const PROMPT_S: f64 = 15.0;
 
-/// The causes of one second of a phase: one in its stage, and perhaps a precondition.
+/// Returns the causes for one second of a phase: one in the phase's stage, and possibly a precondition.
 pub(super) fn causes(run: &Run<'_>, span: &Span<'_>) -> Vec<Part> {
     let outage = || obstacles::api_outage(run, span.window).or_else(|| obstacles::rejected_kubelets(run, span.wait));
     let outage = needs_api(span).then(outage).flatten();
@@ -58,14 +58,14 @@ fn stage_of(phase: WaitPhase) -> Stage {
     }
 }
 
-/// Whether an outage of the API could be what made a phase long.
+/// Returns whether an API outage could explain the length of a phase.
 fn needs_api(span: &Span<'_>) -> bool {
-    let runs_on_its_own = matches!(
+    let is_api_independent = matches!(
         span.step.phase,
         WaitPhase::Gated | WaitPhase::ImagePull | WaitPhase::Restarting | WaitPhase::Unresponsive | WaitPhase::Starting
     );
     let usual = if span.step.phase == WaitPhase::Detection { 2.0 * USUAL_S } else { PROMPT_S };
-    !runs_on_its_own && span.length() > usual
+    !is_api_independent && span.length() > usual
 }
 
 fn cause(run: &Run<'_>, span: &Span<'_>) -> Part {
@@ -114,12 +114,12 @@ fn cause(run: &Run<'_>, span: &Span<'_>) -> Part {
     }
 }
 
-/// A part of one second whose subject is the cluster. [`causes`] sets its stage.
+/// Creates a one-second part whose subject is the cluster. [`causes`] sets its stage.
 pub(super) fn of_cluster(cause: Cause, text: impl Into<String>) -> Part {
     Part::new(Stage::Other, cause, Subject::Cluster, 1.0, text)
 }
 
-/// The same for the workload that waits.
+/// Creates a one-second part whose subject is the waiting workload.
 pub(super) fn own(run: &Run<'_>, span: &Span<'_>, cause: Cause, text: impl Into<String>) -> Part {
     run.part_of(span.workload(), Stage::Other, cause, text)
 }
@@ -128,7 +128,7 @@ pub(super) fn ordinary_up_to(seconds: f64, span: &Span<'_>, part: Part) -> Part 
     Part { is_ordinary: span.length() <= seconds, ..part }
 }
 
-/// The fault that struck the pod, in the timeline's words.
+/// Returns a part for the fault that affected the pod, with the text of its timeline event.
 fn injected_fault(run: &Run<'_>, span: &Span<'_>) -> Part {
     let begun = run.events(EventKind::FaultBegins).iter().copied().rfind(|fault| fault.first <= span.window.1);
     match begun.or_else(|| run.chain(span.wait.origin).last()) {
@@ -181,7 +181,8 @@ fn toleration(run: &Run<'_>, span: &Span<'_>) -> Part {
         }
         None => format!("{name} pods tolerate an unreachable node indefinitely, so they are never evicted"),
     };
-    // A long toleration costs nothing where the Node is deleted, or comes back, before the default would have ended.
+    // A long toleration is harmless if the Node is deleted or recovers before the default toleration would have
+    // expired.
     let usual = if span.wait.is_unfinished && span.next_phase().is_none() {
         0.0
     } else {
@@ -205,7 +206,7 @@ fn termination(run: &Run<'_>, span: &Span<'_>) -> Part {
     ordinary_up_to(SHORT_S, span, own(run, span, Cause::TerminationGracePeriod, text))
 }
 
-/// Why a workload's controller created no pod during a window.
+/// Returns the reason why a workload's controller created no pod during `window`.
 pub(super) fn creation(run: &Run<'_>, workload: usize, window: Window) -> Part {
     let seconds = super::run::seconds(window);
     let refusal = (seconds > 2.0).then(|| obstacles::refused_creation(run, workload, window)).flatten();
@@ -216,8 +217,8 @@ pub(super) fn creation(run: &Run<'_>, workload: usize, window: Window) -> Part {
 }
 
 fn attachment(run: &Run<'_>, span: &Span<'_>) -> Part {
-    let held_up_by = run.event(span.step.event).filter(|event| event.last >= span.window.0);
-    if let Some(event) = held_up_by.filter(|event| event.is(EventKind::PodNoAddress)) {
+    let blocker = run.event(span.step.event).filter(|event| event.last >= span.window.0);
+    if let Some(event) = blocker.filter(|event| event.is(EventKind::PodNoAddress)) {
         return ordinary_up_to(PROMPT_S, span, obstacles::no_address(run, event, span.window));
     }
     let planned = &run.model.deployments[span.workload()];
@@ -270,10 +271,10 @@ fn start(run: &Run<'_>, span: &Span<'_>) -> Part {
         let stalls = |fault: &Disturbance| {
             matches!(fault, Disturbance::PausedVolumes(_) | Disturbance::PortBlackhole(_) | Disturbance::Latency(..))
         };
-        let held_up = (no_credentials.map(|event| obstacles::aws_unreachable(run, event)))
+        let blocker = (no_credentials.map(|event| obstacles::aws_unreachable(run, event)))
             .or_else(|| cpu::shortage(run.model, run.record, workload))
             .or_else(|| run.fault_in(span.window, stalls).map(|fault| of_cluster(Cause::Fault, fault)));
-        if let Some(part) = held_up {
+        if let Some(part) = blocker {
             return part;
         }
     }
@@ -284,17 +285,18 @@ fn start(run: &Run<'_>, span: &Span<'_>) -> Part {
     ordinary_up_to(USUAL_S, span, own(run, span, Cause::StartupTime, text))
 }
 
-/// The cause of the restarts of the pod that had most. The amount is `restarts`.
+/// Returns the cause of the restarts of the most-restarted pod, with amount `restarts`.
 pub(super) fn restarts(run: &Run<'_>, restarts: f64) -> Vec<Part> {
-    let all = run.all_waits().into_iter().flat_map(|of| of.waits.iter().flat_map(move |wait| Span::all(of, wait)));
-    // The pauses between restarts double, so the longest wait is that of the pod with most.
+    let all =
+        run.all_waits().into_iter().flat_map(|waits| waits.waits.iter().flat_map(move |wait| Span::all(waits, wait)));
+    // The restart backoff doubles each time, so the pod with the longest wait has the most restarts.
     let longest =
         all.filter(|span| span.step.phase == WaitPhase::Restarting).max_by(|a, b| a.seconds.total_cmp(&b.seconds));
     let parts = longest.map(|span| causes(run, &span)).unwrap_or_default();
     parts.into_iter().map(|part| part.scaled(restarts)).collect()
 }
 
-/// Why a container is restarted or unready.
+/// Returns the reason why a container is restarted or unready.
 fn failing_container(run: &Run<'_>, span: &Span<'_>) -> Part {
     const RESTARTS: [EventKind; 5] = [
         EventKind::PodProbeFailed,
@@ -318,8 +320,8 @@ fn failing_container(run: &Run<'_>, span: &Span<'_>) -> Part {
     let part = match event.event_kind() {
         Some(EventKind::PodProbeFailed) => {
             let readiness = run.model.deployments[workload].control.start.readiness;
-            let needs =
-                readiness.map_or_else(String::new, |it| format!(", which takes {}", show_duration(it.answers_after)));
+            let needs = readiness
+                .map_or_else(String::new, |probe| format!(", which takes {}", show_duration(probe.answers_after)));
             let text = format!("a liveness or startup probe kills {name} before it has started{needs}");
             let part = cpu::shortage(run.model, run.record, workload)
                 .unwrap_or_else(|| own(run, span, Cause::LivenessProbe, text));

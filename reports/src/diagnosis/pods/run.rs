@@ -1,4 +1,4 @@
-//! One run, indexed for the questions that a diagnosis of its pods asks.
+//! Indexes the record of one run for the queries that pod diagnosis needs.
 
 use super::earlier;
 use crate::diagnosis::{Cause, Part, Stage, Subject, events};
@@ -10,10 +10,10 @@ use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
-/// The beginning and the end of a time.
+/// A time interval, as its start and end.
 pub(super) type Window = (SimTime, SimTime);
 
-/// The time that two windows share, unless it is empty.
+/// Returns the intersection of two windows, or `None` if it is empty.
 pub(super) fn overlap(a: Window, b: Window) -> Option<Window> {
     Some((a.0.max(b.0), a.1.min(b.1))).filter(|(from, until)| from < until)
 }
@@ -22,7 +22,7 @@ pub(super) fn seconds((from, until): Window) -> f64 {
     until.saturating_since(from).as_secs_f64()
 }
 
-/// The seconds of a window between the first and the last occurrence of an event.
+/// Returns the seconds of `window` that fall between the first and last occurrence of `event`.
 pub(super) fn recurs_for(event: &Fact, window: Window) -> f64 {
     overlap((event.first, event.last), window).map_or(0.0, seconds)
 }
@@ -32,7 +32,7 @@ pub(super) struct Run<'r> {
     pub model: &'r Model,
     pub record: &'r DetailedRecord,
     pub end: SimTime,
-    /// Why most failed requests of kubelets failed, once that was asked.
+    /// The most common cause of failed kubelet requests, computed on first use.
     pub kubelet_failure: OnceCell<Option<Part>>,
     waits: OnceCell<Cow<'r, [WorkloadWaits]>>,
     by_kind: OnceCell<BTreeMap<EventKind, Vec<&'r Fact>>>,
@@ -49,7 +49,7 @@ impl<'r> Run<'r> {
         self.record.measures.iter().find(|measure| measure.name == metric)?.value
     }
 
-    /// The time after the warm-up.
+    /// Returns the measured period, which starts after the warm-up.
     pub fn measured(&self) -> Window {
         (SimTime::ZERO + self.model.warm_up, self.end)
     }
@@ -62,21 +62,21 @@ impl<'r> Run<'r> {
     }
 
     pub fn all_waits(&self) -> Vec<&WorkloadWaits> {
-        self.waits().iter().filter(|own| own.workload < self.model.deployments.len()).collect()
+        self.waits().iter().filter(|entry| entry.workload < self.model.deployments.len()).collect()
     }
 
     pub fn waits_of(&self, workload: usize) -> Option<&WorkloadWaits> {
         let waits = self.waits();
-        let found = waits.binary_search_by_key(&workload, |own| own.workload).ok();
+        let found = waits.binary_search_by_key(&workload, |entry| entry.workload).ok();
         found.filter(|_| workload < self.model.deployments.len()).map(|index| &waits[index])
     }
 
-    /// The waits of the workloads that serve a service.
+    /// Returns the waits of the workloads that back a service.
     pub fn waits_behind(&self, service: &ServiceImpact) -> Vec<&WorkloadWaits> {
         service.workloads.iter().filter_map(|name| self.waits_of(self.workload_named(name)?)).collect()
     }
 
-    /// The index of a workload by its `namespace/name`, or by its name alone.
+    /// Returns the index of a workload, given its `namespace/name` or its bare name.
     pub fn workload_named(&self, name: &str) -> Option<usize> {
         let workloads = &self.model.deployments;
         let all = || (0..workloads.len()).map(|index| (self.model.workload_full_name(index), index)).collect();
@@ -84,13 +84,13 @@ impl<'r> Run<'r> {
         by_full_name.or_else(|| workloads.iter().position(|workload| workload.name == name))
     }
 
-    /// A workload's name in a sentence.
+    /// Returns a workload's display name, which omits the default namespace.
     pub fn name(&self, workload: usize) -> String {
         let name = self.model.workload_full_name(workload);
         name.strip_prefix("default/").map_or_else(|| name.clone(), str::to_owned)
     }
 
-    /// A part of one second whose subject is a workload.
+    /// Creates a one-second part whose subject is a workload.
     pub fn part_of(&self, workload: usize, stage: Stage, cause: Cause, text: impl Into<String>) -> Part {
         let subject = Subject::Workload(self.model.workload_full_name(workload));
         let source = self.model.workload(workload).map_or("", |object| &object.source);
@@ -108,27 +108,29 @@ impl<'r> Run<'r> {
         index.get(&kind).map_or(&[], Vec::as_slice)
     }
 
-    /// The events of a kind that occurred in a window, or both before and after it.
+    /// Returns the events of `kind` whose span from first to last occurrence overlaps the window.
     pub fn events_in(&self, kind: EventKind, (from, until): Window) -> impl Iterator<Item = &'r Fact> {
         self.events(kind).iter().copied().filter(move |event| event.first <= until && event.last >= from)
     }
 
-    /// The commonest event about a workload in a window, of the first of some kinds that has any.
+    /// Returns the most frequent event about a workload in `window`, from the first of `kinds` that has one.
     pub fn event_about(&self, workload: usize, kinds: &[EventKind], window: Window) -> Option<&'r Fact> {
-        let is_own = |event: &&Fact| self.workload_of(event) == Some(workload);
-        kinds.iter().find_map(|kind| self.events_in(*kind, window).filter(is_own).max_by_key(|event| event.count))
+        let is_about_workload = |event: &&Fact| self.workload_of(event) == Some(workload);
+        kinds
+            .iter()
+            .find_map(|kind| self.events_in(*kind, window).filter(is_about_workload).max_by_key(|event| event.count))
     }
 
     pub fn event(&self, id: Option<u32>) -> Option<&'r Fact> {
         events::by_id(self.record, id)
     }
 
-    /// An event, then its cause, and so on.
+    /// Iterates over an event, its cause, and so on up to the root cause.
     pub fn chain(&self, id: Option<u32>) -> impl Iterator<Item = &'r Fact> {
         self.event(id).into_iter().flat_map(|event| events::causes(self.record, event))
     }
 
-    /// The ids of that chain, beginning with its root.
+    /// Returns the ids of an event's causal chain, starting with the root cause.
     pub fn chain_ids(&self, id: Option<u32>) -> Vec<u32> {
         self.event(id).map(|event| events::ids(self.record, event)).unwrap_or_default()
     }
@@ -150,7 +152,7 @@ impl<'r> Run<'r> {
         self.model.cluster.zones.get(zone.index()).map_or("", |zone| &zone.name)
     }
 
-    /// The zones that are without power or cut off at some time in a window.
+    /// Returns the zones that are without power or partitioned at any time in `window`.
     pub fn failed_zones(&self, window: Window) -> impl Iterator<Item = ZoneId> {
         self.changes_in(window).filter_map(|change| match change {
             Change::ZonePowerLoss { zone, .. } | Change::ZoneCut { zone, .. } => Some(*zone),
@@ -162,20 +164,20 @@ impl<'r> Run<'r> {
         self.failed_zones(window).any(|failed| failed == zone)
     }
 
-    /// The description of the first fault in a window that `is_meant` accepts.
-    pub fn fault_in(&self, window: Window, is_meant: impl Fn(&Disturbance) -> bool) -> Option<String> {
-        let is_wanted = |change: &&Change| matches!(change, Change::Disturbance { what, .. } if is_meant(what));
-        self.changes_in(window).find(is_wanted).map(|change| self.model.describe(change))
+    /// Returns the description of the first fault in `window` that `predicate` accepts.
+    pub fn fault_in(&self, window: Window, predicate: impl Fn(&Disturbance) -> bool) -> Option<String> {
+        let is_match = |change: &&Change| matches!(change, Change::Disturbance { what, .. } if predicate(what));
+        self.changes_in(window).find(is_match).map(|change| self.model.describe(change))
     }
 
     fn changes_in(&self, (from, until): Window) -> impl Iterator<Item = &'r Change> {
         let steps = self.model.steps.iter().filter(move |step| step.at <= until);
         steps
-            .filter(move |step| step.change.lasts().is_none_or(|lasts| step.at + lasts >= from))
+            .filter(move |step| step.change.lasts().is_none_or(|duration| step.at + duration >= from))
             .map(|step| &step.change)
     }
 
-    /// Whether a window spans the moment just before the first fault or change.
+    /// Returns whether a window contains the baseline, the moment just before the first fault or change.
     pub fn spans_baseline(&self, (from, until): Window) -> bool {
         self.record.details.baseline.as_ref().is_some_and(|baseline| from <= baseline.at && baseline.at < until)
     }

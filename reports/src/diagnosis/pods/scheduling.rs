@@ -1,4 +1,4 @@
-//! Why a pod had no node: the filter that rejected it, and what kept new nodes from coming.
+//! Diagnoses unschedulable pods: the scheduler filter that rejected them, and the reason why no node was added.
 
 use super::obstacles;
 use super::phases::{of_cluster, ordinary_up_to, own};
@@ -9,14 +9,14 @@ use sim_eks::objects::ZONE_LABEL;
 use sim_eks::plan::Disturbance;
 use sim_eks::record::{DecidingFilter, EventKind, SchedulingFailure, WaitPhase};
 
-/// An autoscaler that orders a node within this time has not hesitated. Assumed.
+/// An autoscaler that requests a node within this many seconds counts as prompt. Assumed.
 const PROMPT_DECISION_S: f64 = 90.0;
-/// The launch of a node or micro-VM is ordinary up to this length. Assumed.
+/// A node or micro-VM launch counts as ordinary up to this many seconds. Assumed.
 const USUAL_LAUNCH_S: f64 = 240.0;
-/// A pod that finds a node within this time has only waited for terminating pods to leave.
+/// A pod that is scheduled within this many seconds was only waiting for terminating pods to exit.
 const TERMINATION_S: f64 = 45.0;
 
-/// The part for a pod whose EBS volume is in a failed zone.
+/// Returns a part if the pod's EBS volume is in a failed zone.
 pub(super) fn stranded_volume(run: &Run<'_>, span: &Span<'_>) -> Option<Part> {
     let zone = span.wait.volume_zone.filter(|zone| run.has_failed(*zone, span.window))?;
     let text = format!("the EBS volume of {} is in the failed zone {}", run.name(span.workload()), run.zone_name(zone));
@@ -24,7 +24,7 @@ pub(super) fn stranded_volume(run: &Run<'_>, span: &Span<'_>) -> Option<Part> {
     Some(own(run, span, Cause::ZonalVolume, text).resting_on(event.map(|event| event.id)))
 }
 
-/// The causes of one second in which the scheduler found no node.
+/// Returns the causes for one second in which the pod was unschedulable.
 pub(super) fn unschedulable(run: &Run<'_>, span: &Span<'_>) -> Vec<Part> {
     if let Some(volume) = stranded_volume(run, span) {
         return vec![volume];
@@ -53,7 +53,7 @@ pub(super) fn unschedulable(run: &Run<'_>, span: &Span<'_>) -> Vec<Part> {
     parts
 }
 
-/// Whether the scheduler's count of nodes by filter shows a cause.
+/// Returns whether the scheduler's FailedScheduling message is evidence for `cause`.
 fn explains(cause: Cause) -> bool {
     matches!(cause, Cause::TopologySpread | Cause::PodAffinity | Cause::NodeSelector | Cause::NoSpareCapacity)
 }
@@ -71,8 +71,9 @@ fn causes_of_failure(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure
         return vec![constraint.unwrap_or_else(|| no_fitting_group(run, span, failure))];
     }
     let obstacle = obstacles::no_new_nodes(run, span.window, &failure.groups);
-    let is_of_pods = matches!(failure.filter, DecidingFilter::TopologySpread | DecidingFilter::PodAffinity);
-    let Some(constraint) = constraint.filter(|_| is_of_pods) else {
+    let is_inter_pod_constraint =
+        matches!(failure.filter, DecidingFilter::TopologySpread | DecidingFilter::PodAffinity);
+    let Some(constraint) = constraint.filter(|_| is_inter_pod_constraint) else {
         return vec![obstacle.unwrap_or_else(|| lack_of_nodes(run, span, failure, is_brief))];
     };
     // Where even empty nodes are rejected, more nodes of the same kind may not help.
@@ -81,7 +82,7 @@ fn causes_of_failure(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure
     match supply {
         Some(supply) if supply.is_ordinary => vec![supply],
         Some(supply) => {
-            // A constraint that new nodes would satisfy is no mistake where an autoscaler should have added them.
+            // If new nodes would satisfy the constraint, the autoscaler that failed to add them is the primary cause.
             let is_secondary = !failure.rejects_empty_nodes && supply.cause != Cause::NoSpareCapacity;
             vec![Part { stage: Stage::Precondition, is_ordinary: is_secondary, ..constraint }, supply]
         }
@@ -89,7 +90,7 @@ fn causes_of_failure(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure
     }
 }
 
-/// The rule of the pod's own that rejected the nodes, if one did.
+/// Returns the pod's own scheduling constraint that rejected the nodes, if any.
 fn constraint(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure) -> Option<Part> {
     let name = run.name(span.workload());
     let has_failed_zone = run.failed_zones(span.window).next().is_some();
@@ -126,7 +127,8 @@ fn constraint(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure) -> Op
     Some(own(run, span, cause, text))
 }
 
-/// The `maxSkew` of a workload's `DoNotSchedule` constraint, that over zones if it has several.
+/// Returns the `maxSkew` of a workload's `DoNotSchedule` constraint, preferring the zone constraint if there are
+/// several.
 fn max_skew(run: &Run<'_>, workload: usize) -> u32 {
     let placing = &run.model.deployments[workload].control.placing;
     let constraints = run.model.workload(workload).into_iter().flat_map(|own| &own.template.scheduling.topology_spread);
@@ -135,7 +137,7 @@ fn max_skew(run: &Run<'_>, workload: usize) -> u32 {
     placing.zone_skew.or(hard.map(|spread| spread.max_skew)).or(placing.host_skew).unwrap_or(1)
 }
 
-/// What the nodes lack, as a clause.
+/// Describes the resource that the nodes lack, as a clause.
 fn lacking(filter: DecidingFilter) -> &'static str {
     match filter {
         DecidingFilter::Cpu => "no node has enough unrequested CPU",
@@ -154,7 +156,7 @@ fn no_fitting_group(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure)
     own(run, span, Cause::NoSpareCapacity, text)
 }
 
-/// Why no node was added, where nothing failed: a limit, or no autoscaler.
+/// Explains why no node was added although nothing failed: a size limit, a taint, or no autoscaler.
 fn lack_of_nodes(run: &Run<'_>, span: &Span<'_>, failure: &SchedulingFailure, is_brief: bool) -> Part {
     let (name, lacking) = (run.name(span.workload()), lacking(failure.filter));
     if let Some(limit) = failure.limited_group.and_then(|group| group_limit(run, span, group, lacking)) {
@@ -193,7 +195,7 @@ fn group_limit(run: &Run<'_>, span: &Span<'_>, group: usize, lacking: &str) -> O
             (format!("node group {name} is at its maximum size of {}", planned.max), refusal)
         }
         Some(pool) => {
-            // That a NodePool has limits does not say that it has reached them.
+            // A NodePool may have limits without reaching them, so require the event.
             let refusal = run.events_in(EventKind::KarpenterCannot, span.window).next()?;
             (format!("NodePool {name} is at its {}", pool_limits(run, name, pool.cpu_limit)), Some(refusal))
         }
@@ -203,7 +205,7 @@ fn group_limit(run: &Run<'_>, span: &Span<'_>, group: usize, lacking: &str) -> O
     Some(part.resting_on(refusal.map(|event| event.id)))
 }
 
-/// `limits (cpu: 100, memory: 400Gi)`.
+/// Formats a NodePool's limits: `limits (cpu: 100, memory: 400Gi)`.
 fn pool_limits(run: &Run<'_>, pool: &str, cpus: Option<u64>) -> String {
     let settings = run.model.objects.node_autoscaling.pools.get(pool).cloned().unwrap_or_default();
     let memory = |mib: u64| if mib.is_multiple_of(1024) { format!("{}Gi", mib / 1024) } else { format!("{mib}Mi") };
@@ -217,18 +219,24 @@ fn pool_limits(run: &Run<'_>, pool: &str, cpus: Option<u64>) -> String {
     format!("limits ({})", limits.into_iter().flatten().collect::<Vec<_>>().join(", "))
 }
 
-/// The usual time until a new node is Ready. Its subject is the first node group that fits the pod.
+/// Returns a part for the normal time until a new node is Ready. Its subject is the first node group that fits the pod.
 fn launch_time(run: &Run<'_>, span: &Span<'_>) -> Part {
-    let who = run.model.autoscaler.as_ref().map_or("their node group", |autoscaler| autoscaler.name());
+    let launcher = run.model.autoscaler.as_ref().map_or("their node group", |autoscaler| autoscaler.name());
     let groups = span.of.rejections.iter().flat_map(|failure| &failure.groups);
     let groups = groups.filter_map(|group| run.model.cluster.node_groups.get(*group));
     let subject = groups
         .min_by_key(|group| group.pool.is_none())
         .map_or(Subject::Cluster, |group| Subject::NodeGroup(group.name.clone()));
-    Part::new(Stage::Other, Cause::NodeLaunchTime, subject, 1.0, format!("pods wait while {who} launches new nodes"))
+    Part::new(
+        Stage::Other,
+        Cause::NodeLaunchTime,
+        subject,
+        1.0,
+        format!("pods wait while {launcher} launches new nodes"),
+    )
 }
 
-/// The cause of one second in which a pod's node or micro-VM was being launched.
+/// Returns the cause for one second in which a pod's node or micro-VM was launching.
 pub(super) fn node_launch(run: &Run<'_>, span: &Span<'_>) -> Part {
     let planned = &run.model.deployments[span.workload()];
     let is_fargate = run.model.cluster.fargate_profile_of(planned).is_some();
@@ -249,9 +257,11 @@ pub(super) fn node_launch(run: &Run<'_>, span: &Span<'_>) -> Part {
     if let Some(part) = slowed.or(stalled) {
         return part;
     }
-    // Without an autoscaler, the node is the replacement of a lost one. The pod would not have waited for it if it had fitted elsewhere.
-    let before =
-        Span::all(span.of, span.wait).take(span.index).last().filter(|it| it.step.phase == WaitPhase::Unschedulable);
+    // Without an autoscaler, the new node replaces a lost one. The pod waited for it only because it fit nowhere else.
+    let before = Span::all(span.of, span.wait)
+        .take(span.index)
+        .last()
+        .filter(|previous| previous.step.phase == WaitPhase::Unschedulable);
     let reason = before.filter(|_| run.model.autoscaler.is_none()).and_then(|before| unschedulable(run, &before).pop());
     let launch = [EventKind::AutoscalerDecides, EventKind::KarpenterProvisions, EventKind::NodeReady];
     let events = launch.into_iter().filter_map(|kind| run.events_in(kind, (span.wait.from(), span.window.1)).next());

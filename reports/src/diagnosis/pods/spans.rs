@@ -1,4 +1,4 @@
-//! Decides which of several waits counts at each moment.
+//! Attributes each moment to one of several concurrent pod waits.
 
 use super::run::{Run, Window, overlap, seconds};
 use super::{exposure, phases};
@@ -15,33 +15,33 @@ pub(super) struct Span<'w> {
     pub index: usize,
     /// The whole phase.
     pub window: Window,
-    /// How much of it counts.
+    /// The seconds of the phase that count toward the metric.
     pub seconds: f64,
 }
 
-/// The wait that a moment is blamed on.
+/// The rule for choosing which of several concurrent waits is blamed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Blame {
-    /// The one that ends last: all replicas must serve.
+    /// The wait that ends last, for metrics that need all replicas to serve.
     Slowest,
-    /// The one that ends first: any replica will do.
+    /// The wait that ends first, for metrics that need any one replica.
     Fastest,
-    /// The one that ends last, even that of a surge pod while enough replicas serve.
+    /// The wait that ends last, including waits for surge pods while enough replicas serve.
     SlowestWithSurge,
 }
 
-/// The phases that some windows are blamed on, and the times in which no replica was waited for.
+/// The phases to which windows are attributed, and the intervals that no wait covers.
 pub(super) struct Blamed<'w> {
     pub spans: Vec<Span<'w>>,
     pub uncovered: Vec<Window>,
 }
 
 impl<'w> Span<'w> {
-    /// The phases of a wait, each counting in full.
-    pub fn all(of: &'w WorkloadWaits, wait: &'w PodWait) -> impl Iterator<Item = Span<'w>> {
+    /// Returns the phases of a wait, each counting in full.
+    pub fn all(waits: &'w WorkloadWaits, wait: &'w PodWait) -> impl Iterator<Item = Span<'w>> {
         wait.steps.iter().enumerate().map(move |(index, step)| {
             let window = (step.at, wait.steps.get(index + 1).map_or(wait.until, |next| next.at));
-            Span { of, wait, step, index, window, seconds: seconds(window) }
+            Span { of: waits, wait, step, index, window, seconds: seconds(window) }
         })
     }
 
@@ -49,7 +49,7 @@ impl<'w> Span<'w> {
         self.of.workload
     }
 
-    /// The length of the whole phase in seconds.
+    /// Returns the length of the whole phase, in seconds.
     pub fn length(&self) -> f64 {
         seconds(self.window)
     }
@@ -62,28 +62,31 @@ impl<'w> Span<'w> {
         self.wait.steps.get(self.index + 1).map(|step| step.phase)
     }
 
-    /// The parts of the phase in which its workload lacked replicas.
+    /// Returns the intervals of the phase in which its workload lacked replicas.
     fn in_shortages(&self) -> impl Iterator<Item = Window> {
         self.of.shortages.iter().filter_map(|shortage| overlap(self.window, (shortage.from, shortage.until)))
     }
 }
 
-fn spans_of(of: &WorkloadWaits) -> impl Iterator<Item = Span<'_>> {
-    of.waits.iter().flat_map(move |wait| Span::all(of, wait))
+fn spans_of(waits: &WorkloadWaits) -> impl Iterator<Item = Span<'_>> {
+    waits.waits.iter().flat_map(move |wait| Span::all(waits, wait))
 }
 
-/// Every phase of a workload's waits, as far as it lies in some windows and the workload lacked replicas.
-pub(super) fn during_shortages<'w>(of: &'w WorkloadWaits, windows: &[Window]) -> Vec<Span<'w>> {
+/// Returns every phase of a workload's waits, counting only the time within `windows` in which the workload lacked
+/// replicas.
+pub(super) fn during_shortages<'w>(waits: &'w WorkloadWaits, windows: &[Window]) -> Vec<Span<'w>> {
     let counted = |span: Span<'w>| {
-        let shared = span.in_shortages().flat_map(|own| windows.iter().filter_map(move |window| overlap(own, *window)));
+        let shared = span
+            .in_shortages()
+            .flat_map(|shortage| windows.iter().filter_map(move |window| overlap(shortage, *window)));
         Span { seconds: shared.map(seconds).sum(), ..span }
     };
-    spans_of(of).map(counted).filter(|span| span.seconds > 0.0).collect()
+    spans_of(waits).map(counted).filter(|span| span.seconds > 0.0).collect()
 }
 
-/// Blames each moment of some windows on one phase of one wait.
+/// Attributes each moment of `windows` to one phase of one wait.
 pub(super) fn blame<'w>(workloads: &[&'w WorkloadWaits], windows: &[Window], rule: Blame) -> Blamed<'w> {
-    let mut candidates: Vec<Span<'w>> = workloads.iter().flat_map(|of| spans_of(of)).collect();
+    let mut candidates: Vec<Span<'w>> = workloads.iter().flat_map(|waits| spans_of(waits)).collect();
     candidates.sort_by_key(|span| {
         let ends = i128::from(span.wait.until.as_nanos());
         (waits_for_predecessor(span), if rule == Blame::Fastest { ends } else { -ends }, span.wait.from())
@@ -91,7 +94,7 @@ pub(super) fn blame<'w>(workloads: &[&'w WorkloadWaits], windows: &[Window], rul
     let mut blamed = Blamed { spans: Vec::new(), uncovered: windows.to_vec() };
     for span in candidates {
         let taken: f64 = match rule {
-            Blame::Slowest => span.in_shortages().map(|own| take(&mut blamed.uncovered, own)).sum(),
+            Blame::Slowest => span.in_shortages().map(|shortage| take(&mut blamed.uncovered, shortage)).sum(),
             Blame::Fastest | Blame::SlowestWithSurge => take(&mut blamed.uncovered, span.window),
         };
         blamed.spans.extend((taken > 0.0).then_some(Span { seconds: taken, ..span }));
@@ -102,7 +105,8 @@ pub(super) fn blame<'w>(workloads: &[&'w WorkloadWaits], windows: &[Window], rul
     blamed
 }
 
-/// Whether a replica had no pod because an earlier one was not Ready, as in a StatefulSet: another wait ended just before it got one.
+/// Returns whether a pod's creation waited for an earlier pod to become Ready, as in a StatefulSet. The sign is that
+/// another wait ended just before the pod was created.
 fn waits_for_predecessor(span: &Span<'_>) -> bool {
     const WATCH_DELAY_S: f64 = 5.0;
     let ends_just_before = |other: &PodWait| {
@@ -115,7 +119,7 @@ fn waits_for_predecessor(span: &Span<'_>) -> bool {
         && span.of.waits.iter().any(|other| !std::ptr::eq(other, span.wait) && ends_just_before(other))
 }
 
-/// Removes a window from some others, and returns the seconds that this took from them.
+/// Subtracts `window` from `uncovered`, and returns the seconds that were removed.
 fn take(uncovered: &mut Vec<Window>, window: Window) -> f64 {
     let taken: f64 = uncovered.iter().filter_map(|free| overlap(*free, window)).map(seconds).sum();
     if taken > 0.0 {
@@ -125,19 +129,21 @@ fn take(uncovered: &mut Vec<Window>, window: Window) -> f64 {
     taken
 }
 
-/// The causes of some phases, each with the seconds that count.
+/// Returns the causes of `spans`, each weighted by the seconds that count.
 pub(super) fn parts(run: &Run<'_>, spans: &[Span<'_>]) -> Vec<Part> {
     let each =
         spans.iter().flat_map(|span| phases::causes(run, span).into_iter().map(|part| part.scaled(span.seconds)));
     crate::diagnosis::mean::merged(each.collect())
 }
 
-/// The same, and as preconditions the settings that removed the pods in the first place.
+/// Like [`parts`], but adds the settings that removed the pods as preconditions.
 pub(super) fn parts_with_triggers(run: &Run<'_>, spans: &[Span<'_>]) -> Vec<Part> {
     let mut all = parts(run, spans);
-    for of_wait in spans.chunk_by(|a, b| std::ptr::eq(a.wait, b.wait)) {
-        let seconds = of_wait.iter().map(|span| span.seconds).sum();
-        all.extend(exposure::avoidable_loss(run, of_wait[0].of, of_wait[0].wait).map(|part| part.scaled(seconds)));
+    for wait_spans in spans.chunk_by(|a, b| std::ptr::eq(a.wait, b.wait)) {
+        let seconds = wait_spans.iter().map(|span| span.seconds).sum();
+        all.extend(
+            exposure::avoidable_loss(run, wait_spans[0].of, wait_spans[0].wait).map(|part| part.scaled(seconds)),
+        );
     }
     all
 }

@@ -1,4 +1,4 @@
-//! Where rollouts and node group updates spend their time, and which PodDisruptionBudgets block drains.
+//! Diagnoses the duration of rollouts and node group updates, and finds the PodDisruptionBudgets that block drains.
 
 use super::run::{Run, Window, overlap, seconds};
 use super::spans::{self, Blame};
@@ -10,32 +10,36 @@ use sim_eks::quantity::{counted, show_duration};
 use sim_eks::record::{EventKind, Fact};
 use sim_kernel::SimDuration;
 
-/// A budget that makes a drain wait no longer than this for each refused pod is doing its job. Assumed.
+/// A PodDisruptionBudget that delays a drain by at most this many seconds per pod is working as intended. Assumed.
 const USUAL_REFUSAL_S: f64 = 300.0;
 
-/// The longest rollout, which took `value` seconds.
+/// Returns the parts of the longest rollout, which took `value` seconds.
 pub(super) fn rollout(run: &Run<'_>, value: f64) -> Vec<Part> {
     let window_of = |update: &Fact| {
-        let is_its_end = |end: &&&Fact| end.last > update.first && run.workload_of(end) == run.workload_of(update);
-        let ends = run.events(EventKind::DeploymentRolledOut).iter().find(is_its_end).map_or(run.end, |end| end.last);
+        let is_matching_end = |end: &&&Fact| end.last > update.first && run.workload_of(end) == run.workload_of(update);
+        let ends =
+            run.events(EventKind::DeploymentRolledOut).iter().find(is_matching_end).map_or(run.end, |end| end.last);
         (update.first, ends.min(update.first + SimDuration::from_secs_f64(value)))
     };
     let updates = run.events(EventKind::DeploymentUpdated).iter();
-    let each = updates.filter_map(|update| Some((run.workload_of(update)?, window_of(update), update.id)));
-    let Some((workload, window, event)) = each.max_by(|a, b| seconds(a.1).total_cmp(&seconds(b.1))) else {
+    let rollouts = updates.filter_map(|update| Some((run.workload_of(update)?, window_of(update), update.id)));
+    let Some((workload, window, event)) = rollouts.max_by(|a, b| seconds(a.1).total_cmp(&seconds(b.1))) else {
         return Vec::new();
     };
-    let own: Vec<_> = run.waits_of(workload).into_iter().collect();
-    let blamed = spans::blame(&own, &[window], Blame::SlowestWithSurge);
+    let workload_waits: Vec<_> = run.waits_of(workload).into_iter().collect();
+    let blamed = spans::blame(&workload_waits, &[window], Blame::SlowestWithSurge);
     let mut parts = spans::parts(run, &blamed.spans);
-    let lists_all = own.iter().all(|own| own.unlisted == 0);
+    let lists_all = workload_waits.iter().all(|workload_waits| workload_waits.unlisted == 0);
     for gap in blamed.uncovered {
         let refused = obstacles::refused_creation(run, workload, gap).or_else(|| obstacles::api_outage(run, gap));
         let part = refused.or_else(|| lists_all.then(|| between_pods(run, workload)));
         parts.extend(part.map(|part| Part { stage: Stage::Creation, ..part.scaled(seconds(gap)) }));
     }
     let mut parts = scaled_to(parts, value);
-    let waits = own.iter().flat_map(|own| &own.waits).filter_map(|wait| overlap((wait.from(), wait.until), window));
+    let waits = workload_waits
+        .iter()
+        .flat_map(|workload_waits| &workload_waits.waits)
+        .filter_map(|wait| overlap((wait.from(), wait.until), window));
     let longest = waits.map(seconds).fold(0.0, f64::max);
     if longest > 0.0 && value > 2.0 * longest {
         parts.push(batches(run, workload).scaled(value - longest));
@@ -43,7 +47,7 @@ pub(super) fn rollout(run: &Run<'_>, value: f64) -> Vec<Part> {
     parts.into_iter().map(|part| part.resting_on([event])).collect()
 }
 
-/// Why a rollout waits while none of its pods does.
+/// Explains why a rollout is idle while none of its pods is waiting.
 fn between_pods(run: &Run<'_>, workload: usize) -> Part {
     let name = run.name(workload);
     let rollout = run.model.workload(workload).map(|object| object.rollout.clone()).unwrap_or_default();
@@ -65,7 +69,7 @@ fn between_pods(run: &Run<'_>, workload: usize) -> Part {
     run.part_of(workload, Stage::Creation, Cause::RolloutStrategy, text)
 }
 
-/// That a rollout goes in batches, as the precondition of the time beyond the first.
+/// Returns a part for the rollout's batch size, as the precondition of all time after the first batch.
 fn batches(run: &Run<'_>, workload: usize) -> Part {
     let control = &run.model.deployments[workload].control;
     let rollout = run.model.workload(workload).map(|object| &object.rollout);
@@ -75,7 +79,7 @@ fn batches(run: &Run<'_>, workload: usize) -> Part {
     Part { is_ordinary: is_default, ..run.part_of(workload, Stage::Precondition, Cause::RolloutStrategy, text) }
 }
 
-/// The longest update of a node group, which took `value` seconds.
+/// Returns the parts of the longest node group update, which took `value` seconds.
 pub(super) fn node_group_update(run: &Run<'_>, value: f64) -> Vec<Part> {
     let next = |kind, update: &Fact| {
         let mut events = run.events(kind).iter().copied();
@@ -88,7 +92,7 @@ pub(super) fn node_group_update(run: &Run<'_>, value: f64) -> Vec<Part> {
     };
     let Some(index) = run.group_of(update) else { return Vec::new() };
     let group = &run.model.cluster.node_groups[index];
-    let of_group =
+    let group_part =
         |stage, cause, text: String| Part::new(stage, cause, Subject::NodeGroup(group.name.clone()), 1.0, text);
     let failure = next(EventKind::UpdateFails, update);
     let drains_begin = next(EventKind::UpdateUpgrade, update).map_or(ends(update), |event| event.first);
@@ -96,7 +100,7 @@ pub(super) fn node_group_update(run: &Run<'_>, value: f64) -> Vec<Part> {
     let text = format!("EKS launches new {} nodes before it drains the old ones", group.name);
     let launch = obstacles::no_new_nodes(run, launching, &[index]).unwrap_or_else(|| Part {
         is_ordinary: seconds(draining) > 0.0,
-        ..of_group(Stage::Other, Cause::NodeLaunchTime, text)
+        ..group_part(Stage::Other, Cause::NodeLaunchTime, text)
     });
     let mut parts = vec![Part { stage: Stage::NodeLaunch, ..launch.scaled(seconds(launching)) }];
     let mut blocked = blocked_drains(run, draining, failure);
@@ -109,14 +113,17 @@ pub(super) fn node_group_update(run: &Run<'_>, value: f64) -> Vec<Part> {
         group.name
     );
     parts.push(
-        of_group(Stage::Eviction, Cause::NodeGroupUpdateConfig, text).ordinary().scaled(seconds(draining) - blocked_s),
+        group_part(Stage::Eviction, Cause::NodeGroupUpdateConfig, text)
+            .ordinary()
+            .scaled(seconds(draining) - blocked_s),
     );
     parts.retain(|part| part.amount > 0.0);
     let events = [Some(update), failure].into_iter().flatten().map(|event| event.id);
     scaled_to(parts, value).into_iter().map(|part| part.resting_on(events.clone())).collect()
 }
 
-/// The seconds for which budgets refused evictions in a window. If the update failed, the last refusal has the time after that.
+/// Returns the seconds for which PodDisruptionBudgets refused evictions in `window`. If the update failed, the
+/// remaining time is attributed to the last refusal.
 fn blocked_drains(run: &Run<'_>, window: Window, failure: Option<&Fact>) -> Vec<Part> {
     let retry = run.model.parameters.controllers.eviction_retry.as_secs_f64();
     let refusals: Vec<&Fact> = run.events_in(EventKind::PodRefused, window).collect();
@@ -136,7 +143,8 @@ fn blocked_drains(run: &Run<'_>, window: Window, failure: Option<&Fact>) -> Vec<
     parts
 }
 
-/// What kept a workload's other pods from serving while its budget refused evictions, if that was not ordinary.
+/// Returns the unusual cause, if any, that kept a workload's other pods from serving while its budget refused
+/// evictions.
 fn stuck_replacement(run: &Run<'_>, workload: usize, refusal: &Fact) -> Option<Part> {
     let window = (refusal.first, refusal.last);
     let parts = spans::parts(run, &spans::blame(&[run.waits_of(workload)?], &[window], Blame::Slowest).spans);
@@ -145,17 +153,17 @@ fn stuck_replacement(run: &Run<'_>, workload: usize, refusal: &Fact) -> Option<P
     Some(Part { amount: 1.0, impact: 1.0, text, ..main }.resting_on([refusal.id]))
 }
 
-/// The refused evictions, by budget. Amounts are refusals.
+/// Returns the refused evictions by PodDisruptionBudget. Amounts are refusal counts.
 pub(super) fn refused_evictions(run: &Run<'_>) -> Vec<Part> {
-    let of_event = |event: &&Fact| {
+    let to_part = |event: &&Fact| {
         let workload = run.workload_of(event)?;
         let part = stuck_replacement(run, workload, event).unwrap_or_else(|| budget(run, workload, event));
         Some(Part { stage: Stage::Eviction, ..part.scaled(event.count as f64) })
     };
-    run.events(EventKind::PodRefused).iter().filter_map(of_event).collect()
+    run.events(EventKind::PodRefused).iter().filter_map(to_part).collect()
 }
 
-/// The budget that refused to evict a workload's pod, with its limit and its file.
+/// Returns a part for the PodDisruptionBudget that refused an eviction, with its limit and source location.
 fn budget(run: &Run<'_>, workload: usize, refusal: &Fact) -> Part {
     let index = run.model.label_index();
     let mut budgets = run.model.objects.disruption_budgets.iter();

@@ -1,4 +1,4 @@
-//! The traffic of one run: its flows, the settings of its servers and load balancers, and its episodes of failures.
+//! The traffic of one run: its flows, server and load balancer settings, and failure episodes.
 
 use super::overload::Pressure;
 use crate::diagnosis::metrics::of_workload;
@@ -19,25 +19,25 @@ pub(super) type Span = (SimTime, SimTime);
 pub(super) struct Context<'r> {
     pub model: &'r Model,
     pub record: &'r DetailedRecord,
-    /// The plan's traffic with its dependencies.
+    /// The plan's traffic, including its dependencies.
     pub traffic: Cow<'r, Traffic>,
     /// The sources, then the calls.
     pub flows: Vec<Flow>,
-    /// The plan's load balancers, with the defaults filled in.
+    /// The plan's load balancers, with defaults applied.
     pub balancers: Vec<Balancer<'r>>,
     /// The failures of all flows.
     pub episodes: Vec<Episode<'r>>,
-    /// By server: the servers behind it, if it is a shared Service.
+    /// For each server that is a shared Service, the servers that back it.
     members: Vec<Vec<usize>>,
 }
 
-/// A source or a call.
+/// A stream of requests: an external traffic source or a call between servers.
 pub(super) struct Flow {
-    /// The beginning of its metrics' names.
+    /// The prefix of the flow's metric names.
     pub sender: String,
-    /// The server that it sends to.
+    /// The index of the destination server.
     pub to: usize,
-    /// For a call, the calling server and its position among the calls of that.
+    /// For a call, the calling server and the index of the call in that server's list.
     pub caller: Option<(usize, usize)>,
 }
 
@@ -45,9 +45,9 @@ pub(super) struct Balancer<'r> {
     pub planned: &'r LoadBalancer,
     pub check_interval: SimDuration,
     pub unhealthy_threshold: u32,
-    /// From the death of a target until it gets no new requests, at most.
+    /// The maximum time from a target's failure until it receives no new requests.
     pub detection: SimDuration,
-    /// From the deletion of a pod until it gets no new requests, at most.
+    /// The maximum time from a pod's deletion until it receives no new requests.
     pub deregistration: SimDuration,
     pub deregistration_delay: Option<SimDuration>,
     pub idle_timeout: SimDuration,
@@ -71,34 +71,34 @@ pub(super) struct Episode<'r> {
 impl<'r> Context<'r> {
     pub fn new(model: &'r Model, record: &'r DetailedRecord) -> Self {
         let traffic = model.full_traffic();
-        let of_sources = traffic.sources.iter().map(|source| (source.server, None));
-        let of_calls = traffic.servers.iter().enumerate().flat_map(|(caller, server)| {
+        let source_ends = traffic.sources.iter().map(|source| (source.server, None));
+        let call_ends = traffic.servers.iter().enumerate().flat_map(|(caller, server)| {
             server.calls.iter().enumerate().map(move |(position, call)| (call.to, Some((caller, position))))
         });
-        let ends = of_sources.chain(of_calls);
+        let ends = source_ends.chain(call_ends);
         let flows = senders(&traffic).zip(ends).map(|(sender, (to, caller))| Flow { sender, to, caller }).collect();
         let (balancers, members) = (balancers(model), model.service_members());
         let context = Context { model, record, traffic, flows, balancers, episodes: Vec::new(), members };
         Context { episodes: context.read_episodes(), ..context }
     }
 
-    /// A record of an earlier version has one episode for each kind of failure.
+    /// Reads the failure episodes. Records of earlier versions yield one episode for each kind of failure.
     fn read_episodes(&self) -> Vec<Episode<'r>> {
-        let wholes: Vec<_> = self.record.record.failed_requests.iter().map(|failed| self.whole(failed)).collect();
+        let aggregates: Vec<_> = self.record.record.failed_requests.iter().map(|failed| self.whole(failed)).collect();
         let recorded = &self.record.details.requests.episodes;
         if recorded.is_empty() {
-            return wholes.into_iter().flatten().collect();
+            return aggregates.into_iter().flatten().collect();
         }
         let split = recorded.iter().filter_map(|episode| {
-            let whole = (*wholes.get(episode.failure)?)?;
+            let aggregate = (*aggregates.get(episode.failure)?)?;
             let (count, first, last, phase) = (episode.count, episode.first, episode.last, episode.phase);
-            let (state, load) = (episode.server.unwrap_or(whole.state), episode.load);
-            Some(Episode { count, first, last, phase, state, load, ..whole })
+            let (state, load) = (episode.server.unwrap_or(aggregate.state), episode.load);
+            Some(Episode { count, first, last, phase, state, load, ..aggregate })
         });
         split.collect()
     }
 
-    /// All failures of one kind as an episode.
+    /// Converts all failures of one kind to a single episode.
     fn whole(&self, failed: &'r FailedRequests) -> Option<Episode<'r>> {
         self.traffic.servers.get(failed.at)?;
         let flow = self.flows.iter().position(|flow| flow.sender == failed.sender)?;
@@ -110,24 +110,25 @@ impl<'r> Context<'r> {
         Some(Episode { failed, flow, count, first, last, phase: None, state, load: ServerLoad::default() })
     }
 
-    /// The state of a server whose planned replicas all serve.
+    /// Returns the state of a server with all planned replicas serving.
     pub fn planned_state(&self, server: usize) -> ServerState {
-        let workload = self.traffic.servers.get(server).and_then(|of| self.model.deployments.get(of.deployment));
-        let (replicas, mut state) = (workload.map_or(0, |of| of.replicas), ServerState::default());
+        let workload =
+            self.traffic.servers.get(server).and_then(|planned| self.model.deployments.get(planned.deployment));
+        let (replicas, mut state) = (workload.map_or(0, |planned| planned.replicas), ServerState::default());
         (state.desired, state.ready, state.answering) = (replicas, replicas, replicas);
         state
     }
 
-    /// The flows that the metrics beginning with `whose` count.
-    pub fn flows_of(&self, whose: &str) -> Vec<usize> {
-        let server = whose.strip_prefix("service.").and_then(|name| self.server_named(name));
+    /// Returns the flows that are counted by the metrics whose names start with `prefix`.
+    pub fn flows_of(&self, prefix: &str) -> Vec<usize> {
+        let server = prefix.strip_prefix("service.").and_then(|name| self.server_named(name));
         let is_counted = |flow: &Flow| {
-            flow.sender == whose || Some(flow.to) == server || whose == "traffic" && flow.caller.is_none()
+            flow.sender == prefix || Some(flow.to) == server || prefix == "traffic" && flow.caller.is_none()
         };
         (0..self.flows.len()).filter(|index| is_counted(&self.flows[*index])).collect()
     }
 
-    /// The flows whose requests reach the pods of a server directly.
+    /// Returns the flows whose requests reach the pods of a server directly.
     pub fn flows_into(&self, server: usize) -> impl Iterator<Item = usize> {
         (0..self.flows.len()).filter(move |flow| self.leads_to(*flow, server))
     }
@@ -137,11 +138,12 @@ impl<'r> Context<'r> {
         to == server || self.members.get(to).is_some_and(|members| members.contains(&server))
     }
 
-    /// The totals of a flow in a phase, or over the whole run if the record does not have that phase.
+    /// Returns the totals of a flow in a phase, or over the whole run if the record lacks that phase.
     pub fn totals(&self, flow: usize, phase: Option<RunPhase>) -> Option<&'r FlowRecord> {
         let all = &self.record.details.requests.flows;
-        let own = || all[all.partition_point(|of| of.sender < flow)..].iter().take_while(|of| of.sender == flow);
-        own().find(|of| of.phase == phase).or_else(|| own().next())
+        let flow_totals =
+            || all[all.partition_point(|entry| entry.sender < flow)..].iter().take_while(|entry| entry.sender == flow);
+        flow_totals().find(|entry| entry.phase == phase).or_else(|| flow_totals().next())
     }
 
     pub fn server_named(&self, name: &str) -> Option<usize> {
@@ -152,13 +154,13 @@ impl<'r> Context<'r> {
         &self.traffic.servers[server]
     }
 
-    /// What a sentence calls a server.
+    /// Returns a server's display name.
     pub fn name(&self, server: usize) -> String {
         let name = &self.server(server).name;
         if self.record.details.gateways.contains(&server) { format!("the proxy {name}") } else { name.clone() }
     }
 
-    /// The service time of a server, for the first source that has one of its own there.
+    /// Returns a server's service time distribution, using the first source that specifies one for it.
     pub fn service_time(&self, server: usize) -> &Law {
         let given = |source| self.model.given_service_time(self.server(server), source);
         self.traffic.sources.iter().find_map(given).unwrap_or(&self.model.parameters.server.service_time)
@@ -172,33 +174,34 @@ impl<'r> Context<'r> {
         self.call(flow).map_or_else(|| &self.traffic.sources[flow].client, |call| &call.client)
     }
 
-    /// The load balancer through which a flow enters.
+    /// Returns the load balancer through which a flow enters.
     pub fn balancer(&self, flow: usize) -> Option<&Balancer<'r>> {
         self.balancers.get(self.traffic.sources.get(flow)?.load_balancer?)
     }
 
-    /// The flow on which the requests of an episode went to the server at which they failed.
+    /// Returns the flow that carried an episode's requests to the server at which they failed.
     pub fn last_hop(&self, episode: &Episode<'_>) -> usize {
         let failed = episode.failed;
         if self.leads_to(episode.flow, failed.at) {
             return episode.flow;
         }
         let failures = |flow: &usize| -> u64 {
-            let alike = self.record.failed_requests.iter().filter(|of| (of.cause, of.at) == (failed.cause, failed.at));
-            alike.filter(|of| of.sender == self.flows[*flow].sender).map(|of| of.count).sum()
+            let similar =
+                self.record.failed_requests.iter().filter(|entry| (entry.cause, entry.at) == (failed.cause, failed.at));
+            similar.filter(|entry| entry.sender == self.flows[*flow].sender).map(|entry| entry.count).sum()
         };
         let calls = self.flows_into(failed.at).filter(|flow| self.flows[*flow].caller.is_some());
         calls.max_by_key(failures).unwrap_or(episode.flow)
     }
 
-    /// The name of the last hop's call, if that is a guess from the caller's configuration.
+    /// Returns the name of the last hop's call, if it was guessed from the caller's configuration.
     pub fn guessed_call(&self, episode: &Episode<'_>) -> Option<&str> {
         let has_guesses = self.record.details.calls.iter().any(|call| call.guessed);
         let call = has_guesses.then(|| self.call(self.last_hop(episode))).flatten()?;
         self.model.is_guessed(call).then_some(&call.name)
     }
 
-    /// The senders of a flow: `the clients of web`, `the calls from web to cart`.
+    /// Describes the senders of a flow: `the clients of web`, `the calls from web to cart`.
     pub fn senders(&self, flow: usize) -> String {
         match self.flows[flow].caller {
             Some((caller, _)) => format!("the calls from {} to {}", self.name(caller), self.name(self.flows[flow].to)),
@@ -206,12 +209,12 @@ impl<'r> Context<'r> {
         }
     }
 
-    /// A part with amount 1 about the workload of a server.
+    /// Creates a part with amount 1 about a server's workload.
     pub fn of_server(&self, server: usize, stage: Stage, cause: Cause, text: String) -> Part {
         of_workload(self.model, self.server(server).deployment, stage, cause, text)
     }
 
-    /// A part with amount 1 about a source or a call.
+    /// Creates a part with amount 1 about a source or a call.
     pub fn of_flow(&self, flow: usize, stage: Stage, cause: Cause, text: String) -> Part {
         let Some((caller, _)) = self.flows[flow].caller else {
             return Part::new(stage, cause, Subject::Client(self.traffic.sources[flow].name.clone()), 1.0, text);
@@ -221,22 +224,27 @@ impl<'r> Context<'r> {
         Part { subject: Subject::Call { from, to }, ..self.of_server(caller, stage, cause, text) }
     }
 
-    /// The chosen faults that could reach a server during a span, as a part with amount 1.
+    /// Returns the faults that match `is_chosen` and could affect a server during `span`, as a part with amount 1.
     pub fn fault_at(&self, server: usize, span: Span, stage: Stage, is_chosen: fn(&Change) -> bool) -> Option<Part> {
         let workload = self.server(server).deployment;
         let applies = |change: &Change| is_chosen(change) && faults::may_affect(change, workload);
         faults::in_force(self.model, self.record, span, stage, applies)
     }
 
-    /// The first event of some kinds that had happened by the end of a span, about a server's workload or about none.
+    /// Returns the first event of `kinds` up to the end of the span that concerns the server's workload or no
+    /// particular workload.
     pub fn event(&self, server: usize, (_, until): Span, kinds: &[EventKind]) -> Option<&'r Fact> {
         let workload = self.model.workload_full_name(self.server(server).deployment);
-        let is_own = |event: &&Fact| {
-            self.record.details.of(event).and_then(|of| of.workload.as_ref()).is_none_or(|name| *name == workload)
+        let is_relevant = |event: &&Fact| {
+            self.record
+                .details
+                .of(event)
+                .and_then(|details| details.workload.as_ref())
+                .is_none_or(|name| *name == workload)
         };
         let latest = until + self.model.parameters.server.sync_period;
         let timeline = &self.record.record.timeline;
-        timeline.iter().filter(|event| event.first <= latest && event.is_any(kinds)).find(is_own)
+        timeline.iter().filter(|event| event.first <= latest && event.is_any(kinds)).find(is_relevant)
     }
 }
 
@@ -245,7 +253,7 @@ fn balancers(model: &Model) -> Vec<Balancer<'_>> {
         return Vec::new();
     }
     let layout = model.traffic_layout();
-    let longest = |law: &Law| SimDuration::from_secs(law.quantile(0.999).round() as u64);
+    let longest = |distribution: &Law| SimDuration::from_secs(distribution.quantile(0.999).round() as u64);
     let reconcile = longest(&model.parameters.lb_controller.reconcile_time);
     let groups = model.traffic.load_balancers.iter().zip(&layout.groups);
     let filled = groups.map(|(planned, group)| {
@@ -267,7 +275,7 @@ fn balancers(model: &Model) -> Vec<Balancer<'_>> {
 }
 
 impl Balancer<'_> {
-    /// A part with amount 1 about this load balancer.
+    /// Creates a part with amount 1 about this load balancer.
     pub fn part(&self, stage: Stage, cause: Cause, text: String) -> Part {
         Part::new(stage, cause, Subject::LoadBalancer(self.planned.name.clone()), 1.0, text)
     }
@@ -278,7 +286,7 @@ impl Episode<'_> {
         (self.first, self.last)
     }
 
-    /// The number of its requests between two times, if they are spread evenly.
+    /// Returns the number of the episode's requests between `from` and `until`, assuming a constant rate.
     pub fn count_between(&self, from: SimTime, until: SimTime) -> f64 {
         if self.first == self.last {
             return if (from..until).contains(&self.first) { self.count as f64 } else { 0.0 };
@@ -287,7 +295,7 @@ impl Episode<'_> {
         self.count as f64 * overlap.as_secs_f64() / (self.last - self.first).as_secs_f64()
     }
 
-    /// The load on its server.
+    /// Returns the load on the server during the episode.
     pub fn pressure(&self) -> Pressure {
         let waits_for_cpu = self.failed.cause == FailureCause::Throttled;
         Pressure { server: self.failed.at, span: self.span(), state: self.state, load: self.load, waits_for_cpu }

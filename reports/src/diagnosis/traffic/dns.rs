@@ -1,4 +1,4 @@
-//! Why the cluster's DNS did not answer.
+//! Diagnoses failed cluster DNS lookups.
 
 use super::context::{Context, Span};
 use crate::diagnosis::metrics::{of_workload, scaled_to, value};
@@ -8,13 +8,16 @@ use sim_eks::aim::ClientClass;
 use sim_eks::plan::Change;
 use sim_eks::record::EventKind;
 
-/// The causes of failed lookups, in any scale.
+/// Returns the causes of failed lookups. Amounts are relative weights.
 pub(super) fn explain(context: &Context<'_>, span @ (from, until): Span) -> Vec<Part> {
     let (model, record) = (context.model, context.record);
     if let Some(fault) = faults::in_force(model, record, span, Stage::Connection, faults::impairs_dns) {
         return vec![fault];
     }
-    let workload = model.deployments.iter().position(|of| (&*of.namespace, &*of.name) == ("kube-system", "coredns"));
+    let workload = model
+        .deployments
+        .iter()
+        .position(|planned| (&*planned.namespace, &*planned.name) == ("kube-system", "coredns"));
     let part = |text: String| match workload {
         Some(workload) => of_workload(model, workload, Stage::Connection, Cause::ClusterDns, text),
         None => Part::new(Stage::Connection, Cause::ClusterDns, Subject::Cluster, 1.0, text),
@@ -52,7 +55,7 @@ pub(super) fn explain(context: &Context<'_>, span @ (from, until): Span) -> Vec<
     missing.into_iter().filter(|part| part.stage == Stage::Precondition).chain([lookups]).collect()
 }
 
-/// Whether a change of the scenario leaves a workload without replicas at some time in a span.
+/// Returns whether a scenario change leaves a workload with zero replicas at any time in the span.
 fn is_scaled_to_zero(model: &Model, workload: usize, (from, until): Span) -> bool {
     let scalings = model.steps.iter().filter_map(|step| match step.change {
         Change::ScaleDeployment { deployment, replicas } if deployment == workload => Some((step.at, replicas)),

@@ -1,22 +1,23 @@
-//! The timeline events that show how an episode of failures began and ended.
+//! Selects the timeline events that show how a failure episode began and ended.
 
 use super::context::{Context, Episode};
 use crate::diagnosis::events::{by_id, causes};
 use sim_eks::record::{EventKind, Fact, FailureCause};
 
-/// The fault or change that the failures go back to, the event that reports them, and their turning points.
+/// Returns the ids of the root fault or change, the event that reports the failures, and the related milestones.
 pub(super) fn behind(context: &Context<'_>, episode: &Episode<'_>) -> Vec<u32> {
     let (record, failed) = (context.record, episode.failed);
     let root = by_id(record, failed.fact).and_then(|event| causes(record, event).last());
     let since = root.map_or(failed.first, |root| root.first);
-    let own = context.model.workload_full_name(context.server(failed.at).deployment);
-    let is_own =
-        |event: &&Fact| record.details.of(event).and_then(|of| of.workload.as_ref()).is_none_or(|name| *name == own);
-    let first_of = |kind: &EventKind| {
-        record.timeline.iter().filter(|event| event.kind == kind.name() && event.last >= since).find(is_own)
+    let workload = context.model.workload_full_name(context.server(failed.at).deployment);
+    let is_relevant = |event: &&Fact| {
+        record.details.of(event).and_then(|details| details.workload.as_ref()).is_none_or(|name| *name == workload)
     };
-    let turns = turning_points(failed.cause).iter().filter_map(first_of).map(|event| event.id);
-    root.map(|root| root.id).into_iter().chain(failed.fact).chain(turns).collect()
+    let first_of = |kind: &EventKind| {
+        record.timeline.iter().filter(|event| event.kind == kind.name() && event.last >= since).find(is_relevant)
+    };
+    let milestones = turning_points(failed.cause).iter().filter_map(first_of).map(|event| event.id);
+    root.map(|root| root.id).into_iter().chain(failed.fact).chain(milestones).collect()
 }
 
 fn turning_points(cause: FailureCause) -> &'static [EventKind] {

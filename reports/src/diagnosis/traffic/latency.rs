@@ -1,7 +1,7 @@
-//! Where a quantile of the latency goes: service times and round trips, then waits, faults and retries.
+//! Splits a latency quantile into service times, round trips, queueing, faults and retries.
 //!
-//! A run records the sum of the waits at each server, not their distribution. They are taken to be exponential, which is
-//! exact for an M/M/c queue, so the split is an estimate.
+//! A run records the total wait at each server, not its distribution. Waits are assumed to be exponential, which is
+//! exact only for an M/M/c queue, so the split is an estimate.
 
 use super::context::{Context, Episode, Span};
 use super::overload::{self, Pressure};
@@ -12,12 +12,12 @@ use sim_eks::record::{FlowRecord, RunPhase, ServerLoad};
 use sim_kernel::SimTime;
 use sim_study::Unit;
 
-/// A delay that is a smaller fraction of the latency is within the error of the estimate.
+/// A delay below this fraction of the latency is within the error of the estimate.
 const NOTABLE: f64 = 0.15;
-/// The fraction of requests that have to wait for it to show in the 99th percentile.
+/// The minimum fraction of requests that must wait for queueing to affect the 99th percentile.
 const TELLING: f64 = 0.01;
 
-/// A quantile of the latency of some flows.
+/// A measured latency quantile of a set of flows.
 pub(super) struct Question {
     pub flows: Vec<usize>,
     pub phase: Option<RunPhase>,
@@ -25,30 +25,30 @@ pub(super) struct Question {
     pub seconds: f64,
 }
 
-/// The parts of a latency, in seconds. `episodes` are the failures among the same requests.
-pub(super) fn parts(context: &Context<'_>, question: &Question, episodes: &[Episode<'_>]) -> Vec<Part> {
-    let visits = visits(context, &question.flows, question.phase);
-    let usual = usual_times(context, question, &visits);
-    let excess = question.seconds - usual.iter().map(|part| part.amount).sum::<f64>();
+/// Returns the parts of a latency, in seconds. `episodes` are the failures among the same requests.
+pub(super) fn parts(context: &Context<'_>, latency: &Question, episodes: &[Episode<'_>]) -> Vec<Part> {
+    let visits = visits(context, &latency.flows, latency.phase);
+    let usual = usual_times(context, latency, &visits);
+    let excess = latency.seconds - usual.iter().map(|part| part.amount).sum::<f64>();
     let mut delays = Vec::new();
-    if excess >= NOTABLE * question.seconds {
-        let mut waits = waits(context, question.phase, question.quantile, &visits);
+    if excess >= NOTABLE * latency.seconds {
+        let mut waits = waits(context, latency.phase, latency.quantile, &visits);
         waits.retain(|(_, seconds)| *seconds >= NOTABLE * excess);
         let explained =
             |(pressure, seconds): &(Pressure, f64)| scaled_to(*seconds, overload::explain(context, pressure));
         delays.extend(waits.iter().flat_map(explained));
         let rest = excess - waits.iter().map(|(_, seconds)| seconds).sum::<f64>();
-        if rest >= NOTABLE * question.seconds {
-            delays.extend(scaled_to(rest, interruptions(context, question, &visits, episodes, waits.is_empty())));
+        if rest >= NOTABLE * latency.seconds {
+            delays.extend(scaled_to(rest, interruptions(context, latency, &visits, episodes, waits.is_empty())));
         }
     }
     if delays.is_empty() {
-        return scaled_to(question.seconds, usual);
+        return scaled_to(latency.seconds, usual);
     }
     usual.into_iter().chain(scaled_to(excess, delays)).collect()
 }
 
-/// How often a request of some flows reaches each server, on average.
+/// Returns the mean number of visits to each server per request of `flows`.
 fn visits(context: &Context<'_>, flows: &[usize], phase: Option<RunPhase>) -> Vec<f64> {
     let sent = |flow: usize| context.totals(flow, phase).map_or(1.0, |totals| totals.sent as f64);
     let mut visits = vec![0.0; context.traffic.servers.len()];
@@ -64,21 +64,26 @@ fn visits(context: &Context<'_>, flows: &[usize], phase: Option<RunPhase>) -> Ve
     visits
 }
 
-/// The service times and the round trip from outside, which a healthy cluster has too.
-fn usual_times(context: &Context<'_>, question: &Question, visits: &[f64]) -> Vec<Part> {
-    // The quantile of a sum is about the sum of the means, plus the tail of the term with the longest one.
+/// Returns the ordinary parts of the latency: the service times and the external round trip.
+fn usual_times(context: &Context<'_>, latency: &Question, visits: &[f64]) -> Vec<Part> {
+    // Approximates the quantile of a sum as the sum of the means plus the longest tail of any term.
     let tail = |server: &usize| {
-        let (law, rarer) = (context.service_time(*server), (1.0 - question.quantile) / visits[*server]);
-        if rarer < 1.0 { law.quantile(1.0 - rarer) - law.mean() * visits[*server].min(1.0) } else { 0.0 }
+        let (distribution, tail_probability) =
+            (context.service_time(*server), (1.0 - latency.quantile) / visits[*server]);
+        if tail_probability < 1.0 {
+            distribution.quantile(1.0 - tail_probability) - distribution.mean() * visits[*server].min(1.0)
+        } else {
+            0.0
+        }
     };
     let visited = || (0..visits.len()).filter(|server| visits[*server] > 0.0);
     let longest = visited().max_by(|one, other| tail(one).total_cmp(&tail(other)));
-    let of_server = |server: usize| {
+    let server_part = |server: usize| {
         let extra = if Some(server) == longest { tail(&server) } else { 0.0 };
         service_time(context, server).scaled(context.service_time(server).mean() * visits[server] + extra).ordinary()
     };
-    let mut parts: Vec<Part> = visited().map(of_server).collect();
-    if question.flows.iter().any(|flow| context.balancer(*flow).is_some()) {
+    let mut parts: Vec<Part> = visited().map(server_part).collect();
+    if latency.flows.iter().any(|flow| context.balancer(*flow).is_some()) {
         let seconds = context.model.parameters.app_client.round_trip.as_secs_f64();
         let text = format!("the round trip to the load balancer takes {}", show(Unit::Seconds, seconds));
         parts.push(Part::new(Stage::Connection, Cause::NetworkLatency, Subject::Cluster, seconds, text).ordinary());
@@ -90,14 +95,13 @@ fn service_time(context: &Context<'_>, server: usize) -> Part {
     let (name, mean) = (context.name(server), show(Unit::Seconds, context.service_time(server).mean()));
     let text = format!("the service time of {name} is {mean} on average");
     match context.model.dependency_of_server(server) {
-        Some(of) => {
-            Part::new(Stage::Serving, Cause::ServiceTime, Subject::Dependency(name), 1.0, text).defined_at(&of.source)
-        }
+        Some(dependency) => Part::new(Stage::Serving, Cause::ServiceTime, Subject::Dependency(name), 1.0, text)
+            .defined_at(&dependency.source),
         None => context.of_server(server, Stage::Serving, Cause::ServiceTime, text),
     }
 }
 
-/// What the waits for a worker and for CPU at each server add to a quantile, in seconds.
+/// Returns the seconds that waits for a worker and for CPU add to the quantile at each server.
 fn waits(context: &Context<'_>, phase: Option<RunPhase>, quantile: f64, visits: &[f64]) -> Vec<(Pressure, f64)> {
     if context.record.details.requests.flows.is_empty() {
         return Vec::from_iter(most_waiting(context, visits).map(|pressure| (pressure, f64::from(u32::MAX))));
@@ -107,26 +111,29 @@ fn waits(context: &Context<'_>, phase: Option<RunPhase>, quantile: f64, visits: 
         let sum = |phase, value: fn(&FlowRecord) -> f64| -> f64 {
             context.flows_into(server).filter_map(|flow| context.totals(flow, phase)).map(value).sum()
         };
-        let attempts = sum(phase, |of| (of.sent + of.retries) as f64).max(1.0);
+        let attempts = sum(phase, |recorded| (recorded.sent + recorded.retries) as f64).max(1.0);
         let at_quantile = |waiting: f64, mean_s: f64| {
             let per_request = visits[server] * waiting / attempts;
             mean_s * per_request.max(1.0) * libm::log(per_request.min(1.0) / (1.0 - quantile)).max(0.0)
         };
-        let queued = sum(phase, |of| of.queued as f64);
-        let for_worker = at_quantile(queued, sum(phase, |of| of.queued_s) / queued.max(1.0));
+        let queued = sum(phase, |recorded| recorded.queued as f64);
+        let for_worker = at_quantile(queued, sum(phase, |recorded| recorded.queued_s) / queued.max(1.0));
         let usage = cpu::usage(context.model, context.record, context.server(server).deployment);
-        let cpu_s =
-            usage.map_or(0.0, |of| of.limit_wait_s + of.node_wait_s) / sum(None, |of| of.throttled as f64).max(1.0);
-        let for_cpu = at_quantile(sum(phase, |of| of.throttled as f64), cpu_s);
+        let cpu_s = usage.map_or(0.0, |recorded| recorded.limit_wait_s + recorded.node_wait_s)
+            / sum(None, |recorded| recorded.throttled as f64).max(1.0);
+        let for_cpu = at_quantile(sum(phase, |recorded| recorded.throttled as f64), cpu_s);
         waits.push((pressure_at(context, server, phase, for_cpu > for_worker), for_worker + for_cpu));
     }
     waits
 }
 
-/// The load on a server when its requests waited most.
+/// Returns the load on a server in the window in which its requests waited most.
 fn pressure_at(context: &Context<'_>, server: usize, phase: Option<RunPhase>, waits_for_cpu: bool) -> Pressure {
     let totals = context.flows_into(server).filter_map(|flow| context.totals(flow, phase));
-    let (span, state, load) = match totals.max_by_key(|of| of.queued + of.throttled).and_then(|of| of.busiest) {
+    let (span, state, load) = match totals
+        .max_by_key(|recorded| recorded.queued + recorded.throttled)
+        .and_then(|recorded| recorded.busiest)
+    {
         Some(busiest) => ((busiest.from, busiest.from + context.model.window()), busiest.server, busiest.load),
         None => (whole_run(context), context.planned_state(server), ServerLoad::default()),
     };
@@ -137,69 +144,76 @@ fn whole_run(context: &Context<'_>) -> Span {
     (SimTime::ZERO + context.model.warm_up, context.model.end())
 }
 
-/// Of the visited servers, the one at which the largest fraction of requests waited.
+/// Returns the load on the visited server at which the largest fraction of requests waited.
 fn most_waiting(context: &Context<'_>, visits: &[f64]) -> Option<Pressure> {
     let visited = (0..context.model.traffic.servers.len()).filter(|server| visits[*server] > 0.0);
     let fractions = visited.flat_map(|server| {
-        let fraction = |what| value(context.record, &format!("service.{}.{what}", context.server(server).name));
+        let fraction = |suffix| value(context.record, &format!("service.{}.{suffix}", context.server(server).name));
         [(server, false, fraction("queued")), (server, true, fraction("throttled"))]
     });
-    let telling =
-        fractions.filter_map(|(server, for_cpu, of)| Some((server, for_cpu, of.filter(|of| *of >= TELLING)?)));
-    let (server, for_cpu, _) = telling.max_by(|one, other| one.2.total_cmp(&other.2))?;
+    let significant = fractions
+        .filter_map(|(server, for_cpu, share)| Some((server, for_cpu, share.filter(|share| *share >= TELLING)?)));
+    let (server, for_cpu, _) = significant.max_by(|one, other| one.2.total_cmp(&other.2))?;
     Some(pressure_at(context, server, None, for_cpu))
 }
 
-/// Why the requests of some flows wait at the servers that they are sent to, in any scale.
+/// Explains why the requests of `flows` queue at their destination servers. Amounts are relative weights.
 pub(super) fn longest_wait(context: &Context<'_>, flows: &[usize]) -> Vec<Part> {
     let mut visits = vec![0.0; context.traffic.servers.len()];
     flows.iter().for_each(|flow| visits[context.flows[*flow].to] = 1.0);
     most_waiting(context, &visits).map_or_else(Vec::new, |pressure| overload::explain(context, &pressure))
 }
 
-/// What delayed requests other than queues: faults, DNS, and whatever failed them on their first attempt.
+/// Returns the causes of delay other than queueing: faults, DNS, and failed first attempts.
 fn interruptions(
     context: &Context<'_>,
-    question: &Question,
+    latency: &Question,
     visits: &[f64],
     episodes: &[Episode<'_>],
     is_unexplained: bool,
 ) -> Vec<Part> {
     let (model, record, span) = (context.model, context.record, whole_run(context));
-    if question.phase.is_some_and(|phase| phase != RunPhase::During) {
+    if latency.phase.is_some_and(|phase| phase != RunPhase::During) {
         return Vec::new();
     }
-    let is_on_the_way = |change: &_| {
+    let is_on_path = |change: &_| {
         let mut visited = (0..visits.len()).filter(|server| visits[*server] > 0.0);
         visited.any(|server| faults::may_affect(change, context.server(server).deployment))
     };
-    let slows = |change: &_| faults::slows_requests(change) && is_on_the_way(change);
+    let slows = |change: &_| faults::slows_requests(change) && is_on_path(change);
     if let Some(fault) = faults::in_force(model, record, span, Stage::Serving, slows) {
         return vec![fault];
     }
     if !is_unexplained || !is_slower_during_faults(context) {
         return Vec::new();
     }
-    let of_failures = super::by_count(context, episodes);
-    if !of_failures.is_empty() {
-        return of_failures.into_iter().map(|part| Part { detail: None, ..part }).collect();
+    let failure_parts = super::by_count(context, episodes);
+    if !failure_parts.is_empty() {
+        return failure_parts.into_iter().map(|part| Part { detail: None, ..part }).collect();
     }
     // TCP retransmits, or a client retries.
-    let of_dependency =
-        || record.details.dependencies.iter().find(|of| !of.outages.is_empty() && visits.get(of.server) > Some(&0.0));
-    match of_dependency() {
-        Some(of) => crate::diagnosis::dependencies::parts(model, record, &format!("dependency.{}.downtime", of.name)),
-        None => Vec::from_iter(faults::in_force(model, record, span, Stage::Connection, is_on_the_way)),
+    let failed_dependency = || {
+        record
+            .details
+            .dependencies
+            .iter()
+            .find(|dependency| !dependency.outages.is_empty() && visits.get(dependency.server) > Some(&0.0))
+    };
+    match failed_dependency() {
+        Some(dependency) => {
+            crate::diagnosis::dependencies::parts(model, record, &format!("dependency.{}.downtime", dependency.name))
+        }
+        None => Vec::from_iter(faults::in_force(model, record, span, Stage::Connection, is_on_path)),
     }
 }
 
 fn is_slower_during_faults(context: &Context<'_>) -> bool {
     let p99 = |phase: &str| value(context.record, &format!("traffic.latency.p99.{phase}"));
-    let calm = p99("before").or_else(|| p99("after"));
-    p99("during").is_some_and(|during| calm.is_none_or(|calm| during > (1.0 + NOTABLE) * calm))
+    let baseline = p99("before").or_else(|| p99("after"));
+    p99("during").is_some_and(|during| baseline.is_none_or(|baseline| during > (1.0 + NOTABLE) * baseline))
 }
 
-/// Why the calls of a server with blocking workers are slow, if they wait at their servers or meet a fault.
+/// Explains why the calls of a server with blocking workers are slow, if they queue downstream or are hit by a fault.
 pub(super) fn of_slow_calls(context: &Context<'_>, caller: &Pressure, calls: &[usize]) -> Option<Vec<Part>> {
     let mut visits = visits(context, calls, None);
     visits[..=caller.server].fill(0.0);
@@ -210,7 +224,7 @@ pub(super) fn of_slow_calls(context: &Context<'_>, caller: &Pressure, calls: &[u
     fault.take(1).map(|fault| vec![fault]).next().or_else(waiting)
 }
 
-/// The work itself took longer than the client's timeout.
+/// Returns a part for requests whose service time exceeded the client's timeout.
 pub(super) fn timed_out(context: &Context<'_>, episode: &Episode<'_>) -> Part {
     let server = episode.failed.at;
     context.fault_at(server, episode.span(), Stage::Serving, faults::slows_requests).unwrap_or_else(|| {

@@ -1,7 +1,7 @@
-//! Why requests queue at a server.
+//! Diagnoses request queueing at a server.
 //!
-//! The load is compared with what the pods can serve: with all of them, without retries, and if it were spread evenly.
-//! The first of these that would have been enough names the cause.
+//! The load is compared with the pods' capacity in three what-if cases: all replicas available, no retries, and an even
+//! spread. The first case that would have avoided the overload determines the cause.
 
 use super::context::{Context, Episode, Span};
 use super::{latency, routing};
@@ -14,15 +14,15 @@ use sim_eks::plan::traffic::{Distribution, Reuse};
 use sim_eks::quantity::show_duration;
 use sim_eks::record::{EventKind, FailureCause, ServerLoad, ServerState, WorkloadLoad};
 
-/// The utilization from which queues grow quickly.
+/// The utilization above which queues grow quickly.
 const BUSY: f64 = 0.7;
-/// The mean utilization of the busiest pod from which an uneven spread explains its queue.
+/// The mean utilization of the busiest pod above which an uneven spread explains its queue.
 const HOT: f64 = 0.5;
-/// The utilization up to which pods keep up.
+/// The highest utilization at which pods keep up.
 const FULL: f64 = 0.95;
 /// The factor by which retries must raise the load to be its cause.
 const STORM: f64 = 1.3;
-/// A pod with this many times the mean rate of requests shows that they are not balanced.
+/// Load counts as unbalanced if one pod receives this multiple of the mean request rate.
 const UNBALANCED: f64 = 1.3;
 /// Waits for CPU explain a queue if they lengthen the service time by this fraction.
 const CPU_WAIT: f64 = 0.25;
@@ -34,25 +34,28 @@ pub(super) struct Pressure {
     pub span: Span,
     pub state: ServerState,
     pub load: ServerLoad,
-    /// Whether they are known to have waited for CPU, rather than for a worker.
+    /// Whether the requests are known to have waited for CPU, rather than for a worker.
     pub waits_for_cpu: bool,
 }
 
-/// What one pod of a server can do.
+/// The throughput of one pod of a server.
 struct Capacity {
-    /// Requests a second.
+    /// Requests per second.
     rate: f64,
-    /// Whether CPU sets that rate, rather than the number of workers.
+    /// Whether CPU limits that rate, rather than the number of workers.
     is_of_cpu: bool,
     workers: u32,
     /// The CPU time of a request, in seconds.
     cpu_s: f64,
 }
 
-/// The causes of requests that failed in a queue, in any scale. A backlog has those of the overload that left it.
+/// Returns the causes of requests that failed in a queue, as relative weights. A backlog inherits the causes of the
+/// overload that created it.
 pub(super) fn of_episode(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
     let capacity = Capacity::of(context, episode.failed.at);
-    let is_overloaded = |of: &Episode<'_>| capacity.utilization(of.load.attempts_per_s, usable_pods(of.state)) >= FULL;
+    let is_overloaded = |candidate: &Episode<'_>| {
+        capacity.utilization(candidate.load.attempts_per_s, usable_pods(candidate.state)) >= FULL
+    };
     let is_earlier = |other: &&Episode<'_>| {
         let is_in_queue =
             matches!(other.failed.cause, FailureCause::QueueFull | FailureCause::Queueing | FailureCause::Throttled);
@@ -66,16 +69,17 @@ pub(super) fn of_episode(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Pa
         since = since.min(other.first);
         continues
     });
-    let origin = std::iter::once(episode).chain(unbroken).find(|of| is_overloaded(of));
+    let origin = std::iter::once(episode).chain(unbroken).find(|candidate| is_overloaded(candidate));
     explain(context, &origin.unwrap_or(episode).pressure())
 }
 
-/// The pods that get requests and can answer them. A load balancer without healthy targets uses all.
+/// Returns the number of pods that receive requests and can serve them. A load balancer without healthy targets fails
+/// open.
 fn usable_pods(state: ServerState) -> u32 {
     state.targets.filter(|targets| *targets > 0).map_or(state.answering, |targets| targets.min(state.answering))
 }
 
-/// The causes of a queue, in any scale.
+/// Returns the causes of a queue. Amounts are relative weights.
 pub(super) fn explain(context: &Context<'_>, pressure: &Pressure) -> Vec<Part> {
     let Pressure { server, span, state, load, .. } = *pressure;
     if let Some(fault) = context.fault_at(server, span, Stage::Queueing, faults::slows_pods) {
@@ -94,7 +98,7 @@ pub(super) fn explain(context: &Context<'_>, pressure: &Pressure) -> Vec<Part> {
         return vec![retry_storm(context, server)];
     }
     let would_suffice = |pods: u32| busy >= BUSY && capacity.utilization(load.without_retries_per_s, pods) < FULL;
-    let balancer = context.balancers.iter().find(|of| of.planned.server == server);
+    let balancer = context.balancers.iter().find(|balancer_info| balancer_info.planned.server == server);
     if let Some(balancer) = balancer.filter(|_| usable < state.answering && would_suffice(state.answering)) {
         let unregistered = || vec![routing::unregistered_pods(context, balancer, span, state)];
         return with_all_pods(context, pressure).unwrap_or_else(unregistered);
@@ -112,7 +116,7 @@ pub(super) fn explain(context: &Context<'_>, pressure: &Pressure) -> Vec<Part> {
     }
 }
 
-/// Why requests queue although the pods together could serve them.
+/// Explains why requests queue although the pods have enough total capacity.
 fn despite_capacity(
     context: &Context<'_>,
     pressure: &Pressure,
@@ -120,10 +124,11 @@ fn despite_capacity(
     shortage: Option<Shortage<'_>>,
 ) -> Option<Vec<Part>> {
     let (server, rate) = (pressure.server, pressure.load.attempts_per_s);
-    let rates = usage(context, server).and_then(|of| Some((of.pods.first()?.requests_per_s, of.requests_per_s)));
+    let rates =
+        usage(context, server).and_then(|entry| Some((entry.pods.first()?.requests_per_s, entry.requests_per_s)));
     let is_hot = |(busiest, mean): (f64, f64)| {
-        let just_then = busiest / mean * capacity.utilization(rate, usable_pods(pressure.state));
-        capacity.utilization(busiest, 1) >= HOT || just_then >= FULL
+        let peak_utilization = busiest / mean * capacity.utilization(rate, usable_pods(pressure.state));
+        capacity.utilization(busiest, 1) >= HOT || peak_utilization >= FULL
     };
     let has_hot_pod = rates.is_none_or(is_hot);
     let uneven = || pinned_connections(context, server).or_else(|| zonal_routing(context, server));
@@ -141,14 +146,15 @@ impl Capacity {
         let (workers, service_s) =
             (planned.workers.unwrap_or(usual.workers as u32), context.service_time(server).mean());
         let cpu_s = planned.cpu_per_request.unwrap_or(usual.cpu_per_request).as_secs_f64().min(service_s);
-        let node = usage(context, server).and_then(|of| context.record.details.cpu.as_ref()?.node(of.worst_node?));
+        let node =
+            usage(context, server).and_then(|entry| context.record.details.cpu.as_ref()?.node(entry.worst_node?));
         let cores = [planned.cpu_limit_milli, node.map(|node| node.milli_cpu)].into_iter().flatten().min();
-        let of_workers = f64::from(workers) / service_s;
+        let worker_rate = f64::from(workers) / service_s;
         let of_cpu = cores.map_or(f64::INFINITY, |milli| milli as f64 / 1000.0 / cpu_s);
-        Capacity { rate: of_workers.min(of_cpu), is_of_cpu: of_cpu < of_workers, workers, cpu_s }
+        Capacity { rate: worker_rate.min(of_cpu), is_of_cpu: of_cpu < worker_rate, workers, cpu_s }
     }
 
-    /// The fraction of the capacity of some pods that a rate of requests needs.
+    /// Returns the utilization of `pods` pods at `per_s` requests per second.
     fn utilization(&self, per_s: f64, pods: u32) -> f64 {
         per_s / (self.rate * f64::from(pods)).max(f64::MIN_POSITIVE)
     }
@@ -158,13 +164,13 @@ fn usage<'r>(context: &Context<'r>, server: usize) -> Option<&'r WorkloadLoad> {
     cpu::usage(context.model, context.record, context.server(server).deployment)
 }
 
-/// What kept the pods of a server from the CPU, if that lengthened its requests.
+/// Returns the CPU shortage of a server's pods, if it made requests slower.
 fn cpu_shortage<'r>(context: &Context<'r>, pressure: &Pressure) -> Option<Shortage<'r>> {
     let (record, usage) = (context.record.details.cpu.as_ref()?, usage(context, pressure.server)?);
     let totals = context.flows_into(pressure.server).filter_map(|flow| context.totals(flow, None));
-    let work_s = totals.map(|of| of.sent as f64).sum::<f64>() * context.service_time(pressure.server).mean();
-    let is_telling = pressure.waits_for_cpu || usage.limit_wait_s + usage.node_wait_s >= CPU_WAIT * work_s;
-    Shortage::of(record, usage).filter(|_| is_telling)
+    let work_s = totals.map(|entry| entry.sent as f64).sum::<f64>() * context.service_time(pressure.server).mean();
+    let is_significant = pressure.waits_for_cpu || usage.limit_wait_s + usage.node_wait_s >= CPU_WAIT * work_s;
+    Shortage::of(record, usage).filter(|_| is_significant)
 }
 
 fn of_cpu(context: &Context<'_>, server: usize, shortage: Shortage<'_>) -> Vec<Part> {
@@ -172,8 +178,9 @@ fn of_cpu(context: &Context<'_>, server: usize, shortage: Shortage<'_>) -> Vec<P
 }
 
 fn is_unbalanced(context: &Context<'_>, server: usize) -> bool {
-    usage(context, server)
-        .is_some_and(|of| of.pods.first().is_some_and(|pod| pod.requests_per_s >= UNBALANCED * of.requests_per_s))
+    usage(context, server).is_some_and(|entry| {
+        entry.pods.first().is_some_and(|pod| pod.requests_per_s >= UNBALANCED * entry.requests_per_s)
+    })
 }
 
 fn busiest_share(context: &Context<'_>, server: usize) -> Option<String> {
@@ -182,7 +189,7 @@ fn busiest_share(context: &Context<'_>, server: usize) -> Option<String> {
     Some(format!("one of the {pods} pods of {name} gets {share:.0} % of its requests"))
 }
 
-/// Why one pod of a server got the share of its requests that it did.
+/// Explains the fraction of requests that a server's busiest pod received.
 pub(super) fn busiest_pod(context: &Context<'_>, server: usize) -> Option<Part> {
     pinned_connections(context, server).or_else(|| zonal_routing(context, server)).or_else(|| {
         let replicas = counted(context.planned_state(server).desired.into(), "replica");
@@ -198,9 +205,9 @@ fn pinned_connections(context: &Context<'_>, server: usize) -> Option<Part> {
         None => context.client(*flow).connections == Reuse::Multiplexed,
     };
     let flows = context.flows_into(server).filter(is_pinned);
-    let flow = flows.max_by_key(|flow| context.totals(*flow, None).map(|of| of.sent))?;
+    let flow = flows.max_by_key(|flow| context.totals(*flow, None).map(|entry| entry.sent))?;
     let recorded =
-        context.call(flow).and_then(|call| context.record.details.calls.iter().find(|of| of.name == call.name));
+        context.call(flow).and_then(|call| context.record.details.calls.iter().find(|entry| entry.name == call.name));
     let pods = match recorded.and_then(|call| call.pinned_pods) {
         Some((used, all)) => format!("at most {used} of {all} pods"),
         None if is_unbalanced(context, server) => "a few pods".to_owned(),
@@ -213,7 +220,7 @@ fn pinned_connections(context: &Context<'_>, server: usize) -> Option<Part> {
 
 fn zonal_routing(context: &Context<'_>, server: usize) -> Option<Part> {
     let name = context.name(server);
-    let part = match context.balancers.iter().find(|of| of.planned.server == server && !of.cross_zone) {
+    let part = match context.balancers.iter().find(|entry| entry.planned.server == server && !entry.cross_zone) {
         Some(balancer) => {
             let title = balancer.planned.title();
             let text = format!(
@@ -221,7 +228,7 @@ fn zonal_routing(context: &Context<'_>, server: usize) -> Option<Part> {
             );
             balancer.part(Stage::Routing, Cause::ZonalRouting, text)
         }
-        None if context.server(server).distribution.is_some_and(|of| of != Distribution::Any) => {
+        None if context.server(server).distribution.is_some_and(|entry| entry != Distribution::Any) => {
             let text =
                 format!("the trafficDistribution of {name} keeps requests near their callers, where it has few pods");
             context.of_server(server, Stage::Routing, Cause::ZonalRouting, text)
@@ -231,17 +238,19 @@ fn zonal_routing(context: &Context<'_>, server: usize) -> Option<Part> {
     is_unbalanced(context, server).then(|| Part { detail: busiest_share(context, server), ..part })
 }
 
-/// The workers of a server wait for its calls, so the cause lies with what it calls.
+/// Returns the downstream causes if a server's workers are blocked on its outgoing calls.
 fn blocked_workers(context: &Context<'_>, pressure: &Pressure) -> Option<Vec<Part>> {
     let (server, (from, until)) = (pressure.server, pressure.span);
-    let is_own = |flow: &usize| context.flows[*flow].caller.is_some_and(|(caller, _)| caller == server);
-    let calls: Vec<usize> = (0..context.flows.len()).filter(is_own).collect();
+    let is_outgoing = |flow: &usize| context.flows[*flow].caller.is_some_and(|(caller, _)| caller == server);
+    let calls: Vec<usize> = (0..context.flows.len()).filter(is_outgoing).collect();
     if !context.server(server).blocking || calls.is_empty() {
         return None;
     }
-    // Callers come before what they call, so this recursion ends.
-    let failures = context.episodes.iter().filter(|of| calls.contains(&of.flow) && of.failed.at > server);
-    let meanwhile = failures.filter(|of| of.first <= until && of.last >= from).max_by_key(|of| of.count);
+    // Callers have lower indices than their callees, so this recursion terminates.
+    let failures =
+        context.episodes.iter().filter(|failure| calls.contains(&failure.flow) && failure.failed.at > server);
+    let meanwhile =
+        failures.filter(|failure| failure.first <= until && failure.last >= from).max_by_key(|failure| failure.count);
     let mut parts = match meanwhile {
         Some(episode) => super::explain(context, episode),
         None => latency::of_slow_calls(context, pressure, &calls)?,
@@ -251,27 +260,27 @@ fn blocked_workers(context: &Context<'_>, pressure: &Pressure) -> Option<Vec<Par
     Some(parts)
 }
 
-/// Names the source or call on the way to a server that retries most.
+/// Blames the upstream source or call with the highest retry rate.
 fn retry_storm(context: &Context<'_>, server: usize) -> Part {
     let mut upstream: Vec<usize> = context.flows_into(server).collect();
     for caller in (0..server).rev() {
-        if upstream.iter().any(|flow| context.flows[*flow].caller.is_some_and(|(own, _)| own == caller)) {
+        if upstream.iter().any(|flow| context.flows[*flow].caller.is_some_and(|(sender, _)| sender == caller)) {
             upstream.extend(context.flows_into(caller));
         }
     }
     let retries =
-        |flow: &usize| context.totals(*flow, None).map_or(0.0, |of| of.retries as f64 / of.sent.max(1) as f64);
+        |flow: &usize| context.totals(*flow, None).map_or(0.0, |entry| entry.retries as f64 / entry.sent.max(1) as f64);
     let flow = upstream.into_iter().max_by(|one, other| retries(one).total_cmp(&retries(other))).unwrap_or_default();
     let (client, model) = (context.client(flow), context.model);
-    let of_proxy = context.call(flow).and_then(|call| model.proxy_policy(&call.name)).map(|of| of.retries);
-    let times = of_proxy.max(client.retries).map_or(model.parameters.app_client.retries, u64::from);
+    let proxy_retries = context.call(flow).and_then(|call| model.proxy_policy(&call.name)).map(|entry| entry.retries);
+    let times = proxy_retries.max(client.retries).map_or(model.parameters.app_client.retries, u64::from);
     let budget = if client.retry_budget.is_none() { " without a retry budget" } else { "" };
     let (senders, times, name) = (context.senders(flow), counted(times, "time"), context.name(server));
     let text = format!("{senders} retry up to {times}{budget}, which keeps {name} overloaded");
     context.of_flow(flow, Stage::Queueing, Cause::RetryStorm, text)
 }
 
-/// The desired replicas would serve the load, but some are missing.
+/// Returns the causes when the desired replicas could serve the load but some are missing.
 fn missing_pods(context: &Context<'_>, pressure: &Pressure, autoscaler: Option<&HorizontalPodAutoscaler>) -> Vec<Part> {
     let Pressure { server, span, state, .. } = *pressure;
     let mut parts = scaled_to(1.0, routing::missing_pods(context, server, span, state));
@@ -287,7 +296,7 @@ fn missing_pods(context: &Context<'_>, pressure: &Pressure, autoscaler: Option<&
     if parts.iter().all(|part| part.cause == Cause::Other) {
         return vec![headroom];
     }
-    // Pods take their usual time to come. If nothing unusual has happened to them, the workload lacks headroom.
+    // Replacement pods take time to start. If nothing unusual delayed them, the workload lacks headroom.
     let is_exposed = parts.iter().any(|part| part.stage == Stage::Precondition && !part.is_ordinary);
     let is_usual = |part: &&Part| part.stage != Stage::Precondition && (part.is_ordinary || part.cause == Cause::Fault);
     let usual: f64 = parts.iter().filter(is_usual).map(|part| part.amount).sum();
@@ -297,8 +306,8 @@ fn missing_pods(context: &Context<'_>, pressure: &Pressure, autoscaler: Option<&
     parts
 }
 
-/// The causes of an overload that the server would have even if all its pods took requests. Probes and health checks that
-/// fail meanwhile are only its symptoms.
+/// Returns the causes of an overload that would persist even if all pods took requests. Probes and health checks that
+/// fail meanwhile are only symptoms.
 pub(super) fn with_all_pods(context: &Context<'_>, pressure: &Pressure) -> Option<Vec<Part>> {
     let Pressure { server, mut state, load, .. } = *pressure;
     let is_overloaded = Capacity::of(context, server).utilization(load.without_retries_per_s, state.desired) >= FULL;
@@ -307,7 +316,8 @@ pub(super) fn with_all_pods(context: &Context<'_>, pressure: &Pressure) -> Optio
         .then(|| explain(context, &Pressure { state, ..*pressure }))
 }
 
-/// Probes wait in the same queue as requests. If they took pods away, the cause is the overload, or else the probe.
+/// Returns the causes if failed probes removed pods: the overload, or else the probe's settings. Probes wait in the
+/// same queue as requests.
 pub(super) fn failed_probes(context: &Context<'_>, pressure: &Pressure) -> Option<Vec<Part>> {
     let Pressure { server, span, state, .. } = *pressure;
     let event = crate::diagnosis::events::by_id(context.record, state.exit_event);
@@ -341,7 +351,9 @@ fn of_autoscaler(
     autoscaler: &HorizontalPodAutoscaler,
 ) -> Part {
     let (server, max) = (pressure.server, autoscaler.max_replicas);
-    if pressure.state.desired < max && !autoscaler.metrics.iter().any(|of| reacts(context, server, capacity, of)) {
+    if pressure.state.desired < max
+        && !autoscaler.metrics.iter().any(|metric| reacts(context, server, capacity, metric))
+    {
         return too_few_replicas(context, pressure, capacity, ", and no metric of its HPA reflects that load");
     }
     if pressure.state.desired < max && capacity.utilization(pressure.load.without_retries_per_s, max) < FULL {
@@ -351,7 +363,7 @@ fn of_autoscaler(
     at_autoscaler(context.of_server(server, Stage::Queueing, Cause::HpaMaximum, text), autoscaler)
 }
 
-/// Whether a metric exceeds its target when a pod is fully loaded.
+/// Returns whether an HPA metric exceeds its target when a pod is fully loaded.
 fn reacts(context: &Context<'_>, server: usize, capacity: &Capacity, metric: &Metric) -> bool {
     let Metric::Resource { resource: MetricResource::Cpu, target, .. } = metric else { return false };
     let Ok(request) = context.model.metric_request(context.server(server).deployment, metric) else { return false };

@@ -1,4 +1,4 @@
-//! Requests that find no pod, or that are sent to one which cannot answer.
+//! Diagnoses requests that find no pod, or are routed to one that cannot respond.
 
 use super::context::{Balancer, Context, Episode, Span};
 use super::overload;
@@ -11,10 +11,10 @@ use sim_eks::quantity::show_duration;
 use sim_eks::record::{EventKind, FailureCause, PodExit, ServerState, failure_in_words};
 use sim_kernel::SimDuration;
 
-/// A part of the time in which pods are missing counts, even for a single failed request.
+/// The minimum window in which to look for missing pods, so that even a single failed request has one.
 const SHORTEST_SPAN: SimDuration = SimDuration::from_secs(1);
 
-/// Requests went to pods on dead or unreachable nodes, or the network lost their packets.
+/// Explains requests that were sent to pods on dead or unreachable nodes, or whose packets were lost.
 pub(super) fn unreachable(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
     let (server, state, hop) = (episode.failed.at, episode.state, context.last_hop(episode));
     let degraded = context.fault_at(server, episode.span(), Stage::Connection, faults::degrades_network);
@@ -57,9 +57,9 @@ pub(super) fn unreachable(context: &Context<'_>, episode: &Episode<'_>) -> Vec<P
 }
 
 fn has_retries(context: &Context<'_>, flow: usize) -> bool {
-    let of_proxy = context.call(flow).and_then(|call| context.model.proxy_policy(&call.name));
-    let own = context.client(flow).retries.map_or(context.model.parameters.app_client.retries, u64::from);
-    own > 0 || of_proxy.is_some_and(|policy| policy.retries > 0)
+    let proxy_policy = context.call(flow).and_then(|call| context.model.proxy_policy(&call.name));
+    let client_retries = context.client(flow).retries.map_or(context.model.parameters.app_client.retries, u64::from);
+    client_retries > 0 || proxy_policy.is_some_and(|policy| policy.retries > 0)
 }
 
 fn slow_health_checks(balancer: &Balancer<'_>) -> Part {
@@ -75,7 +75,7 @@ fn slow_health_checks(balancer: &Balancer<'_>) -> Part {
     if planned.check_interval.is_none() && planned.unhealthy_threshold.is_none() { part.ordinary() } else { part }
 }
 
-/// The load balancer had no target, or the Service no endpoint.
+/// Explains requests that failed because the load balancer had no target or the Service had no endpoint.
 pub(super) fn without_pods(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
     let (server, state, hop) = (episode.failed.at, episode.state, context.last_hop(episode));
     if state.ready == 0 || state.answering == 0 {
@@ -97,7 +97,7 @@ pub(super) fn without_pods(context: &Context<'_>, episode: &Episode<'_>) -> Vec<
     }
 }
 
-/// Ready pods are no healthy targets of a load balancer.
+/// Explains why Ready pods are not healthy targets of a load balancer.
 pub(super) fn unregistered_pods(
     context: &Context<'_>,
     balancer: &Balancer<'_>,
@@ -119,7 +119,7 @@ pub(super) fn unregistered_pods(
 }
 
 fn flapping_checks(context: &Context<'_>, balancer: &Balancer<'_>, (from, until): Span) -> Option<Part> {
-    // Targets stay out until they have passed their checks again.
+    // Targets stay unhealthy until they pass their checks again.
     let since = sim_kernel::SimTime::from_nanos(from.as_nanos().saturating_sub(balancer.detection.as_nanos()));
     let fault =
         context.fault_at(balancer.planned.server, (since, until), Stage::Routing, faults::fails_health_checks)?;
@@ -128,7 +128,7 @@ fn flapping_checks(context: &Context<'_>, balancer: &Balancer<'_>, (from, until)
     Some(balancer.part(Stage::Routing, Cause::HealthCheck, text).resting_on(fault.events))
 }
 
-/// Why a server lacked pods, in any scale.
+/// Explains why a server lacked pods. Amounts are relative weights.
 pub(super) fn missing_pods(context: &Context<'_>, server: usize, (from, until): Span, state: ServerState) -> Vec<Part> {
     let (model, record, name) = (context.model, context.record, context.name(server));
     if state.desired == 0 {
@@ -150,8 +150,8 @@ pub(super) fn missing_pods(context: &Context<'_>, server: usize, (from, until): 
     vec![fault.unwrap_or_else(unknown)]
 }
 
-/// Why running nodes were without the API for longer than their grace period, if any were.
-/// Their pods leave the endpoints, and controllers on them cannot act.
+/// Returns the cause if running nodes had no API access for longer than the node monitor grace period. Their pods are
+/// then removed from the endpoints, and controllers on them cannot act.
 fn cut_off_nodes(context: &Context<'_>) -> Option<Part> {
     let (model, record) = (context.model, context.record);
     let has_any =
@@ -159,7 +159,7 @@ fn cut_off_nodes(context: &Context<'_>) -> Option<Part> {
     has_any.then(|| api::main_cause(model, record, ClientClass::Kubelet)).flatten()
 }
 
-/// Containers were killed while they had requests.
+/// Explains requests that were in flight when their containers were killed.
 pub(super) fn killed_pods(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part> {
     let by_probe =
         by_id(context.record, episode.state.exit_event).filter(|event| event.is(EventKind::TrafficRestarted));
@@ -167,7 +167,7 @@ pub(super) fn killed_pods(context: &Context<'_>, episode: &Episode<'_>) -> Vec<P
         .unwrap_or_else(|| missing_pods(context, episode.failed.at, episode.span(), episode.state))
 }
 
-/// The load balancer controller could not change the targets on the last hop.
+/// Returns a part if the load balancer controller could not update the targets on the last hop.
 pub(super) fn frozen_targets(context: &Context<'_>, episode: &Episode<'_>) -> Option<Part> {
     let balancer = context.balancer(context.last_hop(episode)).filter(|_| episode.state.has_frozen_targets)?;
     let (planned, name) = (balancer.planned, context.name(episode.failed.at));
@@ -184,7 +184,7 @@ pub(super) fn frozen_targets(context: &Context<'_>, episode: &Episode<'_>) -> Op
     }
 }
 
-/// The proxy on the last hop got no updates of its endpoints.
+/// Returns a part if the proxy on the last hop received no endpoint updates.
 pub(super) fn frozen_proxy(context: &Context<'_>, episode: &Episode<'_>) -> Option<Part> {
     let hop = context.last_hop(episode);
     context.model.proxy_policy(&context.call(hop)?.name)?;
@@ -206,14 +206,16 @@ pub(super) fn hung_pods(context: &Context<'_>, episode: &Episode<'_>) -> Part {
 pub(super) fn zone_in_dns(context: &Context<'_>, episode: &Episode<'_>) -> Part {
     let parameters = &context.model.parameters;
     let (ttl, cache) = (parameters.elb.dns_ttl, parameters.app_client.dns_cache);
-    let title = context.balancer(episode.flow).map_or_else(|| "the load balancer".to_owned(), |of| of.planned.title());
+    let title =
+        context.balancer(episode.flow).map_or_else(|| "the load balancer".to_owned(), |found| found.planned.title());
     let kept = match cache > SimDuration::ZERO {
         true => format!("they cache it for {} (app_client.dns_cache)", show_duration(cache)),
         false => format!("its TTL of {} expires", show_duration(ttl)),
     };
-    let joint = if cache > SimDuration::ZERO { ", and" } else { " and" };
-    let text =
-        format!("clients use the address of {title} in the failed zone until AWS removes it from DNS{joint} {kept}");
+    let conjunction = if cache > SimDuration::ZERO { ", and" } else { " and" };
+    let text = format!(
+        "clients use the address of {title} in the failed zone until AWS removes it from DNS{conjunction} {kept}"
+    );
     let part = of_entry(context, episode, Cause::ZoneInDns, text);
     if cache > ttl { part } else { part.ordinary() }
 }
@@ -236,7 +238,7 @@ pub(super) fn small_balancer(context: &Context<'_>, episode: &Episode<'_>) -> Pa
 
 pub(super) fn cut_connections(context: &Context<'_>, episode: &Episode<'_>) -> Part {
     let (balancer, name) = (context.balancer(episode.flow), context.name(episode.failed.at));
-    match balancer.map(|of| (of, flapping_checks(context, of, episode.span()), of.deregistration_delay)) {
+    match balancer.map(|found| (found, flapping_checks(context, found, episode.span()), found.deregistration_delay)) {
         Some((_, Some(flapping), _)) => flapping,
         Some((balancer, _, Some(delay))) if episode.state.last_exit == Some(PodExit::Deleted) => {
             let (title, delay) = (balancer.planned.title(), show_duration(delay));
@@ -254,10 +256,10 @@ pub(super) fn cut_connections(context: &Context<'_>, episode: &Episode<'_>) -> P
 
 pub(super) fn idle_connections(context: &Context<'_>, episode: &Episode<'_>) -> Part {
     let (server, hop) = (episode.failed.at, context.last_hop(episode));
-    let of_clients = context.model.parameters.app_client.idle_timeout;
+    let client_idle_timeout = context.model.parameters.app_client.idle_timeout;
     let (reuser, kept) = match context.balancer(hop) {
         Some(balancer) => (balancer.planned.title(), balancer.idle_timeout),
-        None => ("its clients".to_owned(), of_clients),
+        None => ("its clients".to_owned(), client_idle_timeout),
     };
     match (context.server(server).keep_alive.filter(|keep_alive| *keep_alive <= kept), context.balancer(hop)) {
         (Some(keep_alive), _) => {
@@ -276,7 +278,7 @@ pub(super) fn idle_connections(context: &Context<'_>, episode: &Episode<'_>) -> 
     }
 }
 
-/// Only a fault makes an application answer with errors of its own.
+/// Explains application errors, which only an injected fault can cause.
 pub(super) fn application_errors(context: &Context<'_>, episode: &Episode<'_>) -> Part {
     let server = episode.failed.at;
     let plain = failure_in_words(FailureCause::Application, &context.name(server));
@@ -285,7 +287,7 @@ pub(super) fn application_errors(context: &Context<'_>, episode: &Episode<'_>) -
     context.of_server(server, Stage::Serving, Cause::Fault, text).resting_on(events)
 }
 
-/// A part about the load balancer through which the requests of an episode enter.
+/// Creates a part about the load balancer through which an episode's requests enter.
 fn of_entry(context: &Context<'_>, episode: &Episode<'_>, cause: Cause, text: String) -> Part {
     match context.balancer(episode.flow) {
         Some(balancer) => balancer.part(Stage::Connection, cause, text),

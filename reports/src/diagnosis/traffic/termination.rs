@@ -1,4 +1,4 @@
-//! Requests that reach a pod which is stopping or has stopped.
+//! Diagnoses requests that reach a terminating or terminated pod.
 
 use super::context::{Context, Episode};
 use super::routing;
@@ -29,7 +29,8 @@ pub(super) fn explain(context: &Context<'_>, episode: &Episode<'_>) -> Vec<Part>
     vec![deleted_pods(context, episode)]
 }
 
-/// A deleted pod has to serve until nothing sends to it, and then to finish its requests within its grace period.
+/// Explains failures at a deleted pod. It must keep serving until it is removed from routing, and then finish its
+/// requests within its grace period.
 fn deleted_pods(context: &Context<'_>, episode: &Episode<'_>) -> Part {
     let (model, server) = (context.model, episode.failed.at);
     let (planned, name) = (context.server(server), context.name(server));
@@ -64,15 +65,15 @@ fn deleted_pods(context: &Context<'_>, episode: &Episode<'_>) -> Part {
     context.of_flow(hop, Stage::Connection, Cause::DeadConnections, text)
 }
 
-/// Who picks the pod for a flow, and for how long after a pod's deletion it may still pick that one.
+/// Returns the component that routes a flow, and the time for which it may still pick a deleted pod.
 fn lag_of(context: &Context<'_>, flow: usize) -> (String, SimDuration) {
     let model = context.model;
-    if let Some(balancer) = context.balancer(flow).filter(|of| of.planned.targets() != TargetType::Instance) {
+    if let Some(balancer) = context.balancer(flow).filter(|found| found.planned.targets() != TargetType::Instance) {
         return (balancer.planned.title(), balancer.deregistration);
     }
     let caller = context.flows[flow].caller.map(|(caller, _)| caller);
     let balances_itself =
-        context.call(flow).and_then(|call| model.proxy_policy(&call.name)).is_some_and(|of| !of.uses_cluster_ip);
+        context.call(flow).and_then(|call| model.proxy_policy(&call.name)).is_some_and(|found| !found.uses_cluster_ip);
     let proxy = caller.filter(|_| balances_itself).and_then(|caller| model.proxy_of(caller));
     let (sender, lag) = match proxy {
         Some(proxy) => (format!("the proxy {}", proxy.name), &proxy.endpoint_lag),

@@ -1,4 +1,4 @@
-//! A table of the short summary: one line for each row, and no value is ever cut.
+//! Lays out a table of the short summary, with one line per row. Numeric values are never truncated.
 
 use crate::Style;
 use crate::table::{Side, Table, Tone};
@@ -6,14 +6,14 @@ use crate::terminal::tone_of;
 use crate::text::{cut, harmless, width, wrap};
 use crate::view::{TableKind, ViewRow, ViewTable, prose};
 
-/// Columns between two cells, and before the first.
+/// The gap between two cells and before the first, in columns.
 const GAP: usize = 2;
-/// The percentage of a line that a name or another text keeps in preference to a further column, and that of a heading.
+/// The percentage of a line that a text column, or a heading, may keep before another column is dropped.
 const TEXT_PERCENT: usize = 45;
 const HEADING_PERCENT: usize = 30;
-/// More table columns than this do not fit a line.
+/// The maximum number of table columns that can fit on a line.
 const COLUMNS_MAX: usize = 12;
-/// The rank from which a column of the services gives way to their causes.
+/// Columns of the services table with at least this rank are dropped to make space for the causes.
 const DETAIL_RANK: usize = 4;
 /// A heading of up to this many columns stays on one line.
 const SHORT_HEADING: usize = 12;
@@ -41,16 +41,16 @@ impl Column {
     }
 
     /// Breaks a heading that is wider than its cells into two lines.
-    fn break_heading(&mut self, most: usize) {
+    fn break_heading(&mut self, max_width: usize) {
         let heading = self.heading.join(" ");
-        let least = self.cell_width().max(width(&heading) / 2).min(most);
-        let two_lines = (least..=most).map(|columns| wrap(&heading, columns)).find(|lines| lines.len() <= 2);
-        let lines = two_lines.unwrap_or_else(|| vec![prose::without_middle(&heading, most)]);
-        self.heading = lines.iter().map(|line| cut(line, most)).collect();
+        let min_width = self.cell_width().max(width(&heading) / 2).min(max_width);
+        let two_lines = (min_width..=max_width).map(|columns| wrap(&heading, columns)).find(|lines| lines.len() <= 2);
+        let lines = two_lines.unwrap_or_else(|| vec![prose::without_middle(&heading, max_width)]);
+        self.heading = lines.iter().map(|line| cut(line, max_width)).collect();
     }
 }
 
-/// The `count` most important rows of a table in their own order, and a line that counts what is left out.
+/// Renders the `count` most important rows in their original order, and a line that counts the omitted ones.
 pub(super) fn lines(table: &ViewTable, count: usize, style: Style) -> Vec<String> {
     let mut order: Vec<usize> = (0..table.rows.len()).collect();
     order.sort_by_key(|at| table.rows[*at].rank);
@@ -74,7 +74,9 @@ pub(super) fn lines(table: &ViewTable, count: usize, style: Style) -> Vec<String
         grid.row(headings.map(|heading| (Tone::Quiet, heading)).collect());
     }
     for (at, row) in rows.iter().enumerate() {
-        let verdict = row.verdict.map_or((Tone::Plain, String::new()), |it| (tone_of(it), it.word().to_owned()));
+        let verdict = row
+            .verdict
+            .map_or((Tone::Plain, String::new()), |candidate| (tone_of(candidate), candidate.word().to_owned()));
         let tone = if row.is_chosen { Tone::Strong } else { Tone::Plain };
         let cells = columns.iter().map(|column| (tone, column.cells[at].clone()));
         grid.row(verdicts.map(|_| verdict).into_iter().chain(cells).collect());
@@ -89,14 +91,14 @@ pub(super) fn lines(table: &ViewTable, count: usize, style: Style) -> Vec<String
 
 fn columns(table: &ViewTable, rows: &[&ViewRow]) -> Vec<Column> {
     let column = |at: usize| {
-        let of = &table.columns[at];
+        let source = &table.columns[at];
         let cell = |row: &&ViewRow| {
             let mark = if row.is_chosen && at == 0 { "→ " } else { "" };
             format!("{mark}{}", harmless(&row.cells[at]))
         };
-        let heading = (table.kind != TableKind::Objectives).then(|| harmless(&of.heading));
+        let heading = (table.kind != TableKind::Objectives).then(|| harmless(&source.heading));
         let cells = rows.iter().map(cell).collect();
-        Column { heading: heading.into_iter().collect(), cells, is_numeric: of.is_numeric, rank: of.rank }
+        Column { heading: heading.into_iter().collect(), cells, is_numeric: source.is_numeric, rank: source.rank }
     };
     let mut candidates: Vec<usize> = (0..table.columns.len()).collect();
     candidates.sort_by_key(|at| table.columns[*at].rank);
@@ -105,7 +107,7 @@ fn columns(table: &ViewTable, rows: &[&ViewRow]) -> Vec<Column> {
     candidates.into_iter().map(column).collect()
 }
 
-/// Drops the columns that only add detail until each cause fits, apart from the remarks after its first semicolon.
+/// Drops detail columns until each cause fits, ignoring any remarks after its first semicolon.
 fn drop_details(columns: &mut Vec<Column>, line: usize) {
     let needed = |column: &Column| {
         let cells = column.cells.iter().map(|cell| width(cell.split("; ").next().unwrap_or_default()));
@@ -118,44 +120,47 @@ fn drop_details(columns: &mut Vec<Column>, line: usize) {
     }
 }
 
-/// Makes the columns fit: first it breaks headings, then it drops the least important columns, and last it shortens texts.
+/// Fits the columns to the line by wrapping headings, then dropping the least important columns, then shortening texts.
 fn fitted(mut columns: Vec<Column>, line: usize) -> Vec<Column> {
     let text_width = line * TEXT_PERCENT / 100;
     let total = |columns: &[Column]| columns.iter().map(|column| GAP + column.width()).sum::<usize>();
     if total(&columns) <= line {
         return columns;
     }
-    for column in columns.iter_mut().filter(|it| it.heading_width() > it.cell_width().max(SHORT_HEADING)) {
+    for column in
+        columns.iter_mut().filter(|candidate| candidate.heading_width() > candidate.cell_width().max(SHORT_HEADING))
+    {
         column.break_heading(line * HEADING_PERCENT / 100);
     }
-    let least = |column: &Column| GAP + if column.is_numeric { column.width() } else { column.width().min(text_width) };
-    while columns.iter().map(least).sum::<usize>() > line {
+    let min_width =
+        |column: &Column| GAP + if column.is_numeric { column.width() } else { column.width().min(text_width) };
+    while columns.iter().map(min_width).sum::<usize>() > line {
         let Some(last) = (1..columns.len()).max_by_key(|at| columns[*at].rank) else { break };
         columns.remove(last);
     }
-    // Names come first, so the last texts give way.
+    // Shorten from the right, because the first column holds the names.
     for at in (0..columns.len()).rev() {
         let (excess, column) = (total(&columns).saturating_sub(line), &mut columns[at]);
         if excess > 0 && !column.is_numeric && column.width() > text_width {
-            let most = column.width().saturating_sub(excess).max(text_width);
+            let max_width = column.width().saturating_sub(excess).max(text_width);
             let shorten = if at == 0 { prose::without_middle } else { first_clauses };
-            column.cells.iter_mut().for_each(|cell| *cell = shorten(cell, most));
-            column.heading.iter_mut().for_each(|line| *line = cut(line, most));
+            column.cells.iter_mut().for_each(|cell| *cell = shorten(cell, max_width));
+            column.heading.iter_mut().for_each(|line| *line = cut(line, max_width));
         }
     }
     columns
 }
 
-/// As many whole clauses of a text as fit.
+/// Returns as many whole clauses of `text` as fit in `columns`.
 fn first_clauses(text: &str, columns: usize) -> String {
     let ends = text.match_indices([';', ',']).map(|(at, _)| at).filter(|at| text[at + 1..].starts_with(' '));
-    // What precedes a semicolon is complete by itself.
-    let beginning = |at: usize| format!("{}{}", &text[..at], if text[at..].starts_with(',') { " …" } else { "" });
-    let beginnings = ends.map(beginning).chain([text.to_owned()]);
-    beginnings.rev().find(|it| width(it) <= columns).unwrap_or_else(|| cut(text, columns))
+    // Text before a semicolon is complete, so it needs no ellipsis.
+    let prefix = |at: usize| format!("{}{}", &text[..at], if text[at..].starts_with(',') { " …" } else { "" });
+    let prefixes = ends.map(prefix).chain([text.to_owned()]);
+    prefixes.rev().find(|candidate| width(candidate) <= columns).unwrap_or_else(|| cut(text, columns))
 }
 
-/// `and 4 more (1 missed, 3 met); 2 more columns`.
+/// Describes the omitted rows and columns: `and 4 more (1 missed, 3 met); 2 columns not shown`.
 fn omitted(rows: &[&ViewRow], columns: usize) -> Option<String> {
     use crate::Judged::{Met, Missed, Open, Unknown};
     let with_verdict = |verdict| {
