@@ -1,10 +1,33 @@
-//! Implements the kernel's model trait for the simulation state.
+//! The simulation engine.
 
-use crate::events::{Event, Future};
-use crate::world::World;
+pub(crate) mod api_server;
+pub(crate) mod clients;
+pub(crate) mod cluster;
+pub(crate) mod conservation;
+pub(crate) mod controllers;
+pub(crate) mod creation;
+pub(crate) mod dependencies;
+pub(crate) mod ec2;
+pub(crate) mod etcd;
+pub(crate) mod event;
+pub(crate) mod fargate;
+pub(crate) mod faults;
+pub(crate) mod kubelet;
+pub(crate) mod leader_election;
+pub(crate) mod metrics;
+pub(crate) mod network;
+pub(crate) mod node_autoscaling;
+pub(crate) mod object_counts;
+pub(crate) mod scheduler;
+pub(crate) mod settings;
+pub(crate) mod traffic;
+pub(crate) mod world;
+
+use event::{Event, Future};
 use sim_kernel::{Model, SimTime};
+use world::World;
 
-/// The world as the kernel runs it. The type is private, so that its events can be private too.
+/// Implements the kernel's model trait for [`World`]. The type is private, so that its events can be private too.
 #[derive(Clone)]
 pub(crate) struct Engine(pub(crate) World);
 
@@ -19,14 +42,5 @@ impl Model for Engine {
     #[inline]
     fn handle(&mut self, now: SimTime, event: Event, future: &mut Future) {
         self.0.handle_event(now, event, future);
-    }
-}
-
-/// Released in 0.1.0, and kept so that code which names it still compiles. Use [`crate::Run`] to run a model.
-impl Model for World {
-    type Event = crate::event::Event;
-
-    fn handle(&mut self, _: SimTime, _: crate::event::Event, _: &mut crate::event::Future) {
-        unreachable!("no public function gives out a World, and runs go through Engine")
     }
 }

@@ -33,50 +33,43 @@
 //! }
 //! ```
 
-pub mod aim;
-mod balance;
-mod books;
+pub mod api_op;
 pub mod cause;
-pub mod cluster;
 mod collection;
 mod compat;
+pub mod control_plane_placement;
 mod engine;
-pub mod event;
-mod events;
 mod fault;
 pub mod ids;
-pub mod journeys;
+#[doc(hidden)]
+pub mod internal;
 pub mod measures;
 mod model;
 pub mod objects;
 pub mod omissions;
-pub mod outage;
 pub mod parameters;
-pub mod placement;
 pub mod plan;
 pub mod prices;
-pub mod probes;
 pub mod quantity;
 pub mod record;
 mod recorder;
 pub mod replay;
 pub mod run;
-mod settings;
-pub mod stations;
-mod views;
-pub mod world;
 
-pub use books::Books;
 pub use collection::Collection;
+#[doc(hidden)]
+pub use compat::paths::{aim, cluster, event, journeys, outage, placement, probes, stations, world};
+pub use engine::metrics::handlers::usage::WorkloadUsage;
+pub use engine::metrics::limits::Resource;
+pub use engine::object_counts::Books;
+pub use engine::scheduler::capacity::{Capacity, NodeKind, PodKind};
+pub use engine::scheduler::framework::Obstacle;
+pub use engine::scheduler::unschedulable::{Unschedulable, fits_no_node, fitting_groups, unschedulable_at_start};
 pub use model::Model;
 pub use omissions::{OMISSIONS, Omission};
 pub use parameters::{Confidence, DECLARATIONS, Declaration, Parameters, ValueError};
 pub use plan::Plan;
-pub use probes::{Flow, NodesAt, Path, Resource};
 pub use record::Record;
+pub use record::{Flow, NodesAt, Path};
 pub use recorder::record_replay;
 pub use run::{ModelRun, Run, RunCosts};
-pub use stations::control_plane::placement::Obstacle;
-pub use views::capacity::{Capacity, NodeKind, PodKind};
-pub use views::unschedulable::{Unschedulable, fits_no_node, fitting_groups, unschedulable_at_start};
-pub use views::usage::WorkloadUsage;

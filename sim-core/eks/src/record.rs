@@ -15,11 +15,11 @@ mod requests;
 mod traffic;
 mod ways;
 
-pub use crate::balance::Balance;
+pub use crate::engine::conservation::Balance;
+pub use crate::engine::scheduler::framework::DecidingFilter;
 use crate::measures::{self, names, rows_of};
 use crate::plan::metric_names::{listed_workloads, served_workloads, workload_names};
 use crate::plan::{Client, Deployment, Plan, WorkloadClient};
-pub use crate::stations::control_plane::placement::DecidingFilter;
 pub use calls::CallRecord;
 pub use cpu::{CpuRecord, CpuUser, NodeLoad, PodLoad, WorkloadLoad, cpu_measures};
 pub use creation::{CreationRecord, DaemonSetLine, Listing, NodeLine, PhaseRecord, PodLine, ServiceLine, TaskRecord};

@@ -5,24 +5,26 @@ mod branches;
 mod calls;
 mod hung_requests;
 
-use crate::aim::Level;
+use crate::api_op::Level;
 use crate::cause::Cause;
-use crate::cluster::client_rate;
+use crate::control_plane_placement::Placement;
 use crate::engine::Engine;
-use crate::events::Future;
+use crate::engine::cluster::client_rate;
+use crate::engine::event::Future;
+use crate::engine::metrics::costs::RunCost;
+use crate::engine::metrics::handlers::usage::WorkloadUsage;
+use crate::engine::metrics::limits::{Resource, Wanted};
+use crate::engine::metrics::traffic;
+use crate::engine::metrics::traffic::TrafficResults;
+use crate::engine::world::World;
 use crate::ids::{Component, Controller};
 use crate::measures::{count, measure, time};
 use crate::model::Model;
 use crate::parameters::Parameters;
-use crate::placement::Placement;
 use crate::plan::{Change, Network, Plan, ZoneId};
-use crate::probes::costs::RunCost;
-use crate::probes::traffic::{self, TrafficResults};
-use crate::probes::{Path, Resource, Wanted};
 use crate::quantity::GIGABYTE;
+use crate::record::Path;
 use crate::record::{Balance, CreationRecord, DetailedRecord, Details, EventKind, LastPod, PlacementRecord, Record};
-use crate::views::usage::WorkloadUsage;
-use crate::world::World;
 use baseline::{PodCensus, baseline_time};
 use branches::Branches;
 use sim_kernel::{Digest, Purpose, RunKey, SimDuration, SimTime, Simulation, Stuck};
@@ -377,7 +379,7 @@ fn tolerations_of_last_pods(
 fn groups_of_last_pods(model: &Model, last_pods: &BTreeMap<String, LastPod>) -> BTreeMap<String, Vec<String>> {
     let names =
         |groups: Vec<usize>| groups.iter().map(|group| model.cluster.node_groups[*group].name.clone()).collect();
-    let fitting = crate::views::unschedulable::fitting_groups(model).into_iter().enumerate();
+    let fitting = crate::engine::scheduler::unschedulable::fitting_groups(model).into_iter().enumerate();
     let named = fitting.map(|(workload, groups)| (model.workload_full_name(workload), names(groups)));
     named.filter(|(workload, _)| last_pods.values().any(|pod| pod.workload == *workload)).collect()
 }
@@ -437,7 +439,7 @@ impl World {
         cost.add_traffic(&self.plan, stream.flows(), self.standing.as_ref().map(|standing| standing.end), end);
         balances.push(traffic::balance(stream.flows(), stream.in_flight()));
         let mut results = TrafficResults::of(&self.plan, &mut serving.stream, &self.probes, serving.last_change, end);
-        crate::probes::proxies::add_measures(&self.plan, serving.stream.at(end), end, &mut results.measures);
+        crate::engine::metrics::proxies::add_measures(&self.plan, serving.stream.at(end), end, &mut results.measures);
         results
     }
 

@@ -1,18 +1,19 @@
 //! The events of release 0.1.0. The engine schedules a private enum, which can grow.
 
-use crate::aim::Level;
-use crate::event::{
+use crate::api_op::Level;
+use crate::engine::event::steps::{
     AccessStep, CandidateStep, ConnectionStep, CreationStep, EtcdStep, FargateStep, InstanceStep, InterfaceStep,
     KarpenterStep, KubeletClock, LinkStep, MemberStep, NatStep, NlbStep, NodeLifecycleClock, Part, PatchStep, PodStep,
     PoolStep, RequestStep, ScalerStep, SchedulerClock, ServerStep, StorageStep, StreamStep, TargetStep, TrafficStep,
     UpdateStep, VolumeStep, WatchStep, WorkloadStep,
 };
+use crate::engine::world::World;
 use crate::ids::{
     ApiServerId, Component, ConnectionRef, Controller, DeploymentId, GroupId, MemberId, NodeId, PodId, RequestRef,
     VolumeId,
 };
 use crate::plan::ZoneId;
-use sim_kernel::Calendar;
+use sim_kernel::{Calendar, Model, SimTime};
 
 /// The pending events of a run.
 pub type Future = Calendar<Event>;
@@ -157,4 +158,13 @@ pub enum Event {
     Disk(NodeId, u32),
     /// The stop condition with this index in the plan gets a data point.
     StopCondition(u32),
+}
+
+/// Released in 0.1.0, and kept so that code which names it still compiles. Use [`crate::Run`] to run a model.
+impl Model for World {
+    type Event = Event;
+
+    fn handle(&mut self, _: SimTime, _: Event, _: &mut Future) {
+        unreachable!("no public function gives out a World, and runs go through Engine")
+    }
 }

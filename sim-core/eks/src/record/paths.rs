@@ -1,7 +1,7 @@
 //! A flow of the cluster as it stands at one moment: which way it takes, and what opens or closes it.
 
+use crate::engine::network::trace::Hop;
 use crate::plan::{Family, ZoneId};
-use crate::stations::network::Hop;
 use serde::{Deserialize, Serialize};
 
 /// The kinds of flows.

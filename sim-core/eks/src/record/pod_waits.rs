@@ -1,7 +1,7 @@
 //! What each missing replica waited for, from the loss of a pod until it or its replacement served.
 
+use crate::engine::scheduler::framework::DecidingFilter;
 use crate::plan::ZoneId;
-use crate::stations::control_plane::placement::DecidingFilter;
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimTime;
 

@@ -1,13 +1,13 @@
 //! Describes node groups, workloads and services, and samples nodes and replicas.
 
+use crate::engine::cluster::node::{Instance, Ready};
+use crate::engine::world::World;
 use crate::ids::{GroupId, NodeId};
 use crate::model::Model;
 use crate::replay::{
     Node, NodeCount, NodeGroup, NodeGroupKind, NodeState, NodeStatus, Replay, Replicas, Service, Track, Workload,
     WorkloadKind,
 };
-use crate::stations::compute::node::{Instance, Ready};
-use crate::world::World;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Adds the node groups, workloads and services.

@@ -1,5 +1,11 @@
 //! Samples the API's load balancer, the API servers, etcd and the leaders of the controllers.
 
+use crate::engine::api_server::fleet::Role;
+use crate::engine::api_server::server::Phase;
+use crate::engine::creation::tasks::Remote;
+use crate::engine::network::dns::Address;
+use crate::engine::network::vpc::DnsView;
+use crate::engine::world::World;
 use crate::ids::{ApiServerId, Component};
 use crate::plan::{Work, ZoneId};
 use crate::record::EventKind;
@@ -7,11 +13,6 @@ use crate::replay::{
     ApiBalancer, ApiServer, ApiServerState, ApiServerStatus, ControlPlane, EtcdMember, EtcdMemberState, EtcdRole,
     EtcdState, Health,
 };
-use crate::stations::control_plane::api_server::Phase;
-use crate::stations::control_plane::fleet::Role;
-use crate::stations::network::{Address, DnsView};
-use crate::stations::services::creation::Remote;
-use crate::world::World;
 
 /// The world has its control plane from the start, even if the run creates the cluster. It counts as existing once the
 /// API server is available or the cluster's stack is complete.

@@ -1,13 +1,13 @@
 //! Samples the zones, the paths to the API endpoint, load balancers and databases.
 
+use crate::engine::dependencies::failover::DependencyState;
+use crate::engine::network::vpc::{DnsView, SiteId};
+use crate::engine::world::World;
 use crate::plan::ZoneId;
 use crate::replay::{
     ApiPath, Database, DatabaseState, DatabaseStatus, EndpointAccess, Health, Interface, LoadBalancer, NatGateway,
     NatState, Network, PathState, Replay, Targets, Zone, ZoneState, ZoneStatus,
 };
-use crate::stations::network::{DnsView, SiteId};
-use crate::stations::services::dependency::DependencyState;
-use crate::world::World;
 use std::net::IpAddr;
 
 pub(super) struct NetworkRecorder {

@@ -1,13 +1,13 @@
 //! Samples pods. Only those that wait or have changed are looked at, so that large clusters can be sampled often.
 
+use crate::engine::cluster::node::{Node, Ready};
+use crate::engine::cluster::pod::{Object, Pod};
+use crate::engine::scheduler::framework::PodKey;
+use crate::engine::world::World;
 use crate::ids::{DeploymentId, NodeId, PodId};
 use crate::plan::ZoneId;
 use crate::record::WaitPhase;
 use crate::replay::{self, PodCount, PodPlace, PodState, PodStatus, Replay, Track};
-use crate::stations::compute::node::{Node, Ready};
-use crate::stations::control_plane::placement::PodKey;
-use crate::stations::services::pod::{Object, Pod};
-use crate::world::World;
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 

@@ -1,9 +1,9 @@
 //! Decides when the recorder samples: at a regular interval, and more often after timeline events.
 
 use super::NANOS_PER_MS;
+use crate::engine::world::World;
 use crate::record::{Fact, Weight};
 use crate::replay::Limit;
-use crate::world::World;
 
 /// How often the timeline is checked for new events. An etcd election takes about ten times as long.
 const POLL_MS: u64 = 100;

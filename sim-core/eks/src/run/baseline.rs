@@ -1,10 +1,10 @@
 //! The baseline: how the pods stand just before the first fault or change. Problems that exist then are not its effects.
 
+use crate::engine::cluster::node::Ready;
+use crate::engine::world::World;
 use crate::ids::{DeploymentId, NodeId};
 use crate::model::Model;
 use crate::record::{Baseline, EventDetails, EventKind, Fact, NodeGroupUse, UnschedulablePods};
-use crate::stations::compute::node::Ready;
-use crate::world::World;
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 

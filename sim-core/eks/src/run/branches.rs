@@ -6,12 +6,12 @@
 //! the same distribution, so the expected value stays the same. This is known as splitting.
 //! The run itself is not affected.
 
-use crate::aim::ClientClass;
+use crate::api_op::ClientClass;
 use crate::engine::Engine;
+use crate::engine::world::World;
 use crate::measures::measure;
 use crate::model::Model;
 use crate::objects::branches::{COPIES, LEAD, LENGTH, NODES_MAX};
-use crate::world::World;
 use sim_kernel::{SimTime, Simulation, Stuck};
 use sim_study::{Findings, Measure, Objective};
 

@@ -1,9 +1,9 @@
 //! API requests that hang when the run ends. Leaving them out would report an API that answers nothing as available.
 
-use crate::aim::{Outcome, Verb, Work};
+use crate::api_op::{Outcome, Verb, Work};
+use crate::engine::api_server::requests::Standing;
+use crate::engine::world::World;
 use crate::plan::Plan;
-use crate::stations::control_plane::Standing;
-use crate::world::World;
 use sim_kernel::SimTime;
 
 impl World {

@@ -2,9 +2,9 @@
 
 use crate::story::{deployment, story};
 use sim_eks::ids::{DeploymentId, NodeId, OfferingId};
+use sim_eks::internal::{Placement, disk_pressure};
 use sim_eks::plan::{Deployment, ZoneId};
 use sim_eks::quantity::Resources;
-use sim_eks::stations::control_plane::placement::{Placement, disk_pressure};
 use sim_kernel::{Purpose, RunKey};
 
 /// A search skips full blocks and reuses verdicts. Filtering each node afresh is its oracle.

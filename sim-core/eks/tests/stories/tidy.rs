@@ -39,27 +39,25 @@ fn lines_with(files: &[(PathBuf, String)], words: &[&str]) -> Vec<String> {
     found
 }
 
-#[test]
-fn no_station_knows_a_journey_the_world_or_the_calendar() {
-    let found =
-        lines_with(&sources("src/stations"), &["crate::journeys", "crate::world", "Calendar", "events::Future"]);
-    assert!(found.is_empty(), "{found:#?}");
-}
-
-/// Whoever needs something of a journey is called by it. So the world does not hang on the way of each traveller.
-#[test]
-fn only_journeys_import_journeys() {
-    let mut files = sources("src");
-    files.retain(|(path, _)| !path.to_string_lossy().contains("/journeys"));
-    let found = lines_with(&files, &["crate::journeys", "super::journeys"]);
-    assert!(found.is_empty(), "{found:#?}");
+/// The engine's source files other than the handlers and the files that dispatch events to them.
+fn state_machines() -> Vec<(PathBuf, String)> {
+    let mut files = sources("src/engine");
+    let is_handler = |path: &Path| path.iter().any(|part| part == "handlers" || part == "handlers.rs");
+    files.retain(|(path, _)| !is_handler(path) && !path.ends_with("engine/world.rs"));
+    files
 }
 
 #[test]
-fn stations_and_probes_have_no_part_of_the_world() {
-    let found = lines_with(&sources("src/probes"), &["impl World", "crate::world", "crate::views"]);
+fn only_handlers_name_the_world() {
+    let found = lines_with(&state_machines(), &["World"]);
     assert!(found.is_empty(), "{found:#?}");
-    let found = lines_with(&sources("src/stations"), &["impl World", "crate::probes", "crate::views"]);
+}
+
+#[test]
+fn state_machines_do_not_know_the_calendar() {
+    let mut files = state_machines();
+    files.retain(|(path, _)| !path.ends_with("engine/event.rs"));
+    let found = lines_with(&files, &["Calendar"]);
     assert!(found.is_empty(), "{found:#?}");
 }
 

@@ -4,7 +4,7 @@
 use crate::etcd_bench::{Bench, Operation, US};
 use crate::sources;
 use crate::table::{Allowed, Evidence, calibration, check, prediction, rule};
-use sim_eks::stations::control_plane::ObjectTimes;
+use sim_eks::internal::ObjectTimes;
 use sim_kernel::SimDuration;
 
 const FITTED: Evidence = calibration("C2", sources::ETCD_PUT_TIME);

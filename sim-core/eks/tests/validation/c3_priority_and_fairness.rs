@@ -4,9 +4,9 @@
 use crate::sources;
 use crate::table::{Allowed, Evidence, check, rule};
 use sim_eks::Parameters;
-use sim_eks::aim::Level;
+use sim_eks::api_op::Level;
 use sim_eks::ids::RequestRef;
-use sim_eks::stations::control_plane::flow_control::{Admission, FlowControl, Listed, Width, deal};
+use sim_eks::internal::{Admission, FlowControl, Listed, Width, deal};
 use sim_kernel::{Purpose, RunKey, SimDuration, SimTime};
 
 const SEATS: Evidence = rule("C3 (a)", sources::CONTROL_PLANE_GUIDE);

@@ -4,8 +4,8 @@ use crate::sources;
 use crate::story::story;
 use crate::table::{Allowed, Evidence, Row, calibration, check};
 use sim_eks::Parameters;
+use sim_eks::internal::{Distances, Place, Zones};
 use sim_eks::plan::ZoneId;
-use sim_eks::stations::network::{Distances, Place, Zones};
 use sim_kernel::{Purpose, RunKey};
 
 const FITTED: Evidence = calibration("C7", sources::PING_SURVEY);

@@ -5,10 +5,10 @@ use crate::sources;
 use crate::story::{Story, measure, story};
 use crate::table::{Allowed, Evidence, check, rule};
 use sim_eks::Parameters;
+use sim_eks::internal::{cross_zone_gb, cross_zone_share};
+use sim_eks::internal::{fargate_size, fargate_usd_per_hour};
 use sim_eks::plan::NatMode;
-use sim_eks::probes::costs::{cross_zone_gb, cross_zone_share};
 use sim_eks::quantity::{Price, Resources};
-use sim_eks::stations::services::fargate_size::{fargate_size, fargate_usd_per_hour};
 
 const FARGATE: Evidence = rule("D10", sources::FARGATE_PRICES);
 const EC2: Evidence = rule("D10", sources::EC2_PRICES);

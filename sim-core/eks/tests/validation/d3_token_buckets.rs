@@ -6,11 +6,11 @@ use crate::sources;
 use crate::story::{Story, at_minute, measure, roomy, story};
 use crate::table::{Allowed, Evidence, Row, calibration, check, rule};
 use sim_eks::ids::PodId;
+use sim_eks::internal::{AddressPool, PoolSettings};
+use sim_eks::internal::{Ec2Action, Ec2Api};
+use sim_eks::internal::{Fargate, Turn};
+use sim_eks::internal::{ImageStore, PullSettings};
 use sim_eks::plan::Change;
-use sim_eks::stations::compute::fargate::{Fargate, Turn};
-use sim_eks::stations::compute::image_store::{ImageStore, PullSettings};
-use sim_eks::stations::compute::vpc_cni::{AddressPool, PoolSettings};
-use sim_eks::stations::network::{Ec2Action, Ec2Api};
 use sim_kernel::{SimDuration, SimTime};
 
 const EC2: Evidence = rule("D3", sources::EC2_THROTTLING);

@@ -3,7 +3,7 @@
 
 use crate::sources;
 use crate::table::{Allowed, Evidence, Row, check, rule};
-use sim_eks::stations::compute::vpc_cni::{AddressPool, PoolSettings};
+use sim_eks::internal::{AddressPool, PoolSettings};
 use sim_kernel::SimDuration;
 
 const ADDRESSES: Evidence = rule("D4", sources::CNI_ADDRESSES);

@@ -4,7 +4,7 @@
 
 use crate::sources;
 use crate::table::{Allowed, Evidence, Row, check, rule};
-use sim_eks::stations::compute::vpc_cni::max_pods;
+use sim_eks::internal::max_pods;
 
 const MAX_PODS: Evidence = rule("D6", sources::CNI_MAX_PODS);
 

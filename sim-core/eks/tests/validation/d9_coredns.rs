@@ -4,8 +4,8 @@ use crate::sources;
 use crate::table::{Allowed, Evidence, calibration, check, rule};
 use sim_eks::Parameters;
 use sim_eks::ids::NodeId;
-use sim_eks::journeys::coredns::{dns_settings, offered};
-use sim_eks::stations::services::coredns::{Offered, Replica, serve};
+use sim_eks::internal::{Offered, Replica, serve};
+use sim_eks::internal::{dns_settings, offered};
 
 const FITTED: Evidence = calibration("D9", sources::COREDNS_SCALING);
 const RESOLVER: Evidence = rule("D9", sources::VPC_RESOLVER);

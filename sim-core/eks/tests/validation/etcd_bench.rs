@@ -3,9 +3,9 @@
 
 use sim_eks::Parameters;
 use sim_eks::ids::MemberId;
+use sim_eks::internal::FifoCores;
+use sim_eks::internal::{Etcd, EtcdMachines, Ground, ObjectTimes, Pace};
 use sim_eks::parameters::EtcdParameters;
-use sim_eks::stations::control_plane::etcd::cpu::FifoCores;
-use sim_eks::stations::control_plane::{Etcd, EtcdMachines, Ground, ObjectTimes, Pace};
 use sim_kernel::{Calendar, Model, Purpose, RunKey, SimDuration, SimTime, Simulation};
 
 pub const US: SimDuration = SimDuration::from_micros(1);

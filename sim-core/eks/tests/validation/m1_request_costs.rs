@@ -6,10 +6,10 @@ use crate::sources;
 use crate::story::{Story, story, verb};
 use crate::table::{Allowed, Evidence, calibration, check};
 use sim_eks::Parameters;
-use sim_eks::aim::{Aim, Caller, Work};
+use sim_eks::api_op::{Aim, Caller, Work};
 use sim_eks::ids::{DeploymentId, NodeId, PodId};
+use sim_eks::internal::Cores;
 use sim_eks::plan::{AutoscalerBounds, WorkloadCall, WorkloadClient};
-use sim_eks::stations::control_plane::Cores;
 use sim_kernel::{Purpose, RunKey, SimDuration};
 
 const REQUESTS: Evidence = calibration("M1", sources::OWN_MEASUREMENT);

@@ -6,8 +6,8 @@ use crate::etcd_bench::{Bench, Measured, Operation, US};
 use crate::sources;
 use crate::table::{Allowed, Evidence, calibration, check};
 use sim_eks::Parameters;
-use sim_eks::stations::control_plane::ObjectTimes;
-use sim_eks::stations::control_plane::etcd::storage::defragmentation_time;
+use sim_eks::internal::ObjectTimes;
+use sim_eks::internal::defragmentation_time;
 use sim_kernel::SimDuration;
 
 const FITTED: Evidence = calibration("M3", sources::OWN_MEASUREMENT);

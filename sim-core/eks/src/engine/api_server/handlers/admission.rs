@@ -1,0 +1,168 @@
+//! Admission webhooks: an API server asks them before it stores a write that they match, while the write holds its seat.
+//!
+//! ```text
+//! its CPU is done -> the first webhook -> the next ... -> Reviewed -> etcd
+//!                        |-> does not answer, failurePolicy Ignore: on to the next after the time-out
+//!                        |-> does not answer, failurePolicy Fail -> NotAdmitted: the write is refused
+//! ```
+//!
+//! The way to a webhook's pods leads through the API server's interface in the cluster's subnets; its time lies in the
+//! webhook's own latency.
+
+use crate::api_op::{Aim, Outcome, Work};
+use crate::cause::Cause;
+use crate::engine::api_server::webhooks::{Backend, Reply};
+use crate::engine::event::Future;
+use crate::engine::event::steps::RequestStep;
+use crate::engine::metrics::timeline::Message;
+use crate::engine::network::vpc::SiteId;
+use crate::engine::world::World;
+use crate::fault::{Effect, Target};
+use crate::ids::{ApiServerId, DeploymentId, PodId};
+use crate::plan::{WebhookRules, WebhookTrouble};
+use crate::record::{EventKind, Weight};
+use sim_kernel::{Purpose, SimDuration, SimTime};
+
+const WEBHOOK: Purpose = Purpose::new("webhook/call");
+
+impl World {
+    /// A request has had its CPU time: a write that webhooks match is reviewed, everything else goes on.
+    pub(crate) fn admit(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+        let aim = self.requests.at(slot).aim;
+        let mut waits = SimDuration::ZERO;
+        let mut is_asked = false;
+        for webhook in 0..self.plan.webhooks.len() {
+            if !self.webhook_matches(webhook, aim) {
+                continue;
+            }
+            is_asked = true;
+            let reply = self.call_webhook(slot, webhook);
+            waits += reply.after;
+            if reply.answered {
+                continue;
+            }
+            let trouble = self.note_webhook_failure(now, webhook);
+            let request = self.requests.at_mut(slot);
+            request.trouble = request.trouble.or(trouble); // its client may not wait that long
+            if !self.plan.webhooks[webhook].ignores_failure && !self.plan.parameters.webhook.ignore_failures {
+                return future.schedule(now + waits, self.at_step(slot, RequestStep::NotAdmitted));
+            }
+        }
+        if is_asked {
+            return future.schedule(now + waits, self.at_step(slot, RequestStep::Reviewed));
+        }
+        self.ask_etcd(now, slot, future);
+    }
+
+    /// The run begins with these pods behind the Services of webhooks, and with their selectors compiled.
+    pub(crate) fn webhooks_are_listed(&mut self) {
+        self.api.webhooks.set_exempt(self.plan.webhook_exemptions());
+        for webhook in &self.plan.webhooks {
+            let Some(deployment) = webhook.deployment else { continue };
+            let of = (0..).map(PodId).zip(self.cluster.pods.iter());
+            for (id, _) in of.filter(|(_, pod)| pod.deployment.index() == deployment && pod.standing().listed) {
+                self.api.webhooks.lists(deployment, id, true);
+            }
+        }
+    }
+
+    /// Whether a webhook reviews a request.
+    #[inline]
+    pub(crate) fn has_webhook_for(&self, aim: Aim) -> bool {
+        (0..self.plan.webhooks.len()).any(|webhook| self.webhook_matches(webhook, aim))
+    }
+
+    fn webhook_matches(&self, webhook: usize, aim: Aim) -> bool {
+        // On a new cluster, a webhook is installed after its pods. Otherwise it would block the pods that nodes need.
+        if self.plan.creation.is_some() && self.api.webhooks.awaits_first_pod(webhook) {
+            return false;
+        }
+        match self.creates_pod_of(aim) {
+            Some(workload) => self.api.webhooks.intercepts(webhook, workload.index()),
+            None => self.plan.webhooks[webhook].rules == WebhookRules::All && aim.work() == Work::Write,
+        }
+    }
+
+    /// The Deployment or DaemonSet for which a request creates a pod.
+    pub(crate) fn creates_pod_of(&self, aim: Aim) -> Option<DeploymentId> {
+        match aim {
+            Aim::CreatePod(set) | Aim::CreateStatefulPod(set) => {
+                Some(self.cluster.replica_sets[set.index()].deployment)
+            }
+            Aim::CreateDaemonPod(id, _) | Aim::CreateJobPod(id) => Some(id),
+            _ => None,
+        }
+    }
+
+    fn call_webhook(&self, slot: u32, webhook: usize) -> Reply {
+        let request = self.requests.at(slot);
+        let mut draw = self.key.draw(WEBHOOK, request.entity, request.ordinal << 8 | webhook as u64);
+        let latency =
+            self.plan.parameters.webhook.latency.duration(&mut draw) + self.faults.delay(Target::Webhook(webhook));
+        let share = draw.uniform();
+        let planned = &self.plan.webhooks[webhook];
+        let on_the_way = match self.api.webhooks.backend(webhook, share) {
+            Backend::Outside => Some(SimDuration::ZERO),
+            Backend::Nobody => return Reply { answered: false, after: SimDuration::ZERO },
+            Backend::Pod(pod) if !self.webhook_hears(webhook, request.server, pod) => None,
+            Backend::Pod(pod) => self.link_of(pod).round_trip(self.plan.parameters.network.rto_min, &mut draw),
+        };
+        self.api.webhooks.call(webhook, latency + on_the_way.unwrap_or_default(), planned.timeout, on_the_way.is_some())
+    }
+
+    /// Whether a pod of a webhook answers a call that an API server sends it by its interface.
+    fn webhook_hears(&self, webhook: usize, server: ApiServerId, pod: PodId) -> bool {
+        let pod = &self.cluster.pods[pod.index()];
+        let site = pod.node.map(|node| self.origin_of(node).site);
+        pod.standing().serving && site.is_some_and(|site| self.webhook_is_reached(webhook, server, site))
+    }
+
+    /// Whether the way of an API server to the pods of a webhook on the nodes of a site is open: its interface, the network
+    /// between the zones, and the security groups' rules.
+    pub(crate) fn webhook_is_reached(&self, webhook: usize, server: ApiServerId, site: SiteId) -> bool {
+        let interface = self.network.interfaces.of(server).filter(|place| self.interface_reaches(*place, site));
+        interface.is_some() && self.vpc.admits_webhook(webhook, site)
+    }
+
+    fn note_webhook_failure(&mut self, now: SimTime, webhook: usize) -> Cause {
+        let deployment = self.plan.webhooks[webhook].deployment;
+        let behind = deployment.and_then(|index| self.cluster.deployments[index].story);
+        let slow = self.faults.on(Target::Webhook(webhook)).next();
+        let cause = self
+            .api
+            .webhooks
+            .cause(webhook)
+            .or(slow.and_then(|fault| fault.cause))
+            .or(behind)
+            .or(self.network.vpc_story);
+        let name = self.plan.webhooks[webhook].name.clone();
+        let note = || Message::from(format!("API server call to webhook {name} fails")).with_reason(name.as_str());
+        self.probes
+            .timeline
+            .record(now, Weight::Step, cause, EventKind::WebhookUnanswered, webhook as u64, note)
+            .or(cause)
+    }
+
+    /// The webhooks have let a write pass.
+    pub(crate) fn reviewed(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+        if self.requests.at(slot).is_in_hand() {
+            self.ask_etcd(now, slot, future);
+        }
+    }
+
+    /// A webhook that must answer has not.
+    pub(crate) fn not_admitted(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+        if self.requests.at(slot).is_in_hand() {
+            self.leave_server(now, slot, Outcome::NotAdmitted, future);
+        }
+    }
+
+    /// A fault of a webhook has begun or ended. Silence hides refusals.
+    pub(crate) fn webhook_follows_faults(&mut self, webhook: usize) {
+        let troubled = |effect, trouble| Some((trouble, self.faults.find(Target::Webhook(webhook), effect)?.cause));
+        match troubled(Effect::Stop, WebhookTrouble::Silent).or(troubled(Effect::OUTAGE, WebhookTrouble::Refuses)) {
+            Some((trouble, cause)) => self.api.webhooks.fails(webhook, trouble, cause),
+            None => self.api.webhooks.recovers(webhook),
+        }
+    }
+}

@@ -1,0 +1,138 @@
+//! A request reaches an API server: first of all, whose is it?
+//!
+//! ```text
+//! Arrives -> a service account, or an identity that the server remembers -> flow control
+//!         -> an IAM token -> token webhook -> STS -> Authenticated: remembered for a while -> flow control
+//!                                                 -> Refused: 401
+//! ```
+//!
+//! Whoever logs in by OIDC is known by the signature of the token.
+//!
+//! A look into the server's memory is no event. Kubelets renew their token every 14 min; each command of an administrator
+//! or a CI system brings a token of its own, which no server has seen before.
+
+use crate::api_op::{Caller, Outcome};
+use crate::engine::api_server::authentication::Trouble;
+use crate::engine::clients::connections::ConnectionState;
+use crate::engine::event::Future;
+use crate::engine::event::steps::RequestStep;
+use crate::engine::world::World;
+use crate::fault::{Effect, Target};
+use crate::ids::{ApiServerId, NodeId};
+use sim_kernel::{Purpose, SimDuration, SimTime};
+
+const STS: Purpose = Purpose::new("authentication/sts");
+const TOKEN: Purpose = Purpose::new("authentication/token");
+const MEMORY: Purpose = Purpose::new("authentication/memory");
+
+impl World {
+    /// A request is at its API server, which wants to know whose it is.
+    pub(crate) fn authenticate(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+        let request = self.requests.at(slot);
+        if self.is_known(now, request.caller, request.server) {
+            return self.request_arrives(now, slot, future);
+        }
+        let parameters = &self.plan.parameters.authentication;
+        let latency = parameters.sts_latency.duration(&mut self.draw_for(slot, STS));
+        let verdict = self.api.sts.ask(latency, parameters.webhook_timeout);
+        let refusal = self.credentials_are_refused(now, self.requests.at(slot).caller);
+        let cause = refusal.unwrap_or(self.api.sts.cause());
+        let request = self.requests.at_mut(slot);
+        request.trouble = request.trouble.or(cause);
+        let step = if verdict.known && refusal.is_none() { RequestStep::Authenticated } else { RequestStep::Refused };
+        future.schedule(now + verdict.after, self.at_step(slot, step));
+    }
+
+    /// Whether an API server knows a caller without asking STS.
+    #[inline]
+    fn is_known(&self, now: SimTime, caller: Caller, server: ApiServerId) -> bool {
+        match caller {
+            Caller::Component(..) => true,                                         // by its signature
+            Caller::Workload(_) | Caller::Submitter(_) | Caller::Churn(_) => true, // a service account, by its signature
+            Caller::External(_) => !self.runs_away(caller) && self.logs_in_by_oidc(caller),
+            Caller::Kubelet(node) => self.api.token_caches[server.index()].knows(node, now),
+        }
+    }
+
+    /// Authenticates a request of the fast path, while STS is healthy. Returns how long that takes after it `arrives`;
+    /// `None`, and nothing has happened, if that is longer than `limit`.
+    #[inline]
+    pub(crate) fn authenticate_within(
+        &mut self,
+        limit: SimDuration,
+        arrives: SimTime,
+        (caller, server): (Caller, ApiServerId),
+        (entity, ordinal): (u64, u64),
+    ) -> Option<SimDuration> {
+        if self.is_known(arrives, caller, server) {
+            return Some(SimDuration::ZERO);
+        }
+        let latency =
+            self.plan.parameters.authentication.sts_latency.duration(&mut self.key.draw(STS, entity, ordinal));
+        if latency > limit {
+            return None;
+        }
+        self.remember_caller(arrives + latency, caller, server);
+        Some(latency)
+    }
+
+    /// Whether the signature of a client's token is enough.
+    fn logs_in_by_oidc(&self, caller: Caller) -> bool {
+        self.kind_of(caller).is_some_and(|kind| self.plan.clients.get(kind).is_some_and(|client| client.oidc))
+    }
+
+    /// STS has vouched for a caller.
+    pub(crate) fn authenticated(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+        let request = self.requests.at(slot);
+        self.remember_caller(now, request.caller, request.server);
+        self.request_arrives(now, slot, future);
+    }
+
+    fn remember_caller(&mut self, now: SimTime, caller: Caller, server: ApiServerId) {
+        if let Caller::Kubelet(node) = caller {
+            let forgotten = now + self.plan.parameters.authentication.cache_ttl;
+            let renewed = self.token_renewed(node, now);
+            self.api.token_caches[server.index()].learns(node, renewed, forgotten);
+        }
+    }
+
+    /// Nobody vouches for a caller.
+    pub(crate) fn refused(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+        let cause = self.api.sts.cause();
+        let request = self.requests.at_mut(slot);
+        request.trouble = request.trouble.or(cause);
+        self.respond(now, slot, Outcome::Unauthorized, future);
+    }
+
+    /// When a kubelet renews its present token: each lives for its renewal time, from a phase of the kubelet's own.
+    fn token_renewed(&self, node: NodeId, now: SimTime) -> SimTime {
+        let renewal = self.plan.parameters.authentication.token_renewal;
+        let phase = renewal.scaled(self.key.draw(TOKEN, u64::from(node.0), 0).uniform());
+        let tokens = (now + phase).as_nanos() / renewal.as_nanos();
+        SimTime::ZERO + renewal * (tokens + 1) - phase
+    }
+
+    /// The servers have known the kubelets that are connected when the run begins for up to the time that they remember.
+    pub(crate) fn identities_are_known(&mut self) {
+        let ttl = self.plan.parameters.authentication.cache_ttl;
+        for node in (0..self.clients.kubelets.len() as u32).map(NodeId) {
+            let connection = self.connections.at(self.clients.kubelets[node.index()].connection);
+            let ConnectionState::Open { server, .. } = connection.state else { continue };
+            let left: SimDuration = ttl.scaled(self.key.draw(MEMORY, u64::from(node.0), 0).uniform());
+            let renewed = self.token_renewed(node, SimTime::ZERO);
+            self.api.token_caches[server.index()].learns(node, renewed, SimTime::ZERO + left);
+        }
+    }
+
+    /// A fault of STS has begun or ended. Silence hides refusals, which hide delays; delays add up.
+    pub(crate) fn sts_follows_faults(&mut self) {
+        let silent = self.faults.find(Target::Sts, Effect::Stop).map(|fault| (Trouble::Silent, fault.cause));
+        let refuses = self.faults.find(Target::Sts, Effect::OUTAGE).map(|fault| (Trouble::Refuses, fault.cause));
+        let delay = Trouble::Slow(self.faults.delay(Target::Sts));
+        let slow = self.faults.on(Target::Sts).last().map(|fault| (delay, fault.cause));
+        match silent.or(refuses).or(slow) {
+            Some((trouble, cause)) => self.api.sts.fails(trouble, cause),
+            None => self.api.sts.recovers(),
+        }
+    }
+}

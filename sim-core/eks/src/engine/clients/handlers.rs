@@ -1,0 +1,9 @@
+//! Event handlers.
+
+pub(crate) mod churn;
+pub(crate) mod connection;
+pub(crate) mod exec;
+pub(crate) mod external;
+pub(crate) mod pod_trace;
+pub(crate) mod watches;
+pub(crate) mod workload;

@@ -1,0 +1,301 @@
+//! The state of the cluster when a run starts.
+//!
+//! Observed nodes and pods start where they are. All other pods are placed by the scheduler, in an order and with ties that
+//! are drawn per replication and keyed by the workload's name. So intervals include the placement, and the order of the
+//! workloads in the input decides nothing.
+
+use super::ClusterState;
+use crate::engine::cluster::node::{Launch, Node};
+use crate::engine::cluster::pod::Pod;
+use crate::engine::controllers::daemon_set::DaemonSet;
+use crate::engine::controllers::volumes::Volumes;
+use crate::engine::node_autoscaling::autoscaler::Demand;
+use crate::engine::scheduler::preemption::{Amounts, covers};
+use crate::ids::{DeploymentId, GroupId, NodeId, PodId};
+use crate::model::Model;
+use crate::objects;
+use crate::plan::ZoneId;
+use sim_kernel::{Draw, Purpose, RunKey};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+/// Pods that fit this many times on the largest node count as small, and are placed in random order.
+const SMALL_POD_FITS: i64 = 8;
+
+/// Whether the nodes of a group in a zone can reach the API server.
+pub(super) trait Joins: Fn(usize, ZoneId) -> bool {}
+impl<F: Fn(usize, ZoneId) -> bool> Joins for F {}
+
+impl ClusterState {
+    /// Creates the nodes and pods. Nodes that cannot reach the API server have not joined.
+    pub(super) fn fill(&mut self, model: &Model, key: RunKey, joins: impl Joins) {
+        self.volumes = Volumes::of_model(model);
+        for workload in (0..model.deployments.len() as u32).map(DeploymentId) {
+            if self.volumes.is_shared_by(workload) {
+                self.fargate.refuse(workload);
+            }
+        }
+        if model.creation.is_none() {
+            let nodes = self.add_initial_nodes(model, &joins);
+            let observed = self.add_observed_pods(model, &nodes);
+            self.add_other_pods(model, key, &observed, &joins);
+        }
+        self.buffers_fill_at_start(model, &joins);
+        self.placement.refresh_system_taints(&self.nodes);
+        self.settle();
+        self.probe.starts(&self.nodes, &self.pods, &mut self.deployments);
+    }
+
+    /// The index in `objects.nodes` of a node that was observed.
+    pub(crate) fn observed_index(&self, node: NodeId) -> Option<usize> {
+        self.placement.observed_index(node)
+    }
+
+    /// Creates the nodes of all groups, and returns the observed ones that run pods, by name.
+    fn add_initial_nodes<'m>(&mut self, model: &'m Model, joins: &impl Joins) -> BTreeMap<&'m str, NodeId> {
+        let mut observed = vec![Vec::new(); model.cluster.node_groups.len()];
+        for (index, node) in model.objects.nodes.iter().enumerate() {
+            if let Some((group, offering, zone)) = model.launch_of(node) {
+                observed[group.index()].push((index, Launch { group, offering, zone }));
+            }
+        }
+        let mut by_name = BTreeMap::new();
+        for (group, observed) in observed.into_iter().enumerate() {
+            let desired = self.groups[group].wanted() as usize;
+            let is_pool = model.cluster.node_groups[group].pool.is_some();
+            let known = if is_pool { observed.len() } else { observed.len().min(desired) };
+            for &(index, launch) in &observed[..known] {
+                let node = &model.objects.nodes[index];
+                let id = self.add_initial_node(model, launch, Some(index), joins);
+                by_name.extend(id.filter(|_| !node.not_ready).map(|id| (node.name.as_str(), id)));
+            }
+            for number in known as u32..desired as u32 {
+                let state = &self.groups[group];
+                let emptiest = state.zone_to_grow(|_| false).filter(|_| known > 0);
+                let zone = emptiest.unwrap_or_else(|| state.zone_of(number));
+                let offering = model.cluster.offering_of_instance(group, number);
+                self.add_initial_node(model, Launch { group: GroupId(group as u16), offering, zone }, None, joins);
+            }
+        }
+        by_name
+    }
+
+    /// Creates a node of a group, and returns it if it has joined.
+    fn add_initial_node(
+        &mut self,
+        model: &Model,
+        launch: Launch,
+        observed: Option<usize>,
+        joins: &impl Joins,
+    ) -> Option<NodeId> {
+        self.groups[launch.group.index()].launched(launch.zone);
+        if !joins(launch.group.index(), launch.zone) {
+            self.add_node(model, Node::joining(launch));
+            return None;
+        }
+        self.add_node(model, Node::running(launch));
+        let id = NodeId(self.node_count() - 1);
+        if let Some(index) = observed {
+            let node = &model.objects.nodes[index];
+            self.placement.make_last_node_observed(index, node.allocatable);
+            // Nothing says when a node that is not Ready recovers, so it takes no pods for the whole run.
+            if node.unschedulable || node.not_ready {
+                self.nodes[id.index()].is_made_unschedulable();
+            }
+        }
+        self.register_initial_node(id);
+        Some(id)
+    }
+
+    /// Creates a node that is Ready when the run starts, with its DaemonSet pods.
+    pub(crate) fn runs_from_the_start(&mut self, model: &Model, launch: Launch) {
+        self.add_node(model, Node::running(launch));
+        self.register_initial_node(NodeId(self.node_count() - 1));
+    }
+
+    fn register_initial_node(&mut self, node: NodeId) {
+        self.placement.exists(node, true);
+        self.placement.set_open(node, self.nodes[node.index()].is_schedulable());
+        self.lifecycle.condition(node, self.nodes[node.index()].ready());
+        for index in 0..self.daemon_sets.len() {
+            let id = self.daemon_set_id(index);
+            let set = &mut self.daemon_sets[index];
+            if !set.exists || !self.placement.is_possible(id, node) {
+                continue;
+            }
+            let pod = PodId(self.pods.len() as u32);
+            set.gains(node, pod);
+            set.readiness_changes(true);
+            self.pods.push(Pod::of_daemon_set(id, set.numbers_a_pod(), node, None).runs_from_the_start(node));
+            self.bind_initial_pod(pod, id, node);
+        }
+    }
+
+    /// Puts the observed pods on their nodes, and returns how many each workload has. As in the real cluster, their
+    /// constraints are not checked again.
+    fn add_observed_pods(&mut self, model: &Model, nodes: &BTreeMap<&str, NodeId>) -> Vec<u32> {
+        let mut placed = vec![0; model.deployments.len()];
+        if model.objects.pods.is_empty() {
+            return placed;
+        }
+        let index = model.label_index();
+        // The requests of DaemonSets may be assumed, so they do not keep an observed pod off its node.
+        let daemon_requests: Vec<Amounts> = (0..self.node_count())
+            .map(|node| {
+                let (capacity, free) = (self.placement.capacity_of(NodeId(node)), self.placement.free_on(NodeId(node)));
+                std::array::from_fn(|kind| capacity[kind] - free[kind])
+            })
+            .collect();
+        for observed in &model.objects.pods {
+            let workload = index.find(&observed.workload).filter(|workload| *workload < placed.len());
+            let node = observed.node.as_deref().and_then(|name| nodes.get(name).copied());
+            let (Some(workload), Some(node)) = (workload, node) else { continue };
+            let id = DeploymentId(workload as u32);
+            let free = self.placement.free_on(node);
+            let free = std::array::from_fn(|kind| free[kind] + daemon_requests[node.index()][kind]);
+            let is_desired =
+                placed[workload] < self.deployments[workload].wanted() && self.is_free_ordinal(id, observed);
+            if is_desired && self.fargate.profile_of(id).is_none() && covers(free, self.placement.needs_of(id)) {
+                let (pod, number) = self.create_initial_pod(model, id, observed.ordinal);
+                self.start_initial_pod(pod, id, number, Some(node));
+                placed[workload] += 1;
+            }
+        }
+        placed
+    }
+
+    fn is_free_ordinal(&self, workload: DeploymentId, observed: &objects::Pod) -> bool {
+        let (Some(set), Some(ordinal)) = (self.stateful_index(workload), observed.ordinal) else { return true };
+        let set = &self.stateful_sets[set];
+        ordinal < self.deployments[workload.index()].wanted()
+            && set.pods().all(|pod| set.ordinal_of(pod) != Some(ordinal))
+    }
+
+    /// Schedules the replicas that were not observed.
+    fn add_other_pods(&mut self, model: &Model, key: RunKey, observed: &[u32], joins: &impl Joins) {
+        let mut waiting = self.placement_order(model, key, observed);
+        while !waiting.is_empty() {
+            // A workload waits for the pods that its affinity requires, unless all that are left wait.
+            let is_blocked = |state: &mut Self, workload| {
+                state.placement.needs_other_pods(workload) && state.placement.search(workload).node.is_none()
+            };
+            let next = waiting.iter().rposition(|(workload, ..)| !is_blocked(self, *workload));
+            let (workload, pods, mut ties) = waiting.remove(next.unwrap_or(waiting.len() - 1));
+            self.add_pods_of(model, workload, pods, &mut ties, joins);
+        }
+    }
+
+    /// The workloads with their missing pods and their random numbers, the first to be placed last.
+    ///
+    /// A running cluster has found room for its pods, so those that are hard to place go first: by priority, then those with
+    /// the fewest possible nodes, then the large ones. The order is random otherwise.
+    fn placement_order(&self, model: &Model, key: RunKey, observed: &[u32]) -> Vec<(DeploymentId, u32, Draw)> {
+        let capacities = (0..self.node_count()).map(|node| self.placement.capacity_of(NodeId(node)));
+        let largest = capacities.fold([0; 2], |most, node| [most[0].max(node[0]), most[1].max(node[1])]);
+        let (mut order, replicas) = (Vec::new(), model.replicas_within_quotas());
+        for (index, observed) in observed.iter().enumerate() {
+            let workload = DeploymentId(index as u32);
+            let pods = replicas[index].saturating_sub(*observed);
+            if pods == 0 {
+                continue;
+            }
+            let mut draw = key.draw(Purpose::new(&format!("placement/{}", model.workload_full_name(index))), 0, 0);
+            let requests = self.placement.needs_of(workload);
+            let fits = (0..2).map(|kind| largest[kind] / requests[kind].max(1)).fold(SMALL_POD_FITS, i64::min);
+            let is_pinned = self.volumes.has_known_zone(workload);
+            let nodes = self.placement.possible_nodes(workload);
+            let rank = (Reverse(model.priority(index)), !is_pinned, nodes, fits.max(1).ilog2(), draw.next_u64());
+            order.push((Reverse(rank), (workload, pods, draw)));
+        }
+        order.sort_by_key(|(rank, _)| *rank);
+        order.into_iter().map(|(_, workload)| workload).collect()
+    }
+
+    fn add_pods_of(&mut self, model: &Model, workload: DeploymentId, pods: u32, ties: &mut Draw, joins: &impl Joins) {
+        let needs = self.placement.needs_of(workload);
+        let is_on_fargate = self.fargate.profile_of(workload).is_some();
+        let is_pinned = self.volumes.has_known_zone(workload);
+        if !is_on_fargate && !is_pinned {
+            self.pools_hold_at_start(model, vec![Demand { workload, zone: None, pods, needs }], joins);
+        }
+        for _ in 0..pods {
+            if is_pinned && !is_on_fargate {
+                let ordinal = self.stateful_index(workload).and_then(|set| self.stateful_sets[set].lacks());
+                let zone = self.volumes.known_zone(workload, ordinal);
+                self.pools_hold_at_start(model, vec![Demand { workload, zone, pods: 1, needs }], joins);
+            }
+            let (pod, number) = self.create_initial_pod(model, workload, None);
+            let node = if model.deployments[workload.index()].control.placing.gated_for.is_some() {
+                None
+            } else if is_on_fargate {
+                self.micro_vm_at_start(model, pod, workload, joins)
+            } else {
+                self.find_initial_node(pod, workload, ties)
+            };
+            self.start_initial_pod(pod, workload, number, node);
+        }
+    }
+
+    fn find_initial_node(&mut self, pod: PodId, workload: DeploymentId, ties: &mut Draw) -> Option<NodeId> {
+        let key = self.placement.newest_pod(workload);
+        let volume = self.volumes.of(pod).map(|id| self.volumes.at(id));
+        // Pods that share a ReadWriteOnce volume can only run on its node.
+        match volume.and_then(|volume| volume.kubelet) {
+            Some(node) => self.placement.passes(key, None, node).then_some(node),
+            None => self.placement.schedule_initial(key, volume.and_then(|volume| volume.zone), ties.next_u64()),
+        }
+    }
+
+    /// Tells a workload's controller of its next pod, and returns the pod's id and number.
+    fn create_initial_pod(&mut self, model: &Model, workload: DeploymentId, ordinal: Option<u32>) -> (PodId, u32) {
+        let pod = PodId(self.pods.len() as u32);
+        let set = self.deployments[workload.index()].set(0);
+        self.replica_sets[set.index()].gains_a_pod();
+        self.replica_sets[set.index()].keeps_in_mind(pod);
+        if let Some(at) = self.stateful_index(workload) {
+            let set = &mut self.stateful_sets[at];
+            let ordinal = ordinal.or_else(|| set.lacks()).expect("there are as many ordinals as pods");
+            set.gains(ordinal, pod);
+            if model.deployments[workload.index()].control.volume_gib.is_some() {
+                self.volumes.is_claimed(workload, ordinal, pod);
+            }
+        }
+        self.volumes.claim_shared(workload, pod);
+        (pod, self.deployments[workload.index()].gains_a_pod())
+    }
+
+    /// Adds a pod that is Ready on a node, or Pending.
+    fn start_initial_pod(&mut self, pod: PodId, workload: DeploymentId, number: u32, node: Option<NodeId>) {
+        let profile = self.fargate.profile_of(workload);
+        let Some(node) = node else {
+            return self.pods.push(Pod::new(workload, number, None).on_fargate(profile));
+        };
+        self.pods.push(Pod::running(workload, number, node).on_fargate(profile));
+        self.bind_initial_pod(pod, workload, node);
+        let set = self.deployments[workload.index()].set(0);
+        self.replica_sets[set.index()].readiness_changes(true);
+        if let Some(volume) = self.volumes.of(pod).filter(|volume| self.volumes.at(*volume).kubelet.is_none()) {
+            self.volumes.at_mut(volume).is_used_from_the_start(node, self.nodes[node.index()].zone);
+        }
+    }
+
+    /// Binds a pod to a node, which has its images.
+    fn bind_initial_pod(&mut self, pod: PodId, workload: DeploymentId, node: NodeId) {
+        self.placement.take(workload, node);
+        self.nodes[node.index()].binds(pod);
+        for &image in self.images.needed_by(workload) {
+            self.nodes[node.index()].gains_image((image, 0));
+        }
+    }
+
+    /// Brings the status of ReplicaSets, DaemonSets and Deployments up to date.
+    fn settle(&mut self) {
+        self.daemon_sets.iter_mut().for_each(DaemonSet::is_settled);
+        for set in &mut self.replica_sets {
+            set.is_settled();
+            let deployment = &mut self.deployments[set.deployment.index()];
+            deployment.look(set.status());
+            deployment.tells();
+        }
+    }
+}

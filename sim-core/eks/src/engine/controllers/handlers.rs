@@ -1,0 +1,22 @@
+//! Event handlers.
+
+pub(crate) mod budgets;
+pub(crate) mod cloud_node;
+pub(crate) mod cron_job;
+pub(crate) mod daemon_set;
+pub(crate) mod deployment;
+pub(crate) mod drain;
+pub(crate) mod endpoint_slice;
+pub(crate) mod job;
+pub(crate) mod node_lifecycle;
+pub(crate) mod out_of_service;
+pub(crate) mod pod_autoscaler;
+pub(crate) mod pod_gc;
+pub(crate) mod quotas;
+pub(crate) mod replica_set;
+pub(crate) mod requests;
+pub(crate) mod rollout;
+pub(crate) mod scale_down;
+pub(crate) mod stateful_set;
+pub(crate) mod taint_eviction;
+pub(crate) mod volumes;

@@ -1,0 +1,250 @@
+//! A Deployment and its ReplicaSets:
+//!
+//! ```text
+//! scaled, or a set's status changes -> heard -> a worker syncs it -> ScaleReplicaSet -> its own status -> done
+//! ```
+
+use super::rollout::NEW;
+use crate::api_op::Aim;
+use crate::cause::Cause;
+use crate::engine::controllers::argo_rollout::Progress;
+use crate::engine::controllers::deployment::Part;
+use crate::engine::controllers::replica_set::{ReplicaSet, Status};
+use crate::engine::event::Future;
+use crate::engine::metrics::timeline::Involved;
+use crate::engine::world::World;
+use crate::ids::{Controller, DeploymentId, PodId, ReplicaSetId};
+use crate::objects::UpdateStrategy;
+use crate::quantity::{counted, show_elapsed};
+use crate::record::{EventKind, Weight};
+use sim_kernel::{SimDuration, SimTime};
+
+const DEPLOYMENTS: Controller = Controller::Deployment;
+
+impl World {
+    /// A Deployment wants another number of pods.
+    pub(crate) fn scale_deployment(
+        &mut self,
+        now: SimTime,
+        deployment: DeploymentId,
+        replicas: u32,
+        future: &mut Future,
+    ) {
+        let planned = &self.plan.deployments[deployment.index()];
+        let (name, before) = (planned.name.clone(), self.cluster.deployments[deployment.index()].wanted());
+        let note = || format!("{name} is scaled from {before} to {}", counted(replicas as usize, "pod"));
+        let subject = Involved::from(deployment).with_key(u64::from(before) << 32 | u64::from(replicas));
+        let cause = self.probes.timeline.record(now, Weight::Turn, None, EventKind::DeploymentScaled, subject, note);
+        self.deployment_wants(now, deployment, replicas, cause, future);
+    }
+
+    /// An autoscaler's number of pods is in the API.
+    pub(crate) fn deployment_is_scaled(
+        &mut self,
+        now: SimTime,
+        deployment: DeploymentId,
+        replicas: u32,
+        cause: Cause,
+        future: &mut Future,
+    ) {
+        let name = &self.plan.deployments[deployment.index()].name;
+        let before = self.cluster.deployments[deployment.index()].wanted();
+        let note = || {
+            format!("the HorizontalPodAutoscaler scales {name} from {before} to {}", counted(replicas as usize, "pod"))
+        };
+        let subject = Involved::from(deployment).with_key(u64::from(replicas)).scaling_in(replicas < before);
+        let story =
+            self.probes.timeline.record(now, Weight::Step, cause, EventKind::DeploymentAutoscaled, subject, note);
+        self.deployment_wants(now, deployment, replicas, story.or(cause), future);
+    }
+
+    fn deployment_wants(
+        &mut self,
+        now: SimTime,
+        deployment: DeploymentId,
+        replicas: u32,
+        cause: Cause,
+        future: &mut Future,
+    ) {
+        let state = &mut self.cluster.deployments[deployment.index()];
+        let before = state.wanted();
+        state.want(replicas);
+        state.story = cause;
+        self.observe_wanted(now, deployment, cause);
+        self.cluster.pod_counts.on_scale(deployment, before);
+        self.cluster.outages.update(now, deployment, &self.cluster.deployments, None);
+        if self.cluster.probe.wants(now, deployment, before, &self.cluster.deployments) {
+            self.note_whole(now, cause);
+        }
+        let set = self.cluster.deployments[deployment.index()].set(0);
+        let state = &mut self.cluster.replica_sets[set.index()];
+        if state.is_stateful {
+            state.want(replicas); // It is the object that was scaled.
+            self.scale_stateful_set(deployment, replicas);
+            self.replica_set_hears(now, set, future);
+        } else {
+            self.controller_hears(now, DEPLOYMENTS, deployment.0, future);
+        }
+    }
+
+    /// A Deployment gets another template: a ReplicaSet of its own, and an image that no node has yet.
+    pub(crate) fn update_deployment(
+        &mut self,
+        now: SimTime,
+        index: u32,
+        deployment: DeploymentId,
+        future: &mut Future,
+    ) {
+        let name = &self.plan.deployments[deployment.index()].name;
+        let rollout = self.controllers.rollout(deployment);
+        let note = || match rollout.strategy {
+            _ if rollout.paused => format!("{name} is updated to a new image, but its rollout is paused"),
+            UpdateStrategy::OnDelete => {
+                format!("{name} is updated to a new image, but only deleted pods are replaced (OnDelete)")
+            }
+            _ => format!("{name} is updated to a new image"),
+        };
+        let involved = Involved::from(deployment).with_key(u64::from(index));
+        let cause = self.probes.timeline.record(now, Weight::Turn, None, EventKind::DeploymentUpdated, involved, note);
+        let set = self.cluster.deployments[deployment.index()].set(0);
+        if self.cluster.replica_sets[set.index()].is_stateful {
+            return self.update_stateful_set(now, deployment, cause, future);
+        }
+        let state = &mut self.cluster.deployments[deployment.index()];
+        state.wants_another_template(now);
+        state.story = cause;
+        if matches!(rollout.strategy, UpdateStrategy::Progressive(_)) {
+            self.controllers.progress.insert(deployment, Progress::default());
+        }
+        self.controller_hears(now, DEPLOYMENTS, deployment.0, future);
+    }
+
+    /// The ReplicaSet of a new template is in the API.
+    pub(crate) fn replica_set_is_created(
+        &mut self,
+        now: SimTime,
+        deployment: DeploymentId,
+        size: u32,
+        future: &mut Future,
+    ) {
+        let set = ReplicaSetId(self.cluster.replica_sets.len() as u32);
+        let state = &mut self.cluster.deployments[deployment.index()];
+        if !state.updates(set) {
+            return; // Another try created it.
+        }
+        self.cluster.replica_sets.push(ReplicaSet::new(deployment, state.revision(), size));
+        self.replica_set_hears(now, set, future);
+        self.controller_hears(now, DEPLOYMENTS, deployment.0, future);
+    }
+
+    /// The status of a Deployment is in the API. Its rolling update ends once the new ReplicaSet has all pods.
+    pub(crate) fn deployment_is_reported(&mut self, now: SimTime, deployment: DeploymentId) {
+        let state = &mut self.cluster.deployments[deployment.index()];
+        state.tells();
+        let (&new, old) = state.sets().split_last().expect("a Deployment has a ReplicaSet");
+        let sets = &self.cluster.replica_sets;
+        let is_complete = sets[new.index()].status() == Status { replicas: state.wanted(), ready: state.wanted() }
+            && sets[new.index()].available() == state.wanted()
+            && old.iter().all(|set| sets[set.index()].status().replicas == 0)
+            && self.controllers.progress.get(&deployment).is_none_or(|progress| progress.is_promoted);
+        if let Some(since) = state.rollout_since().filter(|_| is_complete) {
+            state.rollout_ends();
+            self.controllers.progress.remove(&deployment);
+            self.note_rollout(now, deployment, now.saturating_since(since));
+        }
+    }
+
+    /// A rolling update has ended after this time.
+    pub(crate) fn note_rollout(&mut self, now: SimTime, deployment: DeploymentId, took: SimDuration) {
+        self.cluster.probe.rollout_ends(took);
+        let (name, cause) =
+            (self.plan.workload_name(deployment.index()), self.cluster.deployments[deployment.index()].story);
+        let note = || format!("rolling update of {name} completes after {}", show_elapsed(took));
+        let subject = Involved::from(deployment);
+        self.probes.timeline.record(now, Weight::Turn, cause, EventKind::DeploymentRolledOut, subject, note);
+    }
+
+    /// The controllers of Deployments and ReplicaSets begin: they list all of them, and look at each. What their
+    /// predecessors had ordered and not carried out is forgotten.
+    pub(crate) fn deployments_begin(&mut self, now: SimTime, future: &mut Future) {
+        if now == SimTime::ZERO {
+            return self.retry_replicas_over_quota(now, future);
+        }
+        self.cluster.pods.iter_mut().for_each(|pod| pod.is_being_deleted = false);
+        for key in 0..self.cluster.deployments.len() as u32 {
+            let set = self.cluster.deployments[key as usize].set(0);
+            if !self.cluster.replica_sets[set.index()].is_stateful {
+                self.controller_hears(now, DEPLOYMENTS, key, future);
+            }
+        }
+        for key in 0..self.cluster.replica_sets.len() as u32 {
+            self.replica_set_hears(now, ReplicaSetId(key), future);
+        }
+    }
+
+    /// A worker looks at a Deployment. Whether it waits for answers.
+    pub(crate) fn sync_deployment(&mut self, now: SimTime, deployment: DeploymentId, future: &mut Future) -> bool {
+        let mut parts: Vec<Part> = Vec::new();
+        let mut sum = Status::default();
+        for &set in self.cluster.deployments[deployment.index()].sets() {
+            let state = &self.cluster.replica_sets[set.index()];
+            sum.replicas += state.status().replicas;
+            sum.ready += state.available();
+            parts.push(Part { set, wanted: state.wanted(), available: state.available() });
+        }
+        self.cluster.deployments[deployment.index()].look(sum);
+        let orders = self.resizes(now, deployment, parts, future);
+        let state = &mut self.cluster.deployments[deployment.index()];
+        state.sends(orders.len() as u32);
+        let cause = state.story;
+        for (set, size) in orders {
+            let create = Aim::CreateReplicaSet(deployment, size);
+            self.order(now, if set == NEW { create } else { Aim::ScaleReplicaSet(set, size) }, cause, future);
+        }
+        self.cluster.deployments[deployment.index()].waits() || self.report_deployment(now, deployment, future)
+    }
+
+    /// Orders the status of a Deployment, if it has changed. Whether it has.
+    fn report_deployment(&mut self, now: SimTime, deployment: DeploymentId, future: &mut Future) -> bool {
+        let state = &mut self.cluster.deployments[deployment.index()];
+        let must_tell = state.must_tell();
+        if must_tell {
+            state.sends(1);
+            let cause = state.story;
+            self.order(now, Aim::ReportDeployment(deployment), cause, future);
+        }
+        must_tell
+    }
+
+    /// A request of a sync has ended: the status follows, then the worker is free.
+    pub(crate) fn deployment_answered(
+        &mut self,
+        now: SimTime,
+        deployment: DeploymentId,
+        succeeded: bool,
+        future: &mut Future,
+    ) {
+        let state = &mut self.cluster.deployments[deployment.index()];
+        state.ended(succeeded);
+        if state.waits() {
+            return;
+        }
+        let succeeded = state.has_succeeded();
+        if !succeeded || !self.report_deployment(now, deployment, future) {
+            self.sync_ends(now, DEPLOYMENTS, deployment.0, succeeded, future);
+        }
+    }
+
+    /// A controller orders the deletion of a pod.
+    pub(crate) fn order_deletion(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        controller: Controller,
+        cause: Cause,
+        future: &mut Future,
+    ) {
+        self.cluster.pods[pod.index()].is_being_deleted = true;
+        self.order(now, Aim::DeletePod(pod, controller), cause, future);
+    }
+}

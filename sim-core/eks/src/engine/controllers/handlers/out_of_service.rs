@@ -1,0 +1,108 @@
+//! What people do about nodes that do not come back, so that nobody has to wait for them:
+//!
+//! ```text
+//! taint out-of-service -> the taint eviction deletes the node's pods at once: Terminating -> the next look of the pod
+//!     garbage collector: gone -> their volumes are detached by force, at once
+//! kubectl delete --force -> a Terminating pod is gone; its volume waits for its unmount as ever
+//! ```
+//!
+//! Pods that tolerate the taint stay, as those of aws-node and kube-proxy do.
+
+use crate::api_op::Aim;
+use crate::cause::Cause;
+use crate::engine::cluster::node::{Node, Ready};
+use crate::engine::cluster::pod::Object;
+use crate::engine::controllers::taint_eviction::OUT_OF_SERVICE;
+use crate::engine::event::Future;
+use crate::engine::metrics::timeline::Involved;
+use crate::engine::world::World;
+use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::plan::ZoneId;
+use crate::quantity::counted;
+use crate::record::{EventKind, Weight};
+use sim_kernel::SimTime;
+
+impl World {
+    /// Somebody taints the nodes of a zone that are not Ready as out of service (`true`), or takes that taint away again.
+    pub(crate) fn put_out_of_service(
+        &mut self,
+        now: SimTime,
+        index: u32,
+        zone: ZoneId,
+        out: bool,
+        future: &mut Future,
+    ) {
+        let is_meant = |node: &Node| match out {
+            true => node.ready().is_some_and(|ready| ready != Ready::True) && !node.is_out_of_service(),
+            false => node.is_out_of_service(),
+        };
+        let all = (0..).map(NodeId).zip(&self.cluster.nodes);
+        let nodes: Vec<NodeId> =
+            all.filter(|(_, node)| node.zone == zone && is_meant(node)).map(|(id, _)| id).collect();
+        let (name, count) = (self.zone_name(zone), nodes.len());
+        if count == 0 {
+            // At the end there is nothing to report: the nodes have been replaced meanwhile.
+            if out {
+                self.no_target(
+                    now,
+                    index,
+                    "the out-of-service taint is not applied: the zone has no matching NotReady node",
+                );
+            }
+            return;
+        }
+        let what = if out { "adds the out-of-service taint to" } else { "removes the out-of-service taint from" };
+        let note = || format!("an administrator {what} {} in {name}", counted(count, "node"));
+        let subject = u64::from(index) << 1 | u64::from(out);
+        let cause = self.probes.timeline.record(now, Weight::Turn, None, EventKind::NodeOutOfService, subject, note);
+        for node in nodes {
+            self.order(now, Aim::SetOutOfService(node, out), cause, future);
+        }
+    }
+
+    /// The taint of a node is in the API, or is no more.
+    pub(crate) fn node_is_put_out(&mut self, now: SimTime, node: NodeId, out: bool, cause: Cause, future: &mut Future) {
+        self.cluster.nodes[node.index()].puts_out_of_service(out);
+        self.controllers.taint_eviction.remove_built_in(node, OUT_OF_SERVICE);
+        if !self.cluster.nodes[node.index()].is_out_of_service() {
+            self.cluster.pod_gc.is_in_service(node);
+            self.evict_for_taints(now, node, future);
+            return self.node_may_open(now, node, future);
+        }
+        self.cluster.nodes[node.index()].story = cause;
+        self.cluster.placement.set_open(node, false);
+        self.cluster.pod_gc.is_out_of_service(node);
+        self.controllers.taint_eviction.add_built_in(node, OUT_OF_SERVICE);
+        self.evict_for_taints(now, node, future);
+        self.volumes_of_node_change(now, node, future);
+    }
+
+    /// The pods that the collector's look finds Terminating on nodes that are out of service and not Ready.
+    pub(crate) fn terminating_out_of_service(&self) -> Vec<(PodId, Cause)> {
+        let nodes = self.cluster.pod_gc.out_of_service();
+        let nodes = nodes.map(|node| &self.cluster.nodes[node.index()]);
+        let dead = nodes.filter(|node| node.ready().is_some_and(|ready| ready != Ready::True));
+        let pods = dead.flat_map(|node| node.pods().iter().map(|pod| (*pod, node.story)));
+        pods.filter(|(pod, _)| self.cluster.pods[pod.index()].object() == Object::Terminating).collect()
+    }
+
+    /// Somebody deletes the pods of a workload by force that are Terminating.
+    pub(crate) fn force_delete(&mut self, now: SimTime, index: u32, workload: DeploymentId, future: &mut Future) {
+        let pods = (0..self.cluster.pods.len() as u32).map(PodId);
+        let is_meant = |pod: &PodId| {
+            let state = &self.cluster.pods[pod.index()];
+            state.deployment == workload && state.object() == Object::Terminating
+        };
+        let pods: Vec<PodId> = pods.filter(is_meant).collect();
+        if pods.is_empty() {
+            return self.no_target(now, index, "force deletion has no effect: no pod is Terminating");
+        }
+        let (name, count) = (self.plan.workload_name(workload.index()), pods.len());
+        let note = || format!("an administrator force-deletes {}", counted(count, &format!("Terminating {name} pod")));
+        let involved = Involved::from(workload).with_key(u64::from(index));
+        let cause = self.probes.timeline.record(now, Weight::Turn, None, EventKind::PodForceDeleted, involved, note);
+        for pod in pods {
+            self.order(now, Aim::DeletePodNow(pod), cause, future);
+        }
+    }
+}

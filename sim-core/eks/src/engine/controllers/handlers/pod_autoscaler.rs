@@ -1,0 +1,115 @@
+//! A HorizontalPodAutoscaler at work, every fifteen seconds:
+//!
+//! ```text
+//! load -> metrics-server scrapes -> a worker: ReadMetrics -> ratio and policies -> ScaleDeployment -> its controller
+//! ```
+
+mod readings;
+
+use crate::api_op::Aim;
+use crate::engine::controllers::pod_autoscaler::{Autoscaler, Defaults, Readings};
+use crate::engine::event::{Event, Future};
+use crate::engine::metrics::timeline::Involved;
+use crate::engine::world::World;
+use crate::ids::{Controller, DeploymentId};
+use crate::record::{EventKind, Weight};
+use sim_kernel::{Purpose, SimTime};
+
+const AUTOSCALERS: Controller = Controller::HorizontalPodAutoscaler;
+const PHASE: Purpose = Purpose::new("autoscaler/phase");
+
+impl World {
+    /// The controller begins: it looks at every autoscaler within its first period, and remembers nothing.
+    pub(crate) fn autoscalers_begin(&mut self, now: SimTime, generation: u32, future: &mut Future) {
+        let period = self.plan.parameters.hpa.sync_period;
+        for (index, spec) in self.plan.pod_autoscalers().into_iter().enumerate() {
+            let Some(spec) = spec else { continue };
+            let requests = spec.metrics.iter().map(|metric| self.plan.metric_request(index, metric).ok()).collect();
+            self.cluster.autoscalers[index] = Autoscaler::new(spec, requests);
+            let phase = self.key.draw(PHASE, index as u64, u64::from(generation)).uniform();
+            future.schedule(now + period.scaled(phase), Event::Work(AUTOSCALERS, index as u32, generation));
+        }
+    }
+
+    /// The load on a workload changes.
+    pub(crate) fn load_changes(&mut self, now: SimTime, index: u32, deployment: DeploymentId, milli_cpu: u64) {
+        let name = &self.plan.deployments[deployment.index()].name;
+        let note = || format!("CPU load on {name} changes to {milli_cpu}m");
+        let involved = Involved::from(deployment).with_key(u64::from(index));
+        let cause = self.probes.timeline.record(now, Weight::Turn, None, EventKind::WorkloadLoad, involved, note);
+        let load = &mut self.cluster.loads[deployment.index()];
+        load.changes(now, milli_cpu);
+        load.story = cause;
+        self.cpu_follows_load(now);
+    }
+
+    /// A worker takes an autoscaler: it asks for metrics first. Returns whether it waits for an answer.
+    pub(crate) fn sync_autoscaler(&mut self, now: SimTime, deployment: DeploymentId, future: &mut Future) -> bool {
+        let Some(answered) = self.read_metrics_at_once(now, deployment) else {
+            let cause = self.cluster.loads[deployment.index()].story;
+            self.order(now, Aim::ReadMetrics(deployment), cause, future);
+            return true;
+        };
+        let scales = self.scale_by_metrics(now, deployment, true, future);
+        if !scales {
+            self.await_next_sync(answered, deployment, future);
+        }
+        scales
+    }
+
+    /// The metrics have come, or not.
+    pub(crate) fn metrics_answered(
+        &mut self,
+        now: SimTime,
+        deployment: DeploymentId,
+        succeeded: bool,
+        future: &mut Future,
+    ) {
+        if !self.scale_by_metrics(now, deployment, succeeded, future) {
+            self.autoscaler_answered(now, deployment, future);
+        }
+    }
+
+    /// The autoscaler orders another number of pods if it wants one. Returns whether it does.
+    fn scale_by_metrics(
+        &mut self,
+        now: SimTime,
+        deployment: DeploymentId,
+        are_read: bool,
+        future: &mut Future,
+    ) -> bool {
+        let current = self.cluster.deployments[deployment.index()].wanted();
+        let readings = if are_read { self.autoscaler_readings(now, deployment) } else { Readings::default() };
+        let defaults = self.autoscaler_defaults();
+        let replicas = self.cluster.autoscalers[deployment.index()].sync(now, current, readings, defaults);
+        if replicas != current {
+            let cause = self.cluster.loads[deployment.index()].story;
+            self.order(now, Aim::ScaleDeployment(deployment, replicas), cause, future);
+        }
+        replicas != current
+    }
+
+    fn autoscaler_defaults(&self) -> Defaults {
+        let hpa = &self.plan.parameters.hpa;
+        Defaults {
+            tolerance: hpa.tolerance,
+            scale_down_window: hpa.scale_down_stabilization,
+            policy_period: hpa.scale_up_period,
+        }
+    }
+
+    /// A worker is done with an autoscaler.
+    pub(crate) fn autoscaler_answered(&mut self, now: SimTime, deployment: DeploymentId, future: &mut Future) {
+        self.await_next_sync(now, deployment, future);
+        self.sync_ends(now, AUTOSCALERS, deployment.0, true, future);
+    }
+
+    /// A sync ends at a time, and the next one comes a period later.
+    fn await_next_sync(&mut self, end: SimTime, deployment: DeploymentId, future: &mut Future) {
+        let (replicas, defaults) = (self.cluster.deployments[deployment.index()].wanted(), self.autoscaler_defaults());
+        self.cluster.autoscalers[deployment.index()].finish_sync(end, replicas, defaults);
+        let Some((_, generation)) = self.leader(AUTOSCALERS.component()) else { return };
+        let again = end + self.plan.parameters.hpa.sync_period;
+        future.schedule(again, Event::Work(AUTOSCALERS, deployment.0, generation));
+    }
+}

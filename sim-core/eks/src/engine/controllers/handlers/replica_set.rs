@@ -1,0 +1,189 @@
+//! A ReplicaSet that has too few or too many pods:
+//!
+//! ```text
+//! heard -> a worker syncs it -> CreatePod x 1, 2, 4 ... (each batch once the last has succeeded) -> its status -> done
+//!                            -> DeleteReplica, all that are too many                             ->
+//! ```
+
+use crate::api_op::Aim;
+use crate::cause::Cause;
+use crate::engine::cluster::pod::{Object, Pod, PodChange};
+use crate::engine::controllers::replica_set::Reconciliation;
+use crate::engine::event::Future;
+use crate::engine::world::World;
+use crate::ids::{Controller, PodId, ReplicaSetId};
+use crate::objects::UpdateStrategy;
+use sim_kernel::SimTime;
+
+const REPLICA_SETS: Controller = Controller::ReplicaSet;
+
+impl World {
+    /// The controller of a set, which a StatefulSet has of its own, will hear of a change of it or of one of its pods.
+    pub(crate) fn replica_set_hears(&mut self, now: SimTime, set: ReplicaSetId, future: &mut Future) {
+        let is_stateful = self.cluster.replica_sets[set.index()].is_stateful;
+        self.controller_hears(now, if is_stateful { Controller::StatefulSet } else { REPLICA_SETS }, set.0, future);
+    }
+
+    /// A worker looks at a ReplicaSet. Whether it waits for answers.
+    pub(crate) fn sync_replica_set(&mut self, now: SimTime, set: ReplicaSetId, future: &mut Future) -> bool {
+        let burst = self.plan.parameters.controllers.replica_set_burst as u32;
+        let pods = &self.cluster.pods;
+        self.cluster.replica_sets[set.index()]
+            .forgets(|pod| matches!(pods[pod.index()].object(), Object::Gone | Object::Finished));
+        let deployment = self.cluster.replica_sets[set.index()].deployment;
+        let own_pods = |world: &World| world.cluster.replica_sets[set.index()].pods().to_vec();
+        let waiting = self.await_min_ready(now, deployment, (REPLICA_SETS, set.0), own_pods, future);
+        self.cluster.replica_sets[set.index()].set_waiting_pods(waiting);
+        match self.cluster.replica_sets[set.index()].look(burst) {
+            Reconciliation::Content => self.report_replica_set(now, set, future),
+            Reconciliation::Create => self.create_batch(now, set, future),
+            Reconciliation::Delete(count) => {
+                let cause = self.story_of(set);
+                let pods = self.pods_to_delete(now, set, count);
+                self.cluster.replica_sets[set.index()].sends(pods.len() as u32);
+                for &pod in &pods {
+                    self.order(now, Aim::DeleteReplica(pod, set), cause, future);
+                }
+                !pods.is_empty()
+            }
+        }
+    }
+
+    /// Orders the next batch of pods. Whether there is one.
+    fn create_batch(&mut self, now: SimTime, set: ReplicaSetId, future: &mut Future) -> bool {
+        let cause = self.story_of(set);
+        let state = &mut self.cluster.replica_sets[set.index()];
+        let batch = state.next_batch();
+        state.sends(batch);
+        for _ in 0..batch {
+            self.order(now, Aim::CreatePod(set), cause, future);
+        }
+        batch > 0
+    }
+
+    /// Orders the status of a ReplicaSet, if it has changed. Whether it has.
+    fn report_replica_set(&mut self, now: SimTime, set: ReplicaSetId, future: &mut Future) -> bool {
+        let must_tell = self.cluster.replica_sets[set.index()].must_tell();
+        if must_tell {
+            let cause = self.story_of(set);
+            self.order(now, Aim::ReportReplicaSet(set), cause, future);
+        }
+        must_tell
+    }
+
+    /// A request of a sync has ended: the next batch follows, then the status, then the worker is free.
+    pub(crate) fn replica_set_answered(
+        &mut self,
+        now: SimTime,
+        set: ReplicaSetId,
+        succeeded: bool,
+        future: &mut Future,
+    ) {
+        let state = &mut self.cluster.replica_sets[set.index()];
+        if !state.ended(succeeded) || self.create_batch(now, set, future) {
+            return;
+        }
+        let succeeded = self.cluster.replica_sets[set.index()].has_succeeded();
+        // The status is written even if pods were refused, so that a rollout sees those that became available.
+        if !self.report_replica_set(now, set, future) {
+            self.sync_ends(now, REPLICA_SETS, set.0, succeeded, future);
+        }
+    }
+
+    /// The status of a ReplicaSet is in the API: its Deployment will hear of it.
+    pub(crate) fn replica_set_is_reported(&mut self, now: SimTime, set: ReplicaSetId, future: &mut Future) {
+        let state = &mut self.cluster.replica_sets[set.index()];
+        state.tells();
+        let deployment = state.deployment;
+        self.controller_hears(now, Controller::Deployment, deployment.0, future);
+    }
+
+    /// The size of a ReplicaSet is in the API.
+    pub(crate) fn replica_set_is_scaled(&mut self, now: SimTime, set: ReplicaSetId, size: u32, future: &mut Future) {
+        let state = &mut self.cluster.replica_sets[set.index()];
+        state.want(size);
+        let deployment = state.deployment;
+        self.replica_set_hears(now, set, future);
+        self.controller_hears(now, Controller::Deployment, deployment.0, future);
+    }
+
+    /// A pod is created, and the scheduler will hear of it.
+    pub(crate) fn pod_is_created(&mut self, now: SimTime, set: ReplicaSetId, cause: Cause, future: &mut Future) {
+        let pod = PodId(self.cluster.pods.len() as u32);
+        let state = &mut self.cluster.replica_sets[set.index()];
+        let (deployment, revision) = (state.deployment, state.revision);
+        state.gains_a_pod();
+        let number = self.cluster.deployments[deployment.index()].gains_a_pod();
+        let mut new = Pod::new(deployment, number, cause).created_at(now);
+        new.revision = revision;
+        self.cluster.pods.push(new);
+        self.cluster.replica_sets[set.index()].keeps_in_mind(pod);
+        self.gate_may_be_set(now, pod, future);
+        self.cluster.probe.pod_is_created(now);
+        self.scheduler_hears(now, pod, future);
+        self.replica_set_hears(now, set, future);
+    }
+
+    /// A pod of a ReplicaSet or a StatefulSet changes.
+    pub(crate) fn replica_changes(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        change: PodChange,
+        cause: Cause,
+        future: &mut Future,
+    ) {
+        match change {
+            PodChange::Runs if self.cluster.pods[pod.index()].is_ready() => {
+                self.stateful_pod_is_ready(now, pod); // the API has held it for ready all the time
+            }
+            PodChange::Readiness(ready) => {
+                let set = self.cluster.set_of(pod);
+                self.cluster.replica_sets[set.index()].readiness_changes(ready);
+                self.replica_set_hears(now, set, future);
+                if ready {
+                    self.stateful_pod_is_ready(now, pod);
+                }
+            }
+            PodChange::Gone(Object::Terminating) => self.terminated_replica_is_gone(now, pod, cause, future),
+            PodChange::Deleted | PodChange::Finished | PodChange::Gone(Object::Pending | Object::Bound) => {
+                self.replica_is_lost(now, pod, cause, future);
+            }
+            _ => {}
+        }
+        if matches!(change, PodChange::Gone(_)) {
+            self.stateful_pod_is_gone(pod);
+        }
+    }
+
+    /// A set has one pod fewer, and will replace it.
+    fn replica_is_lost(&mut self, now: SimTime, pod: PodId, cause: Cause, future: &mut Future) {
+        let (deployment, set) = (self.cluster.pods[pod.index()].deployment, self.cluster.set_of(pod));
+        let state = &mut self.cluster.replica_sets[set.index()];
+        if self.cluster.pods[pod.index()].object() == Object::Terminating {
+            state.terminates_a_pod();
+        } else {
+            state.loses_a_pod();
+        }
+        self.cluster.deployments[deployment.index()].story = cause;
+        self.replica_set_hears(now, set, future);
+    }
+
+    /// A pod that its set no longer counted is gone: a StatefulSet, or a Recreate rollout, goes on only now.
+    fn terminated_replica_is_gone(&mut self, now: SimTime, pod: PodId, cause: Cause, future: &mut Future) {
+        let (deployment, set) = (self.cluster.pods[pod.index()].deployment, self.cluster.set_of(pod));
+        self.cluster.replica_sets[set.index()].is_rid_of_a_pod();
+        if self.cluster.replica_sets[set.index()].is_stateful {
+            let story = &mut self.cluster.deployments[deployment.index()].story;
+            *story = cause.or(*story);
+            self.replica_set_hears(now, set, future);
+        } else if self.controllers.rollout(deployment).strategy == UpdateStrategy::Recreate {
+            self.controller_hears(now, Controller::Deployment, deployment.0, future);
+        }
+    }
+
+    fn story_of(&self, set: ReplicaSetId) -> Cause {
+        let deployment = self.cluster.replica_sets[set.index()].deployment;
+        self.cluster.deployments[deployment.index()].story
+    }
+}

@@ -1,0 +1,164 @@
+//! Update strategies: the sizes that a Deployment gives its ReplicaSets, and when a Ready pod counts as available.
+
+use crate::engine::controllers::argo_rollout::Spec;
+use crate::engine::controllers::deployment::{Part, Strategy, scale_proportionally};
+use crate::engine::event::Future;
+use crate::engine::metrics::timeline::Involved;
+use crate::engine::world::World;
+use crate::ids::{Controller, DeploymentId, PodId, ReplicaSetId};
+use crate::objects::{ProgressiveDelivery, UpdateStrategy};
+use crate::record::{EventKind, Weight};
+use sim_kernel::{SimDuration, SimTime};
+use std::sync::Arc;
+
+/// The ReplicaSet that is still to be created.
+pub(crate) const NEW: ReplicaSetId = ReplicaSetId(u32::MAX);
+
+/// ReplicaSets to create or scale, with their sizes.
+type Resizes = Vec<(ReplicaSetId, u32)>;
+
+impl World {
+    /// What a sync of a Deployment changes. Follows `syncDeployment` in `pkg/controller/deployment`.
+    pub(crate) fn resizes(
+        &mut self,
+        now: SimTime,
+        id: DeploymentId,
+        mut parts: Vec<Part>,
+        future: &mut Future,
+    ) -> Resizes {
+        let rollouts = Arc::clone(&self.controllers.rollouts);
+        let rollout = &rollouts[id.index()];
+        let state = &mut self.cluster.deployments[id.index()];
+        let (replicas, previous) = (state.wanted(), state.take_previous_replicas());
+        let bounds = Strategy::of_rollout(replicas, rollout);
+        if rollout.strategy == UpdateStrategy::RollingUpdate && previous != replicas && state.updating_since().is_some()
+        {
+            let most = |replicas: u32| replicas.saturating_add(Strategy::of_rollout(replicas, rollout).max_surge);
+            let scaled = changes(&parts, |parts| scale_proportionally(parts, replicas, most(previous), most(replicas)));
+            if !scaled.is_empty() {
+                return scaled;
+            }
+        }
+        let creates_set = state.lacks_a_set() && !rollout.paused;
+        if creates_set {
+            parts.push(Part { set: NEW, wanted: 0, available: 0 });
+        }
+        let old = &parts[..parts.len() - 1];
+        let mut resizes = Resizes::new();
+        match &rollout.strategy {
+            // `rolloutRecreate`: the new ReplicaSet waits for the terminating pods too.
+            UpdateStrategy::Recreate
+                if old.iter().any(|part| self.cluster.replica_sets[part.set.index()].is_in_use()) =>
+            {
+                return old.iter().filter(|part| part.wanted > 0).map(|part| (part.set, 0)).collect();
+            }
+            UpdateStrategy::Progressive(delivery) if !old.is_empty() && self.controllers.progress.contains_key(&id) => {
+                resizes = changes(&parts, |parts| self.sync_progressive(now, id, (delivery, bounds), parts, future));
+            }
+            _ => self.cluster.deployments[id.index()].roll(&mut parts, bounds, |set, size| resizes.push((set, size))),
+        }
+        if creates_set && resizes.iter().all(|(set, _)| *set != NEW) {
+            resizes.push((NEW, 0));
+        }
+        resizes
+    }
+
+    fn sync_progressive(
+        &mut self,
+        now: SimTime,
+        id: DeploymentId,
+        (delivery, bounds): (&ProgressiveDelivery, Strategy),
+        parts: &mut [Part],
+        future: &mut Future,
+    ) {
+        let replicas = self.cluster.deployments[id.index()].wanted();
+        let spec = Spec { delivery, replicas, bounds, stable: self.controllers.stable_revision(id) as usize };
+        let progress = self.controllers.progress.entry(id).or_default();
+        let before = *progress;
+        progress.sync(now, spec, parts);
+        let after = *progress;
+        if let Some(until) = after.waits_until {
+            self.sync_again_at(now, Controller::Deployment, id.0, until, future);
+        }
+        if (after.step, after.is_promoted) == (before.step, before.is_promoted) {
+            return;
+        }
+        let state = &mut self.cluster.deployments[id.index()];
+        state.invalidate_status();
+        let (name, cause, steps) = (self.plan.workload_name(id.index()), state.story, delivery.steps.len());
+        let text = || match after.is_promoted {
+            true => format!("Rollout {name} promotes its new pods"),
+            false => format!("Rollout {name} has completed {} of {steps} steps", after.step),
+        };
+        let involved = Involved::from(id).with_key(after.step as u64 * 2 + u64::from(after.is_promoted));
+        self.probes.timeline.record(now, Weight::Step, cause, EventKind::DeploymentStep, involved, text);
+        if after.is_promoted {
+            self.controllers.stable_revisions.insert(id, parts.len() as u32 - 1);
+            if delivery.switches_service {
+                self.switch_service(now, id, future);
+            }
+        }
+    }
+
+    /// The Service of a blue-green Rollout gets the selector of the promoted revision.
+    fn switch_service(&mut self, now: SimTime, id: DeploymentId, future: &mut Future) {
+        let newest_first = self.cluster.deployments[id.index()].sets().iter().rev();
+        let pods = newest_first.flat_map(|set| self.cluster.replica_sets[set.index()].pods()).copied();
+        let ready: Vec<PodId> = pods.filter(|pod| self.cluster.pods[pod.index()].is_ready()).collect();
+        for pod in ready {
+            self.service_changes(now, pod, future);
+        }
+    }
+
+    fn is_blue_green(&self, id: DeploymentId) -> bool {
+        let strategy = self.controllers.rollouts.get(id.index()).map(|rollout| &rollout.strategy);
+        matches!(strategy, Some(UpdateStrategy::Progressive(delivery)) if delivery.switches_service)
+    }
+
+    /// Whether a pod of a blue-green Rollout has a revision that its Service does not select.
+    pub(crate) fn is_of_inactive_revision(&self, pod: PodId) -> bool {
+        let pod = &self.cluster.pods[pod.index()];
+        self.is_blue_green(pod.deployment) && pod.revision != self.controllers.stable_revision(pod.deployment)
+    }
+
+    /// The key of one draw for all endpoints of a Service that has just switched: a kube-proxy applies them together.
+    pub(crate) fn service_switch_key(&self, id: DeploymentId) -> Option<(u64, u64)> {
+        self.controllers.progress.get(&id).filter(|progress| progress.is_promoted && self.is_blue_green(id))?;
+        Some((u64::from(id.0) << 32, u64::from(self.controllers.stable_revision(id))))
+    }
+
+    /// When a Ready pod becomes available, if that is still to come (`IsPodAvailable`).
+    pub(crate) fn becomes_available_at(&self, now: SimTime, pod: PodId) -> Option<SimTime> {
+        let pod = &self.cluster.pods[pod.index()];
+        let since = pod.ready_since.filter(|_| pod.is_ready())?;
+        Some(since + self.controllers.rollout(pod.deployment).min_ready).filter(|at| *at > now)
+    }
+
+    /// Counts the Ready pods that wait out their `minReadySeconds`, and has their controller sync when the next is done.
+    pub(crate) fn await_min_ready(
+        &mut self,
+        now: SimTime,
+        workload: DeploymentId,
+        (controller, key): (Controller, u32),
+        pods: impl FnOnce(&World) -> Vec<PodId>,
+        future: &mut Future,
+    ) -> u32 {
+        if self.controllers.rollout(workload).min_ready == SimDuration::ZERO {
+            return 0;
+        }
+        let times: Vec<SimTime> =
+            pods(self).into_iter().filter_map(|pod| self.becomes_available_at(now, pod)).collect();
+        if let Some(&next) = times.iter().min() {
+            self.sync_again_at(now, controller, key, next, future);
+        }
+        times.len() as u32
+    }
+}
+
+/// The ReplicaSets whose size `resize` changes.
+fn changes(parts: &[Part], resize: impl FnOnce(&mut [Part])) -> Resizes {
+    let mut resized = parts.to_vec();
+    resize(&mut resized);
+    let changed = resized.iter().zip(parts).filter(|(after, before)| after.wanted != before.wanted);
+    changed.map(|(part, _)| (part.set, part.wanted)).collect()
+}

@@ -1,0 +1,66 @@
+//! Which pods a ReplicaSet deletes when it has too many. Follows `getPodsToDelete` in `pkg/controller/replicaset` and
+//! `ActivePodsWithRanks` in `pkg/controller/controller_utils.go`.
+//!
+//! The pods are ranked once, so all pods of a crowded node can go together, whatever their topology spread constraints say.
+
+use crate::engine::cluster::pod::{Object, Pod};
+use crate::engine::world::World;
+use crate::ids::{NodeId, PodId, ReplicaSetId};
+use sim_kernel::{Purpose, SimTime};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+/// Stands for the UID, by which upstream breaks ties.
+const UID: Purpose = Purpose::new("pod/uid");
+
+/// The fields are compared in this order, and the smallest goes first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    is_bound: bool,
+    is_running: bool,
+    is_ready: bool,
+    /// Active pods of the same Deployment on its node.
+    pods_on_node: Reverse<u32>,
+    /// Only unready pods are compared by this: between Ready ones, the time that they have been Ready decides.
+    restarts: Reverse<u32>,
+    /// The binary logarithm of how long it has been Ready, or else of its age (`logarithmicRankDiff`).
+    age: u32,
+    uid: u64,
+}
+
+impl World {
+    /// The `count` pods that a ReplicaSet deletes first.
+    pub(crate) fn pods_to_delete(&self, now: SimTime, set: ReplicaSetId, count: u32) -> Vec<PodId> {
+        let active_pods = |set: ReplicaSetId| {
+            let pods = self.cluster.replica_sets[set.index()].pods().iter();
+            pods.map(|id| (*id, &self.cluster.pods[id.index()])).filter(|(_, pod)| pod.is_active())
+        };
+        let deployment = &self.cluster.deployments[self.cluster.replica_sets[set.index()].deployment.index()];
+        let mut pods_on_node: BTreeMap<Option<NodeId>, u32> = BTreeMap::new();
+        for (_, pod) in deployment.sets().iter().flat_map(|related| active_pods(*related)) {
+            *pods_on_node.entry(bound_node(pod)).or_default() += 1;
+        }
+        let rank = |pod: &Pod| {
+            let since =
+                if pod.is_ready() { pod.ready_since } else { Some(pod.created).filter(|at| *at > SimTime::ZERO) };
+            Rank {
+                is_bound: bound_node(pod).is_some(),
+                is_running: !pod.is_pending(),
+                is_ready: pod.is_ready(),
+                pods_on_node: Reverse(pods_on_node[&bound_node(pod)]),
+                restarts: Reverse(if pod.is_ready() { 0 } else { pod.life() }),
+                // The pods of the initial state are older than all others.
+                age: since.map_or(u32::MAX, |since| now.saturating_since(since).as_nanos().max(1).ilog2()),
+                uid: self.key.draw(UID, pod.entity(), 0).uniform().to_bits(),
+            }
+        };
+        let mut ranked: Vec<(Rank, PodId)> = active_pods(set).map(|(id, pod)| (rank(pod), id)).collect();
+        ranked.sort_unstable();
+        ranked.into_iter().take(count as usize).map(|(_, pod)| pod).collect()
+    }
+}
+
+/// The node in the pod's spec. The scheduler assumes one earlier.
+fn bound_node(pod: &Pod) -> Option<NodeId> {
+    pod.node.filter(|_| pod.object() == Object::Bound)
+}

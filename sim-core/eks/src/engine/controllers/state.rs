@@ -1,0 +1,70 @@
+//! The policies and the memory of the workload controllers.
+
+use crate::engine::controllers::argo_rollout::Progress;
+use crate::engine::controllers::budgets::Budgets;
+use crate::engine::controllers::cron_job::CronJobs;
+use crate::engine::controllers::quotas::Quotas;
+use crate::engine::controllers::taint_eviction::TaintEviction;
+use crate::ids::DeploymentId;
+use crate::model::Model;
+use crate::objects::Rollout;
+use crate::plan::Amount;
+use sim_kernel::SimTime;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Budgets, quotas, tolerations, update strategies and CronJobs, compiled from the model once for each run.
+#[derive(Clone)]
+pub(crate) struct Controllers {
+    pub(crate) budgets: Arc<Budgets>,
+    pub(crate) quotas: Quotas,
+    pub(crate) taint_eviction: TaintEviction,
+    pub(crate) cron_jobs: CronJobs,
+    /// By workload.
+    pub(crate) rollouts: Arc<[Rollout]>,
+    /// The Argo Rollouts that are being updated.
+    pub(crate) progress: BTreeMap<DeploymentId, Progress>,
+    /// The revision that each Argo Rollout has promoted last.
+    pub(crate) stable_revisions: BTreeMap<DeploymentId, u32>,
+    /// By controller and key: the next delayed sync, and the generation of the leader that asked for it.
+    pub(crate) delayed_syncs: BTreeMap<(usize, u32), (SimTime, u32)>,
+}
+
+impl Controllers {
+    pub(crate) fn new(model: &Model) -> Self {
+        Controllers {
+            budgets: Arc::new(Budgets::new(model)),
+            quotas: Quotas::new(model),
+            taint_eviction: TaintEviction::new(model),
+            cron_jobs: CronJobs::new(model),
+            rollouts: (0..model.workload_count()).map(|workload| expanded_rollout(model, workload)).collect(),
+            progress: BTreeMap::new(),
+            stable_revisions: BTreeMap::new(),
+            delayed_syncs: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn stable_revision(&self, workload: DeploymentId) -> u32 {
+        self.stable_revisions.get(&workload).copied().unwrap_or(0)
+    }
+
+    pub(crate) fn rollout(&self, workload: DeploymentId) -> &Rollout {
+        &self.rollouts[workload.index()]
+    }
+}
+
+/// A workload's settings, with the bounds of its rolling update filled in from the plan and the parameters.
+fn expanded_rollout(model: &Model, workload: usize) -> Rollout {
+    let defaults = &model.parameters.controllers;
+    let (max_surge, max_unavailable) = match model.deployments.get(workload) {
+        Some(planned) => (
+            planned.control.max_surge.map_or(Amount::Share(defaults.max_surge), Amount::Pods),
+            planned.control.max_unavailable.map_or(Amount::Share(defaults.max_unavailable), Amount::Pods),
+        ),
+        None => (Amount::Pods(0), Amount::Pods(defaults.daemon_set_max_unavailable as u32)),
+    };
+    let mut rollout = model.rollout(workload).clone();
+    rollout.max_surge.get_or_insert(max_surge);
+    rollout.max_unavailable.get_or_insert(max_unavailable);
+    rollout
+}

@@ -1,0 +1,184 @@
+//! The state of the taint eviction controller: the NoExecute taints that nodes get during a run, what each workload
+//! tolerates, and when each pod is due for deletion. Follows `pkg/controller/tainteviction/taint_eviction.go`.
+
+use crate::cause::Cause;
+use crate::engine::scheduler::framework::is_tolerated;
+use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::model::Model;
+use crate::plan::{Taint, TaintEffect, Toleration};
+use sim_kernel::{SimDuration, SimTime};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+pub(crate) const NOT_READY: &str = "node.kubernetes.io/not-ready";
+pub(crate) const UNREACHABLE: &str = "node.kubernetes.io/unreachable";
+pub(crate) const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
+
+/// A toleration with its `tolerationSeconds`; `None` never runs out.
+type PodToleration = (Toleration, Option<SimDuration>);
+
+/// Who set a taint.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Origin {
+    BuiltIn,
+    /// kubectl, in this timeline event.
+    Custom(Cause),
+}
+
+/// A scheduled deletion.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Timer {
+    created: SimTime,
+    fires: SimTime,
+}
+
+/// The taint eviction controller.
+#[derive(Clone, Debug)]
+pub(crate) struct TaintEviction {
+    /// By workload, in the order in which they are matched.
+    tolerations: Arc<[Vec<PodToleration>]>,
+    /// The NoExecute taints that nodes have got since they joined.
+    taints: BTreeMap<NodeId, Vec<(Taint, Origin)>>,
+    due: BTreeMap<(NodeId, PodId), Timer>,
+}
+
+impl TaintEviction {
+    pub(crate) fn new(model: &Model) -> Self {
+        let tolerations = (0..model.workload_count()).map(|workload| admitted_tolerations(model, workload)).collect();
+        TaintEviction { tolerations, taints: BTreeMap::new(), due: BTreeMap::new() }
+    }
+
+    /// Adds a custom taint. One that is added twice has to be removed twice.
+    pub(crate) fn add(&mut self, node: NodeId, taint: Taint, cause: Cause) {
+        if taint.effect == TaintEffect::NoExecute {
+            self.taints.entry(node).or_default().push((taint, Origin::Custom(cause)));
+        }
+    }
+
+    pub(crate) fn add_built_in(&mut self, node: NodeId, key: &str) {
+        self.taints.entry(node).or_default().push((built_in_taint(key), Origin::BuiltIn));
+    }
+
+    pub(crate) fn remove(&mut self, node: NodeId, taint: &Taint) {
+        let Some(taints) = self.taints.get_mut(&node) else { return };
+        if let Some(at) = taints.iter().position(|(own, origin)| own == taint && *origin != Origin::BuiltIn) {
+            taints.remove(at);
+        }
+    }
+
+    /// Removes a taint that Kubernetes itself has set, but not a custom one with the same key.
+    pub(crate) fn remove_built_in(&mut self, node: NodeId, key: &str) {
+        if let Some(taints) = self.taints.get_mut(&node) {
+            taints.retain(|(taint, origin)| taint.key != key || *origin != Origin::BuiltIn);
+        }
+    }
+
+    /// The taints that a node has got during the run.
+    pub(crate) fn taints_of(&self, node: NodeId) -> impl Iterator<Item = &Taint> {
+        self.taints.get(&node).into_iter().flatten().map(|(taint, _)| taint)
+    }
+
+    /// The event that set the latest custom taint of a node.
+    pub(crate) fn cause_on(&self, node: NodeId) -> Cause {
+        self.taints.get(&node)?.iter().rev().find_map(|(_, origin)| match origin {
+            Origin::Custom(cause) => *cause,
+            Origin::BuiltIn => None,
+        })
+    }
+
+    /// How long a workload's pods stay on a node with these taints; `None` if they are never evicted.
+    pub(crate) fn tolerated_for(&self, workload: DeploymentId, taints: &[Taint]) -> Option<SimDuration> {
+        tolerated_for(&self.tolerations[workload.index()], taints)
+    }
+
+    /// The shortest and longest time for which any workload tolerates a built-in taint, among those with a time limit.
+    pub(crate) fn toleration_range(&self, key: &str) -> Option<(SimDuration, SimDuration)> {
+        let taints = [built_in_taint(key)];
+        let workloads = (0..self.tolerations.len() as u32).map(DeploymentId);
+        let durations = workloads.filter_map(|workload| self.tolerated_for(workload, &taints));
+        durations.clone().min().zip(durations.max())
+    }
+
+    /// Schedules the deletion of a pod, unless an earlier change has: upstream keeps that time, even if a later taint is
+    /// tolerated for less. Returns whether the time is new.
+    pub(crate) fn schedule(&mut self, now: SimTime, node: NodeId, pod: PodId, at: SimTime) -> bool {
+        let timer = Timer { created: now, fires: at };
+        let is_new = self.due.get(&(node, pod)).is_none_or(|earlier| earlier.created == now && *earlier != timer);
+        if is_new {
+            self.due.insert((node, pod), timer);
+        }
+        is_new
+    }
+
+    pub(crate) fn cancel(&mut self, node: NodeId, pod: PodId) {
+        self.due.remove(&(node, pod));
+    }
+
+    /// Cancels all deletions on a node.
+    pub(crate) fn cancel_on(&mut self, node: NodeId) {
+        while let Some((&key, _)) = self.due.range((node, PodId(0))..=(node, PodId(u32::MAX))).next() {
+            self.due.remove(&key);
+        }
+    }
+
+    /// Removes and returns the pods of a node whose time has come.
+    pub(crate) fn take_due(&mut self, now: SimTime, node: NodeId) -> Vec<PodId> {
+        let on_node = self.due.range((node, PodId(0))..=(node, PodId(u32::MAX)));
+        let pods: Vec<PodId> = on_node.filter(|(_, timer)| timer.fires <= now).map(|((_, pod), _)| *pod).collect();
+        pods.iter().for_each(|pod| self.cancel(node, *pod));
+        pods
+    }
+}
+
+impl Model {
+    /// How long the pods of a workload, by its index, stay on a node that is tainted unreachable; `None` if they are never evicted.
+    pub fn unreachable_toleration(&self, workload: usize) -> Option<SimDuration> {
+        tolerated_for(&admitted_tolerations(self, workload), &[built_in_taint(UNREACHABLE)])
+    }
+}
+
+/// Each taint takes the first toleration that matches it (`GetMatchingTolerations`), and the shortest counts
+/// (`getMinTolerationTime`).
+fn tolerated_for(tolerations: &[PodToleration], taints: &[Taint]) -> Option<SimDuration> {
+    let duration = |taint: &Taint| {
+        let first = tolerations.iter().find(|(toleration, _)| is_tolerated(taint, std::slice::from_ref(toleration)));
+        first.map_or(Some(SimDuration::ZERO), |(_, duration)| *duration)
+    };
+    taints.iter().filter_map(duration).min()
+}
+
+/// A NoExecute taint of Kubernetes itself.
+fn built_in_taint(key: &str) -> Taint {
+    let value = if key == OUT_OF_SERVICE { "nodeshutdown" } else { "" };
+    Taint { key: key.to_owned(), value: value.to_owned(), effect: TaintEffect::NoExecute }
+}
+
+/// The tolerations of a workload's pods once the API server has admitted them. This expands `evicted_after`.
+fn admitted_tolerations(model: &Model, workload: usize) -> Vec<PodToleration> {
+    let of_key =
+        |key: &str| Toleration { key: Some(key.to_owned()), value: None, effect: Some(TaintEffect::NoExecute) };
+    let mut all: Vec<PodToleration> = Vec::new();
+    let (untimed, evicted_after) = match model.deployments.get(workload) {
+        Some(planned) => (&planned.tolerations, planned.control.evicted_after),
+        None => {
+            // `AddOrUpdateDaemonPodTolerations`.
+            all.extend([NOT_READY, UNREACHABLE].map(|key| (of_key(key), None)));
+            (&model.cluster.daemon_sets[workload - model.deployments.len()].tolerations, None)
+        }
+    };
+    let timed = model.workload(workload).into_iter().flat_map(|workload| &workload.template.timed_tolerations);
+    all.extend(timed.map(|timed| (timed.toleration.clone(), Some(timed.duration))));
+    all.extend(untimed.iter().map(|toleration| (toleration.clone(), None)));
+    // The DefaultTolerationSeconds admission plugin. It looks at keys and effects, not at values.
+    let default = evicted_after.unwrap_or(model.parameters.node_lifecycle.toleration);
+    for key in [NOT_READY, UNREACHABLE] {
+        let is_covered = all.iter().any(|(toleration, _)| {
+            toleration.key.as_deref().is_none_or(|own| own == key)
+                && toleration.effect.is_none_or(|effect| effect == TaintEffect::NoExecute)
+        });
+        if !is_covered {
+            all.push((of_key(key), Some(default)));
+        }
+    }
+    all
+}

@@ -1,0 +1,4 @@
+//! creation
+
+pub(crate) mod handlers;
+pub(crate) mod tasks;

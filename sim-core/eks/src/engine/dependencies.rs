@@ -1,0 +1,5 @@
+//! dependencies
+
+pub(crate) mod failover;
+pub(crate) mod handlers;
+pub(crate) mod state;

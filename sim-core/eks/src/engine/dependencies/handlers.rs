@@ -1,0 +1,156 @@
+//! Dependencies outside the cluster follow the zones, their own faults and their timers.
+//!
+//! ```text
+//! zone fault | dependency fault | timer -> the dependency advances -> timeline, outages, traffic -> next timer
+//! ```
+
+use crate::cause::{Cause, FactId};
+use crate::engine::dependencies::failover::{ClientWait, Transition, ZoneState};
+use crate::engine::event::{Event, Future};
+use crate::engine::metrics::dependencies::DependencyResults;
+use crate::engine::network::zones::Zones;
+use crate::engine::world::World;
+use crate::objects::InstanceZone;
+use crate::plan::ZoneId;
+use crate::record::{DependencyOutage, DependencyRecord, EventKind, OutageCause, Weight};
+use sim_kernel::SimTime;
+
+impl World {
+    /// A fault has begun or ended: each dependency takes the state that the zones and its own faults add up to.
+    pub(crate) fn dependencies_follow_faults(&mut self, now: SimTime, cause: Cause, future: &mut Future) {
+        if self.dependencies.is_empty() {
+            return;
+        }
+        // An instance can reset its old connections only once the stream knows that its zone is back.
+        self.traffic_follows_surroundings(now);
+        for index in 0..self.dependencies.len() {
+            let (spec, zones) = (&self.plan.objects.dependencies[index], &self.zones);
+            let (tracked, outage) = (&mut self.dependencies[index], self.faults.dependency_outage(&spec.name));
+            if outage.is_some() && !tracked.state.is_held_down {
+                tracked.latest = outage.flatten().or(cause);
+            }
+            tracked.state.is_held_down = outage.is_some();
+            tracked.state.observe(now, spec, self.key, |zone| zone_state(zones, zone));
+            self.advance_dependency(now, index, future);
+        }
+    }
+
+    /// The fault `dependency.failover`.
+    pub(crate) fn dependency_fails_over(&mut self, now: SimTime, name: &str, cause: Cause, future: &mut Future) {
+        let all = &self.plan.objects.dependencies;
+        let Some(index) = all.iter().position(|spec| spec.name == name) else { return };
+        self.dependencies[index].latest = cause;
+        self.dependencies[index].state.fail_primary(now, &all[index], self.key);
+        self.advance_dependency(now, index, future);
+    }
+
+    /// The latest timeline event of the dependency that a server of the traffic stands for.
+    pub(crate) fn latest_of_dependency(&self, server: usize) -> Cause {
+        self.dependencies.get(server.checked_sub(self.plan.traffic.servers.len())?)?.latest
+    }
+
+    pub(crate) fn dependency_results(&self, end: SimTime) -> DependencyResults {
+        let records = self.dependencies.iter().enumerate().map(|(index, tracked)| {
+            let mut outages = tracked.outages.clone();
+            if let Some(open) = outages.last_mut().filter(|outage| outage.until.is_none()) {
+                open.kept_dead_connections = tracked.state.client_wait() == Some(ClientWait::DeadConnections);
+            }
+            let record = DependencyRecord {
+                name: self.plan.objects.dependencies[index].name.clone(),
+                server: self.plan.traffic.servers.len() + index,
+                zone: self.instance_zone_name(index, 0),
+                outages,
+            };
+            (record, tracked.failovers)
+        });
+        DependencyResults::of(records.collect(), SimTime::ZERO + self.plan.warm_up, end)
+    }
+
+    /// Carries out what is due. A timer that is no longer needed changes nothing.
+    #[cold]
+    pub(crate) fn advance_dependency(&mut self, now: SimTime, index: usize, future: &mut Future) {
+        let plan = self.plan.clone();
+        let spec = &plan.objects.dependencies[index];
+        let primary = self.dependencies[index].state.primary;
+        for transition in self.dependencies[index].state.advance(now, spec, self.key) {
+            self.record_transition(now, index, primary, transition);
+        }
+        self.traffic_follows_dependency(now, index);
+        let tracked = &mut self.dependencies[index];
+        if let Some(at) = tracked.state.next_timer(now, spec).filter(|at| tracked.timer != Some(*at)) {
+            tracked.timer = Some(at);
+            future.schedule(at, Event::Dependency(index as u32));
+        }
+    }
+
+    /// Adds a transition to the timeline and to the open outage. `primary` is the instance that was the primary before it.
+    fn record_transition(&mut self, now: SimTime, index: usize, primary: usize, transition: Transition) {
+        if transition == Transition::Lost {
+            self.open_outage(now, index, primary);
+        }
+        let promoted =
+            if let Transition::Promoted(to) = transition { self.instance_zone_name(index, to) } else { None };
+        let (name, tracked) = (&self.plan.objects.dependencies[index].name, &mut self.dependencies[index]);
+        let Some(outage) = tracked.outages.last_mut() else { return };
+        let (kind, weight, text) = match transition {
+            Transition::Lost => {
+                outage.restored = None;
+                let stranded = !tracked.state.has_standby() && !tracked.state.is_held_down;
+                let rest = if stranded { " and has no standby to promote" } else { "" };
+                (EventKind::DependencyDown, Weight::Turn, format!("dependency {name} is down{rest}"))
+            }
+            Transition::FailoverBegins => {
+                outage.fails_over = true;
+                (EventKind::DependencyFailover, Weight::Step, format!("{name} begins to fail over"))
+            }
+            Transition::Promoted(_) => {
+                let text = format!("the {name} standby in {} is promoted", promoted.as_deref().unwrap_or("?"));
+                tracked.failovers += 1;
+                (outage.restored, outage.promoted) = (tracked.state.takes_writes().then_some(now), promoted);
+                (EventKind::DependencyPromoted, Weight::Turn, text)
+            }
+            Transition::Restored => {
+                outage.restored = Some(now);
+                (EventKind::DependencyRestored, Weight::Turn, format!("{name} accepts writes again"))
+            }
+            Transition::Usable(wait) => {
+                (outage.until, outage.kept_dead_connections) = (Some(now), wait == Some(ClientWait::DeadConnections));
+                (EventKind::DependencyUsable, Weight::Outcome, format!("clients can use {name} again"))
+            }
+        };
+        tracked.latest = self.probes.timeline.record(now, weight, tracked.latest, kind, index as u64, || text);
+        outage.events.extend(tracked.latest.map(FactId::index));
+    }
+
+    /// Begins an outage, unless clients have not recovered from the last one yet.
+    fn open_outage(&mut self, now: SimTime, index: usize, primary: usize) {
+        let zone_name = self.instance_zone_name(index, primary);
+        let tracked = &mut self.dependencies[index];
+        let zone = tracked.state.instances[primary].zone.as_ref().and_then(InstanceZone::planned);
+        let cause = match zone.map(|zone| zone_state(&self.zones, zone)) {
+            Some(ZoneState::Down) => OutageCause::ZoneDown,
+            Some(ZoneState::CutOff) => OutageCause::ZoneCutOff,
+            _ if tracked.state.is_held_down => OutageCause::HeldDown,
+            _ => OutageCause::PrimaryFailed,
+        };
+        if let (Some(zone), OutageCause::ZoneDown | OutageCause::ZoneCutOff) = (zone, cause) {
+            tracked.latest = self.faults.stories[zone.index()];
+        }
+        if tracked.outages.last().is_none_or(|last| last.until.is_some()) {
+            tracked.outages.push(DependencyOutage { cause, zone: zone_name, from: now, ..DependencyOutage::default() });
+        }
+    }
+
+    fn instance_zone_name(&self, index: usize, instance: usize) -> Option<String> {
+        let zone = self.dependencies[index].state.instances[instance].zone.as_ref()?;
+        Some(zone.name(&self.plan.cluster).to_owned())
+    }
+}
+
+fn zone_state(zones: &Zones, zone: ZoneId) -> ZoneState {
+    match (zones.has_power(zone), zones.is_isolated(zone)) {
+        (false, _) => ZoneState::Down,
+        (true, true) => ZoneState::CutOff,
+        (true, false) => ZoneState::Healthy,
+    }
+}

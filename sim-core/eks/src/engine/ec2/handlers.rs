@@ -1,0 +1,8 @@
+//! Event handlers.
+
+pub(crate) mod auto_scaling_group;
+pub(crate) mod group_update;
+pub(crate) mod instance;
+pub(crate) mod node_repair;
+pub(crate) mod rebalancing;
+pub(crate) mod spot;

@@ -1,0 +1,9 @@
+//! Event handlers.
+
+pub(crate) mod election;
+pub(crate) mod failure;
+pub(crate) mod journal;
+pub(crate) mod load_balancer;
+pub(crate) mod replacement;
+pub(crate) mod request;
+pub(crate) mod storage;

@@ -1,0 +1,57 @@
+//! A request's way through etcd where consensus lies in a journal:
+//!
+//! ```text
+//! API server -> a member -> AtMember -> a core -> write: the journal -> durable -> applied -> Committed -> API server
+//!                                              -> read: how far is the journal? -> applied up to there -> Committed
+//! ```
+//!
+//! Every member that lives takes every request; there is no leader to lose. The journal acknowledges while two of the
+//! control plane's three zones have power.
+
+use crate::api_op::Work;
+use crate::engine::api_server::requests::Entry;
+use crate::engine::event::Future;
+use crate::engine::world::World;
+use crate::quantity::Backend;
+use crate::record::{EventKind, Weight};
+use sim_kernel::{Purpose, SimTime};
+
+const JOURNAL: Purpose = Purpose::new("etcd/journal");
+
+impl World {
+    /// Whether consensus lies in a journal.
+    pub(crate) fn has_journal(&self) -> bool {
+        self.plan.parameters.etcd.backend == Backend::Journal
+    }
+
+    /// A request reaches a living member that has no leader and needs none.
+    pub(crate) fn journal_request(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+        let zones = self.etcd.raft.ids().map(|member| self.member_zone(member));
+        if zones.filter(|zone| self.zones.has_power(*zone)).count() < 2 {
+            let trouble = self.probes.timeline.record(now, Weight::Turn, None, EventKind::EtcdNoJournal, (), || {
+                "etcd request times out: the journal is unavailable because two zones are down".to_owned()
+            });
+            return self.member_times_out(now, slot, trouble, future);
+        }
+        let request = self.requests.at(slot);
+        let (member, write) = (request.member, request.aim.work() == Work::Write);
+        let part = self.etcd.journal.part_of(request.entity);
+        let mut draw = self.draw_for_try(slot, JOURNAL);
+        let latency = self.plan.parameters.etcd.journal_latency.duration(&mut draw);
+        let pace = self.etcd_pace(slot);
+        let (decided, answered) = if write {
+            let ready = self.etcd.machines.prepare(member, now, pace);
+            let durable = self.etcd.journal.append(part, ready, latency);
+            (durable, self.etcd.journal.apply(part, durable, self.plan.parameters.etcd.apply_cpu))
+        } else {
+            let handled = self.etcd.machines.handle(member, now, pace);
+            let known = self.etcd.machines.ask_for_end(member, handled, latency);
+            (known, known)
+        };
+        let breaks = self.etcd.raft.breaks();
+        let request = self.requests.at_mut(slot);
+        (request.leader, request.commit, request.breaks) = (member, decided, breaks);
+        request.entry = if write { Entry::Proposed } else { Entry::Absent };
+        self.answer_reaches_server(slot, self.etcd.machines.answers(member, answered), future);
+    }
+}

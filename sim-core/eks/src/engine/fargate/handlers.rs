@@ -1,0 +1,4 @@
+//! Event handlers.
+
+pub(crate) mod launch;
+pub(crate) mod patching;

@@ -1,0 +1,5 @@
+//! faults
+
+pub(crate) mod alarm;
+pub(crate) mod handlers;
+pub(crate) mod state;

@@ -1,0 +1,216 @@
+//! The life of a fault:
+//!
+//! ```text
+//! begins: select its targets -> record it -> apply its effect
+//! active: other journeys ask `World::faults` whether it is in their way
+//! ends:   record it -> revert its effect, as far as no other active fault has the same
+//! ```
+//!
+//! [`World::apply_effect`] and [`World::revert_effect`] list the faults that make something happen when they begin or
+//! end. All others act only by being active: a delay of EBS, for example, is added to each operation that starts meanwhile.
+
+pub(crate) mod aws;
+pub(crate) mod control_plane;
+pub(crate) mod network;
+pub(crate) mod nodes;
+pub(crate) mod observed;
+pub(crate) mod pods;
+pub(crate) mod schedule;
+pub(crate) mod selection;
+pub(crate) mod stop_conditions;
+pub(crate) mod stress;
+pub(crate) mod timeline;
+
+use crate::cause::Cause;
+use crate::engine::cluster::pod::Object;
+use crate::engine::event::steps::Part;
+use crate::engine::event::{Event, Future};
+use crate::engine::faults::state::ActiveFault;
+use crate::engine::network::zones::Impairment;
+use crate::engine::world::World;
+use crate::fault::Effect::*;
+use crate::fault::{Effect, Fault, Target};
+use crate::ids::{DeploymentId, NodeId, PodId};
+pub(crate) use aws::AwsCall;
+pub(crate) use network::impaired;
+use sim_kernel::SimTime;
+
+impl World {
+    /// Begins the fault of a step. It ends when planned, even if it begins late.
+    pub(crate) fn begin_fault(&mut self, now: SimTime, step: u32, planned: &Fault, future: &mut Future) {
+        let until = planned.duration.map(|duration| self.faults.step(step).start + duration);
+        let mut fault = ActiveFault::new(step, planned, now, until);
+        let selected = self.select_targets(&mut fault);
+        fault.cause = self.record_beginning(now, &fault);
+        if let Err(reason) = selected {
+            return self.no_target(now, step, reason);
+        }
+        if self.finds_no_requests(&fault) {
+            self.no_target(now, step, selection::NO_TRAFFIC);
+        }
+        if let Some(until) = until {
+            self.expect_step(until, step);
+            future.schedule(until, Event::StepEnds);
+        }
+        if planned.lasts() {
+            self.faults.activate(fault.clone());
+        }
+        self.aws_may_notice(now, &fault, true, future);
+        self.apply_effect(now, &fault, future);
+        if planned.lasts() {
+            self.pods_follow_fault(now, &fault, future);
+        }
+        self.dependencies_follow_faults(now, fault.cause, future);
+    }
+
+    /// Ends the faults whose time is over.
+    pub(crate) fn end_faults(&mut self, now: SimTime, future: &mut Future) {
+        while let Some(fault) = self.faults.take_expired(now) {
+            let cause = self.record_end(now, &fault);
+            self.aws_may_notice(now, &fault, false, future);
+            self.revert_effect(now, &fault, cause, future);
+            self.pods_follow_fault(now, &fault, future);
+            self.dependencies_follow_faults(now, cause, future);
+            self.traffic_follows_surroundings(now);
+        }
+    }
+
+    fn apply_effect(&mut self, now: SimTime, fault: &ActiveFault, future: &mut Future) {
+        let (step, cause) = (fault.step, fault.cause);
+        match (&fault.target, &fault.effect) {
+            (&Target::Zone(zone), Stop) => self.zone_loses_power(now, zone, cause, future),
+            (&Target::Zone(zone), Partition) => self.zone_cut_off(now, zone, true, cause, future),
+            (&Target::Zone(zone), PartitionFromZones) => self.zone_cut_off(now, zone, false, cause, future),
+            (&Target::Zone(zone), ImpairBorder { latency, loss }) => {
+                self.zones.impair(Impairment { index: step, zone, latency: latency.clone(), loss: *loss });
+            }
+            (&Target::Zone(zone), ShiftEndpoint) => {
+                self.shift_zone(now, zone, true, future);
+                if self.api.nlb.shifted() != Some(zone) {
+                    self.faults.discard(step); // refused, as another zone is shifted
+                }
+            }
+            (&Target::Zone(zone), ShiftCluster) => self.shift_cluster(now, step, zone, future),
+            (&Target::Zone(zone), OutOfService) => self.put_out_of_service(now, step, zone, true, future),
+
+            (Target::ApiServer(_) | Target::EtcdMembers(_), Stop | Restart | Terminate { .. }) => {
+                fault.parts.iter().for_each(|part| self.strike_part(now, *part, fault, future));
+            }
+            (Target::EtcdMembers(_), Partition) => self.etcd_ways_change(now, cause, future),
+            (Target::EtcdMembers(_), _) => fault.members().for_each(|member| self.disk_follows_faults(member)),
+            (Target::EtcdDatabase, _) => self.runaway_begins(now, step, cause, future),
+            (Target::Sts, _) => self.sts_follows_faults(),
+            (&Target::Webhook(webhook), _) => self.webhook_follows_faults(webhook),
+
+            (Target::NatGateways(_) | Target::Interfaces(_) | Target::VpcEndpoint(_), _) => {
+                self.vpc_part_fails(now, &fault.target, cause, future);
+            }
+            // Callers that do not reach a service name the latest turn of the network as the cause.
+            (Target::UpstreamDns, _) | (Target::AwsApi(_), Errors(1.0..)) => self.network.vpc_story = cause,
+
+            (Target::Nodes(_), Reclaim) => self.spot_is_reclaimed(now, fault, future),
+            (Target::Nodes(_) | Target::Kubelets(_), _) => self.strike_nodes(now, fault, future),
+            (Target::Pods(_) | Target::Volumes(_), _) => self.strike_pods(now, fault, future),
+            (&Target::Workload(workload), &Leak { mib_per_minute, up_to_mib }) => {
+                self.workload_leaks(now, step, DeploymentId(workload as u32), (mib_per_minute, up_to_mib), future);
+            }
+            (Target::Dependency(name), Restart) => self.dependency_fails_over(now, name, cause, future),
+            _ => {}
+        }
+    }
+
+    /// `cause` is the event of the fault's end. The fault is no longer among the active ones.
+    fn revert_effect(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, future: &mut Future) {
+        let step = fault.step;
+        match (&fault.target, &fault.effect) {
+            (Target::Zone(_), Stop | ShiftEndpoint | OutOfService) if self.is_still_in_force(fault) => {}
+            (&Target::Zone(zone), Stop) => self.zone_regains_power(now, zone, cause, future),
+            (&Target::Zone(zone), Partition) => self.zone_reached_again(now, zone, true, cause, future),
+            (&Target::Zone(zone), PartitionFromZones) => self.zone_reached_again(now, zone, false, cause, future),
+            (Target::Zone(_), ImpairBorder { .. }) => _ = self.zones.clear(step),
+            (&Target::Zone(zone), ShiftEndpoint) => self.shift_zone(now, zone, false, future),
+            (Target::Zone(_), ShiftCluster) => self.cluster_shift_expires(now, step, future),
+            (&Target::Zone(zone), OutOfService) => self.put_out_of_service(now, step, zone, false, future),
+
+            (Target::ApiServer(_) | Target::EtcdMembers(_), Stop) => {
+                fault.parts.iter().for_each(|part| self.release_part(now, *part, future));
+            }
+            (Target::EtcdMembers(_), Partition) => {
+                let other = self.faults.etcd_partitions().last().map(|other| other.cause);
+                self.etcd_ways_change(now, other.unwrap_or(cause), future);
+            }
+            (Target::EtcdMembers(_), _) => fault.members().for_each(|member| self.disk_follows_faults(member)),
+            (Target::EtcdDatabase, _) => self.runaway_ends(step),
+            (Target::Sts, _) => self.sts_follows_faults(),
+            (&Target::Webhook(webhook), _) => self.webhook_follows_faults(webhook),
+
+            (Target::NatGateways(_) | Target::Interfaces(_) | Target::VpcEndpoint(_), _) => {
+                self.vpc_part_recovers(now, &fault.target, fault.cause, future);
+            }
+
+            (Target::Nodes(_), Reclaim) => self.spot_recommendation_ends(now, step, future),
+            (Target::Nodes(_) | Target::Kubelets(_), _) => self.release_nodes(now, fault, cause, future),
+            _ => {}
+        }
+    }
+
+    /// Whether another active fault has the same effect on the same target as one that has ended.
+    fn is_still_in_force(&self, ended: &ActiveFault) -> bool {
+        self.faults.find(ended.target.clone(), ended.effect.clone()).is_some()
+    }
+
+    fn strike_part(&mut self, now: SimTime, part: Part, fault: &ActiveFault, future: &mut Future) {
+        match (part, &fault.effect) {
+            (Part::EtcdMember(member), _) => self.member_dies(now, member, fault.cause, future),
+            (Part::ApiServer(server), Restart) => self.server_crashes(now, server, fault.cause, future),
+            (Part::ApiServer(server), Terminate { .. }) => self.server_is_terminated(now, server, fault.cause, future),
+            (Part::ApiServer(server), _) => self.server_dies(now, server, fault.cause, future),
+        }
+    }
+
+    fn release_part(&mut self, now: SimTime, part: Part, future: &mut Future) {
+        if !self.faults.hold_down(part) {
+            self.start_later(now, part, future);
+        }
+    }
+
+    /// A fault has begun or ended: the pods that it touches take the state that all active faults add up to.
+    fn pods_follow_fault(&mut self, now: SimTime, fault: &ActiveFault, future: &mut Future) {
+        if !fault.touches_pods() {
+            return;
+        }
+        if fault.isolates_nodes() {
+            self.nodes_part_or_rejoin(now, fault, future);
+        }
+        if matches!(fault.effect, Effect::FillDisk(_)) {
+            fault.nodes.keys().for_each(|node| self.await_disk_look(now, *node, future));
+        }
+        let pods = self.pods_touched_by(fault);
+        for &pod in &pods {
+            self.change_pod(now, pod, |_| {});
+            self.server_follows_fault(now, pod, fault.cause);
+        }
+        if fault.effect.takes_memory() {
+            let hosts = pods.iter().filter_map(|pod| self.cluster.pods[pod.index()].node).collect();
+            self.memory_use_changes(now, &hosts, future);
+        }
+    }
+
+    fn pods_touched_by(&self, fault: &ActiveFault) -> Vec<PodId> {
+        let all = (0..).map(PodId).zip(self.cluster.pods.iter());
+        let bound = all.filter(|(_, pod)| matches!(pod.object(), Object::Bound | Object::Terminating));
+        bound.filter(|(id, pod)| fault.touches(pod, self.cluster.volumes.of(*id))).map(|(id, _)| id).collect()
+    }
+
+    /// The active faults on a pod, its volume, or the resources of its node.
+    pub(crate) fn faults_on(&self, pod: PodId) -> impl Iterator<Item = &ActiveFault> {
+        let touches =
+            move |fault: &&ActiveFault| fault.touches(&self.cluster.pods[pod.index()], self.cluster.volumes.of(pod));
+        self.faults.active().filter(touches)
+    }
+
+    /// The active faults on a node's network, CPU, memory or disk.
+    pub(crate) fn faults_on_node(&self, node: NodeId) -> impl Iterator<Item = &ActiveFault> {
+        self.faults.active().filter(move |fault| fault.impairs(node))
+    }
+}

@@ -1,0 +1,93 @@
+//! Calls to AWS that fail now and then, and quotas that refuse launches. Each caller retries as it does after any failure.
+
+use crate::cause::Cause;
+use crate::engine::cluster::node::Instance;
+use crate::engine::faults::state::ActiveFault;
+use crate::engine::world::World;
+use crate::fault::{Effect, Target};
+use crate::ids::NodeId;
+use crate::plan::{AwsService, Offering, ZoneId};
+use crate::record::{EventKind, Weight};
+use sim_kernel::{Purpose, SimDuration, SimTime};
+
+const ERROR: Purpose = Purpose::new("disturbance/aws-error");
+
+/// What AWS is called for.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum AwsCall {
+    Launch,
+    Scaling,
+    Addresses,
+    Volume,
+    Image,
+}
+
+impl AwsCall {
+    fn needs(self) -> &'static [AwsService] {
+        match self {
+            Self::Launch | Self::Addresses | Self::Volume => &[AwsService::Ec2],
+            Self::Scaling => &[AwsService::Autoscaling],
+            Self::Image => &[AwsService::EcrApi, AwsService::EcrDkr, AwsService::S3],
+        }
+    }
+
+    /// The kind of the fact that it has failed, and its purpose in words.
+    fn told(self) -> (EventKind, &'static str) {
+        match self {
+            Self::Launch => (EventKind::AwsNoInstance, "launch an instance"),
+            Self::Scaling => (EventKind::AwsNoInstance, "read or resize Auto Scaling groups"),
+            Self::Addresses => (EventKind::AwsNoAttachment, "assign pod IP addresses"),
+            Self::Volume => (EventKind::AwsNoAttachment, "create, attach or detach a volume"),
+            Self::Image => (EventKind::AwsNoImage, "pull an image"),
+        }
+    }
+}
+
+impl World {
+    /// Draws whether a call fails, and returns the fact if so. `caller` tells the calls of one instant apart.
+    pub(crate) fn aws_call_fails(&mut self, now: SimTime, call: AwsCall, caller: u64) -> Option<Cause> {
+        let mut draw = None;
+        let fails = |fault: &&ActiveFault| match (&fault.target, &fault.effect) {
+            // Callers find out about a complete outage before they call: see `outage_of`.
+            (Target::AwsApi(service), &Effect::Errors(share @ ..1.0)) if call.needs().contains(service) => {
+                draw.get_or_insert_with(|| self.key.draw(ERROR, caller, now.as_nanos())).chance(share)
+            }
+            _ => false,
+        };
+        let cause = self.faults.active().find(fails)?.cause;
+        let (kind, purpose) = call.told();
+        let text = || format!("AWS API call to {purpose} fails and will be retried");
+        Some(self.probes.timeline.record(now, Weight::Step, cause, kind, call as u64, text))
+    }
+
+    /// The quota that one more instance of an offering would exceed.
+    pub(crate) fn quota_in_the_way(&self, offering: &Offering) -> Option<&ActiveFault> {
+        let is_exceeded = |vcpus: u64| self.vcpus_in_use(offering.spot) + offering.vcpu() > vcpus;
+        let mut quotas = self.faults.on(Target::VcpuQuota { spot: offering.spot });
+        quotas.find(|fault| matches!(fault.effect, Effect::Limit(vcpus) if is_exceeded(vcpus)))
+    }
+
+    /// Why EBS moves no volume of a zone, if it does not: it is stuck, or the CSI driver's calls to EC2 fail.
+    pub(crate) fn volumes_are_stuck(&self, zone: Option<ZoneId>) -> Option<Cause> {
+        let stuck = |zone| self.faults.find(Target::Ebs(zone), Effect::Stop);
+        stuck(None).or(stuck(zone)).or(self.outage_of(AwsService::Ec2)).map(|fault| fault.cause)
+    }
+
+    /// What faults add to each operation of EBS on a volume of a zone.
+    pub(crate) fn ebs_delay(&self, zone: Option<ZoneId>) -> SimDuration {
+        let in_zone = zone.map_or(SimDuration::ZERO, |zone| self.faults.delay(Target::Ebs(Some(zone))));
+        self.faults.delay(Target::Ebs(None)) + in_zone
+    }
+
+    /// The fault that keeps every node from the registries on the internet.
+    pub(crate) fn outage_of_registries(&self) -> Option<&ActiveFault> {
+        self.faults.active().find(|fault| matches!(fault.target, Target::Registries | Target::UpstreamDns))
+    }
+
+    fn vcpus_in_use(&self, spot: bool) -> u64 {
+        let all = (0..).map(NodeId).zip(&self.cluster.nodes);
+        let instances = all.filter(|(id, node)| node.instance() != Instance::Terminated && !self.is_micro_vm(*id));
+        let offerings = instances.map(|(_, node)| self.plan.cluster.offering(node.offering));
+        offerings.filter(|offering| offering.spot == spot).map(Offering::vcpu).sum()
+    }
+}

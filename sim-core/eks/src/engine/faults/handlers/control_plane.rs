@@ -1,0 +1,214 @@
+//! Faults of the control plane and their ends: a zone without power, an API server or an etcd member that stops, a process
+//! that crashes.
+//!
+//! ```text
+//! zone dark: NLB node, API server, etcd member, instances stop at once -> connections fall silent -> timers find out
+//! power back: instances boot, the member and the server start, unless another fault holds them down
+//! crash:     the kernel resets the process's connections and refuses new ones -> the process starts again
+//! ```
+
+use crate::cause::Cause;
+use crate::engine::api_server::fleet::Role;
+use crate::engine::clients::connections::ConnectionState;
+use crate::engine::event::steps::{CandidateStep, Part};
+use crate::engine::event::{Event, Future};
+use crate::engine::metrics::timeline::Involved;
+use crate::engine::network::dns::Address;
+use crate::engine::world::World;
+use crate::ids::{ApiServerId, Component, MemberId};
+use crate::plan::ZoneId;
+use crate::record::{EventKind, Weight};
+use sim_kernel::{Purpose, SimTime};
+
+const START: Purpose = Purpose::new("power/start");
+const RESTART: Purpose = Purpose::new("power/restart");
+
+impl World {
+    pub(crate) fn zone_loses_power(&mut self, now: SimTime, zone: ZoneId, cause: Cause, future: &mut Future) {
+        if !self.zones.lose_power(zone, now, cause) {
+            return;
+        }
+        self.traffic_follows_surroundings(now);
+        self.zone_power_lost(now, zone, cause, future);
+        self.hosts_die(now, zone);
+        if self.api.nlb.has_node(zone) {
+            self.address_dies(now, zone, future);
+        }
+        for server in self.servers_in(zone) {
+            self.server_dies(now, server, cause, future);
+        }
+        for member in self.members_in(zone) {
+            self.member_dies(now, member, cause, future);
+        }
+        self.silence_broken(now, cause, future);
+        self.interfaces_turn(now, cause, future);
+        self.nat_may_reroute(now, future);
+    }
+
+    pub(crate) fn zone_regains_power(&mut self, now: SimTime, zone: ZoneId, cause: Cause, future: &mut Future) {
+        self.zones.regain_power(zone);
+        self.zone_power_returned(now, zone, cause, future);
+        for server in self.servers_in(zone) {
+            if self.api.fleet.at(server).role == Role::Serving {
+                self.start_later(now, Part::ApiServer(server), future);
+            }
+        }
+        if self.api.nlb.has_node(zone) {
+            self.address_lives(now, zone, future);
+        }
+        for member in self.members_in(zone) {
+            self.start_later(now, Part::EtcdMember(member), future);
+        }
+        let up: Vec<bool> = self.api.servers.iter().map(|server| server.is_up()).collect();
+        self.reset_silent(now, |_, server| up[server.index()], future);
+        self.interfaces_turn(now, cause, future);
+        self.nat_may_reroute(now, future);
+        self.dials_hear(now, future);
+    }
+
+    /// Notes a turn of what happens to a zone, and keeps it as the zone's story.
+    pub(crate) fn turn(
+        &mut self,
+        now: SimTime,
+        cause: Cause,
+        kind: EventKind,
+        index: u32,
+        zone: ZoneId,
+        text: impl FnOnce() -> String,
+    ) -> Cause {
+        let subject = Involved::from(zone).with_key(u64::from(index));
+        let noted = self.probes.timeline.record(now, Weight::Turn, cause, kind, subject, text);
+        self.faults.stories[zone.index()] = noted;
+        noted
+    }
+
+    /// The instance of an API server is terminated. While it shuts down its kernel resets the connections; then nothing
+    /// answers at its address, to which the balancer sends new flows until it has found out.
+    pub(crate) fn server_is_terminated(
+        &mut self,
+        now: SimTime,
+        server: ApiServerId,
+        cause: Cause,
+        future: &mut Future,
+    ) {
+        self.faults.terminated.insert(server);
+        let had = self.api.servers[server.index()].crash(now, cause);
+        self.drop_all_from_server(had);
+        self.reset_by_the_machine(now, server, cause, future);
+        self.server_dies(now, server, cause, future);
+    }
+
+    /// The machine of an API server dies silently, with the components on it.
+    pub(crate) fn server_dies(&mut self, now: SimTime, server: ApiServerId, cause: Cause, future: &mut Future) {
+        if self.api.servers[server.index()].is_silent() {
+            return;
+        }
+        self.components_end(now, server, cause);
+        self.api.token_caches[server.index()].forgets_all();
+        let had = self.api.servers[server.index()].die(now, cause);
+        self.drop_all_from_server(had);
+        self.silence_broken(now, cause, future);
+        self.interfaces_turn(now, cause, future);
+        self.will_be_found_dead(now, server, future);
+    }
+
+    /// The process of an API server dies, while its machine and the components on it live on: the kernel resets its
+    /// connections and refuses new ones until the process runs again.
+    pub(crate) fn server_crashes(&mut self, now: SimTime, server: ApiServerId, cause: Cause, future: &mut Future) {
+        if !self.api.servers[server.index()].is_up() {
+            return;
+        }
+        let zone = self.api.servers[server.index()].zone;
+        let (name, life) = (self.zone_name(zone), self.api.servers[server.index()].life());
+        let cause = self
+            .turn(now, cause, EventKind::ServerCrash, life, zone, || format!("API server in {name} crashes"))
+            .or(cause);
+        self.api.token_caches[server.index()].forgets_all();
+        let had = self.api.servers[server.index()].crash(now, cause);
+        self.drop_all_from_server(had);
+        self.reset_by_the_machine(now, server, cause, future);
+        self.interfaces_turn(now, cause, future);
+        let life = self.api.servers[server.index()].life();
+        let draw = &mut self.key.draw(RESTART, u64::from(server.0), u64::from(life));
+        let time = self.plan.parameters.api_server.restart_time.duration(draw);
+        future.schedule(now + time, Event::Start(Part::ApiServer(server), life));
+    }
+
+    /// Something starts once it has power and its time has passed.
+    pub(crate) fn start_later(&mut self, now: SimTime, part: Part, future: &mut Future) {
+        let parameters = &self.plan.parameters;
+        let (law, entity, life) = match part {
+            Part::ApiServer(server) => {
+                let life = self.api.servers[server.index()].life();
+                (&parameters.api_server.start_time, u64::from(server.0) << 1, life)
+            }
+            Part::EtcdMember(member) => {
+                (&parameters.etcd.member_start_time, u64::from(member.0) << 1 | 1, self.etcd.raft.life(member))
+            }
+        };
+        let time = law.duration(&mut self.key.draw(START, entity, u64::from(life)));
+        future.schedule(now + time, Event::Start(part, life));
+    }
+
+    /// A part of the control plane starts, unless it has died again or has no power.
+    pub(crate) fn start(&mut self, now: SimTime, part: Part, life: u32, future: &mut Future) {
+        if self.faults.hold_down(part) {
+            return;
+        }
+        match part {
+            Part::ApiServer(server) => {
+                let process = &self.api.servers[server.index()];
+                let gone = self.api.fleet.at(server).role == Role::Gone || process.life() != life || process.is_up();
+                match self.zones.has_power(process.zone) {
+                    _ if gone => {}
+                    true => self.server_starts(now, server, future),
+                    false => self.will_be_found_dead(now, server, future),
+                }
+            }
+            Part::EtcdMember(member) => {
+                let has_power = self.zones.has_power(self.member_zone(member));
+                let is_replaced = self.etcd.replacements[member.index()].is_some();
+                if has_power && !is_replaced && self.etcd.raft.life(member) == life && !self.etcd.raft.is_up(member) {
+                    self.member_starts(now, member, future);
+                }
+            }
+        }
+    }
+
+    fn server_starts(&mut self, now: SimTime, server: ApiServerId, future: &mut Future) {
+        let zone = self.api.servers[server.index()].zone;
+        let cause = self.api.servers[server.index()].down_since().and_then(|(_, cause)| cause);
+        let name = self.zone_name(zone);
+        let launched = self.api.fleet.at(server).role == Role::Launching;
+        let what = if launched { "is launched and running" } else { "is responding again" };
+        let subject = u32::from(launched) * u32::from(server.0);
+        self.turn(now, cause, EventKind::ServerBack, subject, zone, || format!("API server in {name} {what}"));
+        let boots = self.api.servers[server.index()].is_silent();
+        let (etcd, zones, places) = (&self.etcd.raft, &self.zones, &self.etcd.places);
+        let answers = |member: MemberId| etcd.serves(member) && zones.reaches(zone, places[member.index()]);
+        self.api.servers[server.index()].start(answers);
+        self.api.servers[server.index()].watch_cache.starts(now);
+        if self.etcd_is_balanced() {
+            self.dial_etcd(now, server, future);
+        }
+        self.reset_silent(now, |_, other| other == server, future);
+        self.dials_hear(now, future);
+        self.make_first_lists(now, server, future);
+        if !boots {
+            return; // the components on the machine live on, and dial their loopbacks themselves
+        }
+        for component in Component::ALL {
+            self.connect_loopback(self.api.loopbacks[component.index()][server.index()], server);
+            let generation = self.api.leases[component.index()].generation(server);
+            future.schedule(now, Event::Candidate(component, server, generation, CandidateStep::Restarted));
+        }
+    }
+
+    /// The loopback of a component reaches the API server of its instance, if that is up.
+    pub(crate) fn connect_loopback(&mut self, slot: u32, server: ApiServerId) {
+        let process = &self.api.servers[server.index()];
+        let open = ConnectionState::Open { through: Address::balancer(process.zone), server, silent: None };
+        let state = if process.is_up() { open } else { ConnectionState::Closed };
+        self.connections.turn(slot, state);
+    }
+}

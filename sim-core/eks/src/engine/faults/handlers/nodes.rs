@@ -1,0 +1,118 @@
+//! Nodes that are terminated, stop, reboot, lose their kubelets or their credentials, or never come up.
+
+use crate::api_op::Caller;
+use crate::cause::Cause;
+use crate::engine::cluster::node::{Arrival, Instance};
+use crate::engine::event::Future;
+use crate::engine::event::steps::InstanceStep;
+use crate::engine::faults::state::ActiveFault;
+use crate::engine::world::World;
+use crate::fault::{Effect, Target};
+use crate::ids::NodeId;
+use crate::plan::ZoneId;
+use crate::record::{EventKind, Weight};
+use sim_kernel::{Purpose, SimTime};
+
+const EXPIRY: Purpose = Purpose::new("disturbance/expiry");
+
+impl World {
+    pub(super) fn strike_nodes(&mut self, now: SimTime, fault: &ActiveFault, future: &mut Future) {
+        let (nodes, cause): (Vec<NodeId>, _) = (fault.nodes.keys().copied().collect(), fault.cause);
+        if let (Target::Nodes(_), Effect::Stop) = (&fault.target, &fault.effect) {
+            for zone in (0..self.plan.cluster.zones.len() as u8).map(ZoneId) {
+                self.instances_stop(now, zone, &nodes, cause, future);
+            }
+            return;
+        }
+        for node in nodes {
+            let state = &mut self.cluster.nodes[node.index()];
+            // The story of a node that is down stays the reason why it is.
+            if state.instance() != Instance::Dark && !matches!(fault.effect, Effect::Taint(_)) {
+                state.story = cause;
+            }
+            match &fault.effect {
+                Effect::Stop if self.kubelet_runs(node) => self.kubelet_dies(now, node),
+                Effect::Restart => self.instance_reboots(now, node, cause, future),
+                Effect::Terminate { .. } => self.instance_is_taken_away(now, node, cause, future),
+                Effect::Taint(taint) => self.kubectl_taints(now, node, taint, cause, future),
+                _ => {}
+            }
+        }
+    }
+
+    /// A fault on nodes has ended, in the event `cause`.
+    pub(super) fn release_nodes(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, future: &mut Future) {
+        let nodes = fault.nodes.keys().copied();
+        match (&fault.target, &fault.effect) {
+            (Target::Kubelets(_), _) => self.kubelets_resume(now, fault, cause, future),
+            (_, Effect::Stop) => self.instances_return(now, cause, nodes.collect(), future),
+            (_, Effect::Taint(taint)) => nodes.for_each(|node| self.taint_is_removed(now, node, taint, future)),
+            _ => {}
+        }
+    }
+
+    fn instance_is_taken_away(&mut self, now: SimTime, node: NodeId, cause: Cause, future: &mut Future) {
+        let state = &mut self.cluster.nodes[node.index()];
+        state.is_taken_back = true;
+        let (group, is_leaving) = (state.group, state.is_cordoned());
+        if !is_leaving && !self.is_of_pool(group) {
+            self.cluster.groups[group.index()].lost_one(cause);
+        }
+        if !self.shutdown_waits_for_pods(now, node, future) {
+            self.terminate(now, node, future);
+        }
+    }
+
+    fn instance_reboots(&mut self, now: SimTime, node: NodeId, cause: Cause, future: &mut Future) {
+        self.instance_stops(now, node, cause, future);
+        self.instance(now, node, self.cluster.nodes[node.index()].life(), InstanceStep::PowerReturns, future);
+    }
+
+    /// Stopped kubelets start again, unless their instances have stopped since or another fault holds them down.
+    fn kubelets_resume(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, future: &mut Future) {
+        for (&node, &life) in &fault.nodes {
+            let state = &self.cluster.nodes[node.index()];
+            if state.lives() && state.life() == life && !self.faults.hold_kubelet(node, life) {
+                self.kubelet_starts(now, node, cause, future);
+                self.workloads_start_on(now, node, future);
+            }
+        }
+    }
+
+    /// Whether a fault permanently keeps a new node from reaching this stage.
+    pub(crate) fn bootstrap_fails(&mut self, now: SimTime, node: NodeId, so_far: Arrival) -> bool {
+        let state = &self.cluster.nodes[node.index()];
+        let strikes = |fault: &ActiveFault| match (&fault.effect, &so_far) {
+            (Effect::NeverJoin, Arrival::Registered) if self.is_drawn(node, fault) => {
+                Some((fault.cause, EventKind::NodeNeverJoins, "instance boots but never joins the cluster"))
+            }
+            (Effect::NeverInitialise, Arrival::Initialised) if self.is_drawn(node, fault) => Some((
+                fault.cause,
+                EventKind::NodeNeverInitialises,
+                "node joins but stays NotReady: its network plugin never becomes ready",
+            )),
+            _ => None,
+        };
+        if let Some((cause, kind, text)) = self.faults.active().find_map(strikes).filter(|_| !state.has_been_ready()) {
+            self.cluster.nodes[node.index()].story =
+                self.probes.timeline.record(now, Weight::Step, cause, kind, (), || text.to_owned());
+            self.faults.unborn.insert(node);
+        }
+        self.faults.unborn.contains(&node)
+    }
+
+    /// Why the API servers refuse the credentials of a caller, if they do.
+    pub(crate) fn credentials_are_refused(&self, now: SimTime, caller: Caller) -> Option<Cause> {
+        let refuses = |fault: &&ActiveFault| match (&fault.target, &fault.effect, caller) {
+            (_, Effect::RevokeCredentials { within }, Caller::Kubelet(node)) => {
+                let left = within.scaled(self.key.draw(EXPIRY, u64::from(node.0), u64::from(fault.step)).uniform());
+                self.is_drawn(node, fault) && now >= fault.since + left
+            }
+            (&Target::Client(client), Effect::RevokeCredentials { .. }, Caller::External(_)) => {
+                !self.runs_away(caller) && self.kind_of(caller) == Some(client)
+            }
+            _ => false,
+        };
+        self.faults.active().find(refuses).map(|fault| fault.cause)
+    }
+}

@@ -1,0 +1,69 @@
+//! Pods that are deleted, and containers that are killed, keep crashing or hang.
+
+use crate::engine::cluster::pod::Containers;
+use crate::engine::event::steps::PodStep;
+use crate::engine::event::{Event, Future};
+use crate::engine::faults::state::ActiveFault;
+use crate::engine::world::World;
+use crate::fault::Effect;
+use crate::ids::PodId;
+use crate::record::{EventKind, Weight};
+use sim_kernel::SimTime;
+
+impl World {
+    pub(super) fn strike_pods(&mut self, now: SimTime, fault: &ActiveFault, future: &mut Future) {
+        for pod in self.pods_touched_by(fault) {
+            let state = &mut self.cluster.pods[pod.index()];
+            if state.containers() != Containers::Running {
+                continue; // it meets the fault when its containers start
+            }
+            state.story = fault.cause;
+            match fault.effect {
+                Effect::Terminate { grace } => {
+                    state.deletion_grace = grace;
+                    self.pod_is_deleted(now, pod, fault.cause, future);
+                }
+                Effect::Restart | Effect::CrashLoop => self.container_restarts(now, pod, future),
+                Effect::Stress(uses) if uses.milli_cpu > 0 => {
+                    self.cluster.loads[state.deployment.index()].story = fault.cause;
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Whether a pod hangs on the I/O of its volume.
+    pub(crate) fn hangs(&self, pod: PodId) -> bool {
+        self.faults_on(pod).any(|fault| fault.effect == Effect::StallDisk)
+    }
+
+    /// Whether a container that would now be ready hangs on its volume, or is out of its readiness probe's reach.
+    /// If so, the probe is repeated.
+    pub(crate) fn start_is_held_up(&mut self, now: SimTime, pod: PodId, future: &mut Future) -> bool {
+        if self.faults_on(pod).next().is_none() {
+            return false;
+        }
+        let state = &self.cluster.pods[pod.index()];
+        let server = self.plan.traffic.servers.iter().find(|server| server.deployment == state.deployment.index());
+        let again = match server.and_then(|server| server.readiness_probe) {
+            _ if self.hangs(pod) => self.plan.parameters.volumes.stuck_retry,
+            Some(probe) if self.probe_delay(now, pod).is_none_or(|delay| delay > probe.timeout) => probe.period,
+            _ => return false,
+        };
+        future.schedule(now + again, Event::Pod(pod, state.life(), PodStep::Ready));
+        true
+    }
+
+    /// Whether a container that would now be ready crashes again. If so, its kubelet backs off and restarts it.
+    pub(crate) fn crashes_again(&mut self, now: SimTime, pod: PodId, future: &mut Future) -> bool {
+        let state = &self.cluster.pods[pod.index()];
+        let crashes = |fault: &&ActiveFault| fault.effect == Effect::CrashLoop;
+        let Some(cause) = self.faults_on(pod).find(crashes).map(|fault| fault.cause) else {
+            return false;
+        };
+        let text = || format!("{} pod is in CrashLoopBackOff", self.plan.workload_name(state.deployment.index()));
+        self.probes.timeline.record(now, Weight::Step, cause, EventKind::PodCrashLoop, state.deployment, text);
+        self.container_restarts(now, pod, future);
+        true
+    }
+}

@@ -1,0 +1,152 @@
+//! The faults and changes of a model: when each is due, and who carries out a change. For faults see `faults.rs`.
+//!
+//! ```text
+//! due -> kubectl retries while the API server rejects writes -> a fault begins, or a change is made
+//! ```
+
+use crate::engine::api_server::server::ApiServer;
+use crate::engine::event::{Event, Future};
+use crate::engine::world::World;
+use crate::fault::{Action, Step};
+use crate::ids::{ApiServerId, DeploymentId, GroupId};
+use crate::plan::{Change, StorageChange};
+use crate::record::{EventKind, Weight};
+use sim_kernel::SimTime;
+use std::sync::Arc;
+
+impl World {
+    pub(crate) fn steps_begin(&mut self, future: &mut Future) {
+        self.cluster.probe.faults_change(&self.plan, &self.plan.objects);
+        for index in (0..).map_while(|position| self.faults.due_at_position(position)).collect::<Vec<_>>() {
+            self.expect_step(self.faults.step(index).start, index);
+        }
+        self.await_step(0, future);
+    }
+
+    /// Each step schedules the next, so that those of one instant keep their order.
+    fn await_step(&mut self, position: u32, future: &mut Future) {
+        if let Some(index) = self.faults.due_at_position(position) {
+            future.schedule(self.faults.step(index).start, Event::Step(position));
+        }
+    }
+
+    /// At one instant, faults end before others begin.
+    #[cold]
+    pub(crate) fn step_is_due(&mut self, now: SimTime, position: u32, future: &mut Future) {
+        let index = self.faults.due_at_position(position).expect("only steps that exist are scheduled");
+        self.await_step(position + 1, future);
+        self.end_faults(now, future);
+        self.try_step(now, index, future);
+    }
+
+    /// Makes a change that the model does not have, as if it were planned for now.
+    pub(crate) fn make_change_now(&mut self, now: SimTime, change: &Change, future: &mut Future) {
+        let index = self.faults.add_step(Step::of_change(&self.plan, now, change));
+        self.steady_state.note_change(now);
+        self.stop_skipping_tries(now, future);
+        self.expect_step(now, index);
+        self.try_step(now, index, future);
+    }
+
+    /// Carries a step out, unless it was called off or its time ran out while the API server rejected it.
+    pub(crate) fn try_step(&mut self, now: SimTime, index: u32, future: &mut Future) {
+        let step = self.faults.step(index).clone();
+        let duration = if let Action::Fault(fault) = &step.action { fault.duration } else { None };
+        let is_too_late = now > step.start && duration.is_some_and(|duration| now >= step.start + duration);
+        if is_too_late || step.is_fault && self.faults.are_stopped {
+            return;
+        }
+        if step.is_a_write && !self.api_takes_writes() {
+            return self.write_is_rejected(now, index, &step, future);
+        }
+        self.bill_stands(now);
+        self.faults.first = self.faults.first.or(step.is_fault.then_some(now));
+        let known = self.probes.timeline.count_of_facts();
+        match &step.action {
+            Action::Fault(fault) => self.begin_fault(now, index, fault, future),
+            Action::Change(change) => self.make_change(now, index, change, future),
+        }
+        self.faults.latest = self.probes.timeline.fact_at(known).or(self.faults.latest);
+        self.traffic_follows_surroundings(now);
+    }
+
+    fn write_is_rejected(&mut self, now: SimTime, index: u32, step: &Step, future: &mut Future) {
+        let text = || format!("{}: the API server rejects writes, and kubectl keeps retrying", step.description);
+        let dead = self.api.servers.iter().find_map(ApiServer::down_since).and_then(|(_, cause)| cause);
+        let cause = dead.or_else(|| self.etcd_trouble());
+        self.probes.timeline.record(now, Weight::Turn, cause, EventKind::ChangeRefused, u64::from(index), text);
+        future.schedule(now + self.plan.parameters.ci.retry_backoff, Event::StepAgain(index));
+    }
+
+    fn make_change(&mut self, now: SimTime, index: u32, change: &Change, future: &mut Future) {
+        let workload = |index: usize| DeploymentId(index as u32);
+        let group = |index: usize| GroupId(index as u16);
+        match *change {
+            Change::EndpointAccess { ref access } => self.access_changes(now, access, future),
+            Change::SecurityRule { group, ref rule, allow } => {
+                self.rule_changes(now, index, (group, rule, allow), future)
+            }
+            Change::DeleteCluster { client } => self.deletes_cluster(now, client, future),
+            Change::UpgradeControlPlane => self.upgrade_begins(now, future),
+            Change::ChangeTier { tier } => self.tier_change_begins(now, tier, future),
+            Change::RestartApiServers => self.restarts_begin(now, future),
+            Change::EtcdStorage { what: StorageChange::SpaceRepair, .. } => self.repair_begins(now, future),
+            Change::SetParameter { ref path, ref value } => self.parameter_changes(now, index, change, (path, value)),
+
+            Change::ScaleDeployment { deployment, replicas } => {
+                self.scale_deployment(now, workload(deployment), replicas, future);
+            }
+            Change::UpdateDeployment { deployment } => self.update_deployment(now, index, workload(deployment), future),
+            Change::UpdateDaemonSet { daemon_set } => self.update_daemon_set(now, index, daemon_set, future),
+            Change::ChangeLoad { deployment, milli_cpu } => {
+                self.load_changes(now, index, workload(deployment), milli_cpu)
+            }
+            Change::SetPriority { deployment, priority } => {
+                self.note_change(now, index, change);
+                self.priority_changes(now, workload(deployment), priority);
+            }
+            Change::ForceDeletePods { deployment } => self.force_delete(now, index, workload(deployment), future),
+            Change::StartWorkload { workload } => self.workload_is_deployed(now, index, workload as u32, future),
+            Change::RestartWorkload { workload } => self.workload_restarts(now, workload as u32, future),
+
+            Change::ScaleNodeGroup { node_group, desired, min, max } => {
+                self.resize_node_group(now, index, group(node_group), (desired, min, max), future);
+            }
+            Change::UpdateNodeGroup { node_group, max_unavailable, force } => {
+                self.update_node_group(now, index, group(node_group), (max_unavailable, force), future);
+            }
+            Change::DrainNodes { node_group, nodes } => self.drain_nodes(now, index, group(node_group), nodes, future),
+            Change::NewAmi { node_pool } => self.ami_is_found(now, node_pool.map(group), None),
+            Change::PatchFargate => self.patch_fargate(now, index, future),
+            _ => unreachable!("every other change is compiled into a fault"),
+        }
+    }
+
+    /// This run goes on with a copy of the plan that has another value.
+    fn parameter_changes(&mut self, now: SimTime, index: u32, change: &Change, (path, value): (&str, &str)) {
+        match Change::PARAMETERS.contains(&path) && Arc::make_mut(&mut self.plan).parameters.set(path, value).is_ok() {
+            true => self.note_change(now, index, change),
+            false => self.no_target(
+                now,
+                index,
+                "change has no effect: the parameter cannot be set to this value during a run",
+            ),
+        }
+    }
+
+    fn note_change(&mut self, now: SimTime, index: u32, change: &Change) {
+        self.probes
+            .timeline
+            .record(now, Weight::Turn, None, EventKind::ChangeMade, u64::from(index), || self.plan.describe(change));
+    }
+
+    /// Whether the API takes writes: an API server lives, and etcd has its quorum.
+    fn api_takes_writes(&self) -> bool {
+        let serves = |server: ApiServerId| {
+            let process = &self.api.servers[server.index()];
+            process.is_up() && !process.is_silent()
+        };
+        let (members, alive) = (self.etcd.raft.ids().count(), self.living_members());
+        self.server_ids().any(serves) && if self.has_journal() { alive > 0 } else { 2 * alive > members }
+    }
+}

@@ -1,0 +1,11 @@
+//! Event handlers.
+
+pub(crate) mod aws_services;
+pub(crate) mod cpu;
+pub(crate) mod disk_pressure;
+pub(crate) mod graceful_shutdown;
+pub(crate) mod heartbeat;
+pub(crate) mod image_pull;
+pub(crate) mod memory;
+pub(crate) mod pod_lifecycle;
+pub(crate) mod startup_probes;

@@ -1,0 +1,80 @@
+//! The probes of pods that have a `load` and no traffic. A probe waits behind the load that its pod has not got CPU for.
+
+use crate::engine::event::Future;
+use crate::engine::kubelet::cpu::profile::Profile;
+use crate::engine::traffic::state::Prober;
+use crate::engine::world::World;
+use crate::ids::{DeploymentId, PodId};
+use crate::record::{EventKind, Weight};
+use sim_kernel::{Purpose, SimTime};
+
+const PHASE: Purpose = Purpose::new("cpu/probe-phase");
+
+impl World {
+    /// The kubelet's workers for a container that has begun to run.
+    pub(super) fn load_probers(&self, now: SimTime, pod: PodId, profile: &Profile) -> Option<[Prober; 2]> {
+        profile.readiness_probe.or(profile.liveness_probe)?;
+        let state = &self.cluster.pods[pod.index()];
+        let mut draw = self.key.draw(PHASE, state.entity(), u64::from(state.life()));
+        Some([
+            Prober::starting(now, profile.readiness_probe, draw.uniform()),
+            Prober::starting(now + self.liveness_delay_left(pod), profile.liveness_probe, draw.uniform()),
+        ])
+    }
+
+    /// Whether a pod's readiness probe fails for lack of CPU.
+    pub(crate) fn is_starved_unready(&self, pod: PodId) -> bool {
+        let Some((cpu, node)) = self.cpu.as_deref().zip(self.cluster.pods[pod.index()].node) else { return false };
+        let Some(tenant) = cpu.tenant(pod, node) else { return false };
+        tenant
+            .probers
+            .is_some_and(|[readiness, _]| readiness.fails(cpu.profiles[tenant.workload.index()].readiness_probe))
+    }
+
+    pub(super) fn kubelets_probe_loaded_pods(&mut self, now: SimTime, future: &mut Future) {
+        let Some(cpu) = self.cpu.as_deref_mut() else { return };
+        let (mut unready, mut to_report, mut dead) = (Vec::new(), Vec::new(), Vec::new());
+        let awake = cpu.nodes.values_mut().filter(|node| !node.is_resting);
+        for tenant in awake.flat_map(|node| &mut node.tenants).filter(|each| each.probers.is_some()) {
+            let (profile, wait) = (&cpu.profiles[tenant.workload.index()], Some(tenant.probe_wait()));
+            let Some([readiness, liveness]) = &mut tenant.probers else { continue };
+            let turns = readiness.run(now, profile.readiness_probe, || wait);
+            let fails = readiness.fails(profile.readiness_probe);
+            unready.extend((turns && fails).then_some(tenant.workload));
+            to_report
+                .extend((turns || fails && self.cluster.pods[tenant.pod.index()].is_ready()).then_some(tenant.pod));
+            let has_turned = liveness.run(now, profile.liveness_probe, || wait);
+            dead.extend(
+                (has_turned && liveness.fails(profile.liveness_probe)).then_some((tenant.pod, tenant.workload)),
+            );
+        }
+        for workload in unready {
+            self.note_starved(
+                now,
+                workload,
+                EventKind::CpuUnready,
+                "readiness probe because it is starved of CPU, and becomes unready",
+            );
+        }
+        to_report.into_iter().for_each(|pod| self.kubelet_turns_to(now, pod, future));
+        for (pod, workload) in dead {
+            if self.cluster.pods[pod.index()].node.is_some_and(|node| self.kubelet_runs(node)) {
+                let what = "liveness probe because it is starved of CPU, and is restarted";
+                self.cluster.pods[pod.index()].story = self.note_starved(now, workload, EventKind::CpuRestarted, what);
+                self.container_restarts(now, pod, future);
+            }
+        }
+    }
+
+    fn note_starved(
+        &mut self,
+        now: SimTime,
+        workload: DeploymentId,
+        kind: EventKind,
+        what: &str,
+    ) -> crate::cause::Cause {
+        let cause = self.cluster.loads[workload.index()].story.max(self.faults.latest);
+        let text = || format!("{} pod fails its {what}", self.plan.workload_name(workload.index()));
+        self.probes.timeline.record(now, Weight::Step, cause, kind, workload, text)
+    }
+}

@@ -1,0 +1,361 @@
+//! A node whose pods use more memory than they request:
+//!
+//! ```text
+//! a container beyond its own limit, or the worst one of a node without memory -> the kernel kills it -> it starts again,
+//!                                                                                after pauses that double
+//! less free than the kubelet wants -> its next look -> MemoryPressure at its next report; one pod is evicted
+//!                                          ^--- cleaned up <- Stopped -> ReportPodFinished: it has failed, and is replaced
+//! enough free for 5 min -> the next look -> its next report: no MemoryPressure
+//! ```
+//!
+//! A node is looked at only when something can come of it: where all pods use what they request, nothing is ever due.
+
+use crate::cause::Cause;
+use crate::engine::cluster::pod::{Containers, Object, Pod};
+use crate::engine::event::steps::PodStep;
+use crate::engine::event::{Event, Future};
+use crate::engine::kubelet::memory::{Leak, Tenant, Usage, Watch, reach, reach_limit, to_evict, to_kill, used};
+use crate::engine::metrics::timeline::Involved;
+use crate::engine::world::World;
+use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::measures::count;
+use crate::record::{EventKind, Weight};
+use sim_kernel::{Purpose, SimTime};
+use sim_study::Measure;
+use std::collections::BTreeSet;
+
+const LOOK_PHASE: Purpose = Purpose::new("memory/look-phase");
+const GROWTH: Purpose = Purpose::new("memory/growth");
+const CLEANUP: Purpose = Purpose::new("memory/cleanup");
+
+/// A mebibyte, in bytes.
+const MIB: u64 = 1 << 20;
+
+impl World {
+    /// What runs from the start and uses other than it requests is known; each kubelet has its first look.
+    pub(crate) fn memory_begins(&mut self, future: &mut Future) {
+        // Every run has the same measures, even one in which a stop condition cancels the fault.
+        self.cluster.memory.is_watched = self.plan.steps.iter().any(|step| step.change.takes_memory());
+        if self.plan.deployments.iter().all(|planned| planned.control.memory.used_mib.is_none()) {
+            return;
+        }
+        self.cluster.memory.is_watched = true;
+        for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
+            if self.cluster.pods[pod.index()].containers() == Containers::Running {
+                self.usage_begins(SimTime::ZERO, pod);
+            }
+        }
+        for node in (0..self.cluster.node_count()).map(NodeId) {
+            let look = self.look_from(node, SimTime::ZERO);
+            let turn = self.watch(node).awaits(Some(look));
+            future.schedule(look, Event::Memory(node, turn));
+        }
+    }
+
+    /// The containers of a workload begin to grow: those that run, and those that start with the templates of now.
+    pub(crate) fn workload_leaks(
+        &mut self,
+        now: SimTime,
+        index: u32,
+        workload: DeploymentId,
+        (per_minute_mib, up_to_mib): (u64, Option<u64>),
+        future: &mut Future,
+    ) {
+        let name = &self.plan.deployments[workload.index()].name;
+        let note = || format!("each {name} pod starts leaking {per_minute_mib} MiB of memory per minute");
+        let involved = Involved::from(workload).with_key(u64::from(index));
+        let story = self.probes.timeline.record(now, Weight::Turn, None, EventKind::MemoryLeak, involved, note);
+        let pods = (0..).map(PodId).zip(self.cluster.pods.iter());
+        let own: Vec<(PodId, &Pod)> = pods.filter(|(_, pod)| pod.deployment == workload).collect();
+        let revision = own.iter().map(|(_, pod)| pod.revision).max().unwrap_or(0);
+        let running: Vec<PodId> = own.iter().filter(|(_, pod)| uses_memory(pod)).map(|(id, _)| *id).collect();
+        let (per_second, most) = (bytes(per_minute_mib) / 60, up_to_mib.map_or(u64::MAX, bytes));
+        self.cluster.memory.leaks(workload, Leak { per_second, most, revision, story });
+        running.iter().for_each(|pod| self.usage_begins(now, *pod));
+        let nodes = running.iter().filter_map(|pod| self.cluster.pods[pod.index()].node);
+        for node in nodes.collect::<BTreeSet<NodeId>>() {
+            self.await_memory(now, node, future);
+        }
+    }
+
+    /// A fault takes memory on some nodes, or has given it back.
+    pub(crate) fn memory_use_changes(&mut self, now: SimTime, nodes: &BTreeSet<NodeId>, future: &mut Future) {
+        self.cluster.memory.is_watched = true;
+        for &node in nodes {
+            if self.cluster.nodes[node.index()].lives() {
+                self.await_memory(now, node, future);
+            }
+        }
+    }
+
+    /// The containers of a pod run.
+    #[inline]
+    pub(crate) fn memory_is_taken(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+        if !self.cluster.memory.is_watched {
+            return;
+        }
+        let state = &self.cluster.pods[pod.index()];
+        let (life, node) = (state.life(), state.node);
+        if !self.cluster.memory.knows(pod, life) {
+            self.cluster.memory.forgets_usage(pod);
+            self.usage_begins(now, pod);
+        }
+        if let Some(node) = node {
+            self.await_memory(now, node, future);
+        }
+    }
+
+    /// What the container of a pod uses from now on, if that is not what it requests. Some grow faster than others.
+    fn usage_begins(&mut self, now: SimTime, pod: PodId) {
+        let state = &self.cluster.pods[pod.index()];
+        let (workload, life) = (state.deployment, state.life());
+        let Some(planned) = self.plan.deployments.get(workload.index()) else { return };
+        let leak = self.cluster.memory.leak_of(workload).filter(|leak| state.revision <= leak.revision);
+        let used = planned.control.memory.used_mib;
+        if used.is_none() && leak.is_none() {
+            return;
+        }
+        let first = Usage::steady(bytes(used.unwrap_or(planned.requests.memory_mib)));
+        let usage = self.cluster.memory.usage_of(pod).unwrap_or(first);
+        let usage = leak.map_or(usage, |leak| {
+            let share = 2.0 * self.key.draw(GROWTH, state.entity(), u64::from(life)).uniform() - 1.0;
+            let pace = 1.0 + self.plan.parameters.eviction.growth_spread * share;
+            usage.grows(now, (leak.per_second as f64 * pace) as u64, leak.most)
+        });
+        self.cluster.memory.uses(pod, life, usage);
+    }
+
+    /// Something is due on a node: its memory is used up, or that of a container, or its kubelet looks.
+    #[cold]
+    pub(crate) fn memory_is_due(&mut self, now: SimTime, node: NodeId, turn: u32, future: &mut Future) {
+        let watch = *self.watch(node);
+        if !watch.rings(turn) || !self.cluster.nodes[node.index()].lives() {
+            return;
+        }
+        while let Some(pod) = self.pod_to_kill(now, node) {
+            self.container_is_killed(now, node, pod, future);
+        }
+        if watch.look.is_some_and(|look| look <= now) {
+            self.kubelet_looks_at_memory(now, node, future);
+        }
+        self.await_memory(now, node, future);
+    }
+
+    /// Sets the alarm for the next thing that can happen on a node for its memory, if something can.
+    fn await_memory(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+        let (tenants, [allocatable, all]) = (self.tenants(node), self.memory_of(node));
+        let uses = used(&tenants, now);
+        let kill = match self.pod_to_kill(now, node) {
+            Some(_) => Some(now),
+            None if uses < all => reach(&tenants, now, all),
+            None => None,
+        };
+        let short = match uses > allocatable {
+            true => Some(SimTime::from_nanos(now.as_nanos() + 1)),
+            false => reach(&tenants, now, allocatable.saturating_add(1)),
+        };
+        let watch = *self.watch(node);
+        let relief = watch.last_short.map(|last| last + self.plan.parameters.eviction.transition);
+        let on_its_round = [short, relief].into_iter().flatten().min().map(|from| self.look_from(node, from));
+        let look = watch.cleaned_up.or(on_its_round);
+        let turn = self.watch(node).awaits(look);
+        if let Some(at) = [kill, reach_limit(&tenants, now), look].into_iter().flatten().min() {
+            future.schedule(at, Event::Memory(node, turn));
+        }
+    }
+
+    /// The kernel kills the container of a pod; its kubelet starts it again.
+    fn container_is_killed(&mut self, now: SimTime, node: NodeId, pod: PodId, future: &mut Future) {
+        let state = &self.cluster.pods[pod.index()];
+        let workload = state.deployment;
+        let limit = self.limit_of(workload).filter(|limit| self.usage_of(pod).at(now) > *limit);
+        let cause = self.memory_trouble(node, pod);
+        let (kind, why) = match limit {
+            Some(limit) => (EventKind::MemoryLimit, format!("it exceeded its memory limit of {} MiB", limit / MIB)),
+            None => (EventKind::MemoryNoneLeft, "its node ran out of memory".to_owned()),
+        };
+        self.container_is_oom_killed(now, pod, cause, (kind, &why), future);
+    }
+
+    /// Notes and counts an out-of-memory kill, and restarts the container.
+    pub(crate) fn container_is_oom_killed(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        cause: Cause,
+        (kind, why): (EventKind, &str),
+        future: &mut Future,
+    ) {
+        let workload = self.cluster.pods[pod.index()].deployment;
+        let name = self.plan.workload_name(workload.index());
+        let note = || format!("{name} container is OOMKilled: {why}");
+        self.probes.timeline.record(now, Weight::Step, cause, kind, workload, note);
+        self.cluster.pods[pod.index()].story = cause; // so that further kills are counted with this one
+        self.cluster.memory.killed += 1;
+        self.container_restarts(now, pod, future);
+    }
+
+    /// A pod's container is killed; its kubelet starts it again, after a pause that doubles each time.
+    pub(crate) fn container_restarts(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+        self.cluster.pod_counts.on_restart(self.cluster.pods[pod.index()].entity());
+        self.change_pod(now, pod, Pod::crashes);
+        let parameters = &self.plan.parameters.pod;
+        let (base, max) = (parameters.restart_backoff_base, parameters.restart_backoff_max);
+        let pause = self.cluster.memory.pause(now, pod, base, max);
+        self.own_container_starts(now + pause, pod, future);
+        self.kubelet_turns_to(now, pod, future);
+    }
+
+    /// A kubelet looks whether enough memory is free, and evicts one pod if not.
+    fn kubelet_looks_at_memory(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+        let (tenants, [allocatable, _]) = (self.tenants(node), self.memory_of(node));
+        let is_short = used(&tenants, now) > allocatable;
+        let victim = is_short.then(|| to_evict(&self.evictable(node), now)).flatten();
+        let transition = self.plan.parameters.eviction.transition;
+        if let Some(is_short) = self.watch(node).looks(now, is_short, transition) {
+            let (zone, watch) = (self.cluster.zone_of(node), *self.watch(node));
+            let worst = to_kill(&tenants, now, is_short); // though another one may have to go
+            let cause = worst.map_or(watch.story, |worst| self.memory_trouble(node, worst)).max(self.memory_hog(node));
+            let (kind, what) = match is_short {
+                true => (EventKind::MemoryPressure, "reports MemoryPressure"),
+                false => (EventKind::MemoryRelief, "no longer reports MemoryPressure"),
+            };
+            let name = self.zone_name(zone);
+            let note = || format!("node in {name} {what}");
+            let story = self.probes.timeline.record(now, Weight::Step, cause, kind, zone, note).or(cause);
+            self.watch(node).story = story;
+            self.status_differs(now, node, story, future);
+        }
+        if let Some(pod) = victim {
+            self.pod_is_evicted_for_memory(now, node, pod, future);
+        }
+    }
+
+    fn pod_is_evicted_for_memory(&mut self, now: SimTime, node: NodeId, pod: PodId, future: &mut Future) {
+        let (workload, cause) = (self.cluster.pods[pod.index()].deployment, self.watch(node).story);
+        let name = self.plan.workload_name(workload.index());
+        let note = || format!("kubelet evicts {name} pod: the node is low on memory");
+        let subject = Involved::from(workload);
+        let story =
+            self.probes.timeline.record(now, Weight::Step, cause, EventKind::MemoryEvicted, subject, note).or(cause);
+        self.cluster.memory.evicted += 1;
+        self.watch(node).cleaned_up = Some(self.kubelet_evicts(now, pod, story, future));
+    }
+
+    /// A kubelet evicts a pod, which has next to no time to stop. Returns when it is cleaned up: the kubelet waits for that.
+    pub(crate) fn kubelet_evicts(&mut self, now: SimTime, pod: PodId, story: Cause, future: &mut Future) -> SimTime {
+        self.stateful_pod_is_missed(now, pod, story);
+        self.change_pod(now, pod, Pod::stops);
+        let state = &mut self.cluster.pods[pod.index()];
+        (state.story, state.has_failed) = (story, true);
+        let (life, entity) = (state.life(), state.entity());
+        let stopped = now + self.plan.parameters.eviction.grace;
+        future.schedule(stopped, Event::Pod(pod, life, PodStep::Stopped));
+        let cleanup = self.plan.parameters.eviction.cleanup_time.duration(&mut self.key.draw(CLEANUP, entity, 0));
+        stopped + cleanup
+    }
+
+    /// The status of a node is in the API. While that says MemoryPressure, pods that request nothing are kept away by a taint.
+    #[inline]
+    pub(crate) fn memory_is_told(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+        if !self.cluster.memory.is_watched {
+            return;
+        }
+        let Some(is_short) = self.watch(node).tells() else { return };
+        self.cluster.placement.set_short_of_memory(node, is_short);
+        if !is_short && self.cluster.placement.is_open(node) {
+            self.node_opens(now, future);
+        }
+    }
+
+    /// Why a pod is too much for its node: what had brought it there, the leak of its workload, or the node's own story.
+    fn memory_trouble(&mut self, node: NodeId, pod: PodId) -> Cause {
+        let state = &self.cluster.pods[pod.index()];
+        let leak = self.cluster.memory.leak_of(state.deployment).and_then(|leak| leak.story);
+        state.story.max(leak).max(self.memory_hog(node)).or(self.watch(node).story)
+    }
+
+    fn watch(&mut self, node: NodeId) -> &mut Watch {
+        self.cluster.memory.node(node, self.cluster.nodes[node.index()].life())
+    }
+
+    /// The first look of a kubelet from a moment on, on its own round.
+    pub(crate) fn look_from(&self, node: NodeId, from: SimTime) -> SimTime {
+        let period = self.plan.parameters.eviction.period;
+        let phase = period.scaled(self.key.draw(LOOK_PHASE, u64::from(node.0), 0).uniform());
+        let first = SimTime::ZERO + phase;
+        first + period * from.saturating_since(first).as_nanos().div_ceil(period.as_nanos())
+    }
+
+    /// Bytes that the pods of a node may use before its kubelet evicts them, and all that there are for them. On Fargate
+    /// nothing is evicted, and a pod has its size less what Kubernetes keeps.
+    fn memory_of(&self, node: NodeId) -> [u64; 2] {
+        if self.is_micro_vm(node) {
+            let pod = self.cluster.nodes[node.index()].pods().first();
+            let size = pod.and_then(|pod| self.cluster.fargate.size_of(self.cluster.pods[pod.index()].deployment));
+            let usable =
+                size.map(|size| size.memory_mib.saturating_sub(self.plan.parameters.cost.fargate_overhead_mib));
+            // A pod may use all that it requests; the kill comes a byte later.
+            return [u64::MAX, usable.map_or(u64::MAX, |mib| bytes(mib) + 1)];
+        }
+        let allocatable = self.plan.cluster.offering(self.cluster.nodes[node.index()].offering).allocatable.memory_mib;
+        let left = allocatable - self.memory_stress_on(node);
+        [left, left + self.plan.parameters.eviction.memory_mib].map(bytes)
+    }
+
+    fn pod_to_kill(&self, now: SimTime, node: NodeId) -> Option<PodId> {
+        let tenants = self.tenants(node);
+        to_kill(&tenants, now, used(&tenants, now) >= self.memory_of(node)[1])
+    }
+
+    fn limit_of(&self, workload: DeploymentId) -> Option<u64> {
+        self.plan.deployments.get(workload.index())?.control.memory.limit_mib.map(bytes)
+    }
+
+    fn usage_of(&self, pod: PodId) -> Usage {
+        let request = self.cluster.placement.needs_of(self.cluster.pods[pod.index()].deployment)[1];
+        let own = self.cluster.memory.usage_of(pod).unwrap_or(Usage::steady(bytes(request.unsigned_abs())));
+        own.plus(bytes(self.stress_in(pod, SimTime::MAX).memory_mib))
+    }
+
+    /// The pods that a kubelet may evict. Those of DaemonSets would come straight back, and are left alone.
+    pub(crate) fn evictable(&self, node: NodeId) -> Vec<Tenant> {
+        let stays = |tenant: &Tenant| tenant.is_critical() || self.cluster.pods[tenant.pod.index()].is_daemon();
+        self.tenants(node).into_iter().filter(|tenant| !tenant.is_leaving && !stays(tenant)).collect()
+    }
+
+    /// The pods of a node that use memory.
+    fn tenants(&self, node: NodeId) -> Vec<Tenant> {
+        let pods = self.cluster.nodes[node.index()].pods().iter().copied();
+        let running = pods.filter(|pod| uses_memory(&self.cluster.pods[pod.index()]));
+        let tenant = |pod: PodId| {
+            let state = &self.cluster.pods[pod.index()];
+            Tenant {
+                pod,
+                uses: self.usage_of(pod),
+                requests: bytes(self.cluster.placement.needs_of(state.deployment)[1].unsigned_abs()),
+                limit: self.limit_of(state.deployment),
+                priority: self.admitted_priority(state),
+                is_leaving: state.object() != Object::Bound || state.containers() == Containers::Stopping,
+            }
+        };
+        running.map(tenant).collect()
+    }
+
+    /// What was measured, in the order of [`crate::record::MEMORY_MEASURES`]; nothing where no workload uses other than it
+    /// requests.
+    pub(crate) fn memory_measures(&self) -> Vec<Measure> {
+        let memory = &self.cluster.memory;
+        let measures = [count("memory.evicted", memory.evicted), count("memory.killed", memory.killed)];
+        measures.into_iter().filter(|_| memory.is_watched).collect()
+    }
+}
+
+fn bytes(mib: u64) -> u64 {
+    mib.saturating_mul(MIB)
+}
+
+/// Whether the containers of a pod run, well or not.
+fn uses_memory(pod: &Pod) -> bool {
+    matches!(pod.containers(), Containers::Started | Containers::Running | Containers::Stopping)
+}

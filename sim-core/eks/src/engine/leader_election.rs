@@ -1,0 +1,4 @@
+//! leader_election
+
+pub(crate) mod handlers;
+pub(crate) mod lease;

@@ -1,0 +1,120 @@
+//! Which requests to the Kubernetes API failed and what they ran into, and who used the API servers' CPU.
+
+use crate::api_op::{ClientClass, Level, Outcome};
+use crate::cause::{Cause, FactId};
+use crate::engine::network::dns::Address;
+use crate::engine::network::vpc::SiteId;
+use crate::plan::Plan;
+use crate::record::{ApiFailures, ApiUser, Blockage, RequestDetails};
+use sim_kernel::{SimDuration, SimTime};
+use std::collections::BTreeMap;
+
+/// The failures and the load of API clients after the warm-up.
+#[derive(Clone, Debug)]
+pub(crate) struct ApiCauseProbe {
+    off: bool,
+    counted_from: SimTime,
+    failures: BTreeMap<FailureKind, Failures>,
+    /// The CPU time of each class of components, and then of each of the plan's clients.
+    cpu: Vec<(ClientClass, SimDuration)>,
+    /// The last address that did not answer a dial from each site.
+    pub silent_addresses: BTreeMap<SiteId, Address>,
+}
+
+/// What makes failed requests alike.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct FailureKind {
+    /// An index in the plan's clients, followed by its workload clients.
+    pub client: Option<usize>,
+    pub class: ClientClass,
+    pub level: Level,
+    pub outcome: Outcome,
+    pub event: Cause,
+    /// The site and the number of the address, if the path between them is blocked.
+    pub blocked: Option<(SiteId, u64)>,
+}
+
+#[derive(Clone, Debug)]
+struct Failures {
+    blocked_by: Option<Blockage>,
+    count: u64,
+    first: SimTime,
+    last: SimTime,
+}
+
+impl ApiCauseProbe {
+    pub fn new(plan: &Plan) -> Self {
+        let of_clients = plan.clients.iter().map(|client| client.class.into());
+        let of_workloads = plan.workloads.iter().map(|_| ClientClass::Workload);
+        let classes = ClientClass::ALL.into_iter().chain(of_clients).chain(of_workloads);
+        ApiCauseProbe {
+            off: plan.modes.probes_off,
+            counted_from: SimTime::ZERO + plan.warm_up,
+            failures: BTreeMap::new(),
+            cpu: classes.map(|class| (class, SimDuration::ZERO)).collect(),
+            silent_addresses: BTreeMap::new(),
+        }
+    }
+
+    /// Whether a request that began at this time is counted.
+    pub fn counts(&self, begun: SimTime) -> bool {
+        !self.off && begun >= self.counted_from
+    }
+
+    /// Whether a failure of this kind has been counted.
+    pub fn knows(&self, kind: &FailureKind) -> bool {
+        self.failures.contains_key(kind)
+    }
+
+    /// Counts a failed request. `blocked_by` is read only for the first of its kind.
+    pub fn add_failure(&mut self, now: SimTime, begun: SimTime, kind: FailureKind, blocked_by: Option<Blockage>) {
+        let known = self.failures.entry(kind).or_insert(Failures { blocked_by, count: 0, first: begun, last: now });
+        known.count += 1;
+        (known.first, known.last) = (known.first.min(begun), now);
+    }
+
+    /// Counts the CPU time of an admitted request.
+    #[inline]
+    pub fn add_cpu(&mut self, now: SimTime, client: Option<usize>, class: ClientClass, cpu: SimDuration) {
+        if self.counts(now) {
+            self.cpu[client.map_or(class as usize, |client| ClientClass::ALL.len() + client)].1 += cpu;
+        }
+    }
+
+    /// Completes the details of a run's requests.
+    pub fn added_to(&self, details: RequestDetails, plan: &Plan) -> RequestDetails {
+        RequestDetails { api_failures: self.failures(plan), api_users: self.users(plan), ..details }
+    }
+
+    fn failures(&self, plan: &Plan) -> Vec<ApiFailures> {
+        let record = |(kind, failures): (&FailureKind, &Failures)| ApiFailures {
+            client: kind.client.and_then(|client| client_name(plan, client)),
+            class: kind.class,
+            level: kind.level,
+            outcome: kind.outcome,
+            event: kind.event.map(FactId::index),
+            blocked_by: failures.blocked_by.clone(),
+            count: failures.count,
+            first: failures.first,
+            last: failures.last,
+        };
+        self.failures.iter().map(record).collect()
+    }
+
+    /// The users of the CPU, the largest first.
+    fn users(&self, plan: &Plan) -> Vec<ApiUser> {
+        let user = |(index, (class, cpu)): (usize, &(ClientClass, SimDuration))| ApiUser {
+            client: index.checked_sub(ClientClass::ALL.len()).and_then(|client| client_name(plan, client)),
+            class: *class,
+            cpu_s: cpu.as_secs_f64(),
+        };
+        let mut users: Vec<ApiUser> = self.cpu.iter().enumerate().map(user).filter(|user| user.cpu_s > 0.0).collect();
+        users.sort_by(|one, other| other.cpu_s.total_cmp(&one.cpu_s));
+        users
+    }
+}
+
+fn client_name(plan: &Plan, index: usize) -> Option<String> {
+    let names = plan.clients.iter().map(|client| &client.name);
+    names.chain(plan.workloads.iter().map(|workload| &workload.name)).nth(index).cloned()
+}

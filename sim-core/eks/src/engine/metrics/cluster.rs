@@ -1,0 +1,648 @@
+//! What happened to nodes, pods and services: counts, levels over time, and the last of each kind.
+
+use super::recovery::{Faults, OwnProbes, Recovery, Wait};
+use super::service_connections::Reach;
+use crate::engine::cluster::node::{Instance, Node, Ready};
+use crate::engine::cluster::pod::{Object, Pod, Standing};
+use crate::engine::cluster::pod_table::Pods;
+use crate::engine::conservation::Balance;
+use crate::engine::controllers::deployment::Deployment;
+use crate::engine::metrics::gauge::Gauge;
+use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::measures::{count, measure, time};
+use crate::objects::Objects;
+use crate::plan::{Plan, ZoneId};
+use sim_kernel::{SimDuration, SimTime};
+use sim_study::{Measure, Series, Unit};
+
+/// What happened to nodes, pods and services.
+#[derive(Clone, Debug)]
+pub struct ClusterProbe {
+    off: bool,
+    ready: Gauge,
+    serving: Gauge,
+    pending: Gauge,
+    /// Share of the wanted pods that serve.
+    available: Gauge,
+    /// The chance that a new connection to a service fails.
+    failing: Gauge,
+    reach: Reach,
+    listed: u64,
+    answering: u64,
+    waiting: u64,
+    /// By Deployment: how many of the pods that it wants serve, and how many it wants; and the sums of both.
+    serve: Vec<Serve>,
+    all: Serve,
+    /// Of the nodes that there were at the start: has neither stopped nor been terminated, has been given up while it
+    /// lived.
+    kept_alive: Vec<bool>,
+    given_up_falsely: Vec<bool>,
+    counts: Counts,
+    last_not_ready: Option<SimTime>,
+    last_tainted: Option<SimTime>,
+    last_evicted: Option<SimTime>,
+    faults: Faults,
+    recovery: Recovery,
+    /// The same of each Deployment by itself.
+    own: OwnProbes,
+    /// Since when more pods are wanted than serve, by somebody's will; and the longest such time that is over.
+    grows_since: Option<SimTime>,
+    grown_in: Option<SimDuration>,
+    /// When that longest time began.
+    grew_since: Option<SimTime>,
+    /// The measures whose wait was not over at the end.
+    unfinished: Vec<String>,
+    rollout: Option<SimDuration>,
+    /// When the updates of node groups began that are not complete, by their numbers.
+    group_updates: Vec<(u16, SimTime)>,
+    group_update: Option<SimDuration>,
+    control_plane_update: Option<SimDuration>,
+}
+
+/// Pods of a Deployment, or of all: those that are wanted and serve, and those that are wanted.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Serve {
+    met: u64,
+    wanted: u64,
+    /// Wanted pods whose Service has no endpoint at all.
+    unlisted: u64,
+}
+
+impl Serve {
+    fn of(deployment: &Deployment) -> Self {
+        let wanted = deployment.wanted();
+        let unlisted = if deployment.listed == 0 { wanted.into() } else { 0 };
+        Serve { met: deployment.serving.min(wanted).into(), wanted: wanted.into(), unlisted }
+    }
+
+    fn is_whole(self) -> bool {
+        self.met == self.wanted
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+struct Counts {
+    not_ready: u64,
+    not_ready_falsely: u64,
+    tainted: u64,
+    deleted: u64,
+    launched: u64,
+    replaced: u64,
+    evicted: u64,
+    created: u64,
+    daemons: u64,
+    preempted: u64,
+    drained: u64,
+    refused: u64,
+    killed: u64,
+    moved: u64,
+    repaired: u64,
+    terminated: u64,
+    registered: u64,
+    instances_at_start: u64,
+    nodes_at_start: u64,
+    pods: PodCounts,
+}
+
+/// What pods came and went, for the books.
+#[derive(Clone, Copy, Debug, Default)]
+struct PodCounts {
+    pending_at_start: u64,
+    bound_at_start: u64,
+    bound: u64,
+    gone_pending: u64,
+    gone_from_nodes: u64,
+}
+
+impl ClusterProbe {
+    /// A probe that has seen nothing.
+    pub fn new(plan: &Plan) -> Self {
+        let gauge = || Gauge::new(0.0, plan.window(), SimTime::ZERO + plan.warm_up);
+        ClusterProbe {
+            off: plan.modes.probes_off,
+            ready: gauge(),
+            serving: gauge(),
+            pending: gauge(),
+            available: gauge(),
+            failing: gauge(),
+            reach: Reach::new(plan.cluster.zones.len()),
+            listed: 0,
+            answering: 0,
+            waiting: 0,
+            serve: Vec::new(),
+            all: Serve::default(),
+            kept_alive: Vec::new(),
+            given_up_falsely: Vec::new(),
+            counts: Counts::default(),
+            last_not_ready: None,
+            last_tainted: None,
+            last_evicted: None,
+            faults: Faults::of(plan, &Objects::default()),
+            recovery: Recovery::default(),
+            own: OwnProbes::new(plan),
+            grows_since: None,
+            grown_in: None,
+            grew_since: None,
+            unfinished: Vec::new(),
+            rollout: None,
+            group_updates: Vec::new(),
+            group_update: None,
+            control_plane_update: None,
+        }
+    }
+
+    /// The run begins with these nodes and pods.
+    pub fn starts(&mut self, nodes: &[Node], pods: &Pods, deployments: &mut [Deployment]) {
+        for pod in pods.iter() {
+            let standing = pod.standing();
+            if let Some(deployment) = deployments.get_mut(pod.deployment.index()) {
+                deployment.serving += u32::from(standing.serving);
+                deployment.listed += u32::from(standing.listed);
+            }
+            self.listed += u64::from(standing.listed);
+            self.answering += u64::from(standing.serving);
+            self.waiting += u64::from(standing.pending);
+            let zone = pod.node.map_or(ZoneId(0), |node| nodes[node.index()].zone);
+            self.reach.endpoint_changes(zone, Standing::default(), standing);
+        }
+        self.kept_alive = vec![true; nodes.len()];
+        self.given_up_falsely = vec![false; nodes.len()];
+        let joined = nodes.iter().filter(|node| node.ready().is_some()).count() as u64;
+        self.counts.instances_at_start = nodes.len() as u64;
+        self.counts.nodes_at_start = joined;
+        self.counts.pods.pending_at_start = self.waiting;
+        self.counts.pods.bound_at_start = pods.len() as u64 - self.waiting;
+        self.serve = vec![Serve::default(); deployments.len()];
+        for index in 0..deployments.len() {
+            self.serve_changes(SimTime::ZERO, DeploymentId(index as u32), deployments, None);
+        }
+        if self.all.is_whole() {
+            self.recovery.is_whole(SimTime::ZERO);
+        }
+        self.ready.set(SimTime::ZERO, joined as f64);
+        self.set_levels(SimTime::ZERO);
+    }
+
+    /// A Deployment wants another number of pods. Whether every Deployment serves in full by it, after a disturbance.
+    /// `before` is the number that it wanted until now.
+    pub fn wants(&mut self, now: SimTime, deployment: DeploymentId, before: u32, deployments: &[Deployment]) -> bool {
+        self.serve_changes(now, deployment, deployments, None);
+        self.set_levels(now);
+        let of = &deployments[deployment.index()];
+        if of.wanted() > before.max(of.serving) {
+            self.grows_since.get_or_insert(now);
+        }
+        self.is_whole_again(now)
+    }
+
+    /// What a pod counts for changes, by the user's own will if `is_planned`. Whether every Deployment serves in full
+    /// by it, after a disturbance: the loss of a serving pod that its Deployment wanted, since the first fault.
+    pub fn standing_changes(
+        &mut self,
+        now: SimTime,
+        deployment: DeploymentId,
+        deployments: &[Deployment],
+        before: Standing,
+        after: Standing,
+        is_planned: bool,
+    ) -> bool {
+        let change =
+            |level: &mut u64, before: bool, after: bool| *level = *level + u64::from(after) - u64::from(before);
+        change(&mut self.listed, before.listed, after.listed);
+        change(&mut self.answering, before.serving, after.serving);
+        change(&mut self.waiting, before.pending, after.pending);
+        let is_lost = before.serving && !after.serving && !is_planned;
+        let turn = if is_lost { self.faults.last_turn(now) } else { None };
+        let is_missed = self.serve_changes(now, deployment, deployments, turn);
+        self.set_levels(now);
+        if is_missed {
+            self.recovery.is_disturbed(turn);
+        }
+        self.is_whole_again(now)
+    }
+
+    /// What a pod in a zone counts for changes: who lists it, and whether it answers.
+    pub fn endpoint_changes(&mut self, zone: ZoneId, before: Standing, after: Standing) {
+        self.reach.endpoint_changes(zone, before, after);
+    }
+
+    /// Packet loss fails this share of the new connections to a pod.
+    pub(crate) fn link_changes(&mut self, now: SimTime, pod: PodId, endpoint: (ZoneId, Standing), failing: f64) {
+        if self.reach.link_changes(pod, endpoint, failing) {
+            self.set_levels(now);
+        }
+    }
+
+    /// The share of the wanted pods that serve now, if any are wanted.
+    pub(crate) fn share_serving(&self) -> Option<f64> {
+        (self.all.wanted > 0).then(|| self.all.met as f64 / self.all.wanted as f64)
+    }
+
+    /// The faults of the run have other times than were planned.
+    pub(crate) fn faults_change(&mut self, plan: &Plan, objects: &Objects) {
+        self.faults = Faults::of(plan, objects);
+    }
+
+    /// Zones reach each other as this says.
+    pub fn ways_change(&mut self, now: SimTime, reaches: impl Fn(ZoneId, ZoneId) -> bool) {
+        self.reach.ways_change(reaches);
+        self.set_levels(now);
+    }
+
+    /// When a wait began, if it ends now, or with the run, and is the longest of its kind.
+    pub(crate) fn longest_since(&self, wait: Wait, now: SimTime) -> Option<SimTime> {
+        match wait {
+            Wait::Recovery => self.recovery.longest_since(now),
+            Wait::Growth => self.grew_since.filter(|since| self.grown_in == Some(now.saturating_since(*since))),
+            Wait::RecoveryOf(workload) => self.own.longest_since(workload, now),
+        }
+    }
+
+    fn is_whole_again(&mut self, now: SimTime) -> bool {
+        if !self.all.is_whole() {
+            return false;
+        }
+        self.has_grown(now);
+        self.recovery.is_whole(now)
+    }
+
+    /// The run is over, and with it the waits that were not.
+    fn ends(&mut self, end: SimTime, pods: &Pods) {
+        let no_room = self.no_room_since(pods);
+        let longest = no_room.iter().copied().flatten().min();
+        if self.all.wanted > 0 && self.recovery.ends(end, &self.faults, longest) {
+            self.unfinished.push("workload.recovery".to_owned());
+        }
+        if self.grows_since.is_some() {
+            self.unfinished.push("workload.growth".to_owned());
+        }
+        self.has_grown(end);
+    }
+
+    /// By Deployment: since when a pod of it waits for room, if one does.
+    fn no_room_since(&self, pods: &Pods) -> Vec<Option<SimTime>> {
+        let mut since: Vec<Option<SimTime>> = vec![None; self.serve.len()];
+        let waits = |pod: &&Pod| pod.object() == Object::Pending && pod.is_unschedulable && pod.is_served();
+        for pod in pods.iter().filter(waits) {
+            if let Some(since) = since.get_mut(pod.deployment.index()) {
+                *since = Some(since.map_or(pod.created, |known| known.min(pod.created)));
+            }
+        }
+        since
+    }
+
+    /// The measures whose wait was not over at the end.
+    pub fn unfinished(&self) -> &[String] {
+        &self.unfinished
+    }
+
+    /// What happened to each Deployment by itself.
+    pub fn own_measures(&mut self, end: SimTime, pods: &Pods) -> Vec<Measure> {
+        let no_room = self.no_room_since(pods);
+        let (measures, unfinished) = self.own.measures(end, &self.faults, &no_room);
+        self.unfinished.extend(unfinished);
+        measures
+    }
+
+    fn has_grown(&mut self, now: SimTime) {
+        let since = self.grows_since.take();
+        let took = since.map(|since| now.saturating_since(since));
+        if took > self.grown_in {
+            (self.grown_in, self.grew_since) = (took, since);
+        }
+    }
+
+    /// Endpoints that are listed and dead.
+    pub fn dead_endpoints(&self) -> u64 {
+        self.listed - self.answering
+    }
+
+    /// An instance stopped, or was terminated.
+    pub fn node_stops(&mut self, node: NodeId) {
+        if let Some(alive) = self.kept_alive.get_mut(node.index()) {
+            *alive = false;
+        }
+    }
+
+    /// An instance was terminated.
+    pub fn instance_is_terminated(&mut self, node: NodeId) {
+        self.counts.terminated += 1;
+        self.node_stops(node);
+    }
+
+    /// A node's Ready condition became Unknown. That of one too many, drained and terminated, is none of the figures.
+    pub fn node_is_given_up(&mut self, now: SimTime, id: NodeId, node: &Node, was: Option<Ready>) {
+        if was == Some(Ready::True) {
+            self.add_ready(now, -1.0);
+        }
+        if node.is_retired() {
+            return;
+        }
+        self.counts.not_ready += 1;
+        self.last_not_ready = Some(now);
+        if node.lives() {
+            self.counts.not_ready_falsely += 1;
+            if let Some(falsely) = self.given_up_falsely.get_mut(id.index()) {
+                *falsely = true;
+            }
+        }
+    }
+
+    /// A node's report changed its Ready condition.
+    pub fn node_reports(&mut self, now: SimTime, was: Ready, is: Ready) {
+        self.add_ready(now, f64::from(u8::from(is == Ready::True)) - f64::from(u8::from(was == Ready::True)));
+    }
+
+    /// A Node object was created.
+    pub fn node_registers(&mut self) {
+        self.counts.registered += 1;
+    }
+
+    /// A node was tainted NoExecute.
+    pub fn node_is_tainted(&mut self, now: SimTime) {
+        self.counts.tainted += 1;
+        self.last_tainted = Some(now);
+    }
+
+    /// A Node was deleted.
+    pub fn node_is_deleted(&mut self, now: SimTime, was: Option<Ready>) {
+        self.counts.deleted += 1;
+        if was == Some(Ready::True) {
+            self.add_ready(now, -1.0);
+        }
+    }
+
+    /// An instance was launched.
+    pub fn instance_is_launched(&mut self, replaces: bool) {
+        self.counts.launched += 1;
+        self.counts.replaced += u64::from(replaces);
+    }
+
+    /// The taint eviction's order to delete a pod was carried out.
+    pub fn pod_is_evicted(&mut self, now: SimTime) {
+        self.counts.evicted += 1;
+        self.last_evicted = Some(now);
+    }
+
+    /// A disruption budget refused an eviction.
+    pub fn eviction_is_refused(&mut self) {
+        self.counts.refused += 1;
+    }
+
+    /// EKS replaced a node that did not become Ready.
+    pub fn node_is_repaired(&mut self) {
+        self.counts.repaired += 1;
+    }
+
+    /// An Auto Scaling group moves so many instances to other zones.
+    pub fn instances_are_moved(&mut self, instances: u32) {
+        self.counts.moved += u64::from(instances);
+    }
+
+    /// An Auto Scaling group terminated an instance on which so many pods served.
+    pub fn pods_are_killed(&mut self, pods: u64) {
+        self.counts.killed += pods;
+    }
+
+    /// A node was drained.
+    pub fn node_is_drained(&mut self) {
+        self.counts.drained += 1;
+    }
+
+    /// A rolling update came to its end.
+    pub fn rollout_ends(&mut self, took: SimDuration) {
+        self.rollout = self.rollout.max(Some(took));
+    }
+
+    /// The update of a managed node group begins.
+    pub fn group_update_begins(&mut self, now: SimTime, update: u16) {
+        self.group_updates.push((update, now));
+    }
+
+    /// It is complete.
+    pub fn group_update_ends(&mut self, now: SimTime, update: u16) {
+        if let Some(place) = self.group_updates.iter().position(|(known, _)| *known == update) {
+            let (_, began) = self.group_updates.swap_remove(place);
+            self.group_update = self.group_update.max(Some(now.saturating_since(began)));
+        }
+    }
+
+    /// Updates that have begun and are not complete when the run ends count up to its end: of Deployments since the first
+    /// of these moments, of the control plane since the second.
+    pub fn updates_stay(&mut self, end: SimTime, rollout: Option<SimTime>, control_plane: Option<SimTime>) {
+        let group = self.group_updates.iter().map(|(_, began)| *began).min();
+        for (name, since, took) in [
+            ("deployments.rollout", rollout, &mut self.rollout),
+            ("node_groups.update", group, &mut self.group_update),
+            ("control_plane.update", control_plane, &mut self.control_plane_update),
+        ] {
+            if let Some(since) = since {
+                *took = (*took).max(Some(end.saturating_since(since)));
+                self.unfinished.push(name.to_owned());
+            }
+        }
+    }
+
+    /// An update of the control plane is complete.
+    pub fn control_plane_is_updated(&mut self, took: SimDuration) {
+        self.control_plane_update = self.control_plane_update.max(Some(took));
+    }
+
+    /// A pod was created.
+    pub fn pod_is_created(&mut self, now: SimTime) {
+        self.counts.created += 1;
+        self.waiting += 1;
+        self.set_levels(now);
+    }
+
+    /// A pod was created by a DaemonSet.
+    pub fn daemon_is_created(&mut self, now: SimTime) {
+        self.pod_is_created(now);
+        self.counts.daemons += 1;
+    }
+
+    /// A pod behind which no Deployment stands changed.
+    pub fn waiting_changes(&mut self, now: SimTime, before: Standing, after: Standing) {
+        self.waiting = self.waiting + u64::from(after.pending) - u64::from(before.pending);
+        self.set_levels(now);
+    }
+
+    /// The scheduler ordered the deletion of a pod to make room for another.
+    pub fn pod_is_preempted(&mut self) {
+        self.counts.preempted += 1;
+    }
+
+    /// A pod was bound to a node.
+    pub fn pod_is_bound(&mut self) {
+        self.counts.pods.bound += 1;
+    }
+
+    /// A pod's object went, which had a node or none.
+    pub fn pod_is_gone(&mut self, was_pending: bool) {
+        match was_pending {
+            true => self.counts.pods.gone_pending += 1,
+            false => self.counts.pods.gone_from_nodes += 1,
+        }
+    }
+
+    /// The results of a run that ends at `end`.
+    pub fn measures(&mut self, end: SimTime, pods: &Pods) -> Vec<Measure> {
+        self.ends(end, pods);
+        [self.node_measures(end), self.pod_measures(pods), self.workload_measures(end)].concat()
+    }
+
+    fn node_measures(&mut self, end: SimTime) -> Vec<Measure> {
+        let (peak, at_end) = (self.ready.most(end) as u64, self.ready.value() as u64);
+        let counts = &self.counts;
+        let kept = self.kept_alive.iter().filter(|alive| **alive).count();
+        let falsely =
+            self.kept_alive.iter().zip(&self.given_up_falsely).filter(|(alive, falsely)| **alive && **falsely);
+        let falsely_share = (kept > 0).then(|| falsely.count() as f64 / kept as f64);
+        vec![
+            count("nodes.not_ready", counts.not_ready),
+            count("nodes.not_ready_falsely", counts.not_ready_falsely),
+            measure("nodes.not_ready_falsely.share", falsely_share),
+            count("nodes.tainted", counts.tainted),
+            count("nodes.deleted", counts.deleted),
+            count("nodes.replaced", counts.replaced),
+            self.since_fault("nodes.last_not_ready", self.last_not_ready),
+            self.since_fault("nodes.last_tainted", self.last_tainted),
+            self.since_fault("pods.last_evicted", self.last_evicted),
+            count("nodes.repaired", counts.repaired),
+            count("nodes.moved", counts.moved),
+            count("nodes.drained", counts.drained),
+            count("nodes.peak", peak),
+            count("nodes.end", at_end),
+        ]
+    }
+
+    fn pod_measures(&self, pods: &Pods) -> Vec<Measure> {
+        let counts = &self.counts;
+        let pending = pods.iter().filter(|pod| pod.is_pending()).count() as u64;
+        vec![
+            count("evictions.refused", counts.refused),
+            count("pods.killed", counts.killed),
+            time("deployments.rollout", self.rollout),
+            time("node_groups.update", self.group_update),
+            time("control_plane.update", self.control_plane_update),
+            count("pods.evicted", counts.evicted),
+            count("pods.preempted", counts.preempted),
+            count("pods.daemons", counts.daemons),
+            count("pods.recreated", counts.created - counts.daemons),
+            count("pods.pending.end", pending),
+        ]
+    }
+
+    fn workload_measures(&mut self, end: SimTime) -> Vec<Measure> {
+        let shares = [self.available.average(end), self.failing.average(end)];
+        let available = (self.all.wanted > 0).then_some(shares[0]);
+        vec![
+            measure("workload.availability", available),
+            measure("workload.connections.failed", Some(shares[1])),
+            time("workload.recovery", self.recovery.took()),
+            time("workload.growth", self.grown_in),
+        ]
+    }
+
+    /// The results over time of a run that ends at `end`.
+    pub fn series(&mut self, plan: &Plan, end: SimTime) -> Vec<Series> {
+        let window_s = plan.window().as_secs_f64();
+        let series = |name: &str, unit, values, definition: &str| Series {
+            name: name.to_owned(),
+            unit,
+            window_s,
+            values,
+            definition: definition.to_owned(),
+        };
+        vec![
+            series("nodes.ready", Unit::Count, self.ready.windows(end), "Nodes with the Ready condition."),
+            series(
+                "pods.serving",
+                Unit::Count,
+                self.serving.windows(end),
+                "Pods that are Service endpoints and respond to requests.",
+            ),
+            series(
+                "pods.pending",
+                Unit::Count,
+                self.pending.windows(end),
+                "Pods in the Pending phase: not scheduled yet, or with containers that have not started.",
+            ),
+            series(
+                "workload.connections.failed",
+                Unit::Share,
+                self.failing.windows(end),
+                "Probability that a new connection to a Service fails.",
+            ),
+        ]
+    }
+
+    /// What came, went and stayed. What came and went was counted when it did, what stayed is counted now.
+    pub fn balances(&self, nodes: &[Node], pods: &Pods) -> Vec<Balance> {
+        let balance = |station: &str, arrived: u64, left: u64, lost: u64, inside: usize| {
+            let (station, refused, inside) = (station.to_owned(), 0, inside as u64);
+            Balance { station, arrived, left, refused, lost, inside }
+        };
+        let Counts { launched, terminated, registered, deleted, created, .. } = self.counts;
+        let Counts { instances_at_start, nodes_at_start, .. } = self.counts;
+        let PodCounts { pending_at_start, bound_at_start, bound, gone_pending, gone_from_nodes } = self.counts.pods;
+        let instances = nodes.iter().filter(|node| node.instance() != Instance::Terminated).count();
+        let objects = nodes.iter().filter(|node| node.ready().is_some()).count();
+        let all = pods.iter().filter(|pod| pod.object() != Object::Gone).count();
+        let pending = pods.iter().filter(|pod| pod.object() == Object::Pending).count();
+        let on_nodes = nodes.iter().map(|node| node.pods().len()).sum();
+        let came = pending_at_start + created;
+        vec![
+            balance("instances", instances_at_start + launched, terminated, 0, instances),
+            balance("Nodes", nodes_at_start + registered, deleted, 0, objects),
+            balance("pods", came + bound_at_start, gone_pending + gone_from_nodes, 0, all),
+            balance("pods without a node", came, bound, gone_pending, pending),
+            balance("pods on nodes", bound_at_start + bound, gone_from_nodes, 0, on_nodes),
+        ]
+    }
+
+    /// A Deployment may serve with another number of pods, or want one. Whether fewer of the wanted serve than before.
+    /// `lost_by` is the turn that cost one, if one did.
+    fn serve_changes(
+        &mut self,
+        now: SimTime,
+        deployment: DeploymentId,
+        deployments: &[Deployment],
+        lost_by: Option<SimTime>,
+    ) -> bool {
+        let new = Serve::of(&deployments[deployment.index()]);
+        let old = std::mem::replace(&mut self.serve[deployment.index()], new);
+        self.all.met = self.all.met + new.met - old.met;
+        self.all.wanted = self.all.wanted + new.wanted - old.wanted;
+        self.all.unlisted = self.all.unlisted + new.unlisted - old.unlisted;
+        let is_missed = new.met < old.met;
+        if (new.met, new.wanted) != (old.met, old.wanted) {
+            self.own.serve(now, deployment.index(), (new.met, new.wanted), lost_by.filter(|_| is_missed));
+        }
+        is_missed
+    }
+
+    fn set_levels(&mut self, now: SimTime) {
+        if self.off {
+            return;
+        }
+        self.serving.set(now, self.answering as f64);
+        self.pending.set(now, self.waiting as f64);
+        self.available.set(now, self.all.met as f64 / self.all.wanted.max(1) as f64);
+        let is_served = self.listed > 0 || self.all.wanted > 0;
+        // Services get connections in proportion to their wanted pods, and one without endpoints refuses them all.
+        let refused = self.all.unlisted as f64 / self.all.wanted.max(1) as f64;
+        let failing = refused + (1.0 - refused) * self.reach.failing().unwrap_or(1.0);
+        self.failing.set(now, if is_served { failing } else { 0.0 });
+    }
+
+    fn add_ready(&mut self, now: SimTime, by: f64) {
+        if !self.off {
+            self.ready.add(now, by);
+        }
+    }
+
+    fn since_fault(&self, name: &str, at: Option<SimTime>) -> Measure {
+        time(name, at.zip(self.faults.first(SimTime::MAX)).map(|(at, fault)| at.saturating_since(fault)))
+    }
+}

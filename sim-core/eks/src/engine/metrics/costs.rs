@@ -1,0 +1,423 @@
+//! What a run costs: the bill's quantities at the plan's prices, line by line, and the measures that add them up.
+//!
+//! A sum is not known where one of its lines has no price. Idle cost is a part of the instances' cost, not beside it.
+
+mod traffic;
+
+use crate::engine::metrics::bill::{Bill, Instances, Meter, Standing};
+use crate::measures::measure;
+use crate::parameters::CostParameters;
+use crate::plan::{AwsService, NodeGroup, Offering, Plan};
+use crate::prices::{Covered, Quote, Service};
+use crate::quantity::{Price, counted};
+use crate::record::BillLine;
+use sim_kernel::SimTime;
+use sim_study::Measure;
+
+/// The parts of the cost: what follows `cost.` in the names of their measures.
+const PARTS: [&str; 9] = [
+    "control_plane",
+    "instances.on_demand",
+    "instances.spot",
+    "volumes",
+    "nat_gateways",
+    "vpc_endpoints",
+    "public_addresses",
+    "load_balancers",
+    "cross_zone",
+];
+/// All parts together.
+const TOTAL: &str = "total";
+/// The part of the instances' cost that no pod requests.
+const IDLE: &str = "idle";
+
+/// What a run costs, and what the cluster costs as it stands.
+pub struct RunCost {
+    /// The bill of the run after its warm-up, line by line.
+    pub lines: Vec<BillLine>,
+    hours: f64,
+    /// The same of the cluster before anything happens to it; `None` where nothing does.
+    standing: Option<(Vec<BillLine>, f64)>,
+}
+
+impl RunCost {
+    /// The cost of a run that ends at `end`.
+    pub fn of(bill: &Bill, standing: Option<&Standing>, plan: &Plan, end: SimTime) -> Self {
+        let hours = end.saturating_since(SimTime::ZERO + plan.warm_up).as_secs_f64() / 3600.0;
+        let standing = standing.map(|standing| {
+            let hours = standing.lasted.as_secs_f64() / 3600.0;
+            (lines_of(&standing.bill, plan, standing.end, hours), hours)
+        });
+        RunCost { lines: lines_of(bill, plan, end, hours), hours, standing }
+    }
+
+    fn of_lines(lines: &[BillLine], plan: &Plan, end: SimTime) -> Self {
+        let hours = end.saturating_since(SimTime::ZERO + plan.warm_up).as_secs_f64() / 3600.0;
+        RunCost { lines: lines.to_vec(), hours, standing: None }
+    }
+
+    /// Each part for the run, what its incident cost, then each part for a month.
+    pub fn measures(&self, plan: &Plan) -> Vec<Measure> {
+        let parts = || [TOTAL].into_iter().chain(PARTS).chain([IDLE]);
+        let run = parts().map(|part| self.of_run(part));
+        run.chain(self.incident(plan)).chain(parts().map(|part| self.of_month(part, plan))).collect()
+    }
+
+    /// What the pods on Fargate cost, for the run and a month, in a cluster with Fargate profiles; then the same of EKS Auto
+    /// Mode's fee where that is on.
+    pub fn further_measures(&self, plan: &Plan) -> Vec<Measure> {
+        let parts = [("fargate", !plan.cluster.fargate_profiles.is_empty()), ("auto_mode", plan.has_auto_mode())];
+        let parts = parts.into_iter().filter(|(_, is_there)| *is_there);
+        parts.flat_map(|(part, _)| [self.of_run(part), self.of_month(part, plan)]).collect()
+    }
+
+    fn of_run(&self, part: &str) -> Measure {
+        measure(format!("cost.{part}"), cost_of(part, &self.lines))
+    }
+
+    fn of_month(&self, part: &str, plan: &Plan) -> Measure {
+        let month = plan.parameters.cost.month.as_secs_f64() / 3600.0;
+        let value = self.hourly(part).filter(|_| plan.creation.is_none()).map(|usd| usd * month);
+        measure(format!("cost.month.{part}"), value)
+    }
+
+    fn incident(&self, plan: &Plan) -> [Measure; 2] {
+        let (run, standing) = (cost_of(TOTAL, &self.lines), self.hourly(TOTAL));
+        let added = match self.standing {
+            Some(_) => run.zip(standing).map(|(run, hourly)| (run - hourly * self.hours, run)),
+            None => run.map(|run| (0.0, run)),
+        };
+        let added = added.filter(|_| self.hours > 0.0 && plan.creation.is_none());
+        let part = |name, sign: f64| {
+            measure(name, added.map(|(usd, run)| if sign * usd > run * ROUNDING { usd.abs() } else { 0.0 }))
+        };
+        [part("cost.incident", 1.0), part("cost.incident.saved", -1.0)]
+    }
+
+    /// What a part costs in an hour of the cluster as it stands; `None` where no time tells it, or no price is known.
+    fn hourly(&self, part: &str) -> Option<f64> {
+        let (lines, hours) = self.standing.as_ref().map_or((&self.lines, self.hours), |(lines, hours)| (lines, *hours));
+        cost_of(part, lines).filter(|_| hours > 0.0).map(|usd| usd / hours)
+    }
+}
+
+/// The measures of a bill alone: each part for the run, then each for a month, as if nothing had happened to the cluster.
+pub fn cost_measures(lines: &[BillLine], plan: &Plan, end: SimTime) -> Vec<Measure> {
+    let measures = RunCost::of_lines(lines, plan, end).measures(plan);
+    measures.into_iter().filter(|measure| !measure.name.starts_with("cost.incident")).collect()
+}
+
+/// The same of what only some clusters have: Fargate, and EKS Auto Mode.
+pub fn further_cost_measures(lines: &[BillLine], plan: &Plan, end: SimTime) -> Vec<Measure> {
+    RunCost::of_lines(lines, plan, end).further_measures(plan)
+}
+
+/// Share of a bill below which a difference of two is that of rounded numbers alone.
+const ROUNDING: f64 = 1e-9;
+
+/// What a part costs by these lines. The total leaves out the idle part, which the instances include.
+fn cost_of(part: &str, lines: &[BillLine]) -> Option<f64> {
+    let is_in = |line: &&BillLine| if part == TOTAL { line.part != IDLE } else { line.part == part };
+    usd(lines.iter().filter(is_in))
+}
+
+/// What one thing costs: amount, price, and where it comes from.
+struct Costs<'a> {
+    plan: &'a Plan,
+    region: &'a str,
+    end: SimTime,
+    /// Hours that count.
+    hours: f64,
+    lines: Vec<BillLine>,
+}
+
+/// The bill of a run that ends at `end`, line by line.
+pub fn bill_lines(bill: &Bill, plan: &Plan, end: SimTime) -> Vec<BillLine> {
+    lines_of(bill, plan, end, end.saturating_since(SimTime::ZERO + plan.warm_up).as_secs_f64() / 3600.0)
+}
+
+/// The lines of a bill up to `end`, of which so many hours count.
+fn lines_of(bill: &Bill, plan: &Plan, end: SimTime, hours: f64) -> Vec<BillLine> {
+    let mut costs = Costs { plan, region: &plan.cluster.region, end, hours, lines: Vec::new() };
+    costs.control_plane(bill);
+    let mut instances = bill.offerings.iter();
+    for group in &plan.cluster.node_groups {
+        costs.node_group(instances.by_ref().take(group.offerings.len()), group);
+    }
+    costs.claimed_volumes(bill);
+    let profiles = instances;
+    for (micro_vms, profile) in profiles.zip(&plan.cluster.fargate_profiles) {
+        costs.fargate_profile(micro_vms, &profile.name);
+    }
+    costs.network(bill);
+    costs.lines.retain(|line| line.quantity > 0.0);
+    costs.lines
+}
+
+/// What lines cost together; `None` if one of them has no price.
+fn usd<'a>(lines: impl Iterator<Item = &'a BillLine>) -> Option<f64> {
+    lines.map(BillLine::usd).try_fold(0.0, |sum, usd| Some(sum + usd?)) // no lines: 0, where a sum would be -0
+}
+
+/// The share of the traffic between pods that crosses zones, where they are spread as these weights are and nothing keeps
+/// their calls in their own zone.
+pub fn cross_zone_share(weights: &[f64]) -> f64 {
+    let sum: f64 = weights.iter().sum();
+    if sum > 0.0 { 1.0 - weights.iter().map(|weight| (weight / sum) * (weight / sum)).sum::<f64>() } else { 0.0 }
+}
+
+/// What so many GB between pods cost where this share of them crosses zones, of which each side pays the price.
+pub fn cross_zone_gb(gb: f64, share: f64) -> f64 {
+    2.0 * gb * share
+}
+
+/// A parameter with a price, the service of the price list where that differs by region, and the parameter's path.
+type Priced<'a> = (&'a Price, Option<Service>, &'a str);
+
+impl Costs<'_> {
+    fn cost(&self) -> &CostParameters {
+        &self.plan.parameters.cost
+    }
+
+    fn line(&mut self, part: &str, what: String, (quantity, unit): (f64, &str), price: Option<f64>, source: String) {
+        let (part, unit) = (part.to_owned(), unit.to_owned());
+        self.lines.push(BillLine { part, what, quantity, unit, usd_per_unit: price, source });
+    }
+
+    /// A quantity at the price that a service has in the plan's region.
+    fn at_price(&mut self, part: &str, what: String, amount: (f64, &str), (price, service, path): Priced<'_>) {
+        let quote = match service {
+            Some(service) => self.cost().quote_service(price, service, self.region),
+            None => price.known(self.region).map_or(Quote::Unknown, Quote::Set),
+        };
+        self.line(part, what, amount, quote.usd(), self.source(quote, path));
+    }
+
+    /// Where a price comes from.
+    fn source(&self, quote: Quote, path: &str) -> String {
+        match quote {
+            Quote::Set(_) => path.to_owned(),
+            Quote::Listed(_) => format!("{path}, from the AWS price list for {}", self.region),
+            Quote::Assumed(_, ratio) => {
+                format!("{path}, assumed to be {ratio} times the price in {}", Price::REFERENCE)
+            }
+            Quote::Unknown => format!("{path}: no known price in {}", self.region),
+        }
+    }
+
+    /// The list price of an On-Demand instance in the plan's region, and where it comes from.
+    fn on_demand(&self, offering: &Offering) -> (Option<f64>, String) {
+        let quote = self.cost().quote_instance(offering, self.region);
+        let path = if matches!(quote, Quote::Set(_)) { "cost.instance_prices" } else { "On-Demand price" };
+        (quote.usd(), self.source(quote, path))
+    }
+
+    fn control_plane(&mut self, bill: &Bill) {
+        for part in &bill.control_plane {
+            let hours = (part.meter.hours(self.end), "hours");
+            let source =
+                "control_plane.usd_per_hour, plus control_plane.extended_support_usd_per_hour during extended support";
+            self.line("control_plane", part.what.clone(), hours, Some(part.usd_per_hour), source.to_owned());
+        }
+    }
+
+    /// The lines of a node group, whose instances come by its offerings.
+    fn node_group<'a>(&mut self, instances: impl Iterator<Item = &'a Instances>, group: &NodeGroup) {
+        let cost = &self.plan.parameters.cost;
+        let name = |what: &str| format!("{what} in node group {}", group.name);
+        let (mut hours, mut public) = (0.0, 0.0);
+        for (instances, offering) in instances.zip(&group.offerings) {
+            let rented = instances.rented.hours(self.end);
+            if rented == 0.0 {
+                continue; // a NodePool has hundreds of such offerings
+            }
+            let (price, source) = match offering.spot {
+                true => self.spot(offering, rented, name(&offering.instance_type)),
+                false => self.on_demand_parts(offering, rented, name(&offering.instance_type)),
+            };
+            let idle = (idle_hours(instances, offering, cost, self.end), "instance-hours");
+            self.line(IDLE, name("unrequested capacity"), idle, price, source);
+            if group.pool.is_some() && self.plan.has_auto_mode() {
+                self.auto_mode_fee(rented, offering);
+            }
+            hours += rented;
+            public += instances.public.hours(self.end);
+        }
+        let gib = group.volume_gib.unwrap_or(cost.volume_gib);
+        let months = (hours * gib as f64 / (cost.month.as_secs_f64() / 3600.0), "GB-months");
+        self.at_price(
+            "volumes",
+            name(&format!("{gib} GiB")),
+            months,
+            (&cost.volume_gb_month, Some(Service::Volume), "cost.volume_gb_month"),
+        );
+        let public = (public, "address-hours");
+        self.at_price(
+            "public_addresses",
+            name("nodes"),
+            public,
+            (&cost.public_address_hour, None, "cost.public_address_hour"),
+        );
+    }
+
+    /// Spot instances, and what one costs in an hour.
+    fn spot(&mut self, offering: &Offering, hours: f64, what: String) -> (Option<f64>, String) {
+        let share = self.cost().spot_share_of(offering);
+        let (price, source) = self.on_demand(offering);
+        let (price, source) = (price.map(|usd| usd * share), format!("{source}, times cost.spot_share ({share:.2})"));
+        self.line("instances.spot", what, (hours, "instance-hours"), price, source.clone());
+        (price, source)
+    }
+
+    /// On-Demand instances, those under a Savings Plan apart, and what one costs in an hour on average.
+    fn on_demand_parts(&mut self, offering: &Offering, hours: f64, what: String) -> (Option<f64>, String) {
+        let (price, mut source) = self.on_demand(offering);
+        let discount = self.cost().discount;
+        if discount > 0.0 {
+            source.push_str(&format!(", less cost.discount ({:.1} %)", discount * 100.0));
+        }
+        let price = price.map(|usd| usd * (1.0 - discount));
+        let mut paid = 0.0;
+        for Covered { plan, share, saving } in self.cost().covered().collect::<Vec<_>>() {
+            let (what, source) = match plan {
+                Some(plan) => (
+                    format!("{what}, {plan}"),
+                    format!("{source}, less the {:.1} % Savings Plan discount", saving * 100.0),
+                ),
+                None => (what.clone(), source.clone()),
+            };
+            let price = price.map(|usd| usd * (1.0 - saving));
+            self.line("instances.on_demand", what, (hours * share, "instance-hours"), price, source);
+            paid += share * (1.0 - saving);
+        }
+        (price.map(|usd| usd * paid), source)
+    }
+
+    /// EKS Auto Mode's fee goes by the On-Demand price, however an instance is bought.
+    fn auto_mode_fee(&mut self, hours: f64, offering: &Offering) {
+        let share = self.cost().auto_mode_share;
+        let (price, source) = self.on_demand(offering);
+        let what = format!("EKS Auto Mode fee for {}", offering.instance_type);
+        let source = format!("{source}, times cost.auto_mode_share ({share})");
+        self.line("auto_mode", what, (hours, "instance-hours"), price.map(|usd| usd * share), source);
+    }
+
+    fn claimed_volumes(&mut self, bill: &Bill) {
+        let cost = self.plan.parameters.cost.clone();
+        let months = bill.claimed_gib.hours(self.end) / (cost.month.as_secs_f64() / 3600.0);
+        let what = "persistent volumes".to_owned();
+        self.at_price(
+            "volumes",
+            what,
+            (months, "GB-months"),
+            (&cost.volume_gb_month, Some(Service::Volume), "cost.volume_gb_month"),
+        );
+    }
+
+    fn fargate_profile(&mut self, micro_vms: &Instances, name: &str) {
+        let cost = self.plan.parameters.cost.clone();
+        let vcpu = (micro_vms.milli_cpu.hours(self.end) / 1000.0, "vCPU-hours");
+        let gb = (micro_vms.memory_mib.hours(self.end) / 1024.0, "GB-hours");
+        let what = |kind: &str| format!("{kind} in Fargate profile {name}");
+        self.at_price(
+            "fargate",
+            what("vCPUs"),
+            vcpu,
+            (&cost.fargate_vcpu_hour, Some(Service::FargateVcpu), "cost.fargate_vcpu_hour"),
+        );
+        self.at_price(
+            "fargate",
+            what("memory"),
+            gb,
+            (&cost.fargate_gb_hour, Some(Service::FargateGb), "cost.fargate_gb_hour"),
+        );
+    }
+
+    fn network(&mut self, bill: &Bill) {
+        let (cost, network) = (self.plan.parameters.cost.clone(), &self.plan.cluster.network);
+        let hours = bill.gateways.hours(self.end);
+        let what = match network.regional_nat {
+            true => "regional gateway, billed per active zone".to_owned(),
+            false => counted(network.nat_gateways.len(), "gateway"),
+        };
+        let price = (&cost.nat_gateway_hour, Some(Service::NatGateway), "cost.nat_gateway_hour");
+        self.at_price("nat_gateways", what, (hours, "gateway-hours"), price);
+        let gb = if hours > 0.0 { cost.nat_gb_per_hour * self.hours } else { 0.0 };
+        let what = format!("data processed, assumed {} GB per hour (cost.nat_gb_per_hour)", cost.nat_gb_per_hour);
+        self.at_price("nat_gateways", what, (gb, "GB"), (&cost.nat_gb, Some(Service::NatGateway), "cost.nat_gb"));
+        let price = (&cost.public_address_hour, None, "cost.public_address_hour");
+        self.at_price("public_addresses", "NAT gateways".to_owned(), (hours, "address-hours"), price);
+        let zones = self.plan.cluster.zones.iter().filter(|zone| zone.in_cluster).count();
+        let endpoints = network.vpc_endpoints.iter().filter(|service| **service != AwsService::S3).count();
+        let amount = ((endpoints * zones) as f64 * self.hours, "endpoint-hours");
+        let what = format!("{} in {}", counted(endpoints, "endpoint"), counted(zones, "zone"));
+        self.at_price(
+            "vpc_endpoints",
+            what,
+            amount,
+            (&cost.vpc_endpoint_hour, Some(Service::VpcEndpoint), "cost.vpc_endpoint_hour"),
+        );
+        let amount = (cost.load_balancers as f64 * self.hours, "hours");
+        let what = format!("{}, assumed (cost.load_balancers)", counted(cost.load_balancers as usize, "load balancer"));
+        self.at_price(
+            "load_balancers",
+            what,
+            amount,
+            (&cost.load_balancer_hour, Some(Service::LoadBalancer), "cost.load_balancer_hour"),
+        );
+        self.cross_zone(&bill.zones);
+        self.cross_zone_to_nat(bill);
+        self.image_pulls(bill);
+    }
+
+    fn image_pulls(&mut self, bill: &Bill) {
+        let cost = &self.plan.parameters.cost;
+        let [near, far] = bill.pulled_mib.map(|mib| mib as f64 / 1024.0);
+        if near + far > 0.0 {
+            let price = (&cost.nat_gb, Some(Service::NatGateway), "cost.nat_gb");
+            self.at_price("nat_gateways", "image pulls".to_owned(), (near + far, "GB"), price);
+        }
+        if far > 0.0 {
+            let what = "image pulls through a NAT gateway in another zone, billed in and out".to_owned();
+            let price = (&cost.cross_zone_gb, None, "cost.cross_zone_gb");
+            self.at_price("cross_zone", what, (cross_zone_gb(far, 1.0), "GB"), price);
+        }
+    }
+
+    /// Nodes whose NAT gateway lies in another zone: all that they send and get through it crosses zones.
+    fn cross_zone_to_nat(&mut self, bill: &Bill) {
+        let cost = self.plan.parameters.cost.clone();
+        let [near, far] = bill.behind_nat.map(|meter| meter.hours(self.end));
+        let share = if far > 0.0 { far / (near + far) } else { 0.0 };
+        let gb = cross_zone_gb(cost.nat_gb_per_hour * self.hours, share);
+        let what = format!("{:.0} % of NAT gateway traffic, which crosses zones, billed in and out", share * 100.0);
+        self.at_price("cross_zone", what, (gb, "GB"), (&cost.cross_zone_gb, None, "cost.cross_zone_gb"));
+    }
+
+    fn cross_zone(&mut self, zones: &[Meter]) {
+        let cost = self.plan.parameters.cost.clone();
+        let weights: Vec<f64> = zones.iter().map(|meter| meter.hours(self.end)).collect();
+        let share = cross_zone_share(&weights);
+        let gb = cross_zone_gb(cost.pod_gb_per_hour * self.hours, share);
+        let what = format!(
+            "{:.0} % of pod-to-pod traffic, billed in and out, assumed {} GB per hour (cost.pod_gb_per_hour)",
+            share * 100.0,
+            cost.pod_gb_per_hour
+        );
+        self.at_price("cross_zone", what, (gb, "GB"), (&cost.cross_zone_gb, None, "cost.cross_zone_gb"));
+    }
+}
+
+/// The hours of an offering's instances that no pod requests: of their price, CPU and memory have the parts that they would have
+/// by Fargate's prices.
+fn idle_hours(instances: &Instances, offering: &Offering, cost: &CostParameters, end: SimTime) -> f64 {
+    let (milli_cpu, memory_mib) = (offering.allocatable.milli_cpu as f64, offering.allocatable.memory_mib as f64);
+    let price = |price: &Price| price.known(Price::REFERENCE).unwrap_or(0.0);
+    let of_cpu = milli_cpu / 1000.0 * price(&cost.fargate_vcpu_hour);
+    let of_memory = memory_mib / 1024.0 * price(&cost.fargate_gb_hour);
+    let share = if of_cpu + of_memory > 0.0 { of_cpu / (of_cpu + of_memory) } else { 0.5 };
+    let used = |meter: Meter, whole: f64| if whole > 0.0 { meter.hours(end) / whole } else { 0.0 };
+    let requested =
+        share * used(instances.milli_cpu, milli_cpu) + (1.0 - share) * used(instances.memory_mib, memory_mib);
+    (instances.rented.hours(end) - requested).max(0.0)
+}

@@ -1,0 +1,80 @@
+//! What simulated traffic costs: load balancers, their capacity units, and bytes between zones.
+
+use super::{Costs, RunCost, cross_zone_gb};
+use crate::engine::metrics::traffic::windows_of;
+use crate::plan::Plan;
+use crate::plan::traffic::{LoadBalancer, LoadBalancerKind};
+use crate::prices::Service;
+use crate::record::BillLine;
+use sim_kernel::SimTime;
+use sim_traffic::{BalancerId, Counts, Flow};
+
+/// The GB of AWS's bills for data transfer, in bytes.
+const GB: f64 = (1u64 << 30) as f64;
+
+impl RunCost {
+    /// Adds the traffic of a run that ends at `end`. The cluster as it stands has the traffic up to `undisturbed`.
+    pub(crate) fn add_traffic(&mut self, plan: &Plan, flows: &[Flow], undisturbed: Option<SimTime>, end: SimTime) {
+        self.lines.extend(lines(plan, flows, end, self.hours));
+        if let (Some((standing, hours)), Some(until)) = (&mut self.standing, undisturbed) {
+            let first = plan.disturbance().map(|(from, _)| from).filter(|from| *from > SimTime::ZERO + plan.warm_up);
+            standing.extend(lines(plan, flows, first.unwrap_or(until).min(end), *hours));
+        }
+    }
+}
+
+/// The lines of so many hours at the mean rates from the warm-up to `end`.
+fn lines(plan: &Plan, flows: &[Flow], end: SimTime, hours: f64) -> Vec<BillLine> {
+    let windows = windows_of(plan, SimTime::ZERO + plan.warm_up, end);
+    let [from, to] = [windows.start, windows.end].map(|window| (plan.window() * window as u64).min(plan.duration));
+    if from == to {
+        return Vec::new();
+    }
+    let stretch = hours * 3600.0 / (to - from).as_secs_f64();
+    let sum = |is_meant: &dyn Fn(&Flow) -> bool| -> Counts {
+        let meant = flows.iter().filter(|flow| is_meant(flow));
+        meant.flat_map(|flow| flow.windows.iter().take(windows.end).skip(windows.start)).sum()
+    };
+    let mut costs = Costs { plan, region: &plan.cluster.region, end, hours, lines: Vec::new() };
+    for (id, planned) in (0..).map(BalancerId).zip(plan.traffic.distinct_load_balancers()) {
+        costs.load_balancer(planned, &sum(&|flow| flow.balancer == Some(id)), stretch);
+    }
+    costs.across_zones("requests within the cluster", sum(&|_| true).bytes_across_zones_cluster as f64 * stretch);
+    costs.lines.retain(|line| line.quantity > 0.0);
+    costs.lines
+}
+
+impl Costs<'_> {
+    fn load_balancer(&mut self, planned: &LoadBalancer, counts: &Counts, stretch: f64) {
+        let (cost, title) = (&self.plan.parameters.cost, planned.title());
+        let gb = counts.bytes as f64 * stretch / GB;
+        // A capacity unit is billed by its busiest dimension.
+        let units = |per_second: f64| (gb.max(counts.connections as f64 * stretch / per_second / 3600.0), "LCU-hours");
+        let hourly = (&cost.load_balancer_hour, Some(Service::LoadBalancer), "cost.load_balancer_hour");
+        let (hourly, used, price) = match planned.kind {
+            LoadBalancerKind::Alb => {
+                (hourly, units(cost.alb_unit_connections), (&cost.alb_unit_hour, None, "cost.alb_unit_hour"))
+            }
+            LoadBalancerKind::Nlb | LoadBalancerKind::NlbInTree => {
+                self.across_zones(
+                    &format!("requests through {title}"),
+                    counts.bytes_across_zones_balancer as f64 * stretch,
+                );
+                (hourly, units(cost.nlb_unit_connections), (&cost.nlb_unit_hour, None, "cost.nlb_unit_hour"))
+            }
+            LoadBalancerKind::Classic | LoadBalancerKind::ClassicHttp => (
+                (&cost.classic_hour, None, "cost.classic_hour"),
+                (gb, "GB"),
+                (&cost.classic_gb, None, "cost.classic_gb"),
+            ),
+        };
+        self.at_price("load_balancers", title.clone(), (self.hours, "hours"), hourly);
+        self.at_price("load_balancers", format!("traffic through {title}"), used, price);
+    }
+
+    fn across_zones(&mut self, what: &str, bytes: f64) {
+        let price = (&self.plan.parameters.cost.cross_zone_gb, None, "cost.cross_zone_gb");
+        let what = format!("{what} that cross zones (sized by request_bytes), billed in and out");
+        self.at_price("cross_zone", what, (cross_zone_gb(bytes / GB, 1.0), "GB"), price);
+    }
+}

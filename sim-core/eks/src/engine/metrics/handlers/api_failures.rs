@@ -1,0 +1,69 @@
+//! What a failed request to the Kubernetes API ran into on its network path.
+
+use crate::api_op::{Caller, Outcome};
+use crate::cause::Cause;
+use crate::engine::clients::connections::ConnectionState;
+use crate::engine::metrics::api_causes::FailureKind;
+use crate::engine::network::dns::Address;
+use crate::engine::network::trace::{Closure, NO_NAMES};
+use crate::engine::network::vpc::DnsView;
+use crate::engine::network::zones::Origin;
+use crate::engine::world::World;
+use crate::record::Blockage;
+use sim_kernel::SimTime;
+
+impl World {
+    /// Counts a request that fails for its client, while it is still on its connection.
+    #[cold]
+    pub(crate) fn count_api_failure(&mut self, now: SimTime, slot: u32, outcome: Outcome, event: Cause) {
+        let request = self.requests.at(slot);
+        let (caller, aim, begun) = (request.caller, request.aim, request.begun);
+        if !self.probes.api_causes.counts(begun) || self.runs_away(caller) {
+            return;
+        }
+        let origin = self.connections.at(request.connection).origin;
+        let is_unanswered = matches!(outcome, Outcome::TimedOut | Outcome::DialFailed | Outcome::ConnectionLost);
+        let may_be_blocked = is_unanswered && !matches!(caller, Caller::Component(..));
+        let address = self.address_in_use(request.connection, outcome).filter(|address| {
+            may_be_blocked && (!self.admits(origin.site, *address) || self.failed_nat_to(origin, *address).is_some())
+        });
+        let kind = FailureKind {
+            client: self.kind_of(caller),
+            class: aim.class(),
+            level: aim.flow_schema(caller).level(),
+            outcome,
+            event,
+            blocked: address.map(|address| (origin.site, address.number())),
+        };
+        let blocked_by = match address {
+            _ if !may_be_blocked || self.probes.api_causes.knows(&kind) => None,
+            Some(address) => self.blockage(origin, address),
+            None => (self.vpc.view(origin.site) == DnsView::Nothing)
+                .then(|| Blockage::Setting(Closure::NoAddress { why: NO_NAMES.to_owned() })),
+        };
+        self.probes.api_causes.add_failure(now, begun, kind, blocked_by);
+    }
+
+    /// The address that a connection uses, or has just given up.
+    fn address_in_use(&self, connection: u32, outcome: Outcome) -> Option<Address> {
+        let connection = self.connections.at(connection);
+        let site = connection.origin.site;
+        match connection.state {
+            ConnectionState::Open { through: address, .. } | ConnectionState::Dialing { address, .. } => Some(address),
+            _ if outcome == Outcome::DialFailed => self.probes.api_causes.silent_addresses.get(&site).copied(),
+            _ => self.network.dns.published(self.vpc.view(site)).nth(0),
+        }
+    }
+
+    fn blockage(&self, origin: Origin, address: Address) -> Option<Blockage> {
+        if let Some(zone) = self.failed_nat_to(origin, address) {
+            return Some(Blockage::NatGateway(self.zone_name(zone)));
+        }
+        // A client that a fresh lookup would not help either is blocked by what closes the published address.
+        let published = self.network.dns.published(self.vpc.view(origin.site));
+        if published.iter().any(|other| self.admits(origin.site, other)) {
+            return Some(Blockage::CachedAddress);
+        }
+        self.trace_to(origin, published.nth(0).unwrap_or(address)).closed.map(Blockage::Setting)
+    }
+}

@@ -1,0 +1,170 @@
+//! What nodes and pods have used of the CPU, as metrics and as details of the record.
+
+use crate::engine::kubelet::cpu::Cpu;
+use crate::engine::kubelet::cpu::node::NodeCpu;
+use crate::engine::kubelet::cpu::usage::{PodUsage, WINDOW};
+use crate::engine::world::World;
+use crate::ids::{DeploymentId, NodeId};
+use crate::measures::measure;
+use crate::record::{CpuRecord, CpuUser, NodeLoad, PodLoad, WorkloadLoad};
+use sim_kernel::SimDuration;
+use sim_study::Measure;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The most nodes, users of a node and pods of a workload that the record lists for being busy.
+const NODES: usize = 20;
+const USERS: usize = 5;
+const PODS: usize = 10;
+
+impl World {
+    /// `None` and no metrics in a run in which nothing uses CPU.
+    pub(crate) fn cpu_results(&self) -> (Option<CpuRecord>, Vec<Measure>) {
+        let Some(cpu) = self.cpu.as_deref() else { return (None, Vec::new()) };
+        let busy = cpu.nodes.iter().filter(|(_, node)| node.usage.all.work > 0.0 || node.usage.all.bytes > 0.0);
+        let mut nodes: Vec<NodeLoad> = busy.map(|(id, node)| self.node_load(*id, node)).collect();
+        nodes.sort_by(|one, other| {
+            let longer = |node: &NodeLoad| node.was_saturated().then_some(node.saturated);
+            longer(other).cmp(&longer(one)).then(other.peak_utilization.total_cmp(&one.peak_utilization))
+        });
+        let pods = pods_by_workload(cpu);
+        let mut workloads: Vec<WorkloadLoad> =
+            pods.iter().map(|(id, pods)| self.workload_load(cpu, *id, pods)).collect();
+        workloads.sort_by(|one, other| other.cpu_seconds.total_cmp(&one.cpu_seconds));
+        let mut measures = cluster_measures(&nodes, &workloads);
+        let members = self.serving.as_ref().map_or(&[][..], |serving| &serving.backends);
+        for (index, server) in self.plan.traffic.addressed_servers() {
+            let workloads = members[index].iter().map(|member| self.plan.traffic.servers[*member].deployment);
+            let own = workloads.filter_map(|workload| pods.get(&DeploymentId(workload as u32))).flatten();
+            measures.push(measure(format!("service.{}.busiest_pod", server.name), busiest_share(own)));
+        }
+        let busy_nodes = nodes.len() as u32;
+        let saturated_nodes = nodes.iter().filter(|node| node.was_saturated()).count() as u32;
+        keep_notable(&mut nodes, &workloads);
+        (Some(CpuRecord { nodes, busy_nodes, saturated_nodes, workloads }), measures)
+    }
+
+    fn node_load(&self, id: NodeId, node: &NodeCpu) -> NodeLoad {
+        let (usage, machine, state) = (&node.usage, &node.machine, &self.cluster.nodes[id.index()]);
+        let was_saturated = usage.longest_saturation >= WINDOW;
+        let seconds = if was_saturated { usage.saturated } else { usage.all.seconds };
+        let user = |(workload, work): (&Option<DeploymentId>, &[f64; 2])| CpuUser {
+            workload: workload.map(|workload| self.plan.workload_name(workload.index()).to_owned()),
+            milli_cpu: work[usize::from(was_saturated)] / seconds,
+        };
+        let mut users: Vec<CpuUser> = usage.users.iter().map(user).filter(|user| user.milli_cpu > 0.0).collect();
+        users.sort_by(|one, other| other.milli_cpu.total_cmp(&one.milli_cpu));
+        users.truncate(USERS);
+        // A node that the run launches or loses is charged for its part of the run.
+        let counted = self.plan.end().saturating_since(sim_kernel::SimTime::ZERO + self.plan.warm_up).as_secs_f64();
+        let month_hours = self.plan.parameters.cost.month.as_secs_f64() / 3600.0;
+        let surplus_usd = machine.credits.as_ref().filter(|credits| credits.is_unlimited).map_or(0.0, |credits| {
+            let above = (usage.all.work - credits.baseline * usage.all.seconds).max(0.0);
+            above / 1000.0 / counted.max(usage.all.seconds) * month_hours * credits.surplus_price
+        });
+        let (peak_utilization, peak_mbps) = usage.peaks();
+        NodeLoad {
+            number: id.0,
+            instance_type: (!machine.is_fargate)
+                .then(|| self.plan.cluster.offering(state.offering).instance_type.clone()),
+            zone: self.zone_name(state.zone),
+            milli_cpu: machine.cores as u64,
+            utilization: usage.all.utilization(),
+            peak_utilization,
+            saturated: SimDuration::from_secs_f64(usage.saturated),
+            longest_saturation: SimDuration::from_secs_f64(usage.longest_saturation),
+            first_saturated: usage.first_saturated,
+            users,
+            baseline_milli: machine.credits.as_ref().map(|credits| credits.baseline.round() as u64),
+            out_of_credits: SimDuration::from_secs_f64(usage.out_of_credits),
+            surplus_usd,
+            peak_mbps,
+            baseline_mbps: machine.network_mbps,
+        }
+    }
+
+    fn workload_load(&self, cpu: &Cpu, workload: DeploymentId, pods: &[PodUsage]) -> WorkloadLoad {
+        let mut sum = PodUsage::new(workload, 0, NodeId(0));
+        let mut held_back: BTreeMap<NodeId, (f64, f64)> = BTreeMap::new();
+        for pod in pods {
+            sum.add(pod);
+            let on_fargate = cpu.nodes.get(&pod.node).is_some_and(|node| node.machine.is_fargate);
+            // The size of a Fargate pod is enforced as a limit.
+            let (waited, starved) = held_back.entry(pod.node).or_default();
+            *waited += pod.node_wait + if on_fargate { pod.limit_wait } else { 0.0 };
+            *starved += pod.starved;
+        }
+        let worst = held_back.into_iter().filter(|(_, held)| *held > (0.0, 0.0));
+        let worst = worst.max_by(|(_, one), (_, other)| one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1)));
+        let mut busiest: Vec<&PodUsage> = pods.iter().collect();
+        busiest.sort_by(|one, other| other.requests.cmp(&one.requests).then(other.work.total_cmp(&one.work)));
+        let pod_load = |pod: &PodUsage| PodLoad {
+            number: pod.number,
+            node: pod.node.0,
+            milli_cpu: pod.work / pod.seconds,
+            requests_per_s: pod.requests as f64 / pod.seconds,
+        };
+        let is_idle = |pod: &&PodUsage| {
+            pod.seconds >= WINDOW && 10.0 * pod.requests as f64 / pod.seconds < sum.requests as f64 / sum.seconds
+        };
+        let profile = &cpu.profiles[workload.index()];
+        WorkloadLoad {
+            workload: self.plan.workload_full_name(workload.index()),
+            request_milli: profile.request,
+            limit_milli: profile.limit,
+            cpu_seconds: sum.work / 1000.0,
+            milli_cpu: sum.work / sum.seconds,
+            requests_per_s: sum.requests as f64 / sum.seconds,
+            throttled: sum.throttled / sum.seconds,
+            starved: sum.starved / sum.seconds,
+            limit_wait_s: sum.limit_wait,
+            node_wait_s: sum.node_wait,
+            worst_node: worst.map(|(node, _)| node.0),
+            busiest_pod_share: busiest_share(pods.iter()),
+            pod_count: pods.len() as u32,
+            idle_pods: pods.iter().filter(is_idle).count() as u32,
+            start_delay_s: sum.start_delay,
+            pods: busiest.into_iter().take(PODS).map(pod_load).collect(),
+        }
+    }
+}
+
+/// The totals of each pod that ran after the warm-up.
+pub(crate) fn pods_by_workload(cpu: &Cpu) -> BTreeMap<DeploymentId, Vec<PodUsage>> {
+    let mut pods = cpu.ended.clone();
+    for tenant in cpu.tenants().filter(|tenant| tenant.usage.seconds > 0.0) {
+        pods.entry(tenant.entity).and_modify(|sum| sum.add(&tenant.usage)).or_insert(tenant.usage);
+    }
+    let mut workloads: BTreeMap<DeploymentId, Vec<PodUsage>> = BTreeMap::new();
+    pods.into_values().for_each(|pod| workloads.entry(pod.workload).or_default().push(pod));
+    workloads
+}
+
+fn busiest_share<'p>(pods: impl Iterator<Item = &'p PodUsage>) -> Option<f64> {
+    let (most, all) = pods.fold((0, 0), |(most, all), pod| (pod.requests.max(most), all + pod.requests));
+    (all > 0).then(|| most as f64 / all as f64)
+}
+
+fn cluster_measures(nodes: &[NodeLoad], workloads: &[WorkloadLoad]) -> Vec<Measure> {
+    let of_nodes = |value: fn(&NodeLoad) -> f64| Some(nodes.iter().map(value).fold(0.0, f64::max));
+    let of_workloads = |value: fn(&WorkloadLoad) -> f64| Some(workloads.iter().map(value).fold(0.0, f64::max));
+    vec![
+        measure("cpu.node.mean", of_nodes(|node| node.utilization)),
+        measure("cpu.node.peak", of_nodes(|node| node.peak_utilization)),
+        measure("cpu.saturated", of_nodes(|node| node.saturated.as_secs_f64())),
+        measure("cpu.throttled", of_workloads(|workload| workload.throttled)),
+        measure("cpu.starved", of_workloads(|workload| workload.starved)),
+        measure("cpu.surplus_cost", Some(nodes.iter().fold(0.0, |sum, node| sum + node.surplus_usd))),
+        measure("network.node.peak", of_nodes(NodeLoad::network_utilization)),
+    ]
+}
+
+/// Keeps the busiest nodes, and those that a reason or a warning may name.
+fn keep_notable(nodes: &mut Vec<NodeLoad>, workloads: &[WorkloadLoad]) {
+    let highest = |value: fn(&NodeLoad) -> f64| {
+        nodes.iter().max_by(|one, other| value(one).total_cmp(&value(other))).map(|node| node.number)
+    };
+    let mut kept: BTreeSet<u32> = nodes.iter().take(NODES).map(|node| node.number).collect();
+    kept.extend(workloads.iter().filter_map(|workload| workload.worst_node));
+    kept.extend([highest(NodeLoad::network_utilization), highest(|node| node.surplus_usd)].into_iter().flatten());
+    nodes.retain(|node| kept.contains(&node.number));
+}

@@ -1,0 +1,116 @@
+//! Waits for a leader, a node, an image or a start that are not over when the run ends: their measures are "never", not the time of those that ended.
+
+use crate::engine::cluster::node::{Arrival, Instance, Node};
+use crate::engine::cluster::pod::Object;
+use crate::engine::world::World;
+use crate::ids::{Component, PodId};
+use sim_kernel::{SimDuration, SimTime};
+use sim_study::Measure;
+
+impl World {
+    /// Counts each such wait up to the end where it is the longest of its measure, and names those measures.
+    pub(crate) fn count_open_waits(&self, end: SimTime, measures: &mut [Measure]) -> Vec<String> {
+        let leaderless = self.etcd.raft.vacant_since().filter(|_| !self.has_journal());
+        let vacant = self.api.leases[Component::ControllerManager.index()].vacant_since();
+        let (for_fargate, for_room) = (self.unbound_since(true), self.unbound_since(false));
+        let beyond_p99 = |waiting: &[SimTime], ended: u64| beyond_percentile(99, waiting, ended);
+        let waits = [
+            ("etcd.election", leaderless.map(|(since, _)| since)),
+            ("controllers.failover", vacant.map(|(since, _)| since)),
+            ("pods.ready.p99_without_room", beyond_p99(&for_room, self.cluster.scaling.pods_ready())),
+            ("fargate.placed.max", for_fargate.first().copied()),
+            ("fargate.ready.p99", beyond_p99(&for_fargate, self.cluster.fargate.pods_ready())),
+        ];
+        let count = |(name, since): (&str, Option<SimTime>)| {
+            let lasted = Some(end.saturating_since(since?).as_secs_f64());
+            measures.iter_mut().find(|measure| measure.name == name && measure.value <= lasted)?.value = lasted;
+            Some(name.to_owned())
+        };
+        waits.into_iter().chain(self.open_pod_waits()).chain(self.open_node_waits(end)).filter_map(count).collect()
+    }
+
+    /// For each percentile of scheduling, image and startup latency: the start of the open wait that decides it, if any.
+    fn open_pod_waits(&self) -> Vec<(&'static str, Option<SimTime>)> {
+        let (mut unbound, mut without_image, mut unstarted) = (Vec::new(), Vec::new(), Vec::new());
+        for (id, pod) in (0..).map(PodId).zip(self.cluster.pods.iter()) {
+            if !pod.is_pending() || !matches!(pod.object(), Object::Pending | Object::Bound) {
+                continue;
+            }
+            let image_wait = self.cluster.image_stores.progress_of(id).waits_since;
+            without_image.extend(image_wait);
+            if !pod.is_unschedulable && !pod.is_daemon() {
+                unbound.extend((pod.object() == Object::Pending).then_some(pod.created));
+                // Startup latency leaves out image pulls.
+                unstarted.extend(image_wait.is_none().then_some(pod.created + pod.pulled));
+            }
+        }
+        let ((bound, started), pulled) = (self.cluster.latency.samples(), self.probes.images.waits_ended());
+        let metrics = [
+            (["scheduler.latency.p50", "scheduler.latency.p90", "scheduler.latency.p99"], unbound, bound),
+            (["pods.image.p50", "pods.image.p90", "pods.image.p99"], without_image, pulled),
+            (["pods.start.p50", "pods.start.p90", "pods.start.p99"], unstarted, started),
+        ];
+        let mut waits = Vec::new();
+        for (names, mut waiting, ended) in metrics {
+            waiting.sort_unstable();
+            waits.extend(names.into_iter().zip([50, 90, 99].map(|rank| beyond_percentile(rank, &waiting, ended))));
+        }
+        // The worst window is at least as bad as the whole run.
+        waits.extend(waits.last().map(|&(_, since)| ("pods.start.p99.worst", since)));
+        waits
+    }
+
+    /// The same for the launch of nodes and the wait for an autoscaler. A metric without a finished sample stays empty.
+    fn open_node_waits(&self, end: SimTime) -> [(&'static str, Option<SimTime>); 6] {
+        let is_counted = |since: &SimTime| *since >= SimTime::ZERO + self.plan.warm_up;
+        let start = |so_far: Arrival, rank| {
+            let is_short_of = |node: &&Node| match so_far {
+                Arrival::Registered => node.ready().is_none(),
+                Arrival::Initialised => !node.has_network(),
+                Arrival::Ready => true,
+            };
+            let nodes = self.cluster.nodes.iter();
+            let coming = nodes.filter(|node| !node.has_been_ready() && node.instance() != Instance::Terminated);
+            let launched = coming.filter(is_short_of).filter_map(|node| node.launched);
+            let mut launched: Vec<SimTime> = launched.filter(is_counted).collect();
+            launched.sort_unstable();
+            let arrived = self.cluster.scaling.nodes_arrived(so_far);
+            beyond_percentile(rank, &launched, arrived).filter(|_| arrived > 0)
+        };
+        let unordered = self.cluster.autoscaler.unschedulable.iter().filter(|(_, pod, is_ordered)| {
+            let pod = &self.cluster.pods[pod.index()];
+            !is_ordered && pod.is_unschedulable && pod.object() == Object::Pending
+        });
+        let unordered: Vec<SimTime> = unordered.map(|(since, _, _)| *since).filter(is_counted).collect();
+        let waits: Vec<SimDuration> = unordered.iter().map(|since| end.saturating_since(*since)).collect();
+        // A mean has no single start, so this is the start of a wait that is as long.
+        let mean = self.cluster.scaling.mean_order_with(&waits);
+        let mean_since = mean.map(|mean| SimTime::from_nanos(end.as_nanos().saturating_sub(mean.as_nanos())));
+        [
+            ("nodes.start.registered", start(Arrival::Registered, 50)),
+            ("nodes.start.initialised", start(Arrival::Initialised, 50)),
+            ("nodes.start.p50", start(Arrival::Ready, 50)),
+            ("nodes.start.p99", start(Arrival::Ready, 99)),
+            ("autoscaler.latency.mean", mean_since),
+            ("autoscaler.latency.max", unordered.into_iter().min().filter(|_| self.cluster.scaling.has_ordered())),
+        ]
+    }
+
+    /// When the pods were created that wait for Fargate, or for a node of the autoscaler; the oldest first.
+    fn unbound_since(&self, of_fargate: bool) -> Vec<SimTime> {
+        let pods = (0..).map(PodId).zip(self.cluster.pods.iter());
+        let unbound = pods.filter(|(_, pod)| pod.object() == Object::Pending && !pod.is_daemon());
+        let waiting = unbound.filter(|(id, pod)| match self.is_for_fargate(*id) {
+            true => of_fargate,
+            false => !of_fargate && pod.is_unschedulable && self.plan.autoscaler.is_some(),
+        });
+        let mut since: Vec<SimTime> = waiting.map(|(_, pod)| pod.created).collect();
+        since.sort_unstable();
+        since
+    }
+}
+
+/// When the open wait began that a percentile reaches, if so many are open. `waiting` has the oldest first.
+fn beyond_percentile(percentile: usize, waiting: &[SimTime], ended: u64) -> Option<SimTime> {
+    waiting.get((waiting.len() + ended as usize) * (100 - percentile) / 100).copied()
+}

@@ -1,0 +1,239 @@
+//! Tells the probe of pods' waits what each pod is waiting for. Nothing here changes the course of a run.
+
+use crate::cause::{Cause, FactId};
+use crate::engine::cluster::node::Ready;
+use crate::engine::cluster::pod::{Containers, Object, Pod};
+use crate::engine::metrics::pod_waits::WaitingPod;
+use crate::engine::node_autoscaling::autoscaler::Scaler;
+use crate::engine::scheduler::framework::PodKey;
+use crate::engine::world::World;
+use crate::ids::{DeploymentId, GroupId, NodeId, PodId};
+use crate::objects::UpdateStrategy;
+use crate::objects::wait_resolution::REJECTION_AGE;
+use crate::plan::ZoneId;
+use crate::record::{SchedulingFailure, WaitPhase, WorkloadWaits};
+use sim_kernel::SimTime;
+
+impl World {
+    /// Reports the pods and the wanted replicas with which the run begins.
+    pub(crate) fn begin_pod_waits(&mut self) {
+        for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
+            self.observe_pod(SimTime::ZERO, pod);
+        }
+        for workload in (0..self.cluster.deployments.len() as u32).map(DeploymentId) {
+            self.observe_wanted(SimTime::ZERO, workload, None);
+        }
+    }
+
+    pub(crate) fn observe_wanted(&mut self, now: SimTime, workload: DeploymentId, cause: Cause) {
+        let wanted = self.cluster.deployments[workload.index()].wanted();
+        self.cluster.pod_waits.on_wanted(now, workload, wanted, cause.map(FactId::index));
+    }
+
+    /// Reports the pods of a node whose condition or taints have changed.
+    pub(crate) fn observe_pods_on(&mut self, now: SimTime, node: NodeId) {
+        for pod in self.cluster.nodes[node.index()].pods().to_vec() {
+            self.observe_pod(now, pod);
+        }
+    }
+
+    /// Reports how a pod stands after a change.
+    pub(crate) fn observe_pod(&mut self, now: SimTime, pod: PodId) {
+        let state = &self.cluster.pods[pod.index()];
+        if !self.cluster.pod_waits.follows(state.deployment) {
+            return;
+        }
+        if !state.is_active() {
+            let leaving = self.waiting_pod(pod, self.phase_of_vacancy(state));
+            self.cluster.pod_waits.on_leaving(now, &leaving);
+        } else if does_its_work(state) {
+            let (workload, held_up_by) = (state.deployment, state.way.kept_by.map(FactId::index));
+            self.cluster.pod_waits.on_serving(now, pod, workload, held_up_by);
+        } else {
+            let waiting = self.waiting_pod(pod, self.phase_of(pod));
+            self.cluster.pod_waits.on_waiting(now, &waiting);
+        }
+    }
+
+    /// Reports that a pod begins to pull its images or to start its own container, which its state does not tell apart.
+    pub(crate) fn observe_start(&mut self, now: SimTime, pod: PodId, phase: WaitPhase) {
+        let state = &self.cluster.pods[pod.index()];
+        let is_starting = state.is_active() && state.containers() == Containers::Starting;
+        if is_starting && self.cluster.pod_waits.follows(state.deployment) {
+            let waiting = self.waiting_pod(pod, phase);
+            self.cluster.pod_waits.on_start(now, &waiting);
+        }
+    }
+
+    /// Reports that the scheduler has found no node for a pod.
+    pub(crate) fn observe_rejection(&mut self, now: SimTime, pod: PodId) {
+        let state = &self.cluster.pods[pod.index()];
+        if !self.cluster.pod_waits.follows(state.deployment) {
+            return;
+        }
+        let (key, waiting) = (PodKey::of(state), self.waiting_pod(pod, WaitPhase::Unschedulable));
+        let recent = self.cluster.pod_waits.recent_rejection(now, &waiting, REJECTION_AGE).cloned();
+        let mut failure = recent.unwrap_or_else(|| {
+            let (filter, rejects_empty_nodes) = self.cluster.placement.deciding_filter(key, waiting.volume_zone);
+            let message = self.cluster.placement.explain(key, waiting.volume_zone);
+            let failure = SchedulingFailure { filter, rejects_empty_nodes, message, ..SchedulingFailure::default() };
+            self.cluster.pod_waits.remember_rejection(now, &waiting, failure.clone());
+            failure
+        });
+        failure.groups = self.usable_groups(&waiting);
+        let autoscaled = || failure.groups.iter().copied().filter(|group| self.has_autoscaler_for(*group));
+        let first = autoscaled().next();
+        failure.limited_group = first.filter(|_| autoscaled().all(|group| self.is_limited(group)));
+        failure.is_autoscaled = first.is_some();
+        self.cluster.pod_waits.on_rejected(now, &waiting, failure);
+    }
+
+    /// The waits of all workloads, once the run is over; `None` if probes are off.
+    pub(crate) fn finish_pod_waits(&mut self, end: SimTime) -> Option<Vec<WorkloadWaits>> {
+        if self.plan.modes.probes_off {
+            return None;
+        }
+        let mut pending = vec![0; self.plan.deployments.len()];
+        for pod in self.cluster.pod_waits.waiting_pods() {
+            self.observe_pod(end, pod);
+            let state = &self.cluster.pods[pod.index()];
+            if let Some(count) = pending.get_mut(state.deployment.index()) {
+                *count += u32::from(state.is_pending());
+            }
+        }
+        let pods = &self.cluster.pods;
+        let mut records = self.cluster.pod_waits.finish(end, |pod| pods[pod.index()].deployment);
+        for record in &mut records {
+            record.pending_at_end = pending[record.workload];
+            record.has_disruption_budget = !self.budgets_of(DeploymentId(record.workload as u32)).is_empty();
+        }
+        Some(records)
+    }
+
+    /// What an active pod waits for; `None` if it serves, or runs and has no Service.
+    #[inline]
+    pub(crate) fn wait_of(&self, id: PodId, pod: &Pod) -> Option<WaitPhase> {
+        (!does_its_work(pod)).then(|| self.phase_of(id))
+    }
+
+    /// The scheduler's latest message about the pods of an unschedulable pod's workload and volume zone.
+    pub(crate) fn latest_rejection(&self, now: SimTime, id: PodId) -> Option<&str> {
+        let pod = self.waiting_pod(id, WaitPhase::Unschedulable);
+        let probe = Some(&self.cluster.pod_waits).filter(|probe| probe.follows(pod.workload))?;
+        Some(&probe.recent_rejection(now, &pod, self.plan.end().since_start())?.message)
+    }
+
+    fn waiting_pod(&self, id: PodId, phase: WaitPhase) -> WaitingPod {
+        let state = &self.cluster.pods[id.index()];
+        let node = state.node.filter(|_| state.object() != Object::Pending);
+        let host = node.map(|node| &self.cluster.nodes[node.index()]);
+        WaitingPod {
+            id,
+            workload: state.deployment,
+            phase,
+            node: node.zip(host.map(|host| host.zone)),
+            node_launched: host.and_then(|host| host.launched),
+            volume_zone: self.cluster.volumes.zone_of(id),
+            event: state.story.max(host.and_then(|host| host.story)).map(FactId::index),
+            held_up_by: state.way.kept_by.map(FactId::index),
+        }
+    }
+
+    fn phase_of_vacancy(&self, pod: &Pod) -> WaitPhase {
+        let is_stateful = self.cluster.stateful_index(pod.deployment).is_some();
+        let is_recreated = || self.controllers.rollout(pod.deployment).strategy == UpdateStrategy::Recreate;
+        let is_awaited = pod.object() == Object::Terminating && (is_stateful || !pod.is_evicted && is_recreated());
+        if is_awaited { WaitPhase::Terminating } else { WaitPhase::Creation }
+    }
+
+    fn phase_of(&self, id: PodId) -> WaitPhase {
+        let (pod, current) = (&self.cluster.pods[id.index()], || self.cluster.pod_waits.phase_of(id));
+        let Some(node) = pod.node.filter(|_| pod.object() == Object::Bound) else {
+            return match (self.is_for_fargate(id), pod.is_gated, pod.is_unschedulable) {
+                (true, ..) => WaitPhase::NodeLaunch,
+                (_, true, _) => WaitPhase::Gated,
+                (.., true) => WaitPhase::Unschedulable,
+                _ => WaitPhase::Queued,
+            };
+        };
+        let node = &self.cluster.nodes[node.index()];
+        let is_given_up = node.ready() == Some(Ready::Unknown);
+        if node.is_deleted() {
+            return WaitPhase::Orphaned;
+        }
+        if is_given_up || !node.lives() || pod.is_cut_off {
+            return match (node.is_tainted_no_execute(), is_given_up) {
+                (true, _) => WaitPhase::Toleration,
+                (false, true) => WaitPhase::TaintQueue,
+                (false, false) => WaitPhase::Detection,
+            };
+        }
+        match pod.containers() {
+            Containers::Absent => WaitPhase::Attachment,
+            Containers::Starting if current() == Some(WaitPhase::ImagePull) => WaitPhase::ImagePull,
+            Containers::Started if current() == Some(WaitPhase::Restarting) => WaitPhase::Restarting,
+            Containers::Starting | Containers::Started => WaitPhase::Starting,
+            Containers::Restarting => WaitPhase::Restarting,
+            Containers::Stopping | Containers::Stopped => WaitPhase::Stopping,
+            Containers::Running if pod.is_unresponsive => WaitPhase::Unresponsive,
+            Containers::Running if pod.is_left_out => WaitPhase::ShiftedAway,
+            Containers::Running if self.is_kept_unready(id) => WaitPhase::Unready,
+            Containers::Running => WaitPhase::Endpoint,
+        }
+    }
+
+    /// The node groups that could launch a node for a pod in a zone that is up.
+    fn usable_groups(&mut self, pod: &WaitingPod) -> Vec<usize> {
+        let known = self.cluster.pod_waits.fitting_groups(pod.workload).take();
+        let fitting = known.unwrap_or_else(|| self.fitting_groups(pod.workload));
+        let is_usable = |zone: ZoneId| {
+            let is_up = self.zones.has_power(zone) && !self.cluster.cut_off.contains(zone);
+            is_up && pod.volume_zone.is_none_or(|own| own == zone)
+        };
+        let mut groups: Vec<usize> =
+            fitting.iter().filter(|(_, zone)| is_usable(*zone)).map(|(group, _)| *group).collect();
+        groups.dedup();
+        *self.cluster.pod_waits.fitting_groups(pod.workload) = Some(fitting);
+        groups
+    }
+
+    fn fitting_groups(&self, workload: DeploymentId) -> Vec<(usize, ZoneId)> {
+        let (cluster, placement) = (&self.plan.cluster, &self.cluster.placement);
+        let mut fitting = Vec::new();
+        for (index, group) in cluster.node_groups.iter().enumerate() {
+            for &zone in &group.zones {
+                let fits = cluster.offering_ids(index).zip(&group.offerings).any(|(id, offering)| {
+                    placement.is_possible_on_new(workload, id, zone)
+                        && placement.fits_any(workload, &[placement.empty_new_node(id, offering, zone)])
+                });
+                fitting.extend(fits.then_some((index, zone)));
+            }
+        }
+        fitting
+    }
+
+    fn has_autoscaler_for(&self, group: usize) -> bool {
+        let is_pool = self.is_of_pool(GroupId(group as u16));
+        self.planned_scaler(if is_pool { Scaler::Karpenter } else { Scaler::ClusterAutoscaler }).is_some()
+    }
+
+    fn is_limited(&self, group: usize) -> bool {
+        let id = GroupId(group as u16);
+        match self.pool(id) {
+            Some(pool) => {
+                let others =
+                    self.plan.pool_settings(id).map(|it| it.memory_limit_mib.or(it.node_limit).or(it.gpu_limit));
+                pool.cpu_limit.or(others.flatten()).is_some() || self.plan.static_size(id).is_some()
+            }
+            None => self.cluster.groups[group].has() >= self.cluster.groups[group].max(),
+        }
+    }
+}
+
+/// Whether a pod serves. One that no Service lists has only to have started.
+fn does_its_work(pod: &Pod) -> bool {
+    match pod.is_served() {
+        true => pod.standing().serving,
+        false => matches!(pod.containers(), Containers::Running | Containers::Stopping | Containers::Stopped),
+    }
+}

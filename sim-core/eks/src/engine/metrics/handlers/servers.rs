@@ -1,0 +1,60 @@
+//! How many pods of each Service can take requests.
+
+use crate::engine::cluster::pod::{Containers, Object};
+use crate::engine::world::World;
+use crate::ids::{NodeId, PodId};
+use crate::plan::traffic::TargetType;
+use crate::record::{PodExit, ServerState};
+use sim_kernel::SimTime;
+use sim_traffic::{Endpoint, GroupId, Process};
+
+impl World {
+    /// Records the state of every server. `controller_works` is about the AWS Load Balancer Controller.
+    pub(crate) fn observe_servers(&mut self, now: SimTime, controller_works: bool) {
+        let Some(serving) = self.serving.as_deref().filter(|_| !self.plan.modes.probes_off) else { return };
+        let traffic = &self.plan.traffic;
+        let mut own = vec![(0, 0); traffic.servers.len()];
+        for (pod, known) in serving.pods.iter().filter(|(_, known)| known.endpoint == Endpoint::Ready) {
+            own[known.server].0 += 1;
+            own[known.server].1 += u32::from(known.process == Process::Serving && self.is_reachable(*pod, known.node));
+        }
+        let state_of = |backends: &Vec<usize>| {
+            let desired = |backend: &usize| self.cluster.deployments[traffic.servers[*backend].deployment].wanted();
+            ServerState {
+                desired: backends.iter().map(desired).sum(),
+                ready: backends.iter().map(|backend| own[*backend].0).sum(),
+                answering: backends.iter().map(|backend| own[*backend].1).sum(),
+                ..ServerState::default()
+            }
+        };
+        let mut states: Vec<ServerState> = serving.backends.iter().map(state_of).collect();
+        let Some(serving) = self.serving.as_deref_mut() else { return };
+        for (group, balancer) in (0..).map(GroupId).zip(&traffic.load_balancers) {
+            let state = &mut states[balancer.server];
+            state.has_frozen_targets |= !controller_works && !balancer.kind.is_in_tree();
+            if balancer.targets() == TargetType::Ip {
+                let healthy = serving.stream.at(now).healthy_targets(group);
+                state.targets = Some(state.targets.map_or(healthy, |known| known.min(healthy)));
+            }
+        }
+        for (server, state) in states.into_iter().enumerate() {
+            self.probes.servers.observe(now, server, &serving.backends[server], state);
+        }
+    }
+
+    fn is_reachable(&self, pod: PodId, node: NodeId) -> bool {
+        let host = &self.cluster.nodes[node.index()];
+        let is_partitioned = self.faults.touch_pods() && (self.is_isolated(node) || self.link_of(pod).loss >= 1.0);
+        host.has_network() && !self.zones.is_isolated(host.zone) && !is_partitioned
+    }
+
+    /// How a pod that no longer runs has stopped.
+    pub(crate) fn exit_of(&self, pod: PodId, node: NodeId) -> PodExit {
+        let state = &self.cluster.pods[pod.index()];
+        match (state.object(), state.containers()) {
+            _ if !self.cluster.nodes[node.index()].lives() => PodExit::NodeLost,
+            (_, Containers::Restarting) | (Object::Finished | Object::Bound, _) => PodExit::Killed,
+            _ => PodExit::Deleted,
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! What telemetry would report of each workload in a run: its pods, requests, CPU usage and latency.
+
+use super::cpu::pods_by_workload;
+use crate::engine::metrics::traffic::windows_of;
+use crate::engine::world::World;
+use crate::objects::LatencySummary;
+use crate::plan::ZoneId;
+use sim_kernel::{SimDuration, SimTime};
+use sim_traffic::Counts;
+use std::collections::BTreeMap;
+
+/// One workload since the end of the warm-up. Rates and usage are those of all its pods together.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct WorkloadUsage {
+    /// The mean number of running pods.
+    pub pods: f64,
+    /// The requests a second that they accepted.
+    pub requests_per_s: f64,
+    /// The millicores that they used.
+    pub milli_cpu: f64,
+    /// The share of their time in which a CPU limit delayed work.
+    pub throttled: f64,
+    /// The share in which a saturated node did.
+    pub starved: f64,
+    /// The share of the requests to its Services that failed.
+    pub failed: f64,
+    /// The latency of the others, as their callers see it.
+    pub latency: LatencySummary,
+    /// The mean part of that latency that is spent on the network inside the cluster, in seconds.
+    pub network_s: f64,
+    /// The mean part that is spent waiting for a worker, in seconds.
+    pub queued_s: f64,
+}
+
+impl World {
+    /// By the full name of the workload. One whose pods use no CPU and get no requests has no entry.
+    pub(crate) fn workload_usage(&mut self, now: SimTime) -> BTreeMap<String, WorkloadUsage> {
+        let mut usage: BTreeMap<usize, WorkloadUsage> = BTreeMap::new();
+        for (workload, counts) in self.requests_by_workload(now) {
+            usage.insert(workload, self.usage_of_requests(&counts));
+        }
+        let seconds = now.saturating_since(SimTime::ZERO + self.plan.warm_up).as_secs_f64();
+        self.cpu.iter_mut().for_each(|cpu| cpu.wake_all());
+        for (workload, pods) in self.cpu.as_deref().map(pods_by_workload).unwrap_or_default() {
+            let own = usage.entry(workload.index()).or_default();
+            let pod_seconds: f64 = pods.iter().map(|pod| pod.seconds).sum();
+            for pod in pods.iter().filter(|_| seconds > 0.0 && pod_seconds > 0.0) {
+                own.pods += pod.seconds / seconds;
+                own.requests_per_s += pod.requests as f64 / seconds;
+                own.milli_cpu += pod.work / seconds;
+                own.throttled += pod.throttled / pod_seconds;
+                own.starved += pod.starved / pod_seconds;
+            }
+        }
+        usage.into_iter().map(|(workload, usage)| (self.plan.workload_full_name(workload), usage)).collect()
+    }
+
+    /// The requests to the Services that select each workload. The workloads of a shared Service each get all of them.
+    fn requests_by_workload(&mut self, now: SimTime) -> BTreeMap<usize, Counts> {
+        let mut by_workload: BTreeMap<usize, Counts> = BTreeMap::new();
+        let Some(serving) = self.serving.as_deref_mut() else { return by_workload };
+        let first = windows_of(&self.plan, SimTime::ZERO + self.plan.warm_up, now).start;
+        for flow in serving.stream.drained_flows(now) {
+            let counts: Counts = flow.windows.iter().skip(first).sum();
+            // A dependency has no workload.
+            let members = serving.backends.get(flow.service.index()).into_iter().flatten();
+            for server in members.filter_map(|member| self.plan.traffic.servers.get(*member)) {
+                by_workload.entry(server.deployment).or_default().merge(&counts);
+            }
+        }
+        by_workload
+    }
+
+    fn usage_of_requests(&self, counts: &Counts) -> WorkloadUsage {
+        let quantile = |share| counts.latencies.quantile(share).map(SimDuration::as_secs_f64);
+        let [in_zone, across] = [0, 1].map(|zone| 2.0 * self.zones.mean(ZoneId(0), ZoneId(zone)).as_secs_f64());
+        let crossing = counts.bytes_across_zones_balancer + counts.bytes_across_zones_cluster;
+        WorkloadUsage {
+            failed: counts.failed() as f64 / counts.sent.max(1) as f64,
+            latency: LatencySummary {
+                samples: Some(counts.answered()),
+                mean_s: counts.latencies.mean().map(SimDuration::as_secs_f64),
+                p50_s: quantile(0.5),
+                p95_s: quantile(0.95),
+                p99_s: quantile(0.99),
+            },
+            network_s: in_zone + (across - in_zone) * crossing as f64 / counts.bytes.max(1) as f64,
+            queued_s: counts.queued_us as f64 / 1e6 / counts.sent.max(1) as f64,
+            ..WorkloadUsage::default()
+        }
+    }
+}

@@ -1,0 +1,59 @@
+//! Counts of what happens to pods: evictions by drains, container restarts, and the replicas that workloads want.
+
+use crate::engine::controllers::deployment::Deployment;
+use crate::ids::DeploymentId;
+use crate::measures::count;
+use crate::plan::Plan;
+use crate::plan::metric_names::served_workloads;
+use crate::record::replica_measures_of;
+use sim_study::Measure;
+use std::collections::BTreeMap;
+
+/// The counts of a run.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PodCounts {
+    drained: u64,
+    /// By the entity of a pod.
+    restarts: BTreeMap<u64, u64>,
+    /// By the index of a workload that was scaled: the most replicas that it wanted before its latest change.
+    peak_replicas: BTreeMap<usize, u32>,
+}
+
+impl PodCounts {
+    /// Counts an eviction that the API has accepted.
+    pub fn on_drain_eviction(&mut self) {
+        self.drained += 1;
+    }
+
+    /// Counts a restart of a pod's container.
+    pub fn on_restart(&mut self, pod_entity: u64) {
+        *self.restarts.entry(pod_entity).or_default() += 1;
+    }
+
+    /// Notes the replicas that a workload wanted until now.
+    pub fn on_scale(&mut self, workload: DeploymentId, before: u32) {
+        let peak = self.peak_replicas.entry(workload.index()).or_default();
+        *peak = before.max(*peak);
+    }
+
+    /// The metrics that every run has.
+    pub fn totals(&self) -> [Measure; 2] {
+        let restarts = self.restarts.values().copied().max().unwrap_or(0);
+        [count("pods.drained", self.drained), count("pods.restarts.max", restarts)]
+    }
+
+    /// The replicas at the peak and at the end, of the workloads that have an autoscaler or an objective on them.
+    pub fn replicas(&self, plan: &Plan, deployments: &[Deployment]) -> Vec<Measure> {
+        let mut measures = Vec::new();
+        for (index, name) in served_workloads(plan) {
+            let names = replica_measures_of(&name);
+            let has_objective = plan.objectives.iter().any(|objective| names.contains(&objective.measure));
+            if has_objective || plan.deployments[index].control.autoscaler.is_some() {
+                let at_end = deployments[index].wanted();
+                let peak = self.peak_replicas.get(&index).map_or(at_end, |peak| at_end.max(*peak));
+                measures.extend(names.into_iter().zip([peak, at_end]).map(|(name, value)| count(name, value.into())));
+            }
+        }
+        measures
+    }
+}

@@ -1,0 +1,337 @@
+//! What each class of clients saw: requests by verb and outcome, latency, availability over time.
+
+use crate::api_op::{Aim, ClientClass, Outcome};
+use crate::collection::Collection;
+use crate::ids::PodId;
+use crate::measures::{measure, time};
+use crate::record::{ClientRecord, VerbRecord};
+use sim_kernel::{SimDuration, SimTime, statistics::Histogram};
+use sim_study::{Measure, Series, Unit};
+
+/// Requests of all classes. A request counts towards the totals if it begins after the warm-up, and in the window of a
+/// series in which it ends.
+#[derive(Clone, Debug)]
+pub struct RequestProbe {
+    off: bool,
+    collection: Collection,
+    counted_from: SimTime,
+    window: SimDuration,
+    verbs: Vec<VerbCount>,
+    classes: Vec<ClassCount>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct VerbCount {
+    name: &'static str,
+    class: Option<ClientClass>,
+    sent: u64,
+    ended: [u64; Outcome::COUNT],
+    latency: Histogram,
+    /// The longest latency, also where there is no histogram.
+    slowest: SimDuration,
+}
+
+/// One class: the window that is open, the values of those that are closed, the longest outage of a client.
+#[derive(Clone, Debug, Default)]
+struct ClassCount {
+    open: u64,
+    succeeded: u64,
+    failed: u64,
+    window_latency: WindowLatency,
+    availability: Vec<Option<f64>>,
+    p50: Vec<Option<f64>>,
+    p99: Vec<Option<f64>>,
+    longest_outage: SimDuration,
+}
+
+/// The latencies of one window. Most windows have a few, and sorting those is quicker than clearing a histogram.
+#[derive(Clone, Debug, Default)]
+struct WindowLatency {
+    few: Vec<SimDuration>,
+    many: Histogram,
+}
+
+impl WindowLatency {
+    const FEW: usize = 48;
+
+    #[inline]
+    fn record(&mut self, latency: SimDuration, count: u64) {
+        match self.few.len() + count as usize <= Self::FEW {
+            true => (0..count).for_each(|_| self.few.push(latency)),
+            false => self.many.record_many(latency, count),
+        }
+    }
+
+    /// Returns the median and the 99th percentile in seconds, and forgets the values.
+    fn take_quantiles(&mut self) -> [Option<f64>; 2] {
+        let quantiles = if self.many.count() == 0 {
+            self.few.sort_unstable();
+            [0.5, 0.99].map(|share| Histogram::quantile_of_sorted(&self.few, share))
+        } else {
+            self.few.iter().for_each(|latency| self.many.record(*latency));
+            [0.5, 0.99].map(|share| self.many.quantile(share))
+        };
+        self.few.clear();
+        self.many.clear();
+        quantiles.map(|quantile| quantile.map(SimDuration::as_secs_f64))
+    }
+}
+
+impl ClassCount {
+    /// Counts requests that end now, in windows of a length.
+    #[inline(always)]
+    fn count(&mut self, (now, window): (SimTime, SimDuration), latency: SimDuration, outcome: Outcome, count: u64) {
+        if now.as_nanos() >= (self.open + 1) * window.as_nanos() {
+            self.close_until(now.as_nanos() / window.as_nanos());
+        }
+        match outcome {
+            Outcome::Succeeded => {
+                self.succeeded += count;
+                self.window_latency.record(latency, count);
+            }
+            Outcome::Abandoned | Outcome::Withheld => {}
+            _ => self.failed += count,
+        }
+    }
+
+    /// Closes every window before `window`.
+    fn close_until(&mut self, window: u64) {
+        while self.open < window {
+            let ended = self.succeeded + self.failed;
+            self.availability.push((ended > 0).then(|| self.succeeded as f64 / ended as f64));
+            let [p50, p99] = self.window_latency.take_quantiles();
+            self.p50.push(p50);
+            self.p99.push(p99);
+            (self.succeeded, self.failed) = (0, 0);
+            self.open += 1;
+        }
+    }
+}
+
+impl RequestProbe {
+    /// A probe whose totals count requests begun from `counted_from` on, and whose series have windows of `window`; or
+    /// one that is off.
+    pub fn new(window: SimDuration, counted_from: SimTime, off: bool) -> Self {
+        RequestProbe {
+            off,
+            collection: Collection::Everything,
+            counted_from,
+            window,
+            verbs: vec![VerbCount::default(); Aim::VERBS],
+            classes: vec![ClassCount::default(); ClientClass::ALL.len()],
+        }
+    }
+
+    pub(crate) fn collecting(self, collection: Collection) -> Self {
+        RequestProbe { collection, ..self }
+    }
+
+    /// A client begins a request.
+    #[inline]
+    pub fn begins(&mut self, now: SimTime, aim: Aim) {
+        self.count_begins(now, aim, 1);
+    }
+
+    #[inline(always)]
+    fn count_begins(&mut self, now: SimTime, aim: Aim, count: u64) {
+        if self.off {
+            return;
+        }
+        let (index, name) = aim.verb();
+        let verb = &mut self.verbs[index];
+        verb.name = name;
+        verb.class = Some(aim.class());
+        verb.sent += if now >= self.counted_from { count } else { 0 };
+    }
+
+    /// A request ends for its client.
+    pub fn ends(&mut self, now: SimTime, begun: SimTime, aim: Aim, outcome: Outcome) {
+        self.count_ends(now, (begun, now.saturating_since(begun)), aim, outcome, 1);
+    }
+
+    /// Counts successful requests with this start and latency in the window of `now`.
+    #[inline(always)]
+    pub(crate) fn succeed_at_once(&mut self, now: SimTime, timing: (SimTime, SimDuration), aim: Aim, count: u64) {
+        self.count_begins(timing.0, aim, count);
+        self.count_ends(now, timing, aim, Outcome::Succeeded, count);
+    }
+
+    #[inline(always)]
+    fn count_ends(
+        &mut self,
+        now: SimTime,
+        (begun, latency): (SimTime, SimDuration),
+        aim: Aim,
+        outcome: Outcome,
+        count: u64,
+    ) {
+        if self.off {
+            return;
+        }
+        if self.collection == Collection::Everything {
+            self.classes[aim.class() as usize].count((now, self.window), latency, outcome, count);
+        }
+        if begun < self.counted_from {
+            return;
+        }
+        let verb = &mut self.verbs[aim.verb().0];
+        verb.ended[outcome as usize] += count;
+        if outcome == Outcome::Succeeded {
+            verb.slowest = verb.slowest.max(latency);
+            if self.collection.has_api_latency() {
+                verb.latency.record_many(latency, count);
+            }
+        }
+    }
+
+    /// A client of a class has had nothing but failures for `outage`.
+    pub fn outage(&mut self, class: ClientClass, outage: SimDuration) {
+        let longest = &mut self.classes[class as usize].longest_outage;
+        *longest = outage.max(*longest);
+    }
+
+    /// The longest latency of a successful request of a class; zero if there was none.
+    pub(crate) fn slowest_success(&self, class: ClientClass) -> SimDuration {
+        self.verbs_of(class).map(|verb| verb.slowest).max().unwrap_or(SimDuration::ZERO)
+    }
+
+    /// The requests of a class that have succeeded and that have failed, after the warm-up.
+    pub(crate) fn outcomes(&self, class: ClientClass) -> [u64; 2] {
+        self.verbs_of(class).fold([0, 0], |[good, bad], verb| [good + verb.succeeded(), bad + verb.failed()])
+    }
+
+    fn verbs_of(&self, class: ClientClass) -> impl Iterator<Item = &VerbCount> {
+        self.verbs.iter().filter(move |verb| verb.class == Some(class))
+    }
+
+    /// Requests of a verb that ended so, after the warm-up.
+    pub fn count(&self, verb: usize, outcome: Outcome) -> u64 {
+        self.verbs[verb].ended[outcome as usize]
+    }
+
+    /// The requests by class and verb, in the order of the verbs.
+    pub fn records(&self) -> Vec<ClientRecord> {
+        let of_class = |class: ClientClass| ClientRecord {
+            class: class.name().to_owned(),
+            verbs: self.verbs_of(class).map(VerbCount::record).collect(),
+        };
+        ClientClass::ALL.map(of_class).into_iter().filter(|record| !record.verbs.is_empty()).collect()
+    }
+
+    /// Availability and latency in the whole and by class.
+    pub fn measures(&self) -> Vec<Measure> {
+        let ended = |class: Option<ClientClass>| {
+            let counts = move |of: ClientClass| class.map_or(of.is_a_users(), |class| of == class);
+            let verbs = self.verbs.iter().filter(move |verb| verb.class.is_some_and(counts));
+            verbs.fold((0, 0), |(good, bad), verb| (good + verb.succeeded(), bad + verb.failed()))
+        };
+        let share = |(good, bad): (u64, u64)| (good + bad > 0).then(|| good as f64 / (good + bad) as f64);
+        let mut measures = vec![measure("api.availability", share(ended(None)))];
+        for class in ClientClass::ALL {
+            measures.push(measure(format!("api.availability.{}", class.name()), share(ended(Some(class)))));
+        }
+        for class in ClientClass::ALL {
+            let (name, count) = (class.name(), &self.classes[class as usize]);
+            let mut latency = Histogram::default();
+            self.verbs_of(class).for_each(|verb| latency.merge(&verb.latency));
+            for (rank, share) in [("p50", 0.5), ("p90", 0.9), ("p99", 0.99)] {
+                measures.push(time(format!("api.latency.{rank}.{name}"), latency.quantile(share)));
+            }
+            let has_ended = ended(Some(class)) != (0, 0);
+            measures.push(time(format!("api.outage.{name}"), has_ended.then_some(count.longest_outage)));
+        }
+        measures
+    }
+
+    /// Availability and latency of each class over time, up to `end`.
+    pub fn series(&mut self, end: SimTime) -> Vec<Series> {
+        if self.collection != Collection::Everything {
+            return Vec::new();
+        }
+        let windows = end.as_nanos().div_ceil(self.window.as_nanos());
+        let window_s = self.window.as_secs_f64();
+        let mut series = Vec::new();
+        for class in ClientClass::ALL {
+            let (name, count) = (class.name(), &mut self.classes[class as usize]);
+            count.close_until(windows);
+            let share = format!("Success rate of the {name} requests that finished in the window.");
+            let mut push = |what: &str, unit, values: &mut Vec<Option<f64>>, definition| {
+                values.truncate(windows as usize);
+                series.push(Series {
+                    name: format!("api.{what}.{name}"),
+                    unit,
+                    window_s,
+                    values: std::mem::take(values),
+                    definition,
+                });
+            };
+            push("availability", Unit::Share, &mut count.availability, share);
+            let definition = |rank| format!("{rank} latency of successful {name} requests.");
+            push("latency.p50", Unit::Seconds, &mut count.p50, definition("Median"));
+            push("latency.p99", Unit::Seconds, &mut count.p99, definition("99th percentile"));
+        }
+        series
+    }
+}
+
+impl VerbCount {
+    fn succeeded(&self) -> u64 {
+        self.ended[Outcome::Succeeded as usize]
+    }
+
+    fn failed(&self) -> u64 {
+        Outcome::ALL.iter().filter(|outcome| outcome.is_error()).map(|outcome| self.ended[*outcome as usize]).sum()
+    }
+
+    fn record(&self) -> VerbRecord {
+        let is_told = |outcome: &Outcome| outcome.is_error() || *outcome == Outcome::Withheld;
+        let errors = Outcome::ALL.iter().filter(|outcome| is_told(outcome) && self.ended[**outcome as usize] > 0);
+        let seconds = |value: Option<SimDuration>| value.map_or(0.0, SimDuration::as_secs_f64);
+        let latency = &self.latency;
+        let figures = [latency.mean(), latency.quantile(0.5), latency.quantile(0.99), latency.max()];
+        // Budgets withhold evictions. Any other request with this outcome is a pod that a quota has refused.
+        let is_eviction = self.name == Aim::EvictPod(PodId(0)).verb().1;
+        let name_of = |outcome: &Outcome| match outcome {
+            Outcome::Withheld if !is_eviction => "refused by a ResourceQuota",
+            _ => outcome.name(),
+        };
+        VerbRecord {
+            verb: self.name.to_owned(),
+            sent: self.sent,
+            succeeded: self.succeeded(),
+            failed: errors.map(|outcome| (name_of(outcome).to_owned(), self.ended[*outcome as usize])).collect(),
+            abandoned: self.ended[Outcome::Abandoned as usize],
+            inside: self.sent - self.ended.iter().sum::<u64>(),
+            latency_s: (latency.count() > 0).then(|| figures.map(seconds)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ids::NodeId;
+
+    fn at(seconds: u64) -> SimTime {
+        SimTime::ZERO + SimDuration::from_secs(seconds)
+    }
+
+    #[test]
+    fn the_warm_up_counts_in_the_series_but_not_in_the_totals() {
+        let mut probe = RequestProbe::new(SimDuration::from_secs(10), at(60), false);
+        let aim = Aim::RenewLease(NodeId(0));
+        for (begun, ended, outcome) in
+            [(5, 6, Outcome::TimedOut), (61, 62, Outcome::Succeeded), (63, 75, Outcome::ServerError)]
+        {
+            probe.begins(at(begun), aim);
+            probe.ends(at(ended), at(begun), aim, outcome);
+        }
+        probe.begins(at(76), aim);
+        let series = probe.series(at(80));
+        assert_eq!(series[0].values, [Some(0.0), None, None, None, None, None, Some(1.0), Some(0.0)]);
+        assert_eq!(probe.measures()[0].value, Some(0.5));
+        let verb = &probe.records()[0].verbs[0];
+        assert_eq!((verb.sent, verb.succeeded, verb.inside), (3, 1, 1));
+        assert_eq!(verb.failed, [("5xx".to_owned(), 1)]);
+    }
+}

@@ -1,0 +1,157 @@
+//! The connections that pods open to Services: who lists which endpoints, and who reaches them.
+//!
+//! Every pod that answers is a client too, so clients are spread over the zones like the pods. Those in a zone that is cut off
+//! serve no user, and do not count. A client takes any endpoint that the kube-proxies of its zone list; one that is dead, lies
+//! beyond a cut or loses every SYN fails it.
+
+use crate::engine::cluster::pod::Standing;
+use crate::ids::PodId;
+use crate::plan::ZoneId;
+use std::collections::BTreeMap;
+
+/// Shares are summed as whole parts of this many, so that taking one back leaves no rounding error.
+const PARTS: f64 = 1e9;
+
+/// The endpoints that one zone's kube-proxies list in another zone.
+#[derive(Clone, Copy, Debug, Default)]
+struct Listed {
+    all: u64,
+    answering: u64,
+    /// The sum over the answering ones of the share of connections that packet loss fails, in [`PARTS`].
+    lossy: u64,
+    is_out_of_reach: bool,
+}
+
+/// Who lists and reaches whom, by zone.
+#[derive(Clone, Debug)]
+pub(crate) struct Reach {
+    /// By the zone of the client, and by that of the endpoint.
+    listed: Vec<Vec<Listed>>,
+    /// Pods that answer, by zone.
+    clients: Vec<u64>,
+    /// The pods that count in [`Listed::lossy`], as they were counted.
+    lossy: BTreeMap<PodId, (ZoneId, Standing, u64)>,
+}
+
+impl Reach {
+    /// No pods in so many zones, which all reach each other.
+    pub fn new(zones: usize) -> Self {
+        Reach { listed: vec![vec![Listed::default(); zones]; zones], clients: vec![0; zones], lossy: BTreeMap::new() }
+    }
+
+    /// What a pod in a zone counts for changes.
+    pub fn endpoint_changes(&mut self, zone: ZoneId, before: Standing, after: Standing) {
+        let change = |level: &mut u64, before: bool, after: bool| {
+            *level = *level + u64::from(after) - u64::from(before);
+        };
+        change(&mut self.clients[zone.index()], before.is_client, after.is_client);
+        for (client, listed) in (0..).map(ZoneId).zip(&mut self.listed) {
+            let (was, is) = (before.is_listed_in(client), after.is_listed_in(client));
+            let listed = &mut listed[zone.index()];
+            change(&mut listed.all, was, is);
+            change(&mut listed.answering, was && before.answers, is && after.answers);
+        }
+    }
+
+    /// Packet loss fails this share of the new connections to a pod. Returns whether that is news.
+    pub fn link_changes(&mut self, pod: PodId, (zone, standing): (ZoneId, Standing), failing: f64) -> bool {
+        let after = (failing > 0.0 && standing.answers).then_some((zone, standing, (failing * PARTS) as u64));
+        let before = match after {
+            Some(after) => self.lossy.insert(pod, after),
+            None => self.lossy.remove(&pod),
+        };
+        if before == after {
+            return false;
+        }
+        for (client, listed) in (0..).map(ZoneId).zip(&mut self.listed) {
+            if let Some((zone, _, parts)) = before.filter(|(_, standing, _)| standing.is_listed_in(client)) {
+                listed[zone.index()].lossy -= parts;
+            }
+            if let Some((zone, _, parts)) = after.filter(|(_, standing, _)| standing.is_listed_in(client)) {
+                listed[zone.index()].lossy += parts;
+            }
+        }
+        true
+    }
+
+    /// Zones reach each other as this says.
+    pub fn ways_change(&mut self, reaches: impl Fn(ZoneId, ZoneId) -> bool) {
+        for (client, row) in (0..).map(ZoneId).zip(&mut self.listed) {
+            for (zone, listed) in (0..).map(ZoneId).zip(row) {
+                listed.is_out_of_reach = !reaches(client, zone);
+            }
+        }
+    }
+
+    /// The chance that a new connection fails; `None` where nobody is there to open one.
+    pub fn failing(&self) -> Option<f64> {
+        let clients: u64 = self.clients.iter().sum();
+        let failing = |(clients, listed): (&u64, &Vec<Listed>)| *clients as f64 * failing_of(listed);
+        let failing: f64 = self.clients.iter().zip(&self.listed).map(failing).sum();
+        (clients > 0).then(|| failing / clients as f64)
+    }
+}
+
+/// The chance that a connection of a client fails which has these endpoints; it does if there are none.
+fn failing_of(listed: &[Listed]) -> f64 {
+    let all: u64 = listed.iter().map(|listed| listed.all).sum();
+    let reached = listed.iter().filter(|listed| !listed.is_out_of_reach);
+    let connecting: f64 = reached.map(|listed| listed.answering as f64 - listed.lossy as f64 / PARTS).sum();
+    if all == 0 { 1.0 } else { (all as f64 - connecting) / all as f64 }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::cluster::pod::ZoneSet;
+
+    const SERVES: Standing = Standing {
+        pending: false,
+        listed: true,
+        serving: true,
+        answers: true,
+        is_client: true,
+        outdated: ZoneSet::NONE,
+    };
+
+    fn two_pods_in_each_of_three_zones() -> Reach {
+        let mut reach = Reach::new(3);
+        for pod in 0..6 {
+            reach.endpoint_changes(ZoneId(pod % 3), Standing::default(), SERVES);
+        }
+        reach
+    }
+
+    #[test]
+    fn without_a_cut_what_fails_is_the_share_of_dead_endpoints() {
+        let mut reach = two_pods_in_each_of_three_zones();
+        assert_eq!(reach.failing(), Some(0.0));
+        let dead = Standing { answers: false, serving: false, is_client: false, ..SERVES };
+        reach.endpoint_changes(ZoneId(0), SERVES, dead);
+        assert!((reach.failing().expect("five clients") - 1.0 / 6.0).abs() < 1e-12);
+        assert_eq!(Reach::new(3).failing(), None);
+    }
+
+    #[test]
+    fn endpoints_beyond_a_cut_fail_connections_until_they_are_removed() {
+        let mut reach = two_pods_in_each_of_three_zones();
+        let is_a = |zone: ZoneId| zone == ZoneId(0);
+        reach.ways_change(|from, to| is_a(from) == is_a(to));
+        let cut_off = Standing { serving: false, is_client: false, ..SERVES };
+        (0..2).for_each(|_| reach.endpoint_changes(ZoneId(0), SERVES, cut_off));
+        assert!((reach.failing().expect("clients") - 1.0 / 3.0).abs() < 1e-12);
+        // The kube-proxies of zone a do not hear of the removal, but have no clients that count.
+        let removed = Standing { listed: false, outdated: ZoneSet::NONE.with(ZoneId(0)), ..cut_off };
+        (0..2).for_each(|_| reach.endpoint_changes(ZoneId(0), cut_off, removed));
+        assert_eq!(reach.failing(), Some(0.0));
+    }
+
+    #[test]
+    fn a_lossy_endpoint_fails_its_share_of_connections() {
+        let mut reach = two_pods_in_each_of_three_zones();
+        reach.link_changes(PodId(0), (ZoneId(0), SERVES), 0.75);
+        assert_eq!(reach.failing(), Some(0.125));
+        reach.link_changes(PodId(0), (ZoneId(0), SERVES), 0.0);
+        assert_eq!(reach.failing(), Some(0.0));
+    }
+}

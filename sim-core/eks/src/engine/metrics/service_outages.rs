@@ -1,0 +1,313 @@
+//! How long each service is down or degraded. A change of a pod costs a few additions, and no series is kept.
+//!
+//! A service is *down* while it wants replicas and none serves. It is *degraded* from the loss of a replica until as many
+//! serve as before. Scaling up and rolling updates lose no replica in this sense, unless they take the service down.
+
+use crate::engine::controllers::deployment::Deployment;
+use crate::ids::{DeploymentId, NodeId};
+use crate::measures::{count, time};
+use crate::model::Model;
+use crate::objects::MonitoredService;
+use crate::plan::ZoneId;
+use crate::record::{
+    DEGRADED, DOWNTIME, LostReplica, REPLICATED_DOWNTIME, ReplicaLoss, SERVICES_DOWN, ServiceImpact, ServiceOutage,
+    WORKLOADS_TOLD, service_measures_of,
+};
+use sim_kernel::{SimDuration, SimTime};
+use sim_study::Measure;
+use std::sync::Arc;
+
+/// Outages that are kept of one service, and lost replicas that are kept of one outage.
+const KEPT: usize = 8;
+/// Degraded periods that are kept of one service. A node group update causes one for each node.
+const PERIODS_KEPT: usize = 16;
+
+/// A pod that stops serving.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Loss {
+    pub workload: DeploymentId,
+    pub node: NodeId,
+    pub zone: ZoneId,
+    pub at: SimTime,
+    pub how: ReplicaLoss,
+    pub event: Option<u32>,
+    /// Whether its replacement is Ready, and only has to reach the endpoints.
+    pub has_successor: bool,
+}
+
+/// The downtime of all services of a run.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Outages {
+    services: Arc<[MonitoredService]>,
+    /// By workload: the indices of its services.
+    services_of: Arc<[Vec<usize>]>,
+    trackers: Vec<Tracker>,
+    window: Window,
+}
+
+/// What the metrics of a run say of its services.
+pub(crate) struct OutageResults {
+    /// The metrics of all services together.
+    pub totals: Vec<Measure>,
+    /// Those of single services.
+    pub named: Vec<Measure>,
+    pub unfinished: Vec<String>,
+    pub impacts: Vec<ServiceImpact>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Window {
+    /// The end of the warm-up, or an earlier first step.
+    counted_from: SimTime,
+    /// From when a service that has not started counts as down; `None` while the cluster is being created.
+    expected_by: Option<SimTime>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Replicas {
+    wanted: u32,
+    serving: u32,
+    /// Serving pods, without those beyond what their workload wants.
+    met: u32,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+enum Phase {
+    /// It serves, or wants no replica.
+    #[default]
+    Up,
+    /// It waits for its first pod.
+    Starting(SimTime),
+    /// It has lost its last pod.
+    Down(SimTime),
+}
+
+#[derive(Clone, Debug)]
+struct Outage {
+    from: SimTime,
+    until: SimTime,
+    never_served: bool,
+    replicas: u32,
+    lost: Vec<Loss>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Tracker {
+    now: Replicas,
+    phase: Phase,
+    /// The replicas that it wanted when its phase began.
+    wanted_then: u32,
+    /// Since when it is degraded, and how many replicas served before.
+    degraded_since: Option<(SimTime, u32)>,
+    /// The replicas that it wanted when it was first degraded.
+    first_wanted: Option<u32>,
+    /// Its latest losses since it was last whole.
+    lost: Vec<Loss>,
+    down: SimDuration,
+    degraded: SimDuration,
+    outages: Vec<Outage>,
+    degraded_periods: Vec<(SimTime, SimTime)>,
+}
+
+impl Outages {
+    /// Starts from the pods of a cluster at time zero.
+    pub fn new(model: &Model, deployments: &[Deployment]) -> Outages {
+        let services = model.monitored_services();
+        let mut services_of = vec![Vec::new(); deployments.len()];
+        for (index, service) in services.iter().enumerate() {
+            service.workloads.iter().for_each(|workload| services_of[*workload].push(index));
+        }
+        let (warm, first_step) = (SimTime::ZERO + model.warm_up, model.objects.first_step(model));
+        let window = Window {
+            counted_from: first_step.map_or(warm, |first| first.min(warm)),
+            expected_by: model.creation.is_none().then(|| first_step.unwrap_or(warm)),
+        };
+        let mut trackers = vec![Tracker::default(); services.len()];
+        for (tracker, service) in trackers.iter_mut().zip(&services) {
+            tracker.update(SimTime::ZERO, Replicas::of(service, deployments), None, window);
+        }
+        Outages { services: services.into(), services_of: services_of.into(), trackers, window }
+    }
+
+    /// A workload wants or serves with another number of pods.
+    pub fn update(&mut self, now: SimTime, workload: DeploymentId, deployments: &[Deployment], loss: Option<Loss>) {
+        for &index in self.services_of.get(workload.index()).into_iter().flatten() {
+            self.trackers[index].update(now, Replicas::of(&self.services[index], deployments), loss, self.window);
+        }
+    }
+
+    /// The results of a run that ends at `end`.
+    pub fn results(&self, model: &Model, end: SimTime) -> OutageResults {
+        let mut results =
+            OutageResults { totals: Vec::new(), named: Vec::new(), unfinished: Vec::new(), impacts: Vec::new() };
+        for (service, tracker) in self.services.iter().zip(&self.trackers) {
+            let impact = tracker.clone().finish(service, model, end, self.window);
+            let names = service_measures_of(&service.metric_name);
+            let has_objective = model.objectives.iter().any(|objective| names.contains(&objective.measure));
+            if has_objective || self.services.len() <= WORKLOADS_TOLD {
+                let values = [(impact.down, impact.is_down_at_end), (impact.degraded, impact.is_degraded_at_end)];
+                for (name, (value, is_unfinished)) in names.into_iter().zip(values) {
+                    results.unfinished.extend(is_unfinished.then(|| name.clone()));
+                    results.named.push(time(name, Some(value)));
+                }
+            }
+            if impact.degraded > SimDuration::ZERO && (impact.is_service || has_objective) {
+                results.impacts.push(impact);
+            }
+        }
+        results.add_totals();
+        results
+    }
+}
+
+impl OutageResults {
+    fn add_totals(&mut self) {
+        let services = || self.impacts.iter().filter(|impact| impact.is_service);
+        let down = |impact: &ServiceImpact| (impact.down, impact.is_down_at_end);
+        let times: [(&str, Vec<(SimDuration, bool)>); 3] = [
+            (DOWNTIME, services().map(down).collect()),
+            (REPLICATED_DOWNTIME, services().filter(|impact| impact.replicas > 1).map(down).collect()),
+            (DEGRADED, services().map(|impact| (impact.degraded, impact.is_degraded_at_end)).collect()),
+        ];
+        let services_down = services().filter(|impact| impact.down > SimDuration::ZERO).count();
+        for (name, each) in times {
+            let longest = each.iter().map(|(time, _)| *time).max().unwrap_or(SimDuration::ZERO);
+            self.totals.push(time(name, Some(longest)));
+            self.unfinished.extend(each.iter().any(|(_, is_unfinished)| *is_unfinished).then(|| name.to_owned()));
+        }
+        self.totals.push(count(SERVICES_DOWN, services_down as u64));
+    }
+}
+
+impl Replicas {
+    fn of(service: &MonitoredService, deployments: &[Deployment]) -> Replicas {
+        let mut sum = Replicas::default();
+        for deployment in service.workloads.iter().map(|workload| &deployments[*workload]) {
+            sum.wanted = sum.wanted.saturating_add(deployment.wanted());
+            sum.serving += deployment.serving;
+            sum.met += deployment.serving.min(deployment.wanted());
+        }
+        sum
+    }
+}
+
+impl Tracker {
+    fn update(&mut self, at: SimTime, now: Replicas, loss: Option<Loss>, window: Window) {
+        let before = std::mem::replace(&mut self.now, now);
+        let is_unserved = now.wanted > 0 && now.serving == 0;
+        let loss = loss.filter(|loss| !loss.has_successor && (now.met < before.met || is_unserved));
+        if let Some(loss) = loss {
+            self.lost.push(loss);
+            let outdated = self.lost.len().saturating_sub(KEPT.min(now.wanted as usize));
+            self.lost.drain(..outdated);
+            if is_unserved || loss.how != ReplicaLoss::Replaced {
+                self.begin_degraded(at, before.met.max(1));
+            }
+        }
+        match (self.phase, is_unserved) {
+            (Phase::Up, true) => {
+                self.phase = if loss.is_some() { Phase::Down(at) } else { Phase::Starting(at) };
+                self.wanted_then = now.wanted;
+            }
+            (_, false) => self.end_outage(at, false, window),
+            (_, true) => {}
+        }
+        if self.degraded_since.is_some_and(|(_, served)| !is_unserved && now.met >= served.min(now.wanted)) {
+            self.end_degraded(at, window);
+        }
+        if now.met >= now.wanted {
+            self.lost.clear();
+        }
+    }
+
+    fn begin_degraded(&mut self, at: SimTime, served: u32) {
+        self.degraded_since.get_or_insert((at, served));
+        self.first_wanted.get_or_insert(self.now.wanted);
+    }
+
+    fn end_degraded(&mut self, at: SimTime, window: Window) {
+        let since = self.degraded_since.take().map(|(since, _)| since.max(window.counted_from));
+        let Some(from) = since.filter(|from| *from < at) else { return };
+        self.degraded += at - from;
+        let periods = &mut self.degraded_periods;
+        periods.push((from, at));
+        if periods.len() > PERIODS_KEPT {
+            let shortest = (0..PERIODS_KEPT).min_by_key(|index| periods[*index].1 - periods[*index].0);
+            periods.remove(shortest.unwrap_or(0));
+        }
+    }
+
+    /// A start is no outage, unless the service had not started by the first fault, or has not at the end of the run.
+    fn end_outage(&mut self, at: SimTime, is_end_of_run: bool, window: Window) {
+        let (from, never_served) = match std::mem::take(&mut self.phase) {
+            Phase::Up => return,
+            Phase::Down(since) => (since.max(window.counted_from), false),
+            Phase::Starting(since) => {
+                match window.expected_by.filter(|expected| since < *expected || since == SimTime::ZERO) {
+                    Some(expected) if expected < at => (expected, true),
+                    _ if is_end_of_run => (since.max(window.counted_from), true),
+                    _ => return,
+                }
+            }
+        };
+        if at <= from {
+            return;
+        }
+        self.down += at - from;
+        if self.degraded_since.is_none() {
+            self.degraded += at - from;
+        }
+        let lost = if never_served { Vec::new() } else { self.lost.clone() };
+        self.outages.push(Outage { from, until: at, never_served, replicas: self.wanted_then, lost });
+        if self.outages.len() > KEPT {
+            let shortest = (0..KEPT).min_by_key(|index| self.outages[*index].length());
+            self.outages.remove(shortest.unwrap_or(0));
+        }
+    }
+
+    fn finish(mut self, service: &MonitoredService, model: &Model, end: SimTime, window: Window) -> ServiceImpact {
+        let is_down_at_end = !matches!(self.phase, Phase::Up);
+        let is_degraded_at_end = is_down_at_end || self.degraded_since.is_some();
+        self.end_outage(end, true, window);
+        self.end_degraded(end, window);
+        let longest = self.outages.iter().max_by_key(|outage| outage.length());
+        let named = |outage: &Outage| ServiceOutage {
+            from: outage.from,
+            until: (outage.until < end || !is_down_at_end).then_some(outage.until),
+            never_served: outage.never_served,
+            lost: outage.lost.iter().map(|loss| loss.named(model)).collect(),
+        };
+        ServiceImpact {
+            service: service.name.clone(),
+            metric_name: service.metric_name.clone(),
+            workloads: service.workloads.iter().map(|workload| model.workload_full_name(*workload)).collect(),
+            replicas: longest.map(|outage| outage.replicas).or(self.first_wanted).unwrap_or(self.now.wanted),
+            is_service: service.is_service,
+            down: self.down,
+            degraded: self.degraded,
+            is_down_at_end,
+            is_degraded_at_end,
+            outages: self.outages.iter().map(named).collect(),
+            degraded_periods: self.degraded_periods,
+        }
+    }
+}
+
+impl Outage {
+    fn length(&self) -> SimDuration {
+        self.until - self.from
+    }
+}
+
+impl Loss {
+    fn named(&self, model: &Model) -> LostReplica {
+        LostReplica {
+            workload: model.workload_full_name(self.workload.index()),
+            node: self.node.0,
+            zone: model.cluster.zones[self.zone.index()].name.clone(),
+            at: self.at,
+            how: self.how,
+            event: self.event,
+        }
+    }
+}

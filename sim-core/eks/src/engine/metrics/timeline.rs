@@ -1,0 +1,316 @@
+//! The timeline: what happened, to which objects, and because of what. Equal events under one cause are counted, not listed.
+
+use crate::api_op::ClientClass;
+pub use crate::cause::{Cause, FactId};
+use crate::ids::{DeploymentId, GroupId, NodeId};
+use crate::plan::{Plan, ZoneId};
+use crate::record::{EventDetails, EventKind, Fact, Record, Weight};
+use sim_kernel::SimTime;
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+
+/// The objects that an event is about. Events of one kind and cause are counted together if these are equal.
+///
+/// It converts from the id of an object, from `()` for none, and from a `u64` key.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Involved {
+    key: u64,
+    workload: Option<DeploymentId>,
+    node: Option<NodeId>,
+    group: Option<GroupId>,
+    zone: Option<ZoneId>,
+    client: Option<ClientClass>,
+    is_scale_in: bool,
+}
+
+impl Involved {
+    /// Adds a zone.
+    pub(crate) fn in_zone(self, zone: impl Into<Option<ZoneId>>) -> Involved {
+        Involved { zone: zone.into(), ..self }
+    }
+
+    /// Says whether the object is scaled in rather than out.
+    pub(crate) fn scaling_in(self, is_scale_in: bool) -> Involved {
+        Involved { is_scale_in, ..self }
+    }
+
+    /// Adds a number that keeps events about the same objects apart. It is not reported.
+    pub(crate) fn with_key(self, key: u64) -> Involved {
+        Involved { key, ..self }
+    }
+}
+
+macro_rules! involved_from {
+    ($($field:ident: $id:ty),+) => {$(
+        impl From<$id> for Involved {
+            fn from(id: $id) -> Involved {
+                Involved { $field: Some(id), ..Involved::default() }
+            }
+        }
+    )+};
+}
+
+involved_from!(workload: DeploymentId, node: NodeId, group: GroupId, zone: ZoneId, client: ClientClass);
+
+impl From<u64> for Involved {
+    fn from(key: u64) -> Involved {
+        Involved::default().with_key(key)
+    }
+}
+
+impl From<()> for Involved {
+    fn from((): ()) -> Involved {
+        Involved::default()
+    }
+}
+
+/// The text of an event, and the reason that a component gave for it.
+#[derive(Clone, Debug)]
+pub(crate) struct Message {
+    text: String,
+    values: Values,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Values {
+    reason: Option<String>,
+    nat_gateway: Option<ZoneId>,
+}
+
+impl Message {
+    /// Adds the reason that reports quote, such as the scheduler's `0/6 nodes are available: ...`.
+    pub(crate) fn with_reason(mut self, reason: impl Into<String>) -> Message {
+        self.values.reason = Some(reason.into());
+        self
+    }
+
+    /// Adds the zone of the failed NAT gateway that blocked a request, if one did.
+    pub(crate) fn with_nat_gateway(mut self, zone: Option<ZoneId>) -> Message {
+        self.values.nat_gateway = zone;
+        self
+    }
+}
+
+impl From<String> for Message {
+    fn from(text: String) -> Message {
+        Message { text, values: Values::default() }
+    }
+}
+
+/// What makes events equal. The name of the kind comes last because it is the slowest to compare.
+type Identity = (Cause, Involved, &'static str);
+
+/// The events of a run.
+#[derive(Clone, Debug, Default)]
+pub struct Timeline {
+    off: bool,
+    facts: Vec<Fact>,
+    /// The objects and values of each event.
+    details: Vec<(Involved, Values)>,
+    last_of: BTreeMap<Identity, FactId>,
+    dropped: u64,
+}
+
+impl Timeline {
+    /// A timeline that keeps facts, or none at all.
+    pub fn new(off: bool) -> Self {
+        Timeline { off, ..Timeline::default() }
+    }
+
+    /// Records an event. A repeat with the same kind, objects and cause is counted with the first, and its message is
+    /// not built. A milestone ([`Weight::Turn`] or above) with a different text is a new event.
+    pub(crate) fn record<M: Into<Message>>(
+        &mut self,
+        now: SimTime,
+        weight: Weight,
+        cause: Cause,
+        kind: EventKind,
+        involved: impl Into<Involved>,
+        message: impl FnOnce() -> M,
+    ) -> Cause {
+        self.add(now, weight, (cause, involved.into(), kind.name()), message)
+    }
+
+    /// Records an event of any kind, without objects. One of the same kind, subject and cause is counted with the first.
+    ///
+    /// `kind` is a short constant such as `node/not-ready`; `subject` tells those of a kind apart (a zone, a member).
+    pub fn note(
+        &mut self,
+        now: SimTime,
+        weight: Weight,
+        cause: Cause,
+        kind: &'static str,
+        subject: u64,
+        text: impl FnOnce() -> String,
+    ) -> Cause {
+        self.add(now, weight, (cause, subject.into(), kind), text)
+    }
+
+    fn add<M: Into<Message>>(
+        &mut self,
+        now: SimTime,
+        weight: Weight,
+        identity: Identity,
+        message: impl FnOnce() -> M,
+    ) -> Cause {
+        match self.count_repeat(now, weight, identity) {
+            ControlFlow::Break(counted) => counted,
+            ControlFlow::Continue(known) => Some(self.push(now, weight, identity, known, message().into())),
+        }
+    }
+
+    /// Handles an event that needs no message. Otherwise continues with the last event of the same identity.
+    fn count_repeat(&mut self, now: SimTime, weight: Weight, identity: Identity) -> ControlFlow<Cause, Option<FactId>> {
+        if self.off {
+            return ControlFlow::Break(None);
+        }
+        let is_full = self.facts.len() >= Record::FACTS_MAX;
+        match self.last_of.get(&identity).copied() {
+            Some(known) if weight < Weight::Turn || is_full => ControlFlow::Break(Some(self.count(now, known))),
+            None if is_full => {
+                self.dropped += 1;
+                ControlFlow::Break(identity.0)
+            }
+            known => ControlFlow::Continue(known),
+        }
+    }
+
+    fn push(
+        &mut self,
+        now: SimTime,
+        weight: Weight,
+        identity: Identity,
+        known: Option<FactId>,
+        message: Message,
+    ) -> FactId {
+        let Message { text, values } = message;
+        if let Some(known) = known.filter(|known| self.facts[known.index() as usize].text == text) {
+            return self.count(now, known);
+        }
+        let (cause, involved, kind) = identity;
+        let (id, cause) = (self.facts.len() as u32, cause.map(FactId::index));
+        self.facts.push(Fact { id, cause, first: now, last: now, count: 1, kind: kind.to_owned(), text, weight });
+        self.details.push((involved, values));
+        self.last_of.insert(identity, FactId::at(id));
+        FactId::at(id)
+    }
+
+    fn count(&mut self, now: SimTime, known: FactId) -> FactId {
+        let fact = &mut self.facts[known.index() as usize];
+        fact.count += 1;
+        fact.last = now;
+        known
+    }
+
+    /// When the newest fact first happened.
+    pub(crate) fn newest(&self) -> SimTime {
+        self.facts.last().map_or(SimTime::ZERO, |fact| fact.first)
+    }
+
+    /// The number of facts so far.
+    pub(crate) fn count_of_facts(&self) -> usize {
+        self.facts.len()
+    }
+
+    /// The events so far, in the order of their first occurrence.
+    pub(crate) fn events(&self) -> &[Fact] {
+        &self.facts
+    }
+
+    /// The fact at an index, if there is one yet.
+    pub(crate) fn fact_at(&self, index: usize) -> Cause {
+        self.facts.get(index).map(|fact| FactId::at(fact.id))
+    }
+
+    /// The weight of the latest event of one of these kinds about an object.
+    pub(crate) fn latest_weight(&self, involved: impl Into<Involved>, kinds: &[EventKind]) -> Option<Weight> {
+        let names: Vec<&str> = kinds.iter().map(|kind| kind.name()).collect();
+        self.latest_weight_by_name(involved.into(), &names)
+    }
+
+    /// The weight of the latest event of one of these kinds that [`Timeline::note`] recorded about a subject.
+    pub fn weight_of_latest(&self, subject: u64, kinds: &[&str]) -> Option<Weight> {
+        self.latest_weight_by_name(subject.into(), kinds)
+    }
+
+    fn latest_weight_by_name(&self, involved: Involved, kinds: &[&str]) -> Option<Weight> {
+        let all = self.last_of.iter().filter(|((_, of, kind), _)| *of == involved && kinds.contains(kind));
+        let latest = all.map(|(_, id)| *id).max_by_key(|id| (self.facts[id.index() as usize].last, *id))?;
+        Some(self.facts[latest.index() as usize].weight)
+    }
+
+    /// The objects and reasons of the events that have any, with the names that the plan gives them.
+    pub(crate) fn details(&self, plan: &Plan) -> Vec<EventDetails> {
+        let zone_name = |zone: ZoneId| plan.cluster.zones[zone.index()].name.clone();
+        let named = (0..).zip(&self.details).map(|(id, (involved, values))| EventDetails {
+            id,
+            workload: involved.workload.map(|workload| plan.workload_full_name(workload.index())),
+            node: involved.node.map(|node| node.0),
+            node_group: involved
+                .group
+                .and_then(|group| plan.cluster.node_groups.get(group.index()))
+                .map(|group| group.name.clone()),
+            zone: involved.zone.map(zone_name),
+            client: involved.client.map(|class| class.name().to_owned()),
+            reason: values.reason.clone(),
+            is_scale_in: involved.is_scale_in,
+            nat_gateway: values.nat_gateway.map(zone_name),
+        });
+        named.filter(|details| *details != EventDetails { id: details.id, ..EventDetails::default() }).collect()
+    }
+
+    /// The facts in the order of their first occurrence, and how many did not fit.
+    pub fn into_facts(self) -> (Vec<Fact>, u64) {
+        (self.facts, self.dropped)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sim_kernel::SimDuration;
+
+    #[test]
+    fn equal_facts_under_one_cause_are_counted() {
+        let mut timeline = Timeline::new(false);
+        let power = timeline.note(SimTime::ZERO, Weight::Turn, None, "zone/dark", 0, || "zone a lost power".to_owned());
+        for second in 1..=3 {
+            let now = SimTime::ZERO + SimDuration::from_secs(second);
+            timeline.note(now, Weight::Step, power, "node/not-ready", 0, || "node NotReady".to_owned());
+        }
+        timeline.note(SimTime::ZERO, Weight::Step, None, "node/not-ready", 0, || "node NotReady".to_owned());
+        let (facts, dropped) = timeline.into_facts();
+        assert_eq!(
+            facts.iter().map(|fact| (fact.count, fact.cause)).collect::<Vec<_>>(),
+            [(1, None), (3, Some(0)), (1, None)]
+        );
+        assert_eq!((facts[1].last.as_nanos(), dropped), (3_000_000_000, 0));
+    }
+
+    #[test]
+    fn the_latest_fact_of_a_subject_has_its_weight() {
+        let mut timeline = Timeline::new(false);
+        let kinds = ["zone/full", "zone/partial"];
+        for (second, weight, subject, kind) in
+            [(1, Weight::Step, 0, kinds[0]), (2, Weight::Detail, 0, kinds[1]), (3, Weight::Turn, 1, kinds[0])]
+        {
+            let now = SimTime::ZERO + SimDuration::from_secs(second);
+            timeline.note(now, weight, None, kind, subject, || kind.to_owned());
+        }
+        assert_eq!(
+            [0, 1, 2].map(|zone| timeline.weight_of_latest(zone, &kinds)),
+            [Some(Weight::Detail), Some(Weight::Turn), None]
+        );
+    }
+
+    #[test]
+    fn a_turn_with_other_numbers_is_another_fact() {
+        let mut timeline = Timeline::new(false);
+        for nodes in [6, 6, 9] {
+            timeline.note(SimTime::ZERO, Weight::Turn, None, "group/scaled", 0, || format!("{nodes} nodes are wanted"));
+        }
+        let (facts, _) = timeline.into_facts();
+        let told: Vec<_> = facts.iter().map(|fact| (fact.text.as_str(), fact.count)).collect();
+        assert_eq!(told, [("6 nodes are wanted", 2), ("9 nodes are wanted", 1)]);
+    }
+}

@@ -1,0 +1,257 @@
+//! What became of the requests of applications: measures, series and failures from the stream's counts.
+
+use super::Probes;
+use super::servers::{Circumstances, joined};
+use crate::cause::FactId;
+use crate::engine::conservation::Balance;
+use crate::measures::measure;
+use crate::measures::traffic::TOTAL;
+use crate::model::Model;
+use crate::plan::Plan;
+use crate::record::{FailedRequests, RequestDetails, RunPhase, request_measures, senders};
+use sim_kernel::{SimDuration, SimTime};
+use sim_study::{Measure, Series, Unit};
+use sim_traffic::{Counts, Flow, Traffic};
+use std::ops::Range;
+
+/// What a record tells of traffic.
+#[derive(Default)]
+pub(crate) struct TrafficResults {
+    pub measures: Vec<Measure>,
+    /// The measures of bursts that were not over at the end.
+    pub unfinished: Vec<String>,
+    pub series: Vec<Series>,
+    pub failed: Vec<FailedRequests>,
+    /// Without the parts about the Kubernetes API.
+    pub details: RequestDetails,
+}
+
+impl TrafficResults {
+    /// The results of a run that ends at `end`. The flows are those of the plan's sources, then those of the calls of
+    /// [`Model::full_traffic`].
+    /// No server or target has changed since `settled`.
+    pub fn of(plan: &Model, stream: &mut Traffic, probes: &Probes, settled: SimTime, end: SimTime) -> Self {
+        let drained = stream.drained_flows(end);
+        let open = |flow: &Flow| flow.windows.iter().map(|all| all.sent - all.answered() - all.failed()).sum();
+        let flows: Vec<(&Flow, u64)> = drained.iter().zip(stream.at(end).flows().iter().map(open)).collect();
+        let traffic = plan.full_traffic();
+        let all = Requests::of(plan, flows[..plan.traffic.sources.len()].iter().copied(), settled, end);
+        let mut results = TrafficResults { series: all.series(), ..TrafficResults::default() };
+        results.measure("traffic", &all);
+        let circumstances = Circumstances {
+            servers: &probes.servers,
+            flows: &drained,
+            window: plan.window(),
+            counted: all.counted.clone(),
+            phases: RunPhase::ALL.into_iter().filter_map(|phase| Some((phase, all.phase(phase.name())?))).collect(),
+            sync_period: plan.parameters.server.sync_period,
+            quiet_time: plan.parameters.app_client.quiet_time,
+        };
+        for (index, (sender, &(flow, open))) in senders(&traffic).zip(&flows).enumerate() {
+            let requests = Requests::of(plan, [(flow, open)], settled, end);
+            results.measure(&sender, &requests);
+            results.add_details(&circumstances, index, &requests);
+            results.failed.extend(requests.total.losses.iter().map(|loss| {
+                FailedRequests {
+                    sender: sender.clone(),
+                    to: flow.service.index(),
+                    at: loss.failure.at.index(),
+                    cause: loss.failure.cause,
+                    symptom: loss.failure.symptom,
+                    count: loss.count,
+                    first: loss.first,
+                    last: loss.last,
+                    fact: probes
+                        .bursts
+                        .get(index)
+                        .and_then(|seen| seen.fact((loss.failure.cause, loss.failure.at)))
+                        .map(FactId::index),
+                }
+            }));
+        }
+        for (index, server) in traffic.addressed_servers() {
+            let own = flows.iter().copied().filter(|(flow, _)| flow.service.index() == index);
+            results.measure(&format!("service.{}", server.name), &Requests::of(plan, own, settled, end));
+        }
+        results
+    }
+
+    /// Adds the circumstances of a flow's requests, before its failures are added.
+    fn add_details(&mut self, circumstances: &Circumstances<'_>, sender: usize, requests: &Requests<'_>) {
+        let metrics = || requests.plan.objectives.iter().map(|objective| objective.measure.as_str());
+        // Calls may be hundreds, and their failures reach the sources too.
+        let is_split = sender < requests.plan.traffic.sources.len()
+            || metrics().any(|metric| metric.starts_with("call.") || metric.starts_with("service."));
+        for (index, loss) in (self.failed.len()..).zip(&requests.total.losses) {
+            let episodes = circumstances.episodes(&circumstances.flows[sender], loss.failure, index);
+            self.details.episodes.extend(if is_split { episodes } else { Vec::from_iter(joined(&episodes)) });
+        }
+        let is_named = |phase: &RunPhase| metrics().any(|metric| RunPhase::of_metric(metric) == Some(*phase));
+        let phases = std::iter::once(None).chain(RunPhase::ALL.into_iter().filter(is_named).map(Some));
+        self.details.flows.extend(phases.map(|phase| circumstances.flow(sender, phase)));
+    }
+
+    /// Adds all measures of sources. Of services and calls, which may be hundreds: the main ones, and those with an objective.
+    fn measure(&mut self, whose: &str, requests: &Requests<'_>) {
+        for (place, what) in request_measures().enumerate() {
+            let name = format!("{whose}.{what}");
+            let is_bound = || requests.plan.objectives.iter().any(|objective| objective.measure == name);
+            if whose.starts_with("traffic") || place < TOTAL[0].len() || is_bound() {
+                self.unfinished.extend((what == "error_burst" && requests.longest_burst_lasts()).then(|| name.clone()));
+                self.measures.push(measure(name, requests.value(what)));
+            }
+        }
+    }
+}
+
+/// Conservation of requests and calls; the stream counts those in flight apart.
+pub(crate) fn balance(flows: &[Flow], inside: u64) -> Balance {
+    let all: Counts = flows.iter().flat_map(|flow| &flow.windows).sum();
+    let station = "requests of applications".to_owned();
+    Balance { station, arrived: all.sent, left: all.answered(), refused: 0, lost: all.failed(), inside }
+}
+
+/// The windows that overlap a time.
+pub(crate) fn windows_of(plan: &Plan, from: SimTime, to: SimTime) -> Range<usize> {
+    let window = plan.window().as_nanos();
+    (from.min(to).as_nanos() / window) as usize..to.as_nanos().div_ceil(window) as usize
+}
+
+/// The requests of some flows together, by window.
+struct Requests<'p> {
+    plan: &'p Model,
+    settled: SimTime,
+    end: SimTime,
+    windows: Vec<Counts>,
+    /// The windows after the warm-up, and their sum.
+    counted: Range<usize>,
+    total: Counts,
+    /// How many were open at the end. They are in the windows with the outcome that they had later.
+    open: u64,
+}
+
+impl<'p> Requests<'p> {
+    /// Each flow comes with the number of its requests that were open at the end.
+    fn of<'f>(
+        plan: &'p Model,
+        flows: impl IntoIterator<Item = (&'f Flow, u64)>,
+        settled: SimTime,
+        end: SimTime,
+    ) -> Self {
+        let counted = windows_of(plan, SimTime::ZERO + plan.warm_up, end);
+        let mut windows = vec![Counts::default(); counted.end];
+        let mut open = 0;
+        for (flow, open_at_end) in flows {
+            open += open_at_end;
+            windows.iter_mut().zip(&flow.windows).for_each(|(sum, part)| sum.merge(part));
+        }
+        Requests { plan, settled, end, total: windows[counted.clone()].iter().sum(), windows, counted, open }
+    }
+
+    /// The value of a measure, by the end of its name.
+    fn value(&self, what: &str) -> Option<f64> {
+        match (what, what.rsplit_once('.')) {
+            ("open_at_end", _) => Some(self.open as f64),
+            ("worst_minute", _) => self.worst_minute(),
+            ("error_burst", _) => Some(self.longest_burst().map_or(0.0, |(from, to)| (to - from).as_secs_f64())),
+            (_, Some((what, phase @ ("before" | "during" | "after")))) => {
+                let windows = self.phase(phase).filter(|windows| !windows.is_empty())?;
+                value_of(&self.windows[windows].iter().sum(), what)
+            }
+            _ => value_of(&self.total, what),
+        }
+    }
+
+    /// A fault strikes requests that were sent just before it, so their window counts as "during".
+    fn phase(&self, phase: &str) -> Option<Range<usize>> {
+        let (from, to) = self.plan.disturbance_with_updates_until(self.settled)?;
+        let during = windows_of(self.plan, SimTime::from_nanos(from.as_nanos().saturating_sub(1)), to);
+        let [start, end] = [during.start, during.end].map(|window| window.clamp(self.counted.start, self.counted.end));
+        Some(match phase {
+            "before" => self.counted.start..start,
+            "during" => start..end,
+            _ => end..self.counted.end,
+        })
+    }
+
+    fn worst_minute(&self) -> Option<f64> {
+        let counted = &self.windows[self.counted.clone()];
+        let length = (60.0 / self.plan.window().as_secs_f64()) as usize;
+        let answered = |minute: &[Counts]| {
+            let [answered, failed] =
+                [Counts::answered, Counts::failed].map(|count| minute.iter().map(count).sum::<u64>());
+            share(answered, answered + failed)
+        };
+        counted.windows(length.min(counted.len()).max(1)).filter_map(answered).reduce(f64::min)
+    }
+
+    /// When the first and the last failed request of the longest burst were sent.
+    fn longest_burst(&self) -> Option<(SimTime, SimTime)> {
+        let losses = self.windows[self.counted.clone()].iter().flat_map(|window| &window.losses);
+        let mut bursts: Vec<(SimTime, SimTime)> = losses.map(|loss| (loss.first, loss.last)).collect();
+        bursts.sort_unstable();
+        bursts.dedup_by(|next, burst| {
+            let continues = next.0 < burst.1 + self.plan.parameters.app_client.quiet_time;
+            if continues {
+                burst.1 = burst.1.max(next.1);
+            }
+            continues
+        });
+        bursts.into_iter().max_by_key(|(from, to)| *to - *from)
+    }
+
+    /// Whether that burst reaches the end of the run.
+    fn longest_burst_lasts(&self) -> bool {
+        self.longest_burst().is_some_and(|(_, to)| to + self.plan.parameters.app_client.quiet_time >= self.end)
+    }
+
+    fn series(&self) -> Vec<Series> {
+        let window_s = self.plan.window().as_secs_f64();
+        let series = |(name, what, unit, definition): (&str, &str, Unit, &str)| {
+            let value = |(index, counts): (usize, &Counts)| {
+                let length = (self.end.as_secs_f64() - index as f64 * window_s).min(window_s);
+                value_of(counts, what).map(|value| if unit == Unit::PerSecond { value / length } else { value })
+            };
+            let values = self.windows.iter().enumerate().map(value).collect();
+            Series { name: format!("traffic.{name}"), unit, window_s, values, definition: definition.to_owned() }
+        };
+        let all = [
+            ("availability", "availability", Unit::Share, "Success rate of the requests sent in the window."),
+            (
+                "rate.answered",
+                "answered",
+                Unit::PerSecond,
+                "Successful requests per second, by the time they were sent.",
+            ),
+            ("rate.failed", "failed", Unit::PerSecond, "Failed requests per second, by the time they were sent."),
+            ("latency.p50", "latency.p50", Unit::Seconds, "Median latency of successful requests."),
+            ("latency.p99", "latency.p99", Unit::Seconds, "99th percentile latency of successful requests."),
+        ];
+        all.map(series).into()
+    }
+}
+
+fn value_of(counts: &Counts, what: &str) -> Option<f64> {
+    let latency = |quantile| counts.latencies.quantile(quantile).map(SimDuration::as_secs_f64);
+    match what {
+        "availability" => share(counts.answered(), counts.answered() + counts.failed()),
+        "answered" => Some(counts.answered() as f64),
+        "failed" => Some(counts.failed() as f64),
+        "retries" => Some(counts.retries as f64),
+        "queued" => share(counts.queued, counts.sent + counts.retries),
+        "throttled" => share(counts.throttled, counts.sent + counts.retries),
+        "latency.p50" => latency(0.5),
+        "latency.p95" => latency(0.95),
+        "latency.p99" => latency(0.99),
+        _ => {
+            let kind = what.strip_prefix("failed.").expect("every other row counts a kind of failure");
+            let own =
+                counts.losses.iter().filter(|loss| crate::record::symptom_in_metrics(loss.failure.symptom) == kind);
+            Some(own.map(|loss| loss.count).sum::<u64>() as f64)
+        }
+    }
+}
+
+fn share(part: u64, whole: u64) -> Option<f64> {
+    (whole > 0).then(|| part as f64 / whole as f64)
+}

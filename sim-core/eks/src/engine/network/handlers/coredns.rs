@@ -1,0 +1,159 @@
+//! The queries of all pods to CoreDNS, a window at a time: none of them is an event.
+//!
+//! ```text
+//! ready pods -> names -> queries (search path, both families) -> replicas that are listed -> (the VPC's resolver)
+//!     no answer: asked again after the client's time-out, which is load as well
+//! ```
+
+use crate::engine::faults::handlers::impaired;
+use crate::engine::faults::state::ActiveFault;
+use crate::engine::metrics::coredns::Names;
+use crate::engine::network::coredns::{DnsSettings, Offered, Replica, Served, serve_repeated};
+use crate::engine::network::pod_link::PodLink;
+use crate::engine::world::World;
+use crate::fault::{Effect, Target};
+use crate::ids::PodId;
+use crate::parameters::CorednsParameters;
+use crate::quantity::counted;
+use crate::record::{EventKind, Weight};
+use sim_kernel::{SimDuration, SimTime};
+
+/// What `names` of a second come to as queries.
+pub fn offered(names: f64, parameters: &CorednsParameters) -> Offered {
+    let external = names * parameters.external_share;
+    let families = if parameters.both_families { 2.0 } else { 1.0 };
+    let searched = external * parameters.search_queries as f64;
+    let handed_on = external * parameters.upstream_queries as f64 * (1.0 - parameters.cache_hits);
+    Offered { queries: (names + searched) * families, upstream: handed_on * families }
+}
+
+/// Who can answer the names of a second.
+fn names_by_answer(names: f64, parameters: &CorednsParameters) -> Names {
+    let handed_on = names * parameters.external_share * (1.0 - parameters.cache_hits);
+    Names { answered_here: names - handed_on, handed_on }
+}
+
+/// What a replica and the VPC's resolver can do.
+pub fn dns_settings(parameters: &CorednsParameters) -> DnsSettings {
+    DnsSettings { capacity: parameters.core_rate * parameters.cores, packets: parameters.resolver_packets as f64 }
+}
+
+impl World {
+    /// The replicas of CoreDNS that are listed when the run begins.
+    pub(crate) fn dns_begins(&mut self) {
+        let Some(deployment) = self.network.coredns.deployment() else { return };
+        for (pod, state) in (0..).map(PodId).zip(self.cluster.pods.iter()) {
+            if state.deployment == deployment && state.is_listed() {
+                self.network.coredns.lists(deployment, pod, true);
+            }
+        }
+    }
+
+    /// The parameters of CoreDNS. Without its upstream every packet to the resolver is lost, and its cache soon holds no outside name.
+    fn coredns_now(&self) -> CorednsParameters {
+        let usual = self.plan.parameters.coredns.clone();
+        match self.faults.find(Target::UpstreamDns, Effect::Stop) {
+            Some(_) => CorednsParameters { resolver_packets: 0, cache_hits: 0.0, ..usual },
+            None => usual,
+        }
+    }
+
+    /// The replicas that are listed, and what they make of so many names a second.
+    fn dns_serves(&self, names: f64) -> (Vec<Replica>, Served) {
+        let parameters = &self.coredns_now();
+        let replicas = self.network.coredns.listed().iter().filter_map(|pod| {
+            let state = &self.cluster.pods[pod.index()];
+            Some(Replica { node: state.node?, answers: state.standing().answers })
+        });
+        let replicas: Vec<Replica> = replicas.collect();
+        let (mut first, attempts) = (offered(names, parameters), parameters.client_attempts as u32);
+        first.queries += self.queries_of_traffic();
+        let served = serve_repeated(first, &replicas, &dns_settings(parameters), attempts);
+        (replicas, served.losing(self.link_to_dns().loss))
+    }
+
+    /// What faults do to a query, on average over the replicas that answer. An answer after the client's time-out is lost.
+    pub(crate) fn link_to_dns(&self) -> PodLink {
+        if !self.faults.touch_pods() && self.faults.on(Target::ClusterDns).next().is_none() {
+            return PodLink::default();
+        }
+        let replicas =
+            self.network.coredns.listed().iter().filter(|pod| self.cluster.pods[pod.index()].standing().answers);
+        let links: Vec<PodLink> = replicas.map(|pod| self.with_dns_faults(self.link_of(*pod))).collect();
+        if links.is_empty() {
+            return self.with_dns_faults(PodLink::default());
+        }
+        PodLink {
+            delay: links.iter().map(|link| link.delay).sum::<SimDuration>() / links.len() as u64,
+            loss: links.iter().map(|link| link.loss).sum::<f64>() / links.len() as f64,
+        }
+    }
+
+    fn with_dns_faults(&self, link: PodLink) -> PodLink {
+        let link = self.faults.on(Target::ClusterDns).fold(link, impaired);
+        if link.delay > self.plan.parameters.coredns.client_timeout { PodLink::default().losing(1.0) } else { link }
+    }
+
+    /// The share of look-ups that get an error for an answer.
+    pub(crate) fn dns_errors(&self) -> f64 {
+        let expired = self.serving.as_ref().map_or(0.0, |serving| serving.look_ups.expired);
+        1.0 - (1.0 - expired) * (1.0 - self.faults.errors(Target::ClusterDns))
+    }
+
+    /// The fault by which queries are lost on their way, if any are.
+    fn dns_fault(&self) -> Option<&ActiveFault> {
+        let listed = self.network.coredns.listed();
+        let on_replicas = listed.iter().flat_map(|pod| self.faults_on(*pod));
+        let mut on_the_way = self.faults.on(Target::ClusterDns).chain(on_replicas);
+        let loses = || self.link_to_dns().loss > 0.0 || listed.iter().any(|pod| self.link_of(*pod).is_cut());
+        on_the_way
+            .find(|fault| matches!(fault.effect, Effect::Delay(_) | Effect::Loss(_) | Effect::Partition))
+            .filter(|_| loses())
+    }
+
+    /// What becomes of queries now.
+    pub(crate) fn dns_now(&self) -> Served {
+        let Some(coredns) = self.network.coredns.deployment() else {
+            return Served::default().losing(self.link_to_dns().loss);
+        };
+        let all: u32 = self.cluster.deployments.iter().map(|of| of.serving).sum();
+        let askers = all - self.cluster.deployments[coredns.index()].serving;
+        let names = f64::from(askers) * self.plan.parameters.coredns.names_per_second;
+        self.dns_serves(names.max(1.0)).1
+    }
+
+    /// Once in a window: what CoreDNS made of the queries since the last look.
+    pub(crate) fn look_at_dns(&mut self, now: SimTime) {
+        let Some(coredns) = self.network.coredns.deployment() else { return };
+        let window = self.plan.window().as_nanos(); // its grid: when its first event is depends on what is elided
+        let now = SimTime::from_nanos(now.as_nanos() / window * window);
+        let parameters = &self.coredns_now();
+        let all: u32 = self.cluster.deployments.iter().map(|of| of.serving).sum();
+        let askers = all - self.cluster.deployments[coredns.index()].serving;
+        if askers == 0 {
+            return; // nobody is served who would tell
+        }
+        let names = f64::from(askers) * parameters.names_per_second;
+        let (replicas, served) = self.dns_serves(names);
+        let names = names_by_answer(names, parameters);
+        let (late, errors) = (self.link_to_dns().delay, self.dns_errors());
+        let Some(loses) = self.probes.coredns.look(now, names, served, late, errors) else { return };
+        let living = replicas.iter().filter(|replica| replica.answers).count();
+        let upstream = self.faults.find(Target::UpstreamDns, Effect::Stop).map(|fault| fault.cause);
+        let on_the_way = self.dns_fault().map(|fault| fault.cause);
+        let cause = upstream.or(on_the_way).unwrap_or(self.cluster.deployments[coredns.index()].story);
+        self.probes.timeline.record(now, Weight::Turn, cause, EventKind::DnsLoses, u64::from(loses), || match loses {
+            true if replicas.is_empty() => "DNS queries fail: CoreDNS has no endpoints".to_owned(),
+            true if on_the_way.is_some() => "DNS lookups time out".to_owned(),
+            true if living < replicas.len() => {
+                format!("DNS queries are lost: only {living} of {} CoreDNS endpoints are running", replicas.len())
+            }
+            true if upstream.is_some() => "DNS queries for names outside the cluster fail".to_owned(),
+            true if served.dropped > 0.0 => {
+                "DNS queries are lost: CoreDNS exceeds the VPC resolver's packet limit per network interface".to_owned()
+            }
+            true => format!("DNS queries are lost: CoreDNS is overloaded with {}", counted(living, "replica")),
+            false => "CoreDNS resolves all queries again".to_owned(),
+        });
+    }
+}

@@ -1,0 +1,139 @@
+//! What people change and what fails in the VPC: rules of security groups, NAT gateways, interfaces of EKS, VPC endpoints.
+//!
+//! ```text
+//! rule added:   who dials in vain is heard when its SYN is repeated
+//! rule revoked: open connections stay, new ones are dropped in silence
+//! NAT gone:     what goes through it falls silent -> timers find out; addresses of AWS services cannot be reached
+//! ```
+
+use crate::api_op::{Aim, Caller, Outcome};
+use crate::cause::Cause;
+use crate::engine::event::Future;
+use crate::engine::world::World;
+use crate::fault::Target;
+use crate::plan::{AwsService, Rule, ZoneId};
+use crate::record::{EventKind, Weight};
+use sim_kernel::SimTime;
+
+/// The number of the command with which a tool that deletes the cluster begins.
+const DELETION: u32 = u32::MAX;
+
+impl World {
+    /// A NAT gateway, the interfaces of EKS in a zone or a VPC endpoint stops.
+    pub(crate) fn vpc_part_fails(&mut self, now: SimTime, part: &Target, cause: Cause, future: &mut Future) {
+        self.count_vpc_fault(now, part, true, cause, future);
+        self.ways_in_vpc_change(now, cause, future);
+    }
+
+    /// One of the faults of such a part ends.
+    pub(crate) fn vpc_part_recovers(&mut self, now: SimTime, part: &Target, cause: Cause, future: &mut Future) {
+        self.count_vpc_fault(now, part, false, cause, future);
+        self.nat_may_reroute(now, future);
+        for slot in 0..self.connections.slots() {
+            self.path_returns(now, slot, future);
+        }
+        self.dials_hear(now, future);
+    }
+
+    /// Each part counts its faults, and works while it has none.
+    fn count_vpc_fault(&mut self, now: SimTime, part: &Target, fails: bool, cause: Cause, future: &mut Future) {
+        match *part {
+            Target::NatGateways(zone) => self.nat_gateways_turn(zone, fails),
+            Target::Interfaces(zone) => self.interfaces_of_zone_turn(now, zone, fails, cause, future),
+            Target::VpcEndpoint(service) => self.vpc.endpoint_fails(service, fails),
+            _ => unreachable!("no other target is a part of the VPC"),
+        }
+    }
+
+    fn ways_in_vpc_change(&mut self, now: SimTime, cause: Cause, future: &mut Future) {
+        self.nat_may_reroute(now, future);
+        self.silence_broken(now, cause, future);
+        self.dials_hear(now, future);
+    }
+
+    /// A group has each rule once: what is there already is not added, what is not there is not taken away.
+    pub(crate) fn rule_changes(
+        &mut self,
+        now: SimTime,
+        index: u32,
+        (group, rule, allow): (usize, &Rule, bool),
+        future: &mut Future,
+    ) {
+        let text = self.faults.step(index).description.clone();
+        let cause = self.vpc_turns(now, None, EventKind::VpcChange, u64::from(index), text);
+        let changes = if allow { self.vpc.allow(group, rule.clone()) } else { self.vpc.revoke(group, rule) };
+        if !changes {
+            let what = if allow { "the rule already exists" } else { "the rule does not exist" };
+            let name = self.vpc.network().security_groups[group].name.clone();
+            self.probes.timeline.record(
+                now,
+                Weight::Turn,
+                self.network.vpc_story,
+                EventKind::VpcNoChange,
+                u64::from(index),
+                || format!("security group {name} is unchanged: {what}"),
+            );
+        }
+        if !allow {
+            self.note_locked_out(now);
+        }
+        self.ways_in_vpc_change(now, cause, future);
+    }
+
+    fn nat_gateways_turn(&mut self, zone: Option<ZoneId>, fails: bool) {
+        for nat in 0..self.vpc.network().nat_gateways.len() {
+            let here = self.vpc.network().nat_gateways[nat].zone;
+            if zone.is_none_or(|zone| zone == here) {
+                self.vpc.nat_fails(nat, fails);
+            }
+        }
+    }
+
+    /// A tool that needs the API of Kubernetes deletes the cluster: it drains the nodes first.
+    pub(crate) fn deletes_cluster(&mut self, now: SimTime, client: usize, future: &mut Future) {
+        let first: u32 = self.plan.clients[..client].iter().map(|before| before.count).sum();
+        let name = self.plan.clients[client].name.clone();
+        self.probes.timeline.record(now, Weight::Turn, None, EventKind::ClusterDelete, client as u64, || {
+            format!("{name} starts deleting the cluster, and first lists nodes and workloads through the API server")
+        });
+        self.call(now, Caller::External(first), Aim::List(DELETION), None, future);
+    }
+
+    /// The first command of a tool that deletes the cluster has ended: it goes on, or gives up.
+    pub(crate) fn deletion_answered(&mut self, now: SimTime, client: u32, aim: Aim, outcome: Outcome, cause: Cause) {
+        if aim != Aim::List(DELETION) {
+            return;
+        }
+        let site = self.clients.externals[client as usize].origin.site;
+        let (path, eks) = (self.path_to_endpoint(site), self.path_to_aws(site, AwsService::Eks));
+        let because = match outcome {
+            Outcome::Succeeded => self.network.vpc_story,
+            _ => cause.or(self.closing_story(self.clients.externals[client as usize].origin.site)),
+        };
+        let (kind, text) = match outcome {
+            Outcome::Succeeded if !eks.open => (
+                EventKind::ClusterNotDeleted,
+                format!(
+                    "{} cannot delete the cluster because the EKS API is unreachable: {}",
+                    path.from, eks.decided_by
+                ),
+            ),
+            Outcome::Succeeded => {
+                (EventKind::ClusterDeleted, format!("{} reaches the API server and can delete the cluster", path.from))
+            }
+            _ if path.open => (
+                EventKind::ClusterNotDeleted,
+                format!("{} cannot delete the cluster right now: {}", path.from, outcome.name()),
+            ),
+            _ => (
+                EventKind::ClusterNotDeleted,
+                format!(
+                    "{} cannot delete the cluster: {}. To fix it, {}. Or delete the cluster with the \
+                     console or the AWS CLI, which do not use the cluster endpoint",
+                    path.from, path.decided_by, path.opened_by
+                ),
+            ),
+        };
+        self.probes.timeline.record(now, Weight::Turn, because, kind, u64::from(client), || text);
+    }
+}

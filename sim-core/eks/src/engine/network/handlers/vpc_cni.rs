@@ -1,0 +1,396 @@
+//! Addresses of pods, from their subnet to the pod and back:
+//!
+//! ```text
+//! subnet -> EC2 (throttled, or too few: asked again later) -> the pool of a node -> a pod that starts
+//! pod gone -> its address rests -> free for the next pod of the node -> too many: back to the subnet
+//! no address on its node: the pod stays in ContainerCreating, and its kubelet tries again
+//! ```
+//!
+//! The VPC CNI looks at its pool every few seconds, and so does a kubelet that has a pod without an address. Looks that would
+//! find nothing are left out: whatever changes a pool sets the next one that does something. In an IPv6 cluster addresses
+//! never run short.
+
+use crate::engine::cluster::pod::{Containers, Object};
+use crate::engine::ec2::api::Ec2Action;
+use crate::engine::event::steps::PoolStep;
+use crate::engine::event::{Event, Future};
+use crate::engine::faults::handlers::AwsCall;
+use crate::engine::metrics::timeline::Message;
+use crate::engine::network::vpc::SiteId;
+use crate::engine::network::vpc_cni::{AddressPool, PoolSettings, Want};
+use crate::engine::world::World;
+use crate::ids::{NodeId, PodId};
+use crate::plan::{AwsService, Cluster, Family, ZoneId};
+use crate::record::{EventKind, Weight};
+use sim_kernel::{Purpose, SimDuration, SimTime};
+
+const PHASE: Purpose = Purpose::new("vpc-cni/phase");
+const CALL: Purpose = Purpose::new("vpc-cni/call");
+const RETRY: Purpose = Purpose::new("vpc-cni/retry");
+const SANDBOX: Purpose = Purpose::new("pod/sandbox-retry");
+
+impl World {
+    /// Every node has the addresses that it has had for long, and the subnets have given them.
+    pub(crate) fn address_pools_begin(&mut self, future: &mut Future) {
+        for node in (0..self.cluster.node_count()).map(NodeId) {
+            let subnet = self.subnet_of(node);
+            self.network.interfaces.charge(subnet, 1);
+            if self.cluster.nodes[node.index()].has_network() && self.has_pool(node) {
+                self.pool_is_settled(node, subnet);
+                self.look_at_pool(SimTime::ZERO, node, future);
+            }
+            self.subnet_is_used(subnet);
+        }
+    }
+
+    /// Pods that run have their addresses, whether the subnet has so many or not: the more it lacks, the fewer are warm.
+    fn pool_is_settled(&mut self, node: NodeId, subnet: usize) {
+        let settings = self.pool_settings_of(node);
+        let of = &self.cluster.nodes[node.index()];
+        let with_address =
+            of.pods().iter().copied().filter(|pod| !self.is_in_host_network(&self.cluster.pods[pod.index()]));
+        let pods: Vec<PodId> = with_address.collect();
+        let count = pods.len() as u32;
+        let interfaces = &mut self.network.interfaces;
+        let (mut pool, mut given) =
+            AddressPool::settled(count, &settings, |wanted| interfaces.take_all(subnet, wanted));
+        if given.len() < pods.len() {
+            // What the subnet lacks is in use all the same: the plan says that these pods run.
+            let bare = PoolSettings { warm_ips: 0, minimum_ips: count, ..settings };
+            interfaces.give_back(subnet, pool.addresses_of_subnet(&settings) - 1);
+            (pool, given) = AddressPool::settled(count, &bare, |_| true);
+            interfaces.charge(subnet, pool.addresses_of_subnet(&settings) - 1);
+        }
+        for (pod, eni) in pods.iter().zip(given) {
+            self.cluster.pods[pod.index()].eni = Some(eni);
+        }
+        self.cluster.pools[node.index()] = pool;
+    }
+
+    fn pods_need_addresses(&self) -> bool {
+        self.vpc.network().family == Family::IPv4
+    }
+
+    /// Whether a node gives its pods addresses of a pool.
+    fn has_pool(&self, node: NodeId) -> bool {
+        self.pods_need_addresses() && !self.is_micro_vm(node)
+    }
+
+    fn pool_settings_of(&self, node: NodeId) -> PoolSettings {
+        self.network.pool_settings[self.cluster.nodes[node.index()].offering.index()]
+    }
+
+    fn subnet_of(&self, node: NodeId) -> usize {
+        let of = &self.cluster.nodes[node.index()];
+        subnet_in(&self.plan.cluster, of.group.index(), of.zone)
+    }
+
+    fn subnet_is_used(&mut self, subnet: usize) {
+        self.probes.addresses.subnet_has(self.network.interfaces.free_in(subnet));
+    }
+
+    /// Whether the subnet of a node group, or of a Fargate profile counted after, in a zone has an address for another instance.
+    pub(crate) fn has_address_for_node(&self, group: usize, zone: ZoneId) -> bool {
+        self.network.interfaces.free_in(subnet_in(&self.plan.cluster, group, zone)) > 0
+    }
+
+    /// An instance is launched: its primary interface has an address.
+    pub(crate) fn node_takes_address(&mut self, node: NodeId) {
+        let subnet = self.subnet_of(node);
+        self.network.interfaces.take(subnet, 1);
+        self.subnet_is_used(subnet);
+    }
+
+    /// An instance is terminated: its interfaces go, and all addresses are free.
+    pub(crate) fn node_returns_addresses(&mut self, node: NodeId) {
+        let (subnet, settings) = (self.subnet_of(node), self.pool_settings_of(node));
+        let pool = &mut self.cluster.pools[node.index()];
+        self.network.interfaces.give_back(subnet, pool.addresses_of_subnet(&settings));
+        *pool = AddressPool::new(SimTime::ZERO);
+    }
+
+    /// All pods of an instance have died with it; what EC2 was asked for it has.
+    pub(crate) fn pool_loses_all_pods(&mut self, now: SimTime, node: NodeId) {
+        let settings = self.pool_settings_of(node);
+        let pool = &mut self.cluster.pools[node.index()];
+        if let Some(coming) = pool.coming.take() {
+            pool.gains(now, coming, &settings);
+        }
+        for pod in pool.loses_all_pods() {
+            self.pod_lacks_no_address(pod);
+        }
+    }
+
+    /// The VPC CNI of a node begins: it has asked for its first addresses before it says that the network is up.
+    pub(crate) fn pool_begins(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+        if !self.has_pool(node) {
+            return;
+        }
+        let settings = self.pool_settings_of(node);
+        if let Some(want) = self.cluster.pools[node.index()].wants(now, &settings) {
+            let granted = self.pool_asks(now, node, want);
+            if let Some(granted) = granted {
+                self.cluster.pools[node.index()].gains(now, granted, &settings);
+            }
+        }
+        self.look_at_pool(now, node, future);
+    }
+
+    /// A pod that starts takes an address of its node. Whether there is one, or it needs none.
+    pub(crate) fn pod_takes_address(&mut self, now: SimTime, pod: PodId, node: NodeId, future: &mut Future) -> bool {
+        let state = &self.cluster.pods[pod.index()];
+        if state.eni.is_some() || self.is_in_host_network(state) || !self.has_pool(node) {
+            return true;
+        }
+        let settings = self.pool_settings_of(node);
+        let eni = self.cluster.pools[node.index()].assign(now, &settings);
+        let state = &mut self.cluster.pods[pod.index()];
+        state.eni = eni;
+        match (eni.is_some(), state.lacks_address) {
+            (true, true) => {
+                self.cluster.pools[node.index()].waits_no_more(pod);
+                self.pod_lacks_no_address(pod);
+            }
+            (false, false) => self.pod_lacks_address(now, pod, node),
+            _ => {}
+        }
+        self.look_at_pool(now, node, future);
+        eni.is_some()
+    }
+
+    /// A pod finds no address on its node: its kubelet tries again and again.
+    fn pod_lacks_address(&mut self, now: SimTime, pod: PodId, node: NodeId) {
+        let subnet = self.subnet_of(node);
+        let name = &self.plan.cluster.network.subnets[subnet].name;
+        let cause = self.network.address_stories[subnet];
+        let kept_by =
+            self.probes.timeline.record(now, Weight::Step, cause, EventKind::PodNoAddress, subnet as u64, || {
+                format!("pod is stuck in ContainerCreating: its node in subnet {name} has no free IP address yet")
+            });
+        self.probes.addresses.pod_waits();
+        let state = &mut self.cluster.pods[pod.index()];
+        state.lacks_address = true;
+        state.way.kept_by = kept_by;
+        let (entity, ordinal) = (state.entity(), state.next_draw());
+        let pause = self.plan.parameters.kubelet.sandbox_retry.duration(&mut self.key.draw(SANDBOX, entity, ordinal));
+        self.cluster.pools[node.index()].waits(now, pod, pause);
+    }
+
+    fn pod_lacks_no_address(&mut self, pod: PodId) {
+        self.cluster.pods[pod.index()].lacks_address = false;
+        self.probes.addresses.pod_waits_no_more();
+    }
+
+    /// A pod's containers have stopped, or it is gone: its address rests.
+    pub(crate) fn pod_returns_address(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+        let state = &mut self.cluster.pods[pod.index()];
+        let is_over = state.object() == Object::Gone;
+        let is_stopped = matches!(state.containers(), Containers::Absent | Containers::Stopped);
+        if let Some(node) = state.node.filter(|_| is_over && state.lacks_address) {
+            self.cluster.pools[node.index()].waits_no_more(pod);
+            self.pod_lacks_no_address(pod);
+        }
+        let state = &mut self.cluster.pods[pod.index()];
+        let Some(node) = state.node.filter(|_| is_over || is_stopped) else { return };
+        let Some(eni) = state.eni.take() else { return };
+        let settings = self.pool_settings_of(node);
+        self.cluster.pools[node.index()].unassign(now, eni, &settings);
+        self.look_at_pool(now, node, future);
+    }
+
+    /// A pool has changed: the next look that will find something to do is set, and the next try that will find an address.
+    fn look_at_pool(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+        self.await_turn(now, node, future);
+        let state = &self.cluster.nodes[node.index()];
+        let (life, has_network) = (state.life(), state.has_network());
+        let settings = self.pool_settings_of(node);
+        let pool = &mut self.cluster.pools[node.index()];
+        self.probes.addresses.node_holds(pool.addresses_of_subnet(&settings));
+        let Some(due) = pool.due(now, &settings).filter(|_| has_network) else { return };
+        if pool.alarm.is_some_and(|alarm| alarm > now && alarm <= due) {
+            return;
+        }
+        let alarm = self.round_after(due.max(now), node);
+        let pool = &mut self.cluster.pools[node.index()];
+        if pool.alarm.is_none_or(|set| set <= now || set > alarm) {
+            pool.alarm = Some(alarm);
+            future.schedule(alarm, Event::AddressPool(node, life, PoolStep::Looks));
+        }
+    }
+
+    fn await_turn(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+        let (life, settings) = (self.cluster.nodes[node.index()].life(), self.pool_settings_of(node));
+        let pool = &mut self.cluster.pools[node.index()];
+        let turn = pool.next_turn(now, &settings);
+        if let Some((at, _)) = turn.filter(|_| turn != pool.turn) {
+            future.schedule(at, Event::AddressPool(node, life, PoolStep::Turn));
+        }
+        pool.turn = turn;
+    }
+
+    /// The first look of a node's VPC CNI after a time.
+    fn round_after(&self, time: SimTime, node: NodeId) -> SimTime {
+        let period = self.plan.parameters.vpc_cni.pool_check;
+        let phase = period.scaled(self.key.draw(PHASE, u64::from(node.0), 0).uniform()).as_nanos();
+        let since = time.saturating_since(SimTime::ZERO).as_nanos();
+        let rounds = (since + period.as_nanos() - phase) / period.as_nanos();
+        SimTime::ZERO + SimDuration::from_nanos(phase + rounds * period.as_nanos())
+    }
+
+    /// The VPC CNI of a node looks at its pool, or has got what it asked for.
+    pub(crate) fn address_pool(&mut self, now: SimTime, node: NodeId, life: u32, step: PoolStep, future: &mut Future) {
+        if self.cluster.nodes[node.index()].life() != life {
+            return;
+        }
+        let settings = self.pool_settings_of(node);
+        let pool = &mut self.cluster.pools[node.index()];
+        match step {
+            PoolStep::Gains => {
+                if let Some(coming) = pool.coming.take() {
+                    pool.gains(now, coming, &settings);
+                }
+            }
+            PoolStep::Turn => {
+                let Some(pod) = pool.takes_turn(now) else { return };
+                self.kubelet_turns_to(now, pod, future);
+            }
+            PoolStep::Looks if pool.alarm != Some(now) => return,
+            PoolStep::Looks => {
+                pool.alarm = None;
+                if let Some(want) = pool.wants(now, &settings) {
+                    let granted = self.pool_asks(now, node, want);
+                    self.pool_awaits(now, node, granted, future);
+                }
+            }
+        }
+        self.look_at_pool(now, node, future);
+    }
+
+    /// The VPC CNI of a node asks EC2 for what its pool wants: what it will get.
+    fn pool_asks(&mut self, now: SimTime, node: NodeId, want: Want) -> Option<Want> {
+        let (subnet, settings) = (self.subnet_of(node), self.pool_settings_of(node));
+        let action = match want {
+            Want::Interface { .. } => Ec2Action::CreateInterface,
+            _ => Ec2Action::AssignAddresses,
+        };
+        let site = self.origin_of(node).site;
+        if self.unreached(site, &[AwsService::Ec2]).is_some() {
+            self.note_unreached(now, site, subnet);
+            self.pool_tries_again(now, node);
+            return None;
+        }
+        if let Some(error) = self.aws_call_fails(now, AwsCall::Addresses, u64::from(node.0)) {
+            self.network.address_stories[subnet] = error;
+            self.pool_tries_again(now, node);
+            return None;
+        }
+        if matches!(want, Want::Release { .. } | Want::Detach { .. }) {
+            let given = self.cluster.pools[node.index()].gives(now, want, &settings);
+            self.network.interfaces.give_back(subnet, given);
+            return None;
+        }
+        if !self.network.ec2.call(now, action) {
+            self.note_throttled(now, subnet);
+            self.pool_tries_again(now, node);
+            return None;
+        }
+        let granted = self.granted(now, subnet, want, settings.block());
+        self.subnet_is_used(subnet);
+        if granted.is_none() {
+            self.subnet_refuses(now, node, subnet);
+        }
+        granted
+    }
+
+    /// What a subnet has of what is wanted: all of it, or of addresses at least one.
+    fn granted(&mut self, now: SimTime, subnet: usize, want: Want, block: u32) -> Option<Want> {
+        match want {
+            Want::Interface { count } => self.network.interfaces.take_all(subnet, 1 + count * block).then_some(want),
+            Want::Blocks { eni, count } => {
+                if self.network.interfaces.take_all(subnet, count * block) {
+                    return Some(want);
+                }
+                let again = count > 1 && self.network.ec2.call(now, Ec2Action::AssignAddresses);
+                (again && self.network.interfaces.take_all(subnet, block)).then_some(Want::Blocks { eni, count: 1 })
+            }
+            Want::Release { .. } | Want::Detach { .. } => None,
+        }
+    }
+
+    fn pool_awaits(&mut self, now: SimTime, node: NodeId, granted: Option<Want>, future: &mut Future) {
+        let Some(granted) = granted else { return };
+        let parameters = &self.plan.parameters.vpc_cni;
+        let law = match granted {
+            Want::Interface { .. } => &parameters.attach_time,
+            _ => &parameters.assign_time,
+        };
+        let life = self.cluster.nodes[node.index()].life();
+        let pool = &mut self.cluster.pools[node.index()];
+        pool.draws += 1;
+        let took = law.duration(&mut self.key.draw(CALL, u64::from(node.0), u64::from(pool.draws)));
+        pool.coming = Some(granted);
+        future.schedule(now + took, Event::AddressPool(node, life, PoolStep::Gains));
+    }
+
+    /// A call has failed: the next one follows after a pause that doubles.
+    fn pool_tries_again(&mut self, now: SimTime, node: NodeId) {
+        let parameters = &self.plan.parameters.vpc_cni;
+        let pool = &mut self.cluster.pools[node.index()];
+        pool.draws += 1;
+        let doublings = f64::from(1u32 << (pool.fails() - 1).min(20));
+        let mut draw = self.key.draw(RETRY, u64::from(node.0), u64::from(pool.draws));
+        let pause = parameters.retry_base.duration(&mut draw).scaled(doublings).min(parameters.retry_max);
+        pool.waits_until(now + pause);
+    }
+
+    /// A subnet has too few addresses: the node asks for none for a while.
+    fn subnet_refuses(&mut self, now: SimTime, node: NodeId, subnet: usize) {
+        let pause = self.plan.parameters.vpc_cni.subnet_pause;
+        self.cluster.pools[node.index()].waits_until(now + pause);
+        let (name, free) = (&self.plan.cluster.network.subnets[subnet].name, self.network.interfaces.free_in(subnet));
+        let what = if free == 0 { "no free IP addresses" } else { "too few free IP addresses for a network interface" };
+        let cause = self.cluster.nodes[node.index()].story;
+        let note = || format!("subnet {name} has {what}, and the VPC CNI retries after {pause}");
+        let story = self.probes.timeline.record(
+            now,
+            Weight::Turn,
+            cause,
+            EventKind::SubnetShort,
+            subnet as u64 * 2 + u64::from(free == 0),
+            note,
+        );
+        self.network.address_stories[subnet] = story.or(self.network.address_stories[subnet]);
+    }
+
+    fn note_unreached(&mut self, now: SimTime, site: SiteId, subnet: usize) {
+        let (nodes, name) = (self.vpc.site(site).name.clone(), AwsService::Ec2.name());
+        let why = self.why_unreached(site, AwsService::Ec2);
+        let nat_gateway = self.failed_nat_to_service(site, AwsService::Ec2);
+        let note = || {
+            let text =
+                format!("{nodes} cannot allocate more pod IP addresses because AWS {name} is unreachable: {why}");
+            Message::from(text).with_nat_gateway(nat_gateway)
+        };
+        let story = self.probes.timeline.record(
+            now,
+            Weight::Step,
+            self.network.vpc_story,
+            EventKind::Ec2Unreached,
+            u64::from(site.0),
+            note,
+        );
+        self.network.address_stories[subnet] = story.or(self.network.vpc_story);
+    }
+
+    fn note_throttled(&mut self, now: SimTime, subnet: usize) {
+        let cause = self.network.address_stories[subnet];
+        let note = || "EC2 throttles the VPC CNI's requests for IP addresses, and the nodes retry".to_owned();
+        self.probes.timeline.record(now, Weight::Step, cause, EventKind::Ec2Throttled, (), note);
+    }
+}
+
+fn subnet_in(cluster: &Cluster, class: usize, zone: ZoneId) -> usize {
+    let (zones, subnets) = cluster.places_of(class);
+    let nth = zones.iter().position(|known| *known == zone).expect("a node lies in a zone of its group");
+    subnets[nth]
+}

@@ -1,0 +1,307 @@
+//! What the Cluster Autoscaler and Karpenter have in common: pods that wait for room, and a pod of theirs that must be alive
+//! to do something about it:
+//!
+//! ```text
+//! a pod finds no room -> it waits -> cluster_autoscaler.rs, karpenter.rs -> nodes -> Ready, or gone: it waits no more
+//! the pod that acts: alive, reaches the API and AWS; else another one takes the lease, without memory
+//! ```
+
+use crate::engine::clients::connections::Far;
+use crate::engine::cluster::pod::{Object, Owner};
+use crate::engine::event::steps::ScalerStep;
+use crate::engine::event::{Event, Future};
+use crate::engine::faults::handlers::AwsCall;
+use crate::engine::metrics::timeline::Message;
+use crate::engine::node_autoscaling::autoscaler::{Demand, DisruptionRules, Scaler};
+use crate::engine::world::World;
+use crate::ids::{Component, NodeId, PodId};
+use crate::plan::{AutoscalerKind, AwsService, NodeAutoscaler, ZoneId};
+use crate::record::{EventKind, Weight};
+use sim_kernel::{Purpose, SimDuration, SimTime};
+
+const PHASE: Purpose = Purpose::new("cluster-autoscaler/phase");
+const CALL: Purpose = Purpose::new("cluster-autoscaler/call");
+
+impl World {
+    /// The node autoscalers have run for long, so their timers start at random phases.
+    pub(crate) fn node_autoscaler_begins(&mut self, future: &mut Future) {
+        if self.plan.autoscaler.is_none() {
+            return;
+        }
+        let rules = (0..self.plan.workload_count()).map(|index| self.plan.workload(index).map(DisruptionRules::of));
+        self.cluster.autoscaler.rules = rules.map(Option::unwrap_or_default).collect();
+        let parameters = &self.plan.parameters;
+        let phase = |clock| self.key.draw(PHASE, clock, 0).uniform();
+        if self.planned_scaler(Scaler::ClusterAutoscaler).is_some() {
+            let first = SimTime::ZERO + parameters.cluster_autoscaler.scan_interval.scaled(phase(0));
+            self.cluster.scaler.scan_loop.begins(first);
+            future.schedule(first, Event::ClusterAutoscaler(ScalerStep::Scans));
+        }
+        if Scaler::BOTH.into_iter().any(|scaler| self.elects_leader(scaler)) {
+            let first = SimTime::ZERO + parameters.cluster_autoscaler.retry_period.scaled(phase(1));
+            future.schedule(first, Event::AutoscalerLease);
+        }
+        if self.planned_scaler(Scaler::Karpenter).is_some() {
+            self.karpenter_begins(future);
+        }
+    }
+
+    /// The description of an autoscaler, if the cluster has it.
+    pub(crate) fn planned_scaler(&self, scaler: Scaler) -> Option<&NodeAutoscaler> {
+        let mut both = self.plan.autoscaler.iter().chain(&self.plan.objects.node_autoscaling.second);
+        both.find(|planned| (planned.kind == AutoscalerKind::Karpenter) == (scaler == Scaler::Karpenter))
+    }
+
+    /// Whether an autoscaler's pods compete for a lease. A single Cluster Autoscaler pod acts as soon as it works.
+    fn elects_leader(&self, scaler: Scaler) -> bool {
+        let deployment = self.planned_scaler(scaler).and_then(|planned| planned.deployment);
+        let replicas = deployment.map_or(0, |deployment| self.plan.deployments[deployment].replicas);
+        replicas > 1 || replicas == 1 && scaler == Scaler::Karpenter
+    }
+
+    /// A pod is unschedulable. Each autoscaler sees it and may add a node for it, unaware of the other one.
+    pub(crate) fn node_autoscaler_hears(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+        if self.plan.autoscaler.is_none() || self.cluster.pods[pod.index()].is_daemon() {
+            return;
+        }
+        self.cluster.autoscaler.unschedulable.push((now, pod, false));
+        self.cluster.scaling.waiting += 1;
+        if self.planned_scaler(Scaler::Karpenter).is_some() {
+            self.karpenter_hears(now, future);
+        }
+        if self.planned_scaler(Scaler::ClusterAutoscaler).is_some() {
+            self.cluster_autoscaler_hears(now, future);
+        }
+    }
+
+    /// A pod that had found no room is Ready, or gone.
+    pub(crate) fn pod_without_room_ends(&mut self, now: SimTime, pod: PodId, is_ready: bool) {
+        if self.is_for_fargate(pod) {
+            return self.fargate_pod_ends(now, pod, is_ready);
+        }
+        let state = &mut self.cluster.pods[pod.index()];
+        if self.plan.autoscaler.is_none() || state.is_daemon() || !std::mem::take(&mut state.is_unschedulable) {
+            return;
+        }
+        let (created, cause) = (state.created, state.story);
+        self.cluster.scaling.waiting -= 1;
+        if is_ready {
+            self.cluster.scaling.pod_is_ready(now, created);
+        }
+        if self.cluster.scaling.waiting == 0 {
+            let note = || "all previously unschedulable pods are Ready or deleted".to_owned();
+            self.probes.timeline.record(now, Weight::Outcome, cause, EventKind::PodsPlaced, (), note);
+        }
+    }
+
+    /// Notes how far an instance is that was launched for pods without room.
+    pub(crate) fn note_on_the_way(&mut self, now: SimTime, node: NodeId, kind: EventKind, what: &str) {
+        if self.plan.autoscaler.is_some() {
+            let state = &self.cluster.nodes[node.index()];
+            let (zone, cause) = (state.zone, state.story);
+            let name = self.zone_name(zone);
+            let note = || format!("{what} in {name}");
+            self.probes.timeline.record(now, Weight::Step, cause, kind, zone, note);
+        }
+    }
+
+    /// Whether a pod of the autoscaler runs, and reaches the API by the service `kubernetes`.
+    fn autoscaler_pod_works(&self, pod: PodId) -> bool {
+        let state = &self.cluster.pods[pod.index()];
+        let Some(node) = state.node.filter(|_| state.standing().serving) else { return false };
+        let origin = self.origin_of(node);
+        let places = self.network.interfaces.endpoints();
+        let mut addresses = (0..places.len()).filter_map(|nth| places.nth(nth));
+        let mut draw = self.key.draw(CALL, 1 << 32 | u64::from(pod.0), 0);
+        addresses.any(|address| matches!(self.behind(origin, address, &mut draw), Far::Answers(_)))
+    }
+
+    fn working_pod_of(&self, scaler: Scaler) -> Option<PodId> {
+        let deployment = self.planned_scaler(scaler)?.deployment?;
+        let mut pods = (0..self.cluster.pods.len() as u32).map(PodId);
+        pods.find(|pod| {
+            let of = self.cluster.pods[pod.index()].deployment;
+            of.index() == deployment && self.autoscaler_pod_works(*pod)
+        })
+    }
+
+    /// Lets a single Cluster Autoscaler pod act as soon as it works.
+    pub(crate) fn autoscaler_pod_acts(&mut self, now: SimTime, future: &mut Future) {
+        if !self.elects_leader(Scaler::ClusterAutoscaler) {
+            self.renew_or_elect(now, Scaler::ClusterAutoscaler, SimDuration::ZERO, future);
+        }
+    }
+
+    /// The pods of the autoscalers check their leases.
+    #[cold]
+    pub(crate) fn autoscaler_lease(&mut self, now: SimTime, future: &mut Future) {
+        let parameters = &self.plan.parameters.cluster_autoscaler;
+        let duration = parameters.lease_duration;
+        future.schedule(now + parameters.retry_period, Event::AutoscalerLease);
+        for scaler in Scaler::BOTH {
+            if self.elects_leader(scaler) {
+                self.renew_or_elect(now, scaler, duration, future);
+            }
+        }
+    }
+
+    fn renew_or_elect(&mut self, now: SimTime, scaler: Scaler, duration: SimDuration, future: &mut Future) {
+        let lease = *self.cluster.autoscaler.lease(scaler);
+        if lease.holder().is_some_and(|pod| self.autoscaler_pod_works(pod)) {
+            return self.cluster.autoscaler.lease_mut(scaler).renew(now);
+        }
+        if !lease.is_vacant(now, duration) {
+            return;
+        }
+        let Some(pod) = self.working_pod_of(scaler) else { return };
+        self.cluster.autoscaler.lease_mut(scaler).acquire(now, pod);
+        if scaler == Scaler::ClusterAutoscaler {
+            self.cluster.scaler.begins();
+            self.take_removals_back(now, future);
+        }
+        if lease.holder().is_some() {
+            let (cause, name) = (self.cluster.pods[pod.index()].story, self.scaler_name(scaler));
+            let note = || format!("another {name} pod becomes the leader");
+            self.probes.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerBegins, scaler as u64, note);
+        }
+    }
+
+    fn scaler_name(&self, scaler: Scaler) -> &'static str {
+        self.planned_scaler(scaler).map_or("no autoscaler", NodeAutoscaler::name)
+    }
+
+    /// Whether an autoscaler can act now: its leader works and reaches AWS. EKS Auto Mode can as long as the other
+    /// controllers of the control plane do.
+    pub(crate) fn autoscaler_acts(&mut self, now: SimTime, scaler: Scaler) -> bool {
+        let acts = self.autoscaler_can_act(now, scaler);
+        let state = &mut self.cluster.autoscaler;
+        state.lease_mut(scaler).is_stalled = !acts;
+        let all_act = Scaler::BOTH.into_iter().all(|scaler| !state.lease(scaler).is_stalled);
+        self.cluster.scaling.autoscaler_acts(now, !state.unschedulable.is_empty(), all_act);
+        acts
+    }
+
+    fn autoscaler_can_act(&mut self, now: SimTime, scaler: Scaler) -> bool {
+        let Some(planned) = self.planned_scaler(scaler) else { return false };
+        if planned.deployment.is_none() {
+            return self.leader(Component::CloudControllerManager).is_some();
+        }
+        let Some(pod) = self.cluster.autoscaler.lease(scaler).holder() else { return false };
+        let Some((why, nat)) = self.why_leader_is_stalled(scaler, pod) else {
+            if scaler == Scaler::Karpenter {
+                self.cluster.karpenter.has_started = true;
+                return true;
+            }
+            return self.aws_call_fails(now, AwsCall::Scaling, 0).is_none();
+        };
+        if !self.cluster.autoscaler.unschedulable.is_empty() {
+            let state = &self.cluster.pods[pod.index()];
+            let cause = state.node.and_then(|node| self.cluster.nodes[node.index()].story).or(state.story);
+            let name = self.scaler_name(scaler);
+            let lacks_aws = self.autoscaler_pod_works(pod);
+            let note = || {
+                let message = Message::from(format!("{name} cannot add nodes for unschedulable pods: {why}"));
+                if lacks_aws { message.with_reason(why).with_nat_gateway(nat) } else { message }
+            };
+            self.probes.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerIdle, scaler as u64, note);
+        }
+        false
+    }
+
+    /// Why a leader cannot act, with the zone of the failed NAT gateway if that is the cause.
+    fn why_leader_is_stalled(&self, scaler: Scaler, pod: PodId) -> Option<(String, Option<ZoneId>)> {
+        let Some(node) = self.cluster.pods[pod.index()].node.filter(|_| self.autoscaler_pod_works(pod)) else {
+            return Some(("its pod is not running or cannot reach the API server".to_owned(), None));
+        };
+        let site = self.origin_of(node).site;
+        let needs = match scaler {
+            Scaler::ClusterAutoscaler => [AwsService::Sts, AwsService::Autoscaling],
+            Scaler::Karpenter => [AwsService::Sts, AwsService::Ec2],
+        };
+        if let Some(service) = self.unreached(site, &needs) {
+            let why = format!("AWS {} is unreachable: {}", service.name(), self.why_unreached(site, service));
+            return Some((why, self.failed_nat_to_service(site, service)));
+        }
+        if scaler == Scaler::ClusterAutoscaler || self.cluster.karpenter.has_started {
+            return None;
+        }
+        // Karpenter keeps the cluster's endpoint and the AMIs once it has them, so only the routes matter, not outages.
+        let (ways, settings) = (self.vpc.ways(site), &self.plan.objects.node_autoscaling.karpenter);
+        let lacks_eks = !settings.knows_cluster_endpoint && !ways.reaches(AwsService::Eks, true);
+        let lacks_ssm = !settings.has_ssm_endpoint && !ways.internet && self.plan.karpenter_resolves_amis();
+        let (_, service) = [(lacks_eks, "eks"), (lacks_ssm, "ssm")].into_iter().find(|(lacks, _)| *lacks)?;
+        let why = format!("AWS {service} is unreachable: the subnet has no internet access and no VPC endpoint for it");
+        Some((why, None))
+    }
+
+    /// Whether Karpenter receives a Spot interruption notice now, and can act on it.
+    pub(crate) fn karpenter_handles_interruption(&mut self, now: SimTime) -> bool {
+        if !self.autoscaler_acts(now, Scaler::Karpenter) {
+            return false;
+        }
+        let leader = self.cluster.autoscaler.lease(Scaler::Karpenter).holder();
+        // EKS Auto Mode has no pod and needs no queue.
+        let Some(node) = leader.and_then(|pod| self.cluster.pods[pod.index()].node) else { return true };
+        let settings = &self.plan.objects.node_autoscaling.karpenter;
+        let ways = self.vpc.ways(self.origin_of(node).site);
+        let has_internet = ways.internet && self.way_out_is_whole(self.cluster.zone_of(node), ways.nat);
+        !settings.lacks_interruption_queue && (settings.has_sqs_endpoint || has_internet)
+    }
+
+    /// What a pod's annotations and volumes say about removing its node.
+    pub(crate) fn disruption_rules_of(&self, pod: PodId) -> DisruptionRules {
+        let workload = self.cluster.pods[pod.index()].deployment;
+        self.cluster.autoscaler.rules.get(workload.index()).copied().unwrap_or_default()
+    }
+
+    /// The Node of a dump that a node stands for.
+    pub(crate) fn observed_node(&self, node: NodeId) -> Option<&crate::objects::Node> {
+        self.cluster.observed_index(node).map(|index| &self.plan.objects.nodes[index])
+    }
+
+    /// Pods that have a node, or are gone, are no longer without room.
+    pub(crate) fn forget_placed_pods(&mut self) {
+        let pods = &self.cluster.pods;
+        self.cluster.autoscaler.unschedulable.retain(|(_, pod, _)| {
+            let state = &pods[pod.index()];
+            state.object() == Object::Pending && state.node.is_none()
+        });
+    }
+
+    /// The pods without room that are at least so old, by workload.
+    pub(crate) fn demands(&self, now: SimTime, delay: SimDuration) -> Vec<Demand> {
+        let mut demands: Vec<Demand> = Vec::new();
+        for (_, pod, _) in &self.cluster.autoscaler.unschedulable {
+            let state = &self.cluster.pods[pod.index()];
+            let is_nominated = self.cluster.nominations.iter().any(|nomination| nomination.pod == *pod);
+            let is_out = is_nominated || state.is_gated || matches!(state.owner(), Owner::DaemonSet(_));
+            if now < state.created + delay || is_out {
+                continue;
+            }
+            self.demand_of(*pod).join(&mut demands);
+        }
+        demands
+    }
+
+    /// What a pod would need on another node.
+    pub(crate) fn demand_of(&self, pod: PodId) -> Demand {
+        let workload = self.cluster.pods[pod.index()].deployment;
+        let (zone, needs) = (self.cluster.volumes.zone_of(pod), self.cluster.placement.needs_of(workload));
+        Demand { workload, zone, pods: 1, needs }
+    }
+
+    /// Notes how long the pods had waited for which nodes are ordered now: the oldest of each workload come first.
+    pub(crate) fn count_ordered(&mut self, now: SimTime, demands: &[Demand], helped: &[u32]) {
+        let mut left = helped.to_vec();
+        for (since, pod, is_ordered) in &mut self.cluster.autoscaler.unschedulable {
+            let workload = self.cluster.pods[pod.index()].deployment;
+            let zone = self.cluster.volumes.zone_of(*pod);
+            let of = demands.iter().position(|demand| demand.workload == workload && demand.zone == zone);
+            if let Some(left) = of.map(|index| &mut left[index]).filter(|left| **left > 0 && !*is_ordered) {
+                *left -= 1;
+                *is_ordered = true;
+                self.cluster.scaling.nodes_are_ordered(now, *since);
+            }
+        }
+    }
+}

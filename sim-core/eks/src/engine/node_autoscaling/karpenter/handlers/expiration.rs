@@ -1,0 +1,93 @@
+//! Nodes of a NodePool that are too old, and what becomes of pods that do not leave a node that is to go:
+//!
+//! ```text
+//! a node is as old as its pool lets it become -> it is drained at once, whatever the disruption budget of the pool says
+//!     -> for its pods other nodes are launched meanwhile (karpenter.rs)
+//! the time that a pool gives pods to leave is nearly over -> those that are left are deleted -> over: the node goes
+//! ```
+//!
+//! Pods with a disruption budget leave one after another; without a `terminationGracePeriod` of the pool they may keep a
+//! node for good.
+
+use crate::engine::cluster::pod::Object;
+use crate::engine::event::Future;
+use crate::engine::world::World;
+use crate::ids::{Controller, NodeId, PodId};
+use crate::record::EventKind;
+use sim_kernel::{Purpose, SimDuration, SimTime};
+
+const AGE: Purpose = Purpose::new("karpenter/age");
+
+impl World {
+    /// The nodes with which a run begins came one after another, some time ago. A fleet that is older than its nodes may
+    /// become has been replaced meanwhile.
+    pub(crate) fn fleet_has_an_age(&mut self) {
+        let parameters = &self.plan.parameters.karpenter;
+        let (age, spread) = (parameters.fleet_age.as_nanos(), parameters.fleet_spread);
+        let end_of = |id: NodeId, life: SimDuration| {
+            let rest = SimDuration::from_nanos(life.as_nanos() - age % life.as_nanos());
+            SimTime::ZERO + rest + spread.scaled(self.key.draw(AGE, u64::from(id.0), 0).uniform())
+        };
+        let nodes = self.pool_nodes().filter_map(|(id, node)| Some((id, self.pool(node.group)?.expire_after)));
+        let ends: Vec<(NodeId, SimTime)> = nodes.map(|(id, life)| (id, end_of(id, life))).collect();
+        ends.into_iter().for_each(|(node, at)| self.cluster.karpenter.expires(node, at));
+    }
+
+    /// Nodes that are too old are drained.
+    pub(crate) fn end_old_nodes(&mut self, now: SimTime, future: &mut Future) {
+        for node in self.cluster.karpenter.expired(now) {
+            self.karpenter_ends(now, node, (EventKind::KarpenterExpired, None), future);
+            self.karpenter_hears(now, future);
+        }
+    }
+
+    /// Pods that have not left a node in time are deleted, early enough to end in peace; then the node goes. So do nodes that
+    /// are ended by force, and empty ones whose instances could not be terminated before.
+    pub(crate) fn end_patience(&mut self, now: SimTime, future: &mut Future) {
+        let grace = self.plan.parameters.pod.termination_grace;
+        for (node, since) in self.cluster.karpenter.leaving.clone() {
+            if let Some(ends) = self.cluster.karpenter.forced_end(node) {
+                if now >= ends {
+                    self.karpenter_finishes(now, node, future);
+                }
+                continue;
+            }
+            self.karpenter_node_may_be_empty(now, node, future);
+            if !self.cluster.karpenter.is_leaving(node) {
+                continue;
+            }
+            let state = &self.cluster.nodes[node.index()];
+            let Some(patience) = self.pool(state.group).and_then(|pool| pool.termination_grace_period) else {
+                continue;
+            };
+            let (ends, story) = (since + patience, state.story);
+            if now >= ends {
+                self.karpenter_finishes(now, node, future);
+            } else if now + grace >= ends {
+                for pod in state.pods().to_vec() {
+                    let state = &self.cluster.pods[pod.index()];
+                    if state.is_active() && !state.is_being_deleted && !state.is_daemon() {
+                        self.order_deletion(now, pod, Controller::Drain, story, future);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Pods that are still to leave nodes, and need room elsewhere; but for those that a disruption budget never lets go. A
+    /// pod of a StatefulSet that is Terminating has its successor only when it is gone: the node for that one comes before.
+    pub(crate) fn pods_on_leaving_nodes(&self) -> impl Iterator<Item = PodId> {
+        let nodes = self.cluster.karpenter.leaving.iter().map(|(node, _)| &self.cluster.nodes[node.index()]);
+        nodes.flat_map(|node| node.pods()).copied().filter(|pod| {
+            let state = &self.cluster.pods[pod.index()];
+            let is_followed =
+                state.object() == Object::Terminating && self.cluster.stateful_index(state.deployment).is_some();
+            (state.is_active() && !state.is_daemon() && !self.is_kept_for_good(*pod)) || is_followed
+        })
+    }
+
+    fn is_kept_for_good(&self, pod: PodId) -> bool {
+        self.disruption_rules_of(pod).do_not_disrupt
+            || self.is_never_evictable(self.cluster.pods[pod.index()].deployment)
+    }
+}

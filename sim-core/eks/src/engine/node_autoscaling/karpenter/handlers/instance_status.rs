@@ -1,0 +1,75 @@
+//! Instances of NodePools that have died, as Karpenter hears of them from EC2:
+//!
+//! ```text
+//! an instance is silent -> its status checks fail -> ChecksInstances, once a minute: they have for two minutes
+//!     -> its pods are deleted, whatever their budgets say; other nodes are launched for them (karpenter.rs)
+//!     -> no kubelet has ended them a minute later: the instance is terminated -> its Node deleted -> pod_gc.rs
+//! ```
+//!
+//! This needs neither the feature NodeRepair nor an interruption queue, and no share of ill nodes stops it.
+//! Source: aws/karpenter-provider-aws pkg/controllers/interruption/instancestatus_controller.go and utils.go;
+//! kubernetes-sigs/karpenter pkg/controllers/node/termination.
+
+use crate::api_op::Aim;
+use crate::engine::cluster::node::Instance;
+use crate::engine::event::steps::KarpenterStep;
+use crate::engine::event::{Event, Future};
+use crate::engine::node_autoscaling::autoscaler::Scaler;
+use crate::engine::world::World;
+use crate::ids::{Controller, NodeId};
+use crate::record::EventKind;
+use sim_kernel::{Purpose, SimTime};
+
+const CHECK: Purpose = Purpose::new("karpenter/status-check");
+const TERMINATE: Purpose = Purpose::new("karpenter/terminate");
+
+impl World {
+    /// An instance of a NodePool has stopped: EC2's status checks will fail.
+    pub(crate) fn status_checks_will_fail(&mut self, now: SimTime, node: NodeId) {
+        let life = self.cluster.nodes[node.index()].life();
+        let law = &self.plan.parameters.karpenter.status_check_failure;
+        let time = law.duration(&mut self.key.draw(CHECK, u64::from(node.0), u64::from(life)));
+        self.cluster.karpenter.will_fail_checks(node, life, now + time);
+    }
+
+    /// Karpenter asks EC2 for instances that fail their status checks, and ends their nodes.
+    pub(crate) fn check_instances(&mut self, now: SimTime, future: &mut Future) {
+        let parameters = &self.plan.parameters.karpenter;
+        let threshold = parameters.status_check_threshold;
+        future.schedule(now + parameters.status_check_interval, Event::Karpenter(KarpenterStep::ChecksInstances));
+        if !parameters.status_checks || !self.autoscaler_acts(now, Scaler::Karpenter) {
+            return;
+        }
+        let nodes = &self.cluster.nodes;
+        let is_dead = |node: NodeId, life: u32| {
+            nodes[node.index()].life() == life && nodes[node.index()].instance() == Instance::Dark
+        };
+        for node in self.cluster.karpenter.failed_for(now, threshold, is_dead) {
+            self.end_dead_node(now, node, future);
+        }
+    }
+
+    /// Its pods are deleted at once. They stay in the API until their Node is gone, since no kubelet ends them: that is
+    /// waited for before the instance is terminated.
+    fn end_dead_node(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+        self.note_end(now, node, (EventKind::KarpenterStatusCheck, None), "its instance fails EC2 status checks");
+        let story = self.cluster.nodes[node.index()].story;
+        self.order(now, Aim::CordonNode(node), story, future);
+        if !self.cluster.karpenter.is_leaving(node) {
+            self.cluster.karpenter.leaving.push((node, now));
+        }
+        let is_empty = self.is_without_pods(&self.cluster.nodes[node.index()]);
+        for pod in self.cluster.nodes[node.index()].pods().to_vec() {
+            let state = &self.cluster.pods[pod.index()];
+            if state.is_active() && !state.is_being_deleted && !state.is_daemon() {
+                self.order_deletion(now, pod, Controller::Drain, story, future);
+            }
+        }
+        let parameters = &self.plan.parameters;
+        let patience = if is_empty { parameters.karpenter.drain_time_min } else { parameters.karpenter.stuck_pod_time };
+        let law = &parameters.node_group.terminate_time;
+        let terminated = law.duration(&mut self.key.draw(TERMINATE, u64::from(node.0), 0));
+        self.cluster.karpenter.forces(node, now + patience + terminated);
+        self.karpenter_hears(now, future);
+    }
+}

@@ -1,0 +1,445 @@
+//! Karpenter at work, in a pod on one of the nodes, or at the provider where EKS Auto Mode is on:
+//!
+//! ```text
+//! a pod finds no room -> Batched: a second without another, ten at most -> nodes that are there or on their way take some
+//!     -> the others are packed -> CreateFleet: the cheapest type that is to be had -> instance.rs -> Ready -> room
+//! no type to be had, a limit reached -> Requeued: tried again ten seconds later
+//! a node is to go (disruption.rs) -> tainted -> its pods are evicted -> terminated, and its Node deleted
+//! ```
+//!
+//! A node that is not Ready though its instance is well stays, unless nodes are repaired: no Auto Scaling group looks after it.
+//! Dead instances are in instance_status.rs. Who drains stands for its requests, as for all drains.
+
+use crate::api_op::Aim;
+use crate::cause::Cause;
+use crate::engine::cluster::node::{Instance, Launch, Node, Ready};
+use crate::engine::event::steps::{InstanceStep, KarpenterStep};
+use crate::engine::event::{Event, Future};
+use crate::engine::faults::handlers::AwsCall;
+use crate::engine::metrics::timeline::Involved;
+use crate::engine::node_autoscaling::autoscaler::{Demand, Scaler};
+use crate::engine::node_autoscaling::karpenter::provisioner::NodeClaim;
+use crate::engine::world::World;
+use crate::ids::{GroupId, NodeId, OfferingId};
+use crate::plan::{NodePool, ZoneId};
+use crate::quantity::counted;
+use crate::record::{EventKind, Weight};
+use sim_kernel::{Purpose, SimDuration, SimTime};
+
+const LAUNCH: Purpose = Purpose::new("karpenter/launch");
+const ZONE: Purpose = Purpose::new("karpenter/zone");
+const PHASE: Purpose = Purpose::new("karpenter/phase");
+
+/// What EC2 says to a call for a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Answer {
+    Launched(NodeId),
+    NotToBeHad,
+    Throttled,
+}
+
+impl World {
+    /// Karpenter has run for long: its clocks are somewhere in their rounds.
+    pub(crate) fn karpenter_begins(&mut self, future: &mut Future) {
+        let parameters = &self.plan.parameters.karpenter;
+        let clocks = [
+            (KarpenterStep::Looks, parameters.disruption_interval, true),
+            (KarpenterStep::ChecksInstances, parameters.status_check_interval, true),
+            (KarpenterStep::SizesBuffers, parameters.buffer_interval, !self.plan.capacity_buffers.is_empty()),
+        ];
+        for (ordinal, (step, period, _)) in (0..).zip(clocks).filter(|(_, (_, _, is_there))| *is_there) {
+            let phase = self.key.draw(PHASE, ordinal, 0).uniform();
+            future.schedule(SimTime::ZERO + period.scaled(phase), Event::Karpenter(step));
+        }
+        self.fleet_has_an_age();
+    }
+
+    /// A pod without room comes, and is collected with others.
+    pub(crate) fn karpenter_hears(&mut self, now: SimTime, future: &mut Future) {
+        if self.cluster.karpenter.hears(now) {
+            self.await_batch(future);
+        }
+    }
+
+    fn await_batch(&self, future: &mut Future) {
+        if let Some(at) = self.cluster.karpenter.batch_ends(&self.plan.parameters.karpenter) {
+            future.schedule(at, Event::Karpenter(KarpenterStep::Batched));
+        }
+    }
+
+    /// Karpenter has come a step further.
+    #[cold]
+    pub(crate) fn karpenter(&mut self, now: SimTime, step: KarpenterStep, future: &mut Future) {
+        match step {
+            KarpenterStep::Batched => match self.cluster.karpenter.batch_ends(&self.plan.parameters.karpenter) {
+                Some(at) if at > now => self.await_batch(future),
+                Some(_) => self.provision(now, future),
+                None => {}
+            },
+            KarpenterStep::Requeued => {
+                self.cluster.karpenter.looks_again = false;
+                self.forget_placed_pods();
+                if !self.cluster.autoscaler.unschedulable.is_empty() || !self.cluster.karpenter.leaving.is_empty() {
+                    self.karpenter_hears(now, future);
+                }
+            }
+            KarpenterStep::Looks => {
+                let again = now + self.plan.parameters.karpenter.disruption_interval;
+                future.schedule(again, Event::Karpenter(step));
+                if self.autoscaler_acts(now, Scaler::Karpenter) {
+                    self.end_nodes_that_do_not_join(now, future);
+                    self.repair_nodes(now, future);
+                    self.end_old_nodes(now, future);
+                    self.end_patience(now, future);
+                    self.replacements_go_on(now, future);
+                    self.keep_static_pools(now, future);
+                    self.look_for_disruption(now, future);
+                }
+            }
+            KarpenterStep::Validates => self.disrupt(now, future),
+            KarpenterStep::FindsAmi => self.ami_is_found(now, None, self.cluster.karpenter.newest_ami.1),
+            KarpenterStep::ChecksInstances => self.check_instances(now, future),
+            KarpenterStep::HearsOfShift => self.cluster.karpenter.shifted = self.cluster.shift.away(),
+            KarpenterStep::SizesBuffers => self.size_buffers(now, future),
+        }
+    }
+
+    /// The pods of a batch get nodes.
+    fn provision(&mut self, now: SimTime, future: &mut Future) {
+        let number = self.cluster.karpenter.provisions();
+        self.cluster.karpenter.forgets(now);
+        self.forget_placed_pods();
+        let none_wait = self.cluster.autoscaler.unschedulable.is_empty() && self.cluster.karpenter.leaving.is_empty();
+        if none_wait && self.plan.capacity_buffers.is_empty() {
+            return;
+        }
+        if !none_wait && !std::mem::replace(&mut self.cluster.karpenter.looks_again, true) {
+            let again = now + self.plan.parameters.karpenter.requeue;
+            future.schedule(again, Event::Karpenter(KarpenterStep::Requeued));
+        }
+        if self.autoscaler_acts(now, Scaler::Karpenter) {
+            self.launch_for_pods(now, number, future);
+        }
+    }
+
+    /// Nodes are launched for the pods that have no room, and for what the capacity buffers lack.
+    fn launch_for_pods(&mut self, now: SimTime, number: u64, future: &mut Future) {
+        let plan = self.plan.clone();
+        let mut waiting = self.demands(now, SimDuration::ZERO);
+        self.pods_on_leaving_nodes().for_each(|pod| self.demand_of(pod).join(&mut waiting));
+        let is_had = |offering, zone| self.may_launch(now, offering, zone);
+        let mut demands = self.cluster.by_zone(waiting.clone(), &plan, is_had);
+        let own = demands.len();
+        let count = |demands: &[Demand]| demands.iter().map(|demand| demand.pods).sum::<u32>();
+        let homeless = count(&waiting) - count(&demands);
+        demands.extend(self.cluster.by_zone(self.cluster.spare_demands(&plan), &plan, is_had));
+        let spare_on = self.cluster.absorb_by_nodes(&mut demands, own, &[], &plan);
+        let claims = if count(&demands) == 0 {
+            Vec::new()
+        } else {
+            let mut pools = self.cluster.node_pools(&plan, |offering| self.may_be_had(now, offering));
+            self.cluster.pack(&demands, &mut pools, &plan, is_had)
+        };
+        let helped: Vec<u32> = (0..demands.len()).map(|at| claims.iter().map(|claim| claim.pods[at]).sum()).collect();
+        let placed: u32 = helped[..own].iter().sum();
+        self.cluster.karpenter.spare_on = spare_on;
+        self.cluster.karpenter.homeless = homeless + count(&demands[..own]) - placed;
+        if self.cluster.karpenter.homeless == 0 && claims.is_empty() {
+            return;
+        }
+        let first = self.cluster.autoscaler.unschedulable.first().map(|(_, pod, _)| *pod);
+        let cause = first.and_then(|pod| self.cluster.pods[pod.index()].story);
+        if claims.is_empty() {
+            let note = || {
+                "no NodePool can launch a node for the unschedulable pods, because of limits, \
+                requirements, topology spread or unavailable instance types"
+            };
+            self.probes.timeline.record(now, Weight::Step, cause, EventKind::KarpenterCannot, (), || note().to_owned());
+            return;
+        }
+        let story = self.note_provisioning(now, (number, cause), claims.len(), (placed, helped[own..].iter().sum()));
+        for (nth, claim) in (0..).zip(&claims) {
+            let lot = number << 16 | nth;
+            if self.launch_claim(now, claim, (lot, story.or(cause)), future) == Answer::Throttled {
+                break;
+            }
+        }
+        let of = |demand: &Demand| {
+            let parts = demands[..own].iter().zip(&helped);
+            let own = parts.filter(|(part, _)| {
+                part.workload == demand.workload && (demand.zone.is_none() || part.zone == demand.zone)
+            });
+            own.map(|(_, pods)| pods).sum()
+        };
+        self.count_ordered(now, &waiting, &waiting.iter().map(of).collect::<Vec<u32>>());
+    }
+
+    fn note_provisioning(
+        &mut self,
+        now: SimTime,
+        (number, cause): (u64, Cause),
+        nodes: usize,
+        (pods, spare): (u32, u32),
+    ) -> Cause {
+        let name = self.plan.autoscaler.as_ref().map_or("Karpenter", |planned| planned.name());
+        let unschedulable = || counted(pods as usize, "unschedulable pod");
+        let what = match (pods, spare) {
+            (_, 0) => format!("for {}", unschedulable()),
+            (0, _) => format!("for {} in capacity buffers", counted(spare as usize, "pod")),
+            _ => format!("for {} and {spare} more in capacity buffers", unschedulable()),
+        };
+        let note = || format!("{name} requests {} from EC2 {what}", counted(nodes, "node"));
+        self.probes.timeline.record(now, Weight::Turn, cause, EventKind::KarpenterProvisions, number, note)
+    }
+
+    /// Whether an offering may be asked for in one of its pool's zones.
+    pub(crate) fn may_be_had(&self, now: SimTime, offering: OfferingId) -> bool {
+        let cluster = &self.plan.cluster;
+        let zones = &cluster.node_groups[cluster.group_of(offering)].zones;
+        zones.iter().any(|zone| self.may_launch(now, offering, *zone))
+    }
+
+    /// Whether an offering may be asked for in a zone: it was not refused there lately, and the cluster has not been shifted
+    /// away from it.
+    pub(crate) fn may_launch(&self, now: SimTime, offering: OfferingId, zone: ZoneId) -> bool {
+        self.heeded_shift() != Some(zone) && self.cluster.karpenter.may_ask(now, offering, zone)
+    }
+
+    /// The zone that Karpenter leaves alone, since the cluster has been shifted away from it.
+    pub(crate) fn heeded_shift(&self) -> Option<ZoneId> {
+        let heeds = self.plan.parameters.karpenter.zonal_shift || self.plan.has_auto_mode();
+        self.cluster.karpenter.shifted.filter(|_| heeds)
+    }
+
+    /// EC2 is asked for a node: the cheapest type that is to be had in one of the zones.
+    fn launch_claim(
+        &mut self,
+        now: SimTime,
+        claim: &NodeClaim,
+        (entity, cause): (u64, Cause),
+        future: &mut Future,
+    ) -> Answer {
+        if self.cluster.run_instances.take(now).is_err() {
+            let note = || "EC2 throttles CreateFleet, so the remaining launches are retried later".to_owned();
+            self.probes.timeline.record(now, Weight::Step, cause, EventKind::KarpenterThrottled, (), note);
+            return Answer::Throttled;
+        }
+        if self.aws_call_fails(now, AwsCall::Launch, entity).is_some() {
+            return Answer::Throttled;
+        }
+        let mut zones = claim
+            .zone
+            .map_or_else(|| self.plan.cluster.node_groups[claim.group.index()].zones.clone(), |zone| vec![zone]);
+        let lot = self.key.draw(ZONE, entity, 0).below(zones.len() as u64);
+        zones.rotate_left(lot as usize);
+        let until = now + self.plan.parameters.karpenter.unavailable_time;
+        let most = self.plan.parameters.karpenter.types_per_call as usize;
+        for candidate in claim.candidates.iter().take(most) {
+            for &zone in &zones {
+                if !self.may_launch(now, candidate.offering, zone) {
+                    continue;
+                }
+                if self.lacks_offering(claim.group, zone, candidate.offering) {
+                    self.cluster.karpenter.is_refused(candidate.offering, zone, until);
+                    continue;
+                }
+                let launch = Launch { group: claim.group, offering: candidate.offering, zone };
+                return Answer::Launched(self.launch_for_karpenter(now, launch, cause, future));
+            }
+        }
+        let (why, what) = self.why_no_launch(claim.group, &zones);
+        let name = &self.plan.cluster.node_groups[claim.group.index()].name;
+        let place = claim.zone.map_or("any of its zones".to_owned(), |zone| self.zone_name(zone));
+        let text =
+            format!("NodePool {name} cannot launch in {place} and temporarily skips these instance types: no {what}");
+        let note = self.launch_refusal(claim.group, &zones, text);
+        let subject = Involved::from(claim.group);
+        self.probes.timeline.record(now, Weight::Step, why.or(cause), EventKind::KarpenterNoCapacity, subject, || note);
+        Answer::NotToBeHad
+    }
+
+    /// EC2 is asked for a node that is to take the place of others; `None` if it is not to be had.
+    pub(crate) fn launch_replacement(
+        &mut self,
+        now: SimTime,
+        claim: &NodeClaim,
+        why: (u64, Cause),
+        future: &mut Future,
+    ) -> Option<NodeId> {
+        match self.launch_claim(now, claim, why, future) {
+            Answer::Launched(node) => Some(node),
+            Answer::NotToBeHad | Answer::Throttled => None,
+        }
+    }
+
+    fn launch_for_karpenter(&mut self, now: SimTime, launch: Launch, cause: Cause, future: &mut Future) -> NodeId {
+        let (name, zone) = (&self.plan.cluster.offering(launch.offering).instance_type, self.zone_name(launch.zone));
+        let note = || format!("{name} instance launched in {zone}");
+        let subject = Involved::from(launch.zone).with_key(u64::from(launch.offering.0));
+        let story = self.probes.timeline.record(now, Weight::Step, cause, EventKind::KarpenterLaunched, subject, note);
+        let node = self.order_instance(launch, story.or(cause), false);
+        self.cluster.karpenter.launched.push((now, node));
+        if let Some(life) = self.pool(launch.group).map(|pool| pool.expire_after) {
+            self.cluster.karpenter.expires(node, now + life);
+        }
+        let law = self.plan.parameters.karpenter.launch_time.clone();
+        self.after(now, node, &law, LAUNCH, InstanceStep::Launched, future);
+        node
+    }
+
+    /// Launches or removes nodes until each static pool has its `replicas`. The emptiest nodes go first.
+    fn keep_static_pools(&mut self, now: SimTime, future: &mut Future) {
+        for group in (0..self.cluster.groups.len() as u16).map(GroupId) {
+            let Some(size) = self.plan.static_size(group) else { continue };
+            let going = self.cluster.karpenter.going();
+            let own = self.pool_nodes().filter(|(id, node)| node.group == group && !going.contains(id));
+            let mut own: Vec<(usize, NodeId)> = own.map(|(id, node)| (node.pods().len(), id)).collect();
+            for _ in own.len()..size as usize {
+                let (claim, lot) =
+                    (self.cluster.static_claim(&self.plan, group), 2 << 48 | self.cluster.nodes.len() as u64);
+                if self.launch_replacement(now, &claim, (lot, None), future).is_none() {
+                    break;
+                }
+            }
+            own.sort_unstable();
+            for (_, node) in &own[..own.len().saturating_sub(size as usize)] {
+                self.karpenter_ends(now, *node, (EventKind::KarpenterRemovesSurplus, None), future);
+            }
+        }
+    }
+
+    /// Instances that have not joined in time are ended; their pods are looked at again.
+    fn end_nodes_that_do_not_join(&mut self, now: SimTime, future: &mut Future) {
+        let timeout = self.plan.parameters.karpenter.registration_timeout;
+        let nodes = &self.cluster.nodes;
+        let waits = |node: NodeId| {
+            nodes[node.index()].ready().is_none() && nodes[node.index()].instance() != Instance::Terminated
+        };
+        self.cluster.karpenter.launched.retain(|(_, node)| waits(*node));
+        let late = self.cluster.karpenter.launched.iter().filter(|(at, _)| now >= *at + timeout);
+        for node in late.map(|(_, node)| *node).collect::<Vec<_>>() {
+            self.note_end(now, node, (EventKind::KarpenterNeverJoined, None), "it did not register in time");
+            self.terminate(now, node, future);
+        }
+    }
+
+    /// Nodes that have not been Ready for long are replaced, where that is on and most of their pool is well.
+    fn repair_nodes(&mut self, now: SimTime, future: &mut Future) {
+        let parameters = &self.plan.parameters.karpenter;
+        if !parameters.node_repair && !self.plan.has_auto_mode() {
+            return;
+        }
+        let (after, share) = (parameters.repair_after, parameters.repair_share);
+        let is_ill = |node: &Node| node.has_been_ready() && node.ready().is_some_and(|ready| ready != Ready::True);
+        let ill = self.pool_nodes().filter(|(_, node)| is_ill(node)).map(|(id, _)| id).collect::<Vec<_>>();
+        for node in self.cluster.karpenter.ill_for(now, after, &ill) {
+            let group = self.cluster.nodes[node.index()].group;
+            let of_pool = |id: &&NodeId| self.cluster.nodes[id.index()].group == group;
+            let (ill, all) = (ill.iter().filter(of_pool).count(), self.cluster.groups[group.index()].has());
+            if ill as f64 <= (share * f64::from(all)).ceil() {
+                self.note_end(
+                    now,
+                    node,
+                    (EventKind::KarpenterRepairs, None),
+                    "it has been NotReady for too long (node repair)",
+                );
+                self.karpenter_finishes(now, node, future);
+            }
+        }
+    }
+
+    /// The living nodes of NodePools.
+    pub(crate) fn pool_nodes(&self) -> impl Iterator<Item = (NodeId, &Node)> {
+        let all = (0..).map(NodeId).zip(&self.cluster.nodes);
+        all.filter(|(_, node)| node.instance() != Instance::Terminated && self.is_of_pool(node.group))
+    }
+
+    /// Whether a group is a NodePool.
+    pub(crate) fn is_of_pool(&self, group: GroupId) -> bool {
+        self.pool(group).is_some()
+    }
+
+    /// The NodePool that a group is.
+    pub(crate) fn pool(&self, group: GroupId) -> Option<&NodePool> {
+        self.plan.cluster.node_groups.get(group.index())?.pool.as_ref()
+    }
+
+    pub(crate) fn note_end(&mut self, now: SimTime, node: NodeId, (kind, cause): (EventKind, Cause), why: &str) {
+        let state = &self.cluster.nodes[node.index()];
+        let (zone, cause) = (self.zone_name(state.zone), cause.or(state.story));
+        let subject = Involved::from(state.zone);
+        let name = self.plan.autoscaler.as_ref().map_or("Karpenter", |planned| planned.name());
+        let note = || format!("{name} removes a node in {zone}: {why}");
+        let story = self.probes.timeline.record(now, Weight::Step, cause, kind, subject, note);
+        self.cluster.nodes[node.index()].story = story.or(cause);
+    }
+
+    /// A node is to go: it takes no new pods, and those on it are evicted.
+    pub(crate) fn karpenter_ends(
+        &mut self,
+        now: SimTime,
+        node: NodeId,
+        (kind, cause): (EventKind, Cause),
+        future: &mut Future,
+    ) {
+        let is_gone = self.cluster.nodes[node.index()].instance() == Instance::Terminated;
+        if is_gone || self.cluster.karpenter.is_leaving(node) {
+            return;
+        }
+        let why = match kind {
+            EventKind::KarpenterInterrupted => "EC2 is interrupting its Spot Instance",
+            EventKind::KarpenterReplacesDrifted => "it has drifted from its NodePool",
+            EventKind::KarpenterRemovesEmpty => "it is empty",
+            EventKind::KarpenterReplacesUnderutilized => "a cheaper node replaces it",
+            EventKind::KarpenterExpired => "it has expired (expireAfter)",
+            EventKind::KarpenterRemovesSurplus => "its static NodePool has more nodes than replicas",
+            _ => "its pods fit on other nodes",
+        };
+        self.note_end(now, node, (kind, cause), why);
+        self.cordon_for_removal(now, node, self.cluster.nodes[node.index()].story, future);
+        self.cluster.karpenter.leaving.push((node, now));
+        for pod in self.cluster.nodes[node.index()].pods().to_vec() {
+            // Such a pod stays until it ends by itself or the pool's `terminationGracePeriod` is over: `IsEvictable`.
+            if !self.disruption_rules_of(pod).do_not_disrupt {
+                self.evict(now, pod, future);
+            }
+        }
+        self.karpenter_node_may_be_empty(now, node, future);
+    }
+
+    /// Whether Karpenter drains a node.
+    pub(crate) fn is_drained_by_karpenter(&self, node: NodeId) -> bool {
+        self.cluster.karpenter.is_leaving(node)
+    }
+
+    /// A node that Karpenter drains may have lost its last pod.
+    pub(crate) fn karpenter_node_may_be_empty(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+        let is_empty = || self.is_without_pods(&self.cluster.nodes[node.index()]);
+        let may_end = self.heeded_shift() != Some(self.cluster.zone_of(node));
+        if self.is_drained_by_karpenter(node) && may_end && is_empty() {
+            self.cluster.scaling.node_is_removed();
+            self.karpenter_finishes(now, node, future);
+        }
+    }
+
+    /// The instance is terminated, and its Node deleted with it. In a zone from which the cluster is shifted Karpenter
+    /// terminates none: it tries again until it is shifted back.
+    pub(crate) fn karpenter_finishes(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+        if self.heeded_shift() == Some(self.cluster.zone_of(node)) {
+            return;
+        }
+        self.terminate(now, node, future);
+        if self.cluster.node_object_exists(node) {
+            self.order(now, Aim::DeleteNode(node), self.cluster.nodes[node.index()].story, future);
+        }
+    }
+
+    /// An instance of a NodePool is gone.
+    pub(crate) fn karpenter_loses(&mut self, now: SimTime, node: NodeId) {
+        let had_drifted = self.cluster.karpenter.drifted.contains(&node);
+        self.cluster.karpenter.loses(node);
+        if had_drifted {
+            self.drift_may_end(now, self.cluster.nodes[node.index()].story);
+        }
+    }
+}

@@ -1,0 +1,8 @@
+//! scheduler
+
+pub(crate) mod capacity;
+pub(crate) mod framework;
+pub(crate) mod handlers;
+pub(crate) mod preemption;
+pub(crate) mod queue;
+pub(crate) mod unschedulable;

@@ -1,0 +1,80 @@
+//! What pods need and what new nodes offer, by the scheduler's own filters and without a run.
+
+use super::unschedulable::EmptyGroups;
+use crate::engine::controllers::volumes::Volumes;
+use crate::ids::DeploymentId;
+use crate::model::Model;
+use crate::plan::ZoneId;
+
+/// The kinds of nodes that a cluster can have, and the pods that can run on each.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Capacity {
+    /// One for each zone of each node group and NodePool, in their order.
+    pub nodes: Vec<NodeKind>,
+    /// One for each of [`crate::Plan::deployments`].
+    pub pods: Vec<PodKind>,
+}
+
+/// The nodes of one group in one zone.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct NodeKind {
+    /// The index in [`crate::plan::Cluster::node_groups`].
+    pub group: usize,
+    /// The zone.
+    pub zone: ZoneId,
+    /// The millicores, MiB, GPUs and pod slots that DaemonSets leave; of a group with several types, the most of any.
+    pub free: [i64; 4],
+}
+
+/// The pods of one workload.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PodKind {
+    /// The replicas that ResourceQuotas admit.
+    pub replicas: u32,
+    /// The millicores, MiB, GPUs and pod slots that one pod needs.
+    pub needs: [i64; 4],
+    /// The indices in [`Capacity::nodes`] of the kinds whose empty node takes one, in ascending order.
+    pub fits: Vec<usize>,
+    /// Whether required anti-affinity or a host port allows only one on a node.
+    pub is_alone: bool,
+    /// Whether its pods mount zonal volumes, and so cannot move to another zone.
+    pub has_volume: bool,
+}
+
+impl Capacity {
+    /// The capacity of a model's node groups, whatever their sizes.
+    pub fn of(model: &Model) -> Capacity {
+        let groups = EmptyGroups::of(model);
+        let volumes = Volumes::of_model(model);
+        let (mut nodes, mut empty_nodes) = (Vec::new(), Vec::new());
+        for (group, (planned, empty)) in model.cluster.node_groups.iter().zip(&groups.nodes).enumerate() {
+            for &zone in &planned.zones {
+                let in_zone: Vec<_> = empty.iter().filter(|node| node.zone == zone).cloned().collect();
+                let free = std::array::from_fn(|kind| in_zone.iter().map(|node| node.free[kind]).fold(0, i64::max));
+                nodes.push(NodeKind { group, zone, free });
+                empty_nodes.push(in_zone);
+            }
+        }
+        let pod_kind = |(index, replicas): (usize, u32)| {
+            let workload = DeploymentId(index as u32);
+            let volume_zone = volumes.known_zone(workload, None);
+            let takes_one = |kind: &usize| {
+                volume_zone.is_none_or(|zone| zone == nodes[*kind].zone)
+                    && groups.placement.fits_any(workload, &empty_nodes[*kind])
+            };
+            let has_host_port = model.workload(index).is_some_and(|it| !it.template.scheduling.host_ports.is_empty());
+            PodKind {
+                replicas,
+                needs: groups.placement.needs_of(workload),
+                fits: (0..nodes.len()).filter(takes_one).collect(),
+                is_alone: has_host_port || groups.placement.avoids_own_pods(workload),
+                has_volume: volumes.is_shared_by(workload) || model.deployments[index].control.volume_gib.is_some(),
+            }
+        };
+        let pods = model.replicas_within_quotas().into_iter().enumerate().map(pod_kind).collect();
+        Capacity { nodes, pods }
+    }
+}

@@ -1,0 +1,357 @@
+//! The filters and scores of kube-scheduler's default profile, over the nodes and pods that the scheduler knows.
+//!
+//! Scheduling, preemption, both node autoscalers and `check` ask this one implementation.
+//!
+//! - `classes` evaluates labels and taints once for each class of equal nodes.
+//! - `templates` compiles each pod template, and `pod_groups` counts the pods of each selector.
+//! - `filters` rejects a node with a reason, `scores` ranks the rest, and `search` samples a large cluster.
+//! - `admits` answers how many more pods a node would take, for the autoscalers, and `empty_nodes` whether a pod can run
+//!   anywhere at all, for `check`.
+//!
+//! Left out: the ImageLocality score, dynamic resource allocation, and tolerations of a cordon.
+
+mod admits;
+mod blocks;
+mod classes;
+mod deciding_filter;
+mod empty_nodes;
+mod filters;
+mod pod_groups;
+mod scores;
+mod search;
+mod taints;
+mod templates;
+
+pub use deciding_filter::DecidingFilter;
+
+use super::preemption::Amounts;
+use super::queue::Reasons;
+use crate::engine::cluster::pod::{Object, Pod};
+use crate::engine::cluster::pod_table::Pods;
+use crate::engine::conservation::Balance;
+use crate::ids::{DeploymentId, NodeId, OfferingId};
+use crate::model::Model;
+use crate::plan::{Offering, Plan, Taint, ZoneId};
+use crate::quantity::Resources;
+pub use admits::Admits;
+use classes::Classes;
+pub use classes::is_tolerated;
+pub(crate) use empty_nodes::EmptyNode;
+pub use empty_nodes::Obstacle;
+use pod_groups::PodGroup;
+use search::Search;
+use std::collections::BTreeMap;
+use taints::SystemTaints;
+pub use taints::disk_pressure;
+use templates::{Compiled, Template};
+
+/// A pod as the scheduler sees it: one revision of a workload's template.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct PodKey {
+    pub(crate) workload: DeploymentId,
+    pub(crate) revision: u32,
+}
+
+impl PodKey {
+    /// The template of a pod.
+    pub(crate) fn of(pod: &Pod) -> PodKey {
+        PodKey { workload: pod.deployment, revision: pod.revision }
+    }
+}
+
+/// The scheduler's view of a node.
+#[derive(Clone, Copy, Debug)]
+struct NodeInfo {
+    /// Free CPU, memory, GPUs and pod slots.
+    free: Amounts,
+    /// Free CPU and memory if a missing request counts as the scheduler's default one. Only scores use it.
+    free_for_score: [i64; 2],
+    /// The reciprocals of allocatable CPU and memory.
+    per_unit: [f64; 2],
+    class: u32,
+    zone: ZoneId,
+    /// Whether the API has a Node object for it.
+    exists: bool,
+    taints: SystemTaints,
+}
+
+/// What a search came to.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Found {
+    /// The best node, if any passed the filters.
+    pub node: Option<NodeId>,
+    /// Nodes that were filtered.
+    pub filtered: u32,
+    /// Nodes that passed, and were scored.
+    pub scored: u32,
+}
+
+/// The scheduler's cache of nodes and pods, and its decisions.
+///
+/// Methods that take a workload instead of a pod mean the newest revision of its template.
+#[derive(Clone, Debug)]
+pub struct Placement {
+    nodes: Vec<NodeInfo>,
+    /// By node: its allocatable resources.
+    capacity: Vec<Amounts>,
+    /// By node, then by [`Classes::extras`]: free host ports, volume attachments and other resources.
+    free_extras: Vec<i64>,
+    classes: Classes,
+    /// The first revision of every workload, then later revisions.
+    templates: Vec<Template>,
+    later_revisions: BTreeMap<PodKey, usize>,
+    /// By workload: its newest revision.
+    newest: Vec<u32>,
+    first_daemon_set: usize,
+    groups: Vec<PodGroup>,
+    /// By node: the taints added during the run.
+    taints: BTreeMap<usize, Vec<Taint>>,
+    /// Closed nodes whose [`SystemTaints`] may be out of date.
+    stale_taints: Vec<NodeId>,
+    /// The index in `objects.nodes` of each observed node.
+    observed: BTreeMap<NodeId, usize>,
+    search: Search,
+    taken: u64,
+    freed: u64,
+}
+
+impl Placement {
+    /// A cluster without nodes.
+    pub fn new(plan: &Plan) -> Self {
+        Placement::of_model(&Model::from(plan.clone()))
+    }
+
+    /// A cluster without nodes, for the workloads of a model.
+    pub(crate) fn of_model(model: &Model) -> Self {
+        let Compiled { templates, groups, classes } = templates::compile(model);
+        Placement {
+            nodes: Vec::new(),
+            capacity: Vec::new(),
+            free_extras: Vec::new(),
+            classes,
+            newest: vec![0; templates.len()],
+            templates,
+            later_revisions: BTreeMap::new(),
+            first_daemon_set: model.deployments.len(),
+            groups,
+            taints: BTreeMap::new(),
+            stale_taints: Vec::new(),
+            observed: BTreeMap::new(),
+            search: Search::new(model.parameters.scheduler.percentage_of_nodes_to_score as usize),
+            taken: 0,
+            freed: 0,
+        }
+    }
+
+    /// Adds a node that has not registered yet. Node ids come in order.
+    pub fn add(&mut self, zone: ZoneId, id: OfferingId, offering: &Offering) {
+        let capacity = amounts(offering.allocatable, offering.gpus, offering.max_pods);
+        self.add_node(self.classes.of_new_node(id, zone), zone, capacity);
+    }
+
+    /// Adds a Fargate node, on which the scheduler places nothing. Node ids come in order.
+    pub fn add_micro_vm(&mut self, zone: ZoneId, id: OfferingId, size: Resources) {
+        self.add_node(self.classes.of_new_node(id, zone), zone, amounts(size, 0, 1));
+    }
+
+    /// Gives the node that was just added the labels, taints and resources of `model.objects.nodes[observed]`.
+    pub(crate) fn make_last_node_observed(&mut self, observed: usize, allocatable: Option<Resources>) {
+        let (node, mut capacity) = self.nodes.pop().zip(self.capacity.pop()).expect("a node was just added");
+        self.free_extras.truncate(self.nodes.len() * self.classes.extras.len());
+        if let Some(allocatable) = allocatable {
+            capacity[..2].copy_from_slice(&amounts(allocatable, 0, 0)[..2]);
+        }
+        self.observed.insert(NodeId(self.nodes.len() as u32), observed);
+        self.add_node(self.classes.of_observed_node(observed).unwrap_or(node.class), node.zone, capacity);
+    }
+
+    /// The index in `objects.nodes` of a node that was observed.
+    pub(crate) fn observed_index(&self, node: NodeId) -> Option<usize> {
+        self.observed.get(&node).copied()
+    }
+
+    fn add_node(&mut self, class: u32, zone: ZoneId, capacity: Amounts) {
+        let [milli_cpu, memory_mib, ..] = capacity;
+        self.nodes.push(NodeInfo {
+            free: capacity,
+            free_for_score: [milli_cpu, memory_mib],
+            per_unit: [milli_cpu, memory_mib].map(|amount| 1.0 / amount.max(1) as f64),
+            class,
+            zone,
+            exists: false,
+            taints: SystemTaints::CLOSING,
+        });
+        self.capacity.push(capacity);
+        self.free_extras.extend_from_slice(self.classes.extra_capacity(class));
+    }
+
+    /// Records that the Node object was created (`true`) or deleted. Pods on a deleted node count for no constraint.
+    pub fn exists(&mut self, node: NodeId, exists: bool) {
+        let info = &mut self.nodes[node.index()];
+        if std::mem::replace(&mut info.exists, exists) == exists {
+            return;
+        }
+        let slot = self.classes.count_node(info.class, exists);
+        if info.free != self.capacity[node.index()] {
+            self.groups.iter_mut().for_each(|group| group.include_node(node.index(), slot, exists));
+        }
+        self.stale_taints.push(node);
+        self.search.forget_order();
+    }
+
+    /// Nodes that there ever were.
+    pub fn nodes(&self) -> usize {
+        self.nodes.len()
+    }
+
+    /// Binds a pod to a node.
+    pub fn take(&mut self, deployment: DeploymentId, node: NodeId) {
+        self.bind(self.newest_pod(deployment), node);
+    }
+
+    /// Marks a pod as terminating.
+    pub fn uncount(&mut self, deployment: DeploymentId, node: NodeId) {
+        self.terminate(self.newest_pod(deployment), node);
+    }
+
+    /// Removes a terminating pod.
+    pub fn free(&mut self, deployment: DeploymentId, node: NodeId) {
+        self.remove(self.newest_pod(deployment), node);
+    }
+
+    /// Reserves a node for a nominated pod (`1`), or releases it (`-1`).
+    pub fn keep(&mut self, workload: DeploymentId, node: NodeId, times: i32) {
+        self.assume(self.newest_pod(workload), node, times);
+    }
+
+    /// Removes a pod from a node for a simulation. [`Placement::put`] undoes it.
+    pub fn lift(&mut self, workload: DeploymentId, node: NodeId) {
+        self.keep(workload, node, -1);
+    }
+
+    /// Adds a pod to a node for a simulation. [`Placement::lift`] undoes it.
+    pub fn put(&mut self, workload: DeploymentId, node: NodeId) {
+        self.keep(workload, node, 1);
+    }
+
+    /// Binds a pod to a node.
+    pub(crate) fn bind(&mut self, pod: PodKey, node: NodeId) {
+        self.taken += 1;
+        self.assume(pod, node, 1);
+    }
+
+    /// Marks a pod as terminating: it leaves topology spread, but keeps its resources and counts for pod affinity.
+    pub(crate) fn terminate(&mut self, pod: PodKey, node: NodeId) {
+        let template = self.template_index(pod);
+        self.count(template, node, false, -1);
+    }
+
+    /// Removes a terminating pod.
+    pub(crate) fn remove(&mut self, pod: PodKey, node: NodeId) {
+        self.freed += 1;
+        self.assume_terminating(pod, node, -1);
+    }
+
+    /// Adds `pods` pods to a node, or removes them if negative, outside the conservation check.
+    pub(crate) fn assume(&mut self, pod: PodKey, node: NodeId, pods: i32) {
+        self.assume_terminating(pod, node, pods);
+        let template = self.template_index(pod);
+        self.count(template, node, false, pods);
+    }
+
+    /// The same for terminating pods.
+    pub(crate) fn assume_terminating(&mut self, pod: PodKey, node: NodeId, pods: i32) {
+        let index = self.template_index(pod);
+        let (template, info) = (&self.templates[index], &mut self.nodes[node.index()]);
+        let times = i64::from(pods);
+        info.free.iter_mut().zip(template.requests).for_each(|(free, request)| *free -= request * times);
+        for (free, request) in info.free_for_score.iter_mut().zip(template.requests_for_score) {
+            *free -= request * times;
+        }
+        for &(extra, amount) in &template.extras {
+            self.free_extras[node.index() * self.classes.extras.len() + extra] -= amount * times;
+        }
+        self.search.node_changed(node.index());
+        self.count(index, node, true, pods);
+    }
+
+    /// Changes the counts of those of a template's groups that do, or do not, include terminating pods.
+    fn count(&mut self, template: usize, node: NodeId, with_terminating: bool, pods: i32) {
+        let info = &self.nodes[node.index()];
+        let slot = self.classes.slot_of(info.class).filter(|_| info.exists);
+        for &group in &self.templates[template].member_of {
+            let group = &mut self.groups[group];
+            if group.includes_terminating == with_terminating {
+                group.add(node.index(), self.nodes.len(), slot, pods);
+            }
+        }
+    }
+
+    /// A pod of the newest revision of a workload.
+    pub(crate) fn newest_pod(&self, workload: DeploymentId) -> PodKey {
+        PodKey { workload, revision: self.newest[workload.index()] }
+    }
+
+    /// The index of a pod's template, which is created when its revision first appears.
+    fn template_index(&mut self, pod: PodKey) -> usize {
+        if pod.revision == 0 {
+            return pod.workload.index();
+        }
+        *self.later_revisions.entry(pod).or_insert_with(|| {
+            let newest = &mut self.newest[pod.workload.index()];
+            *newest = pod.revision.max(*newest);
+            let next = self.templates[pod.workload.index()].next_revision(&mut self.groups);
+            self.templates.push(next);
+            self.templates.len() - 1
+        })
+    }
+
+    /// The template of a pod whose revision has appeared before.
+    fn template(&self, pod: PodKey) -> &Template {
+        let later = (pod.revision > 0).then(|| self.later_revisions.get(&pod).copied()).flatten();
+        &self.templates[later.unwrap_or(pod.workload.index())]
+    }
+
+    /// Counters of pods bound, pods removed and Nodes. While they stay the same, nothing has changed.
+    pub fn turns(&self) -> [u64; 3] {
+        [self.taken, self.freed, self.classes.node_count() as u64]
+    }
+
+    /// The requests of a pod.
+    pub fn needs_of(&self, workload: DeploymentId) -> Amounts {
+        self.templates[workload.index()].requests
+    }
+
+    /// The free resources of a node.
+    pub fn free_on(&self, node: NodeId) -> Amounts {
+        self.nodes[node.index()].free
+    }
+
+    /// The allocatable resources of a node.
+    pub fn capacity_of(&self, node: NodeId) -> Amounts {
+        self.capacity[node.index()]
+    }
+
+    /// The conservation check of pods that are bound or assumed.
+    pub fn balance(&self, pods: &Pods) -> Balance {
+        let holds = |pod: &&Pod| pod.node.is_some() && !matches!(pod.object(), Object::Gone | Object::Finished);
+        let inside = pods.iter().filter(holds).count() as u64;
+        let (station, arrived, left) = ("places on nodes".to_owned(), self.taken, self.freed);
+        Balance { station, arrived, left, refused: 0, lost: 0, inside }
+    }
+
+    /// The kinds of cluster event that may make a workload's pods schedulable.
+    pub fn keeps_away(&self, deployment: DeploymentId) -> Reasons {
+        let always = Reasons::ROOM.and(Reasons::NODE);
+        if self.templates[deployment.index()].depends_on_pods() { always.and(Reasons::PODS) } else { always }
+    }
+}
+
+fn amounts(resources: Resources, gpus: u32, pods: u32) -> Amounts {
+    [signed(resources.milli_cpu), signed(resources.memory_mib), i64::from(gpus), i64::from(pods)]
+}
+
+/// An amount, capped so that sums of many cannot overflow.
+fn signed(amount: u64) -> i64 {
+    i64::try_from(amount).unwrap_or(i64::MAX).min(1 << 40)
+}

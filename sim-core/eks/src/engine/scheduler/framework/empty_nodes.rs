@@ -1,0 +1,117 @@
+//! Whether a pod could run on a node that holds nothing but its DaemonSet pods.
+
+use super::filters::{Candidate, Filters, Rejection};
+use super::templates::{Template, Topology};
+use super::{Placement, SystemTaints, amounts};
+use crate::engine::scheduler::preemption::Amounts;
+use crate::ids::{DeploymentId, NodeId, OfferingId};
+use crate::plan::{Offering, ZoneId};
+
+/// What keeps a pod off the node that comes closest to taking it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Obstacle {
+    /// A taint that it does not tolerate.
+    Taints,
+    /// Its node selector or node affinity.
+    Labels,
+    /// Its GPU request.
+    Gpus,
+    /// Its memory request.
+    Memory,
+    /// Its CPU request.
+    Cpu,
+    /// Another resource, or other pods.
+    Other,
+}
+
+/// A node with only its DaemonSet pods.
+#[derive(Clone, Debug)]
+pub(crate) struct EmptyNode {
+    /// How many of the cluster's nodes it stands for in a message.
+    pub(crate) count: usize,
+    class: u32,
+    pub(crate) zone: ZoneId,
+    pub(crate) free: Amounts,
+    free_extras: Vec<i64>,
+}
+
+impl EmptyNode {
+    fn candidate(&self) -> Candidate<'_> {
+        let (class, taints) = (self.class as usize, SystemTaints::default());
+        Candidate { index: None, class, zone: self.zone, taints, free: &self.free, free_extras: &self.free_extras }
+    }
+}
+
+impl Placement {
+    /// A new node of an offering.
+    pub(crate) fn empty_new_node(&self, id: OfferingId, offering: &Offering, zone: ZoneId) -> EmptyNode {
+        let capacity = amounts(offering.allocatable, offering.gpus, offering.max_pods);
+        self.empty_node(self.classes.of_new_node(id, zone), zone, capacity)
+    }
+
+    /// A node with the labels, taints and capacity of a known one.
+    pub(crate) fn emptied(&self, node: NodeId) -> EmptyNode {
+        let info = &self.nodes[node.index()];
+        self.empty_node(info.class, info.zone, self.capacity[node.index()])
+    }
+
+    fn empty_node(&self, class: u32, zone: ZoneId, mut free: Amounts) -> EmptyNode {
+        for set in self.daemon_sets_on(class) {
+            free.iter_mut().zip(set.requests).for_each(|(free, request)| *free -= request);
+        }
+        EmptyNode { count: 1, class, zone, free, free_extras: self.extras_after_daemon_sets(class) }
+    }
+
+    fn daemon_sets_on(&self, class: u32) -> impl Iterator<Item = &Template> {
+        self.templates[self.first_daemon_set..self.newest.len()].iter().filter(move |set| self.allows(set, class))
+    }
+
+    /// The host ports and other resources that the DaemonSets leave on a node of a class.
+    pub(super) fn extras_after_daemon_sets(&self, class: u32) -> Vec<i64> {
+        let mut free = self.classes.extra_capacity(class).to_vec();
+        for (extra, amount) in self.daemon_sets_on(class).flat_map(|set| &set.extras) {
+            free[*extra] -= amount;
+        }
+        free
+    }
+
+    /// Whether a pod fits any of the nodes, whatever other pods do.
+    pub(crate) fn fits_any(&self, workload: DeploymentId, nodes: &[EmptyNode]) -> bool {
+        let template = self.without_pod_terms(workload);
+        let filters = Filters::new(self, &template, None);
+        nodes.iter().any(|node| filters.check(&node.candidate()).is_ok())
+    }
+
+    /// Whether required anti-affinity keeps the pods of a workload on separate nodes.
+    pub(crate) fn avoids_own_pods(&self, workload: DeploymentId) -> bool {
+        let terms = &self.templates[workload.index()].anti_affinity;
+        terms.iter().any(|term| term.matches_self && term.topology == Topology::Host)
+    }
+
+    /// The scheduler's message for a pod that fits none of the nodes, and its main obstacle.
+    pub(crate) fn explain_on_empty<'n>(
+        &self,
+        workload: DeploymentId,
+        nodes: impl Iterator<Item = &'n EmptyNode> + Clone,
+    ) -> (String, Obstacle) {
+        let template = self.without_pod_terms(workload);
+        let filters = Filters::new(self, &template, None);
+        let lacks = |node: &EmptyNode, kind: usize| template.requests[kind] > node.free[kind].max(0);
+        let obstacle = |node: &EmptyNode| match filters.check(&node.candidate()) {
+            Err(Rejection::UntoleratedTaint) => Obstacle::Taints,
+            Err(Rejection::NodeAffinity) => Obstacle::Labels,
+            _ if lacks(node, 2) => Obstacle::Gpus,
+            _ if lacks(node, 1) => Obstacle::Memory,
+            _ if lacks(node, 0) => Obstacle::Cpu,
+            _ => Obstacle::Other,
+        };
+        let counted = nodes.clone().flat_map(|node| std::iter::repeat_n(node.candidate(), node.count));
+        (filters.explain(counted), nodes.map(obstacle).max().unwrap_or(Obstacle::Other))
+    }
+
+    fn without_pod_terms(&self, workload: DeploymentId) -> Template {
+        let Template { requests, extras, profile, .. } = &self.templates[workload.index()];
+        Template { requests: *requests, extras: extras.clone(), profile: *profile, ..Template::default() }
+    }
+}

@@ -1,0 +1,399 @@
+//! The filter plugins, in the order of the default profile. Each rejects a node with its reason.
+
+use super::classes::{ClassFit, Extra, NO_DOMAIN};
+use super::pod_groups::PodGroup;
+use super::templates::{Spread, Template, Term, Topology};
+use super::{Placement, PodKey, SystemTaints};
+use crate::engine::scheduler::preemption::{Amounts, covers};
+use crate::ids::{DeploymentId, NodeId, OfferingId};
+use crate::plan::ZoneId;
+use std::collections::BTreeMap;
+
+/// The reasons of `NodeResourcesFit`, in the order of [`Amounts`].
+const INSUFFICIENT: [&str; 4] =
+    ["Insufficient cpu", "Insufficient memory", "Insufficient nvidia.com/gpu", "Too many pods"];
+
+/// Why a node was rejected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Rejection {
+    Cordoned,
+    UntoleratedTaint,
+    NodeAffinity,
+    HostPort,
+    /// At least one resource is insufficient.
+    Resources,
+    VolumeLimit,
+    VolumeZone,
+    MissingTopologyLabel,
+    MaxSkew,
+    PodAffinity,
+    PodAntiAffinity,
+    ExistingAntiAffinity,
+}
+
+impl Rejection {
+    /// The words of kube-scheduler. Each insufficient resource has its own.
+    fn message(self) -> Option<&'static str> {
+        Some(match self {
+            Rejection::Cordoned => "node(s) were unschedulable",
+            Rejection::UntoleratedTaint => "node(s) had untolerated taint(s)",
+            Rejection::NodeAffinity => "node(s) didn't match Pod's node affinity/selector",
+            Rejection::HostPort => "node(s) didn't have free ports for the requested pod ports",
+            Rejection::Resources => return None,
+            Rejection::VolumeLimit => "node(s) exceed max volume count",
+            Rejection::VolumeZone => "node(s) had volume node affinity conflict",
+            Rejection::MissingTopologyLabel => {
+                "node(s) didn't match pod topology spread constraints (missing required label)"
+            }
+            Rejection::MaxSkew => "node(s) didn't match pod topology spread constraints",
+            Rejection::PodAffinity => "node(s) didn't match pod affinity rules",
+            Rejection::PodAntiAffinity => "node(s) didn't match pod anti-affinity rules",
+            Rejection::ExistingAntiAffinity => "node(s) didn't satisfy existing pods anti-affinity rules",
+        })
+    }
+}
+
+/// A node to filter: one that the scheduler knows, or one that an autoscaler could launch.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Candidate<'a> {
+    /// `None` for a node that is not launched yet.
+    pub index: Option<usize>,
+    pub class: usize,
+    pub zone: ZoneId,
+    pub taints: SystemTaints,
+    pub free: &'a Amounts,
+    pub free_extras: &'a [i64],
+}
+
+/// The matching pods in each domain of a topology key.
+pub(super) enum DomainCounts<'a> {
+    Hosts(&'a PodGroup),
+    /// `pods` is `None` for a domain without an eligible node.
+    Labels {
+        domain_of_class: &'a [u32],
+        pods: Vec<Option<i32>>,
+    },
+}
+
+impl DomainCounts<'_> {
+    /// The pods in a node's domain; `None` if the node lacks the label.
+    #[inline]
+    pub fn at(&self, node: Option<usize>, class: usize) -> Option<i32> {
+        match self {
+            DomainCounts::Hosts(group) => Some(node.map_or(0, |node| group.on_node(node))),
+            DomainCounts::Labels { domain_of_class, pods } => {
+                pods.get(domain_of_class[class] as usize).map(|pods| pods.unwrap_or(0))
+            }
+        }
+    }
+}
+
+/// A `DoNotSchedule` constraint with its current counts.
+pub(super) struct SpreadState<'a> {
+    pub constraint: &'a Spread,
+    pub counts: DomainCounts<'a>,
+    /// The global minimum, which is 0 with fewer domains than `minDomains`.
+    pub min: i32,
+}
+
+/// The filters for one pod, with the counts that the `PreFilter` phase computes once for all nodes.
+pub(super) struct Filters<'a> {
+    placement: &'a Placement,
+    pub template: &'a Template,
+    fits: &'a [ClassFit],
+    volume_zone: Option<ZoneId>,
+    /// Whether only [`Filters::check_basics`] can reject a node.
+    pub is_simple: bool,
+    pub spreads: Vec<SpreadState<'a>>,
+    pub affinity: Vec<DomainCounts<'a>>,
+    /// Those of [`Template::anti_affinity`], then those of [`Template::repelled_by`].
+    pub anti_affinity: Vec<DomainCounts<'a>>,
+}
+
+impl<'a> Filters<'a> {
+    pub fn new(placement: &'a Placement, template: &'a Template, volume_zone: Option<ZoneId>) -> Self {
+        let counts = |term: &Term| placement.term_counts(term);
+        Filters {
+            placement,
+            template,
+            fits: &placement.classes.profiles[template.profile].fits,
+            volume_zone,
+            is_simple: !template.depends_on_pods() && template.extras.is_empty() && volume_zone.is_none(),
+            spreads: template.hard_spread.iter().map(|spread| placement.spread_state(template, spread)).collect(),
+            affinity: template.affinity.iter().map(counts).collect(),
+            anti_affinity: template.anti_affinity.iter().chain(&template.repelled_by).map(counts).collect(),
+        }
+    }
+
+    /// Runs the filters of taints, node affinity and the basic resources on a node that the scheduler knows.
+    #[inline]
+    pub fn check_basics(&self, index: usize) -> Result<(), Rejection> {
+        let node = &self.placement.nodes[index];
+        self.check_taints_and_labels(Some(index), node.class as usize, node.taints)?;
+        if covers(node.free, self.template.requests) { Ok(()) } else { Err(Rejection::Resources) }
+    }
+
+    /// Runs all filters.
+    pub fn check(&self, node: &Candidate<'_>) -> Result<(), Rejection> {
+        self.check_taints_and_labels(node.index, node.class, node.taints)?;
+        self.check_resources(node)?;
+        if self.volume_zone.is_some_and(|zone| zone != node.zone) {
+            return Err(Rejection::VolumeZone);
+        }
+        self.check_spread(node)?;
+        self.check_pod_affinity(node)
+    }
+
+    /// `NodeUnschedulable`, `TaintToleration` and `NodeAffinity`.
+    #[inline]
+    pub fn check_taints_and_labels(
+        &self,
+        index: Option<usize>,
+        class: usize,
+        taints: SystemTaints,
+    ) -> Result<(), Rejection> {
+        let (fit, untolerated) = (self.fits[class], taints.without(self.template.tolerated));
+        let is_repelled = || index.is_some_and(|index| self.placement.repels(self.template, index));
+        if !untolerated.is_empty() || !fit.tolerates_taints || is_repelled() {
+            let is_cordoned = untolerated.intersects(SystemTaints::CORDONED);
+            return Err(if is_cordoned { Rejection::Cordoned } else { Rejection::UntoleratedTaint });
+        }
+        if fit.matches_affinity { Ok(()) } else { Err(Rejection::NodeAffinity) }
+    }
+
+    /// `NodePorts`, `NodeResourcesFit` and `NodeVolumeLimits`.
+    pub fn check_resources(&self, node: &Candidate<'_>) -> Result<(), Rejection> {
+        // A template lists host ports first and volumes last.
+        match (self.lacking_extras(node).next(), covers(*node.free, self.template.requests)) {
+            (Some(Extra::HostPort(_)), _) => Err(Rejection::HostPort),
+            (Some(Extra::Resource(_)), _) | (_, false) => Err(Rejection::Resources),
+            (Some(Extra::Volumes), true) => Err(Rejection::VolumeLimit),
+            (None, true) => Ok(()),
+        }
+    }
+
+    fn lacking_extras(&self, node: &Candidate<'_>) -> impl Iterator<Item = &Extra> {
+        let lacking = self.template.extras.iter().filter(|(extra, amount)| node.free_extras[*extra] < *amount);
+        lacking.map(|(extra, _)| &self.placement.classes.extras[*extra])
+    }
+
+    /// `PodTopologySpread`.
+    fn check_spread(&self, node: &Candidate<'_>) -> Result<(), Rejection> {
+        for SpreadState { constraint, counts, min } in &self.spreads {
+            let pods = counts.at(node.index, node.class).ok_or(Rejection::MissingTopologyLabel)?;
+            if pods + i32::from(constraint.term.matches_self) - min > constraint.max_skew {
+                return Err(Rejection::MaxSkew);
+            }
+        }
+        Ok(())
+    }
+
+    /// `InterPodAffinity`.
+    pub fn check_pod_affinity(&self, node: &Candidate<'_>) -> Result<(), Rejection> {
+        for (term, counts) in self.template.affinity.iter().zip(&self.affinity) {
+            let pods = counts.at(node.index, node.class).ok_or(Rejection::PodAffinity)?;
+            if pods <= 0 && !self.is_first_of_group(term) {
+                return Err(Rejection::PodAffinity);
+            }
+        }
+        let is_occupied = |counts: &DomainCounts<'_>| counts.at(node.index, node.class).is_some_and(|pods| pods > 0);
+        match self.anti_affinity.iter().position(is_occupied) {
+            None => Ok(()),
+            Some(term) if term < self.template.anti_affinity.len() => Err(Rejection::PodAntiAffinity),
+            Some(_) => Err(Rejection::ExistingAntiAffinity),
+        }
+    }
+
+    /// The first of a set of pods with affinity to each other may go anywhere (`satisfyPodAffinity`).
+    pub fn is_first_of_group(&self, term: &Term) -> bool {
+        term.matches_self && self.placement.groups[term.group].is_empty()
+    }
+
+    /// The messages for a rejected node.
+    fn messages(&self, node: &Candidate<'_>, rejection: Rejection) -> Vec<String> {
+        if let Some(message) = rejection.message() {
+            return vec![message.to_owned()];
+        }
+        let requests = self.template.requests;
+        let basic = (0..requests.len()).filter(|kind| requests[*kind] > 0 && node.free[*kind] < requests[*kind]);
+        let named = self.lacking_extras(node).filter_map(|extra| match extra {
+            Extra::Resource(name) => Some(format!("Insufficient {name}")),
+            _ => None,
+        });
+        basic.map(|kind| INSUFFICIENT[kind].to_owned()).chain(named).collect()
+    }
+
+    /// Counts the reasons over some nodes as kube-scheduler's `FitError` does.
+    pub fn explain<'n>(&self, nodes: impl Iterator<Item = Candidate<'n>>) -> String {
+        let (mut counts, mut total) = (BTreeMap::<String, u32>::new(), 0);
+        for node in nodes {
+            let messages = self.check(&node).err().map(|rejection| self.messages(&node, rejection));
+            messages.into_iter().flatten().for_each(|message| *counts.entry(message).or_default() += 1);
+            total += 1;
+        }
+        let mut reasons: Vec<String> =
+            counts.into_iter().map(|(message, nodes)| format!("{nodes} {message}")).collect();
+        reasons.sort();
+        match total {
+            0 => "no nodes available to schedule pods".to_owned(),
+            _ if reasons.is_empty() => format!("0/{total} nodes are available"),
+            _ => format!("0/{total} nodes are available: {}", reasons.join(", ")),
+        }
+    }
+}
+
+impl Placement {
+    /// Whether a pod passes all filters on a node.
+    pub fn is_fit(&self, workload: DeploymentId, node: NodeId) -> bool {
+        self.passes(self.newest_pod(workload), None, node)
+    }
+
+    /// Whether a pod, whose volume may be in a zone, passes all filters on a node.
+    pub(crate) fn passes(&self, pod: PodKey, volume_zone: Option<ZoneId>, node: NodeId) -> bool {
+        let filters = Filters::new(self, self.template(pod), volume_zone);
+        let mut candidate = self.candidate(node.index());
+        if pod.workload.index() >= self.first_daemon_set {
+            // The DaemonSet controller has decided which nodes get a pod, and it tolerates their conditions.
+            candidate.taints = SystemTaints::default();
+        }
+        filters.check(&candidate).is_ok()
+    }
+
+    /// Whether a node's labels and taints allow a workload's pods, whatever the node's condition.
+    pub fn is_possible(&self, workload: DeploymentId, node: NodeId) -> bool {
+        let template = &self.templates[workload.index()];
+        self.allows(template, self.nodes[node.index()].class) && !self.repels(template, node.index())
+    }
+
+    /// The same for new nodes of an offering in a zone.
+    pub fn is_possible_on_new(&self, workload: DeploymentId, offering: OfferingId, zone: ZoneId) -> bool {
+        self.allows(&self.templates[workload.index()], self.classes.of_new_node(offering, zone))
+    }
+
+    pub(super) fn allows(&self, template: &Template, class: u32) -> bool {
+        let fit = self.classes.profiles[template.profile].fits[class as usize];
+        fit.matches_affinity && fit.tolerates_taints
+    }
+
+    /// The number of nodes whose labels and taints allow a workload's pods.
+    pub(crate) fn possible_nodes(&self, workload: DeploymentId) -> u32 {
+        let template = &self.templates[workload.index()];
+        self.classes.slots.iter().filter(|slot| self.allows(template, slot.class as u32)).map(|slot| slot.nodes).sum()
+    }
+
+    /// Whether a workload's pods have required affinity to pods of others.
+    pub(crate) fn needs_other_pods(&self, workload: DeploymentId) -> bool {
+        self.templates[workload.index()].affinity.iter().any(|term| !term.matches_self)
+    }
+
+    /// The message of kube-scheduler's `FailedScheduling` event: `0/6 nodes are available: 6 Insufficient cpu`.
+    pub(crate) fn explain(&self, pod: PodKey, volume_zone: Option<ZoneId>) -> String {
+        let nodes = (0..self.nodes.len()).filter(|index| self.nodes[*index].exists);
+        Filters::new(self, self.template(pod), volume_zone).explain(nodes.map(|index| self.candidate(index)))
+    }
+
+    /// The same for a DaemonSet's pod, which may run on one node only.
+    pub(crate) fn explain_on(&self, pod: PodKey, node: NodeId) -> String {
+        let candidate = Candidate { taints: SystemTaints::default(), ..self.candidate(node.index()) };
+        Filters::new(self, self.template(pod), None).explain(std::iter::once(candidate))
+    }
+
+    #[inline]
+    pub(super) fn candidate(&self, index: usize) -> Candidate<'_> {
+        let (node, extras) = (&self.nodes[index], self.classes.extras.len());
+        Candidate {
+            index: Some(index),
+            class: node.class as usize,
+            zone: node.zone,
+            taints: node.taints,
+            free: &node.free,
+            free_extras: &self.free_extras[index * extras..][..extras],
+        }
+    }
+
+    /// The pods of an affinity term, on all nodes.
+    pub(super) fn term_counts(&self, term: &Term) -> DomainCounts<'_> {
+        self.counts_by_class(term, |_| true)
+    }
+
+    fn counts_by_class(&self, term: &Term, is_eligible: impl Fn(usize) -> bool) -> DomainCounts<'_> {
+        let group = &self.groups[term.group];
+        let slots = self.classes.slots.iter().enumerate().filter(|(_, slot)| slot.nodes > 0 && is_eligible(slot.class));
+        self.sum_by_domain(term, slots.map(|(at, slot)| (slot.class, group.in_slot(at))))
+    }
+
+    /// Sums pods, each count with its class of nodes, by the domains of a term's key.
+    fn sum_by_domain(&self, term: &Term, counts: impl Iterator<Item = (usize, i32)>) -> DomainCounts<'_> {
+        let Topology::Label(key) = term.topology else { return DomainCounts::Hosts(&self.groups[term.group]) };
+        let domains = &self.classes.topologies[key];
+        let mut pods = vec![None; domains.count];
+        for (class, count) in counts {
+            if let Some(sum) = pods.get_mut(domains.of_class[class] as usize) {
+                *sum = Some(sum.unwrap_or(0) + count);
+            }
+        }
+        DomainCounts::Labels { domain_of_class: &domains.of_class, pods }
+    }
+
+    /// The pods of a spread constraint on its eligible nodes, which must have the keys of all constraints in `together`.
+    pub(super) fn spread_counts(&self, template: &Template, spread: &Spread, together: &[Spread]) -> DomainCounts<'_> {
+        if !spread.honors_taints {
+            return self.counts_by_class(&spread.term, |class| self.is_eligible(template, spread, together, class));
+        }
+        let group = &self.groups[spread.term.group];
+        let nodes = self.eligible_nodes(template, spread, together);
+        self.sum_by_domain(&spread.term, nodes.map(|node| (self.nodes[node].class as usize, group.on_node(node))))
+    }
+
+    fn spread_state<'a>(&'a self, template: &Template, constraint: &'a Spread) -> SpreadState<'a> {
+        let counts = self.spread_counts(template, constraint, &template.hard_spread);
+        let min = match &counts {
+            DomainCounts::Labels { pods, .. } => global_minimum(pods.iter().flatten().copied(), constraint),
+            DomainCounts::Hosts(group) => {
+                let nodes = self.eligible_nodes(template, constraint, &template.hard_spread);
+                global_minimum(nodes.map(|node| group.on_node(node)), constraint)
+            }
+        };
+        SpreadState { constraint, counts, min }
+    }
+
+    /// Whether a class of nodes has all topology keys and meets `nodeAffinityPolicy`.
+    fn is_eligible(&self, template: &Template, spread: &Spread, together: &[Spread], class: usize) -> bool {
+        let matches = self.classes.profiles[template.profile].fits[class].matches_affinity;
+        (matches || !spread.honors_affinity) && self.has_keys(together, class)
+    }
+
+    pub(super) fn has_keys(&self, constraints: &[Spread], class: usize) -> bool {
+        constraints.iter().all(|spread| match spread.term.topology {
+            Topology::Host => true,
+            Topology::Label(key) => self.classes.topologies[key].of_class[class] != NO_DOMAIN,
+        })
+    }
+
+    /// The nodes that count for a constraint (`matchNodeInclusionPolicies`). By default tainted and dead nodes count.
+    fn eligible_nodes(&self, template: &Template, spread: &Spread, together: &[Spread]) -> impl Iterator<Item = usize> {
+        (0..self.nodes.len()).filter(move |index| {
+            let node = &self.nodes[*index];
+            let is_tolerated = || {
+                node.taints.without(template.tolerated).is_empty()
+                    && self.classes.profiles[template.profile].fits[node.class as usize].tolerates_taints
+                    && !self.repels(template, *index)
+            };
+            node.exists
+                && self.is_eligible(template, spread, together, node.class as usize)
+                && (!spread.honors_taints || is_tolerated())
+        })
+    }
+}
+
+/// The fewest pods in a domain, or 0 if there are fewer domains than `minDomains` (`minMatchNum`).
+pub(super) fn global_minimum(counts: impl Iterator<Item = i32>, constraint: &Spread) -> i32 {
+    let (mut min, mut domains) = (i32::MAX, 0);
+    for pods in counts {
+        if pods <= 0 {
+            return 0;
+        }
+        (min, domains) = (min.min(pods), domains + 1);
+    }
+    if domains < constraint.min_domains.max(1) { 0 } else { min }
+}

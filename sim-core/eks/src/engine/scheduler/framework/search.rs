@@ -1,0 +1,202 @@
+//! One scheduling cycle: filter nodes until enough pass, score those, and pick one of the best.
+
+use super::blocks::{BLOCK, Blocks};
+use super::filters::{Filters, Rejection};
+use super::scores::{Scored, resource_score};
+use super::{Found, NodeInfo, Placement, PodKey, SystemTaints};
+use crate::engine::scheduler::preemption::Amounts;
+use crate::ids::{DeploymentId, NodeId};
+use crate::plan::ZoneId;
+use std::ops::Range;
+
+/// A search scores all feasible nodes up to this number (`minFeasibleNodesToFind`).
+const MIN_FEASIBLE_NODES: usize = 100;
+
+/// What searches remember.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Search {
+    /// `percentageOfNodesToScore`; 0 adapts it to the cluster's size.
+    percent: usize,
+    /// The existing nodes, taking the zones in turn (`nodeTree.list`). Empty when it has to be built again.
+    order: Vec<u32>,
+    /// By node: its position in `order`, if it exists.
+    positions: Vec<Option<u32>>,
+    /// The position where the next search starts (`nextStartNodeIndex`).
+    next: usize,
+    blocks: Blocks,
+    /// By position: what the filters and scores that depend on no other node said last. Pods with the same `signature`
+    /// come in long runs, and each changes one node.
+    verdicts: Vec<Verdict>,
+    signature: Signature,
+    /// Counts the changes of `signature`.
+    epoch: u64,
+    /// Kept between searches to save allocations.
+    feasible: Vec<Scored>,
+}
+
+/// The parts of a template that [`Filters::check_basics`] and [`resource_score`] read.
+type Signature = (Amounts, [i64; 2], usize, SystemTaints);
+
+/// The result of the basic filters on a node, with its resource score.
+#[derive(Clone, Copy, Debug)]
+struct Verdict {
+    /// The [`Search::epoch`] in which it holds; 0 after the node has changed.
+    epoch: u64,
+    result: Result<Scored, Rejection>,
+}
+
+impl Search {
+    pub fn new(percent: usize) -> Self {
+        Search { percent, epoch: 1, ..Search::default() }
+    }
+
+    pub fn forget_order(&mut self) {
+        self.order.clear();
+        self.positions.clear();
+    }
+
+    pub fn node_changed(&mut self, node: usize) {
+        if let Some(Some(position)) = self.positions.get(node) {
+            self.blocks.invalidate(*position as usize);
+            self.verdicts[*position as usize].epoch = 0;
+        }
+    }
+
+    fn build_order(&mut self, nodes: &[NodeInfo], zones: usize) {
+        let mut by_zone = vec![Vec::new(); zones];
+        for (index, node) in (0..).zip(nodes).filter(|(_, node)| node.exists) {
+            by_zone[node.zone.index()].push(index);
+        }
+        self.positions = vec![None; nodes.len()];
+        for turn in 0..by_zone.iter().map(Vec::len).max().unwrap_or(0) {
+            for &node in by_zone.iter().filter_map(|zone| zone.get(turn)) {
+                self.positions[node as usize] = Some(self.order.len() as u32);
+                self.order.push(node);
+            }
+        }
+        self.blocks = Blocks::new(self.order.len());
+        self.verdicts = vec![Verdict { epoch: 0, result: Err(Rejection::Resources) }; self.order.len()];
+    }
+
+    /// Collects up to `enough` feasible nodes (`findNodesThatPassFilters`), and returns how many nodes that took.
+    fn filter(&mut self, placement: &Placement, filters: &Filters<'_>, enough: usize) -> usize {
+        let (count, template) = (self.order.len(), filters.template);
+        let signature = (template.requests, template.requests_for_score, template.profile, template.tolerated);
+        self.epoch += u64::from(std::mem::replace(&mut self.signature, signature) != signature);
+        self.feasible.clear();
+        let (start, mut seen) = (self.next % count.max(1), 0);
+        for (mut at, end) in [(start, count), (0, start)] {
+            while at < end && self.feasible.len() < enough {
+                // A stretch ends with its block, and is too short to find more nodes than are needed.
+                let to = end.min((at / BLOCK + 1) * BLOCK).min(at + enough - self.feasible.len());
+                if !self.is_block_full(at, placement, template.requests) {
+                    self.filter_stretch(at..to, placement, filters);
+                }
+                seen += to - at;
+                at = to;
+            }
+        }
+        self.next = start + seen;
+        seen
+    }
+
+    /// Whether no node in the block of a position has the resources. A bound costs as much as filtering its block, so it is
+    /// only asked for after a full node.
+    fn is_block_full(&mut self, at: usize, placement: &Placement, requests: Amounts) -> bool {
+        let before = at.checked_sub(1).map(|before| self.verdicts[before].result);
+        let free = self.order[at / BLOCK * BLOCK..].iter().take(BLOCK).map(|node| placement.nodes[*node as usize].free);
+        matches!(before, Some(Err(Rejection::Resources))) && !self.blocks.may_fit(at, requests, free)
+    }
+
+    fn filter_stretch(&mut self, stretch: Range<usize>, placement: &Placement, filters: &Filters<'_>) {
+        for (verdict, node) in self.verdicts[stretch.clone()].iter_mut().zip(&self.order[stretch]) {
+            let index = *node as usize;
+            let passes = || filters.is_simple || filters.check(&placement.candidate(index)).is_ok();
+            if verdict.epoch == self.epoch {
+                if let Ok(scored) = verdict.result
+                    && passes()
+                {
+                    self.feasible.push(scored);
+                }
+            } else if let Err(rejection) = filters.check_basics(index) {
+                *verdict = Verdict { epoch: self.epoch, result: Err(rejection) };
+            } else {
+                // Reading the verdict back at once would stall the processor for longer than the filters take.
+                let info = &placement.nodes[index];
+                let slot = placement.classes.slot_of(info.class).expect("the class of a Node has a slot");
+                let scored = Scored::new(index, slot, resource_score(info, filters.template));
+                *verdict = Verdict { epoch: self.epoch, result: Ok(scored) };
+                if passes() {
+                    self.feasible.push(scored);
+                }
+            }
+        }
+    }
+}
+
+impl Placement {
+    /// The best node for a pod of a workload; of several equally good ones, the first. Binds nothing.
+    pub fn search(&mut self, deployment: DeploymentId) -> Found {
+        self.search_in(deployment, None)
+    }
+
+    /// The same for a pod whose volume may be in a zone.
+    pub fn search_in(&mut self, deployment: DeploymentId, pinned: Option<ZoneId>) -> Found {
+        self.schedule(self.newest_pod(deployment), pinned, 0)
+    }
+
+    /// Filters the one node that a DaemonSet's pod may run on.
+    pub fn search_on(&self, workload: DeploymentId, node: NodeId) -> Found {
+        let passes = self.passes(self.newest_pod(workload), None, node);
+        Found { node: passes.then_some(node), filtered: 1, scored: 0 }
+    }
+
+    /// The best node for a pod. The random number `tie` picks among equally good ones, as `selectHost` does.
+    pub(crate) fn schedule(&mut self, pod: PodKey, volume_zone: Option<ZoneId>, tie: u64) -> Found {
+        let enough = feasible_nodes_to_find(self.classes.node_count(), self.search.percent);
+        self.best_among(enough, pod, volume_zone, tie)
+    }
+
+    /// The same for a pod that was placed before the run. It scores the smallest sample that upstream uses, since the
+    /// cluster's size at that time is unknown and the cost of a large cluster's start follows the sample.
+    pub(crate) fn schedule_initial(&mut self, pod: PodKey, volume_zone: Option<ZoneId>, tie: u64) -> Option<NodeId> {
+        self.best_among(MIN_FEASIBLE_NODES, pod, volume_zone, tie).node
+    }
+
+    /// The best of the next `enough` feasible nodes.
+    fn best_among(&mut self, enough: usize, pod: PodKey, volume_zone: Option<ZoneId>, tie: u64) -> Found {
+        let template = self.template_index(pod);
+        let mut search = std::mem::take(&mut self.search);
+        if search.order.is_empty() {
+            search.build_order(&self.nodes, self.classes.zones);
+        }
+        let template = &self.templates[template];
+        let filtered = search.filter(self, &Filters::new(self, template, volume_zone), enough);
+        let feasible = &mut search.feasible;
+        self.add_relative_scores(template, feasible);
+        let best = feasible.iter().map(|node| node.total).max();
+        let mut ties = feasible.iter().filter(|node| Some(node.total) == best);
+        let chosen = ties.nth((tie % ties.clone().count().max(1) as u64) as usize).map(|node| NodeId(node.node));
+        let found = Found { node: chosen, filtered: filtered as u32, scored: feasible.len() as u32 };
+        self.search = search;
+        found
+    }
+}
+
+/// How many feasible nodes end a search (`numFeasibleNodesToFind`).
+fn feasible_nodes_to_find(nodes: usize, percent: usize) -> usize {
+    let adaptive = 50usize.saturating_sub(nodes / 125).max(5);
+    let percent = if percent == 0 { adaptive } else { percent };
+    (nodes * percent / 100).max(MIN_FEASIBLE_NODES)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn large_clusters_are_searched_in_part() {
+        let found = [10, 100, 1_000, 5_000, 10_000].map(|nodes| feasible_nodes_to_find(nodes, 0));
+        assert_eq!(found, [100, 100, 420, 500, 500]);
+    }
+}

@@ -1,0 +1,163 @@
+//! Taints that nodes get during a run: from the control plane for their condition, and from faults.
+
+use super::templates::Template;
+use super::{Placement, is_tolerated};
+use crate::engine::cluster::node::{Node, Ready};
+use crate::ids::{DeploymentId, NodeId};
+use crate::plan::{Taint, TaintEffect, Toleration};
+
+const DISK_PRESSURE: &str = "node.kubernetes.io/disk-pressure";
+const MEMORY_PRESSURE: &str = "node.kubernetes.io/memory-pressure";
+
+/// A set of the `NoSchedule` taints that mirror a node's condition.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct SystemTaints(u8);
+
+impl SystemTaints {
+    const NOT_READY: SystemTaints = SystemTaints(1);
+    const UNREACHABLE: SystemTaints = SystemTaints(2);
+    pub(super) const CORDONED: SystemTaints = SystemTaints(4);
+    /// The node is not registered, or closed for a reason not known yet. No pod tolerates this.
+    pub(super) const CLOSING: SystemTaints = SystemTaints(8);
+    const MEMORY_PRESSURE: SystemTaints = SystemTaints(16);
+    /// Any of the taints that close a node.
+    const CLOSED: SystemTaints = SystemTaints(15);
+
+    /// The taints that a pod tolerates. Admission lets all but BestEffort pods tolerate memory pressure.
+    pub(super) fn tolerated_by(tolerations: &[Toleration], is_best_effort: bool) -> SystemTaints {
+        let keys = [
+            (SystemTaints::NOT_READY, "node.kubernetes.io/not-ready"),
+            (SystemTaints::UNREACHABLE, "node.kubernetes.io/unreachable"),
+            (SystemTaints::MEMORY_PRESSURE, MEMORY_PRESSURE),
+        ];
+        let mut tolerated = if is_best_effort { SystemTaints::default() } else { SystemTaints::MEMORY_PRESSURE };
+        for (taint, key) in keys {
+            if !tolerations.is_empty() && is_tolerated(&no_schedule(key), tolerations) {
+                tolerated.0 |= taint.0;
+            }
+        }
+        tolerated
+    }
+
+    #[inline]
+    pub(super) fn intersects(self, other: SystemTaints) -> bool {
+        self.0 & other.0 != 0
+    }
+
+    #[inline]
+    pub(super) fn without(self, other: SystemTaints) -> SystemTaints {
+        SystemTaints(self.0 & !other.0)
+    }
+
+    #[inline]
+    pub(super) fn is_empty(self) -> bool {
+        self.0 == 0
+    }
+
+    fn with(self, other: SystemTaints) -> SystemTaints {
+        SystemTaints(self.0 | other.0)
+    }
+}
+
+impl Placement {
+    /// Opens a node to ordinary pods, or closes it. Returns whether that is a change.
+    pub fn set_open(&mut self, node: NodeId, is_open: bool) -> bool {
+        let was_open = self.is_open(node);
+        self.search.node_changed(node.index());
+        let taints = &mut self.nodes[node.index()].taints;
+        *taints = taints.without(SystemTaints::CLOSED);
+        if !is_open {
+            *taints = taints.with(SystemTaints::CLOSING);
+            self.stale_taints.push(node);
+        }
+        was_open != is_open
+    }
+
+    /// Whether a node is Ready and not cordoned.
+    pub fn is_open(&self, node: NodeId) -> bool {
+        !self.nodes[node.index()].taints.intersects(SystemTaints::CLOSED)
+    }
+
+    /// Looks up why the nodes that were closed since the last call are closed, since some pods tolerate some reasons.
+    pub(crate) fn refresh_system_taints(&mut self, nodes: &[Node]) {
+        while let Some(node) = self.stale_taints.pop() {
+            if self.is_open(node) || !self.nodes[node.index()].exists {
+                continue;
+            }
+            let reason = match &nodes[node.index()] {
+                node if node.takes_no_pods() => SystemTaints::CORDONED,
+                node if node.ready() == Some(Ready::Unknown) => SystemTaints::UNREACHABLE,
+                _ => SystemTaints::NOT_READY,
+            };
+            let taints = &mut self.nodes[node.index()].taints;
+            *taints = taints.without(SystemTaints::CLOSED).with(reason);
+            self.search.node_changed(node.index());
+        }
+    }
+
+    /// Adds or removes the memory pressure taint.
+    pub fn set_short_of_memory(&mut self, node: NodeId, is_short: bool) {
+        let taints = &mut self.nodes[node.index()].taints;
+        let pressure = SystemTaints::MEMORY_PRESSURE;
+        *taints = if is_short { taints.with(pressure) } else { taints.without(pressure) };
+        self.search.node_changed(node.index());
+    }
+
+    /// Adds a taint. One that is added twice has to be removed twice.
+    pub fn taint(&mut self, node: NodeId, taint: Taint) {
+        self.taints.entry(node.index()).or_default().push(taint);
+        self.search.node_changed(node.index());
+    }
+
+    /// Removes a taint, if the node has it.
+    pub fn untaint(&mut self, node: NodeId, taint: &Taint) {
+        let Some(taints) = self.taints.get_mut(&node.index()) else { return };
+        if let Some(at) = taints.iter().position(|own| own == taint) {
+            taints.remove(at);
+            self.search.node_changed(node.index());
+        }
+        if taints.is_empty() {
+            self.taints.remove(&node.index());
+        }
+    }
+
+    /// Whether a node has got a `NoExecute` taint that a workload's pods do not tolerate for ever.
+    pub fn expels(&self, workload: DeploymentId, node: NodeId) -> bool {
+        let template = &self.templates[workload.index()];
+        let tolerations = &self.classes.profiles[template.profile].tolerations[..template.permanent_tolerations];
+        self.untolerated(tolerations, node.index()).any(|effect| effect == TaintEffect::NoExecute)
+    }
+
+    /// Whether a taint added during the run keeps a pod off a node.
+    #[inline]
+    pub(super) fn repels(&self, template: &Template, node: usize) -> bool {
+        !self.taints.is_empty()
+            && self
+                .untolerated(&self.classes.profiles[template.profile].tolerations, node)
+                .any(|effect| effect != TaintEffect::PreferNoSchedule)
+    }
+
+    /// The effects of the taints added during the run that the tolerations do not match.
+    pub(super) fn untolerated(&self, tolerations: &[Toleration], node: usize) -> impl Iterator<Item = TaintEffect> {
+        let taints = self.taints.get(&node).into_iter().flatten();
+        taints.filter(|taint| !is_tolerated(taint, tolerations)).map(|taint| taint.effect)
+    }
+}
+
+/// The tolerations of pressure taints that the DaemonSet controller adds (`AddOrUpdateDaemonPodTolerations`).
+pub(super) fn daemon_set_tolerations() -> [Toleration; 2] {
+    [DISK_PRESSURE, MEMORY_PRESSURE].map(|key| Toleration {
+        key: Some(key.to_owned()),
+        value: None,
+        effect: Some(TaintEffect::NoSchedule),
+    })
+}
+
+/// The taint of a node that reports DiskPressure.
+pub fn disk_pressure() -> Taint {
+    no_schedule(DISK_PRESSURE)
+}
+
+fn no_schedule(key: &str) -> Taint {
+    Taint { key: key.to_owned(), value: String::new(), effect: TaintEffect::NoSchedule }
+}

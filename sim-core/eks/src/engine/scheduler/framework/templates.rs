@@ -1,0 +1,390 @@
+//! Compiles pod templates: selectors become groups of workloads, and labels become indices.
+
+use super::classes::{Classes, Extra, NodeConstraints};
+use super::pod_groups::PodGroup;
+use super::taints::{SystemTaints, daemon_set_tolerations};
+use crate::engine::scheduler::preemption::Amounts;
+use crate::model::Model;
+use crate::objects::{HOSTNAME_LABEL, LabelIndex, PodSelector, PodTemplate, TopologySpread, ZONE_LABEL};
+use crate::plan::{self, WorkloadKind};
+use std::collections::BTreeMap;
+
+/// What a container without a request counts as in scores, in millicores and MiB (`GetNonzeroRequests`).
+const DEFAULT_REQUESTS: [i64; 2] = [100, 200];
+
+/// The topology key and `maxSkew` of the constraints for pods that have none (`systemDefaultConstraints`).
+const DEFAULT_SPREAD: [(&str, u32); 2] = [(HOSTNAME_LABEL, 3), (ZONE_LABEL, 5)];
+
+/// The score of an existing pod's required affinity to the incoming pod (`hardPodAffinityWeight`).
+const REQUIRED_AFFINITY_WEIGHT: i32 = 1;
+
+/// A topology key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Topology {
+    /// Each node is a domain.
+    Host,
+    /// An index into [`Classes::topologies`].
+    Label(usize),
+}
+
+/// The pods of a group, counted by the domains of a topology key.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Term {
+    pub group: usize,
+    pub topology: Topology,
+    /// Whether the template's own pods are in the group.
+    pub matches_self: bool,
+}
+
+/// A topology spread constraint.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Spread {
+    pub term: Term,
+    pub max_skew: i32,
+    pub min_domains: usize,
+    pub honors_affinity: bool,
+    pub honors_taints: bool,
+}
+
+/// One revision of a workload's pod template.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Template {
+    pub requests: Amounts,
+    /// CPU and memory with [`DEFAULT_REQUESTS`] for containers that request none.
+    pub requests_for_score: [i64; 2],
+    /// Amounts of [`Classes::extras`].
+    pub extras: Vec<(usize, i64)>,
+    /// An index into [`Classes::profiles`].
+    pub profile: usize,
+    pub tolerated: SystemTaints,
+    /// How many of the profile's tolerations, from the first, never run out.
+    pub permanent_tolerations: usize,
+    /// The groups that count its pods.
+    pub member_of: Vec<usize>,
+    pub hard_spread: Vec<Spread>,
+    pub soft_spread: Vec<Spread>,
+    pub has_default_spread: bool,
+    pub affinity: Vec<Term>,
+    pub anti_affinity: Vec<Term>,
+    /// The pods whose required anti-affinity selects this template.
+    pub repelled_by: Vec<Term>,
+    /// Its preferred terms and the terms of other pods that select it, each with a signed weight.
+    pub preferences: Vec<(Term, i32)>,
+}
+
+impl Template {
+    /// Whether other pods can make a node fail its filters other than by using resources.
+    pub fn depends_on_pods(&self) -> bool {
+        let has_terms = [&self.affinity, &self.anti_affinity, &self.repelled_by].iter().any(|terms| !terms.is_empty());
+        has_terms || !self.hard_spread.is_empty()
+    }
+
+    /// Whether it requests neither CPU nor memory.
+    pub fn is_best_effort(&self) -> bool {
+        self.requests[0] == 0 && self.requests[1] == 0
+    }
+
+    /// A copy for a new revision, with new groups for the selectors that include the revision.
+    pub fn next_revision(&self, groups: &mut Vec<PodGroup>) -> Template {
+        let mut next = self.clone();
+        let spreads = next.hard_spread.iter_mut().chain(&mut next.soft_spread).map(|spread| &mut spread.term);
+        let terms = spreads
+            .chain(next.affinity.iter_mut().chain(&mut next.anti_affinity).chain(&mut next.repelled_by))
+            .chain(next.preferences.iter_mut().map(|(term, _)| term));
+        let mut replaced = BTreeMap::new();
+        for group in terms.map(|term| &mut term.group).chain(&mut next.member_of) {
+            if groups[*group].per_revision {
+                *group = *replaced.entry(*group).or_insert_with_key(|old: &usize| {
+                    groups.push(PodGroup::new(groups[*old].includes_terminating, true));
+                    groups.len() - 1
+                });
+            }
+        }
+        next
+    }
+}
+
+/// The first revision of every workload, and what the templates refer to.
+pub(super) struct Compiled {
+    pub templates: Vec<Template>,
+    pub groups: Vec<PodGroup>,
+    pub classes: Classes,
+}
+
+pub(super) fn compile(model: &Model) -> Compiled {
+    let plain = PodTemplate::default();
+    let mut compiler = Compiler {
+        model,
+        index: None,
+        templates: vec![Template::default(); model.workload_count()],
+        groups: Vec::new(),
+        known_groups: BTreeMap::new(),
+        holders: BTreeMap::new(),
+        constraints: Vec::new(),
+        topology_keys: Vec::new(),
+        extras: Vec::new(),
+    };
+    for workload in 0..model.workload_count() {
+        let template = model.workload(workload).map_or(&plain, |objects| &objects.template);
+        compiler.add_requests(workload, template);
+        compiler.add_node_constraints(workload, template);
+        compiler.add_spread(workload, template);
+        compiler.add_affinity(workload, template);
+    }
+    compiler.add_symmetric_terms();
+    let classes = Classes::new(model, &compiler.constraints, &compiler.topology_keys, compiler.extras);
+    Compiled { templates: compiler.templates, groups: compiler.groups, classes }
+}
+
+/// The workloads that a selector matches.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Members {
+    workloads: Vec<usize>,
+    /// Whether only the pods of one revision match. There is at most one workload then.
+    per_revision: bool,
+}
+
+impl Members {
+    fn of(workload: usize) -> Members {
+        Members { workloads: vec![workload], per_revision: false }
+    }
+}
+
+/// What an affinity term does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Effect {
+    Requires,
+    Forbids,
+    /// A signed weight.
+    Prefers(i32),
+}
+
+impl Effect {
+    fn of(is_anti: bool, weight: Option<u32>) -> Effect {
+        match (is_anti, weight) {
+            (false, None) => Effect::Requires,
+            (true, None) => Effect::Forbids,
+            (false, Some(weight)) => Effect::Prefers(weight as i32),
+            (true, Some(weight)) => Effect::Prefers(-(weight as i32)),
+        }
+    }
+}
+
+struct Compiler<'a> {
+    model: &'a Model,
+    /// Built when the first selector needs it.
+    index: Option<LabelIndex<'a>>,
+    templates: Vec<Template>,
+    groups: Vec<PodGroup>,
+    known_groups: BTreeMap<(Members, bool), usize>,
+    /// The workloads that have each distinct affinity term.
+    holders: BTreeMap<(Members, Topology, Effect), Vec<usize>>,
+    constraints: Vec<NodeConstraints<'a>>,
+    topology_keys: Vec<&'a str>,
+    extras: Vec<Extra>,
+}
+
+impl<'a> Compiler<'a> {
+    fn add_requests(&mut self, workload: usize, template: &PodTemplate) {
+        let planned = self.model.deployments.get(workload);
+        let requests = match planned {
+            Some(planned) => super::amounts(planned.requests, planned.control.placing.gpus, 1),
+            None => super::amounts(self.daemon_set(workload).requests, 0, 1),
+        };
+        let containers = || template.containers.iter();
+        let missing = [
+            containers().filter(|each| each.milli_cpu.is_none()).count(),
+            containers().filter(|each| each.memory_mib.is_none()).count(),
+        ];
+        let for_score = |kind: usize| {
+            let missing = missing[kind].max(usize::from(requests[kind] == 0));
+            requests[kind] + DEFAULT_REQUESTS[kind] * missing as i64
+        };
+        let scheduling = &template.scheduling;
+        let mut ports: Vec<&String> = scheduling.host_ports.iter().collect();
+        ports.sort();
+        ports.dedup();
+        let volumes = usize::from(planned.is_some_and(|planned| planned.control.volume_gib.is_some()));
+        let others = scheduling.other_requests.iter();
+        let extras = (ports.into_iter().map(|port| (Extra::HostPort(port.clone()), 1)))
+            .chain(others.map(|(name, amount)| (Extra::Resource(name.clone()), (*amount).min(1 << 52) as i64)))
+            .chain([(Extra::Volumes, (volumes + template.volume_claims.len()) as i64)])
+            .filter(|(_, amount)| *amount > 0);
+        let compiled = &mut self.templates[workload];
+        compiled.extras = extras.map(|(extra, amount)| (intern(&mut self.extras, extra), amount)).collect();
+        compiled.requests = requests;
+        compiled.requests_for_score = [for_score(0), for_score(1)];
+    }
+
+    fn daemon_set(&self, workload: usize) -> &'a plan::DaemonSet {
+        &self.model.cluster.daemon_sets[workload - self.model.deployments.len()]
+    }
+
+    fn add_node_constraints(&mut self, workload: usize, template: &'a PodTemplate) {
+        let scheduling = &template.scheduling;
+        let mut preferred: Vec<_> =
+            scheduling.preferred_node_terms.iter().map(|(weight, term)| (*weight, term.as_slice())).collect();
+        let (selector, required, mut tolerations) = match self.model.deployments.get(workload) {
+            Some(planned) => {
+                let placing = &planned.control.placing;
+                preferred
+                    .extend(placing.preferred_nodes.iter().map(|(weight, one)| (*weight, std::slice::from_ref(one))));
+                (&planned.node_selector, &placing.node_affinity, planned.tolerations.clone())
+            }
+            None => {
+                let set = self.daemon_set(workload);
+                (&set.node_selector, &set.node_affinity, [&set.tolerations[..], &daemon_set_tolerations()].concat())
+            }
+        };
+        let compiled = &mut self.templates[workload];
+        compiled.permanent_tolerations = tolerations.len();
+        tolerations.extend(template.timed_tolerations.iter().map(|timed| timed.toleration.clone()));
+        compiled.tolerated = SystemTaints::tolerated_by(&tolerations, compiled.is_best_effort());
+        let constraints = NodeConstraints { selector, required, terms: &scheduling.node_terms, preferred, tolerations };
+        compiled.profile = intern(&mut self.constraints, constraints);
+    }
+
+    fn add_spread(&mut self, workload: usize, template: &'a PodTemplate) {
+        for constraint in &template.scheduling.topology_spread {
+            self.add_constraint(workload, constraint);
+        }
+        let Some(planned) = self.model.deployments.get(workload) else { return };
+        let placing = &planned.control.placing;
+        let zone_skew = placing.zone_skew.or(planned.spread_zones.then_some(1));
+        for (key, max_skew) in [(ZONE_LABEL, zone_skew), (HOSTNAME_LABEL, placing.host_skew)] {
+            if let Some(max_skew) = max_skew {
+                let spread = self.spread(workload, Members::of(workload), key, max_skew);
+                self.templates[workload].hard_spread.push(spread);
+            }
+        }
+        // The built-in CoreDNS has the constraint of the EKS add-on (eksctl, pkg/addons/default/assets/coredns-1.35.json).
+        let is_built_in_coredns =
+            (&*planned.namespace, &*planned.name) == ("kube-system", "coredns") && planned.control.labels.is_empty();
+        if is_built_in_coredns && template.scheduling.topology_spread.is_empty() {
+            let spread = self.spread(workload, Members::of(workload), ZONE_LABEL, 1);
+            self.templates[workload].soft_spread.push(spread);
+        }
+        // `buildDefaultConstraints` uses the selector of the pod's ReplicaSet or StatefulSet. Jobs and bare pods have none.
+        let has_own =
+            !self.templates[workload].hard_spread.is_empty() || !self.templates[workload].soft_spread.is_empty();
+        if has_own || planned.control.job.is_some() || self.model.is_bare(workload) {
+            return;
+        }
+        self.templates[workload].has_default_spread = true;
+        for (key, max_skew) in DEFAULT_SPREAD {
+            let per_revision = planned.control.kind == WorkloadKind::Deployment;
+            let spread = self.spread(workload, Members { per_revision, ..Members::of(workload) }, key, max_skew);
+            self.templates[workload].soft_spread.push(spread);
+        }
+    }
+
+    fn add_constraint(&mut self, workload: usize, constraint: &'a TopologySpread) {
+        // `countPodsMatchSelector` counts nothing for an empty selector.
+        let selector = match &constraint.selector {
+            PodSelector::Labels { requirements, .. } if requirements.is_empty() && !constraint.same_revision => {
+                &PodSelector::Nothing
+            }
+            selector => selector,
+        };
+        let members = self.members(workload, selector, constraint.same_revision);
+        let spread = Spread {
+            min_domains: constraint.min_domains.unwrap_or(1) as usize,
+            honors_affinity: !constraint.ignores_node_affinity,
+            honors_taints: constraint.honors_taints,
+            ..self.spread(workload, members, &constraint.topology_key, constraint.max_skew)
+        };
+        let compiled = &mut self.templates[workload];
+        if constraint.schedule_anyway { &mut compiled.soft_spread } else { &mut compiled.hard_spread }.push(spread);
+    }
+
+    /// A constraint with the default policies.
+    fn spread(&mut self, workload: usize, members: Members, key: &'a str, max_skew: u32) -> Spread {
+        let topology = self.topology(key);
+        let term = self.term(workload, members, topology, false);
+        let max_skew = max_skew.clamp(1, 1 << 20) as i32;
+        Spread { term, max_skew, min_domains: 1, honors_affinity: true, honors_taints: false }
+    }
+
+    fn add_affinity(&mut self, workload: usize, template: &'a PodTemplate) {
+        let mut terms = Vec::new();
+        for term in &template.scheduling.affinity_terms {
+            let members = self.members(workload, &term.selector, term.same_revision);
+            terms.push((members, self.topology(&term.topology_key), Effect::of(term.is_anti, term.weight)));
+        }
+        // An existing pod satisfies required affinity only if it matches every term (`podMatchesAllAffinityTerms`).
+        let required = terms.iter().filter(|(.., effect)| *effect == Effect::Requires);
+        let common = required.map(|(members, ..)| members.clone()).reduce(|mut common, members| {
+            common.workloads.retain(|workload| members.workloads.binary_search(workload).is_ok());
+            Members { per_revision: common.per_revision || members.per_revision, ..common }
+        });
+        let long_form = terms.len();
+        let shorthand =
+            self.model.deployments.get(workload).map_or(&[][..], |planned| &planned.control.placing.pod_terms);
+        for term in shorthand {
+            let key = if term.topology == plan::Topology::Zone { ZONE_LABEL } else { HOSTNAME_LABEL };
+            terms.push((Members::of(term.to), self.topology(key), Effect::of(term.anti, term.weight)));
+        }
+        for (at, (members, topology, effect)) in terms.into_iter().enumerate() {
+            let counted = common.as_ref().filter(|_| effect == Effect::Requires && at < long_form).unwrap_or(&members);
+            let term = self.term(workload, counted.clone(), topology, true);
+            let compiled = &mut self.templates[workload];
+            match effect {
+                Effect::Requires => compiled.affinity.push(term),
+                Effect::Forbids => compiled.anti_affinity.push(term),
+                Effect::Prefers(weight) => compiled.preferences.push((term, weight)),
+            }
+            self.holders.entry((members, topology, effect)).or_default().push(workload);
+        }
+    }
+
+    /// The terms of existing pods also apply to an incoming pod that they select.
+    fn add_symmetric_terms(&mut self) {
+        for ((members, topology, effect), mut workloads) in std::mem::take(&mut self.holders) {
+            workloads.dedup();
+            let holders = Members { workloads, per_revision: members.per_revision };
+            let group = self.group(holders.clone(), true);
+            for workload in members.workloads {
+                let term = Term { group, topology, matches_self: holders.workloads.binary_search(&workload).is_ok() };
+                let compiled = &mut self.templates[workload];
+                match effect {
+                    Effect::Requires => compiled.preferences.push((term, REQUIRED_AFFINITY_WEIGHT)),
+                    Effect::Forbids => compiled.repelled_by.push(term),
+                    Effect::Prefers(weight) => compiled.preferences.push((term, weight)),
+                }
+            }
+        }
+    }
+
+    /// The workloads that a selector of `owner` matches. No other workload shares its revision hash.
+    fn members(&mut self, owner: usize, selector: &PodSelector, same_revision: bool) -> Members {
+        let mut workloads = self.index.get_or_insert_with(|| self.model.label_index()).select(selector);
+        workloads.retain(|workload| !same_revision || *workload == owner);
+        Members { workloads, per_revision: same_revision }
+    }
+
+    fn term(&mut self, owner: usize, members: Members, topology: Topology, includes_terminating: bool) -> Term {
+        let matches_self = members.workloads.binary_search(&owner).is_ok();
+        Term { group: self.group(members, includes_terminating), topology, matches_self }
+    }
+
+    fn group(&mut self, members: Members, includes_terminating: bool) -> usize {
+        *self.known_groups.entry((members, includes_terminating)).or_insert_with_key(|(members, _)| {
+            let group = self.groups.len();
+            self.groups.push(PodGroup::new(includes_terminating, members.per_revision));
+            members.workloads.iter().for_each(|workload| self.templates[*workload].member_of.push(group));
+            group
+        })
+    }
+
+    fn topology(&mut self, key: &'a str) -> Topology {
+        if key == HOSTNAME_LABEL { Topology::Host } else { Topology::Label(intern(&mut self.topology_keys, key)) }
+    }
+}
+
+/// The index of a value in a list, to which it is added if it is new.
+fn intern<T: PartialEq>(known: &mut Vec<T>, value: T) -> usize {
+    known.iter().position(|other| *other == value).unwrap_or_else(|| {
+        known.push(value);
+        known.len() - 1
+    })
+}

@@ -1,0 +1,4 @@
+//! Event handlers.
+
+pub(crate) mod preemption;
+pub(crate) mod scheduling;

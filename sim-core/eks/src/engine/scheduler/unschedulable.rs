@@ -1,0 +1,115 @@
+//! The pods that cannot be scheduled, found with the scheduler's own filters and without a run.
+
+use crate::engine::cluster::ClusterState;
+use crate::engine::cluster::pod::Object;
+use crate::engine::scheduler::framework::{EmptyNode, Obstacle, Placement, PodKey};
+use crate::ids::{DeploymentId, NodeId};
+use crate::model::Model;
+use sim_kernel::RunKey;
+use std::collections::BTreeMap;
+
+/// Pods of a workload that stay Pending.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Unschedulable {
+    /// The index of the workload in [`crate::Plan::deployments`].
+    pub workload: usize,
+    /// How many of its pods.
+    pub pods: u32,
+    /// kube-scheduler's message: `0/4 nodes are available: 4 Insufficient cpu`.
+    pub message: String,
+    /// The main reason.
+    pub obstacle: Obstacle,
+}
+
+/// The workloads whose pods fit no empty node of any node group or NodePool, and that no Fargate profile selects.
+pub fn fits_no_node(model: &Model) -> Vec<Unschedulable> {
+    let groups = EmptyGroups::of(model);
+    (0..model.deployments.len()).filter_map(|workload| groups.fits_no_node(model, workload)).collect()
+}
+
+/// By workload: the indices of the node groups and NodePools with an empty node that its pods fit.
+pub fn fitting_groups(model: &Model) -> Vec<Vec<usize>> {
+    let groups = EmptyGroups::of(model);
+    (0..model.deployments.len()).map(|workload| groups.fitting(workload).collect()).collect()
+}
+
+/// The pods that are Pending when a run starts and that no autoscaler can help, in one draw of the placement.
+pub fn unschedulable_at_start(model: &Model) -> Vec<Unschedulable> {
+    let cluster = ClusterState::of_model(model, RunKey::new(1, 0), |_, _| true);
+    let mut pending = BTreeMap::new();
+    for (id, pod) in (0..).map(crate::ids::PodId).zip(cluster.pods.iter()) {
+        if pod.object() == Object::Pending && pod.fargate_profile.is_none() {
+            pending.entry(PodKey::of(pod)).or_insert((0, cluster.volumes.zone_of(id))).0 += 1;
+        }
+    }
+    if pending.is_empty() {
+        return Vec::new();
+    }
+    let groups = EmptyGroups::of(model);
+    let can_grow = |group: usize| {
+        let group = &model.cluster.node_groups[group];
+        model.autoscaler.is_some() && group.pool.is_none() && group.desired < group.max
+    };
+    let mut found = Vec::new();
+    for (pod, (pods, volume_zone)) in pending {
+        let workload = pod.workload.index();
+        if model.deployments[workload].control.placing.gated_for.is_none() && !groups.fitting(workload).any(can_grow) {
+            let obstacle = groups.fits_no_node(model, workload).map_or(Obstacle::Other, |found| found.obstacle);
+            found.push(Unschedulable {
+                workload,
+                pods,
+                message: cluster.placement.explain(pod, volume_zone),
+                obstacle,
+            });
+        }
+    }
+    found
+}
+
+/// The nodes that each group has or can launch, emptied.
+pub(crate) struct EmptyGroups {
+    pub(crate) placement: Placement,
+    pub(crate) nodes: Vec<Vec<EmptyNode>>,
+}
+
+impl EmptyGroups {
+    pub(crate) fn of(model: &Model) -> EmptyGroups {
+        let cluster = &model.cluster;
+        let mut placement = Placement::of_model(model);
+        let mut nodes = vec![Vec::new(); cluster.node_groups.len()];
+        for (index, node) in model.objects.nodes.iter().enumerate() {
+            let Some((group, offering, zone)) = model.launch_of(node) else { continue };
+            placement.add(zone, offering, cluster.offering(offering));
+            placement.make_last_node_observed(index, node.allocatable);
+            nodes[group.index()].push(placement.emptied(NodeId(placement.nodes() as u32 - 1)));
+        }
+        for (index, (group, nodes)) in cluster.node_groups.iter().zip(&mut nodes).enumerate() {
+            // In messages, the first new node stands for all that were not observed.
+            let mut count = (group.desired.max(1) as usize).saturating_sub(nodes.len());
+            for (id, offering) in cluster.offering_ids(index).zip(&group.offerings) {
+                for zone in &group.zones {
+                    let mut node = placement.empty_new_node(id, offering, *zone);
+                    node.count = std::mem::take(&mut count);
+                    nodes.push(node);
+                }
+            }
+        }
+        EmptyGroups { placement, nodes }
+    }
+
+    fn fitting(&self, workload: usize) -> impl Iterator<Item = usize> {
+        (0..self.nodes.len())
+            .filter(move |group| self.placement.fits_any(DeploymentId(workload as u32), &self.nodes[*group]))
+    }
+
+    fn fits_no_node(&self, model: &Model, workload: usize) -> Option<Unschedulable> {
+        let planned = &model.deployments[workload];
+        if self.fitting(workload).next().is_some() || model.cluster.fargate_profile_of(planned).is_some() {
+            return None;
+        }
+        let (message, obstacle) =
+            self.placement.explain_on_empty(DeploymentId(workload as u32), self.nodes.iter().flatten());
+        Some(Unschedulable { workload, pods: planned.replicas, message, obstacle })
+    }
+}

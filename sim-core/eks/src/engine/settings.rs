@@ -1,0 +1,132 @@
+//! Component settings, derived from the plan and its parameters.
+
+use crate::engine::api_server::cores::Cores;
+use crate::engine::api_server::fleet::Kind;
+use crate::engine::clients::runaway::Runaway;
+use crate::engine::kubelet::image_store::PullSettings;
+use crate::engine::kubelet::registry::RegistryLimits;
+use crate::engine::network::vpc_cni::PoolSettings;
+use crate::ids::{DeploymentId, MemberId};
+use crate::parameters::{ImageParameters, Parameters, declaration, tier_settings};
+use crate::plan::{Plan, StorageChange};
+use crate::quantity::{MIB, Tier};
+use sim_kernel::{Purpose, RunKey, SimDuration};
+
+/// The Deployment of a plan that is CoreDNS.
+pub(crate) fn coredns_of(plan: &Plan) -> Option<DeploymentId> {
+    let is_coredns =
+        |of: &crate::plan::Deployment| of.namespace == "kube-system" && (of.name == "coredns" || of.name == "kube-dns");
+    plan.deployments.iter().position(is_coredns).map(|at| DeploymentId(at as u32))
+}
+
+/// What the pulls on a node keep to.
+pub(crate) fn pull_settings(parameters: &ImageParameters) -> PullSettings {
+    let most = match parameters.serialize_pulls {
+        true => 1,
+        false => parameters.parallel_pulls_max as usize,
+    };
+    PullSettings {
+        parallel: (most > 0).then_some(most),
+        bandwidth: parameters.node_bandwidth * MIB,
+        image_rate: parameters.layer_rate * parameters.parallel_layers as f64 * MIB,
+        unpack_rate: parameters.unpack_rate * MIB,
+        qps: parameters.registry_qps,
+        burst: parameters.registry_burst,
+    }
+}
+
+/// What the registries let through.
+pub(crate) fn registry_limits(plan: &Plan) -> RegistryLimits {
+    let parameters = &plan.parameters.image;
+    RegistryLimits {
+        tokens: parameters.ecr_token_rate,
+        manifests: parameters.ecr_manifest_rate,
+        layers: parameters.ecr_layer_rate,
+        pulls: Some(parameters.public_pulls).filter(|pulls| *pulls > 0),
+        period: parameters.public_period,
+    }
+}
+
+/// What the API servers of a plan are when the run begins.
+pub(crate) fn kind_at_start(plan: &Plan) -> Kind {
+    let step = step_for(plan, u64::from(plan.cluster.nodes()));
+    Kind { minor: plan.cluster.version.minor, tier: plan.parameters.control_plane.tier, step }
+}
+
+/// The step of growth that a number of nodes demands.
+pub(crate) fn step_for(plan: &Plan, nodes: u64) -> u8 {
+    let scaling = &plan.parameters.scaling;
+    if !scaling.enabled || plan.parameters.control_plane.tier != Tier::Standard {
+        return 0;
+    }
+    u8::from(nodes >= scaling.second_step_nodes) + u8::from(nodes >= scaling.third_step_nodes)
+}
+
+/// The parameters of a kind of instance: the plan's, but what its tier and growth set, unless the user set that.
+pub(crate) fn parameters_of(plan: &Plan, kind: Kind) -> Parameters {
+    let mut parameters = plan.parameters.clone();
+    let planned = parameters.control_plane.tier;
+    let tier = Parameters::tier_origin(planned);
+    let free = |path: &str| plan.settings.iter().all(|setting| setting.path != path || setting.origin == tier);
+    if kind.tier != planned {
+        let default = |path: &'static str| declaration(path).expect("a tier sets declared parameters").default;
+        let back = tier_settings(planned).iter().map(|(path, _)| (*path, default(path)));
+        for (path, value) in back.chain(tier_settings(kind.tier).iter().copied()).filter(|(path, _)| free(path)) {
+            parameters.set(path, value).expect("a tier sets valid values (tested)");
+        }
+    }
+    let (step, steps, scaling) = (u64::from(kind.step), u64::from(Kind::STEPS), &plan.parameters.scaling);
+    if free("api_server.cores") {
+        let cores = parameters.api_server.cores * scaling.growth.pow(u32::from(kind.step));
+        parameters.api_server.cores = cores.min(Cores::MOST);
+    }
+    if free("api_server.memory_gib") {
+        parameters.api_server.memory_gib *= scaling.growth.pow(u32::from(kind.step)) as f64;
+    }
+    if free("flow_control.seats") {
+        let seats = &mut parameters.flow_control.seats;
+        *seats += scaling.largest_seats.saturating_sub(*seats) * step / steps;
+    }
+    parameters
+}
+
+/// What the VPC CNI is told on the nodes of each group.
+pub(crate) fn pool_settings(plan: &Plan) -> Vec<PoolSettings> {
+    let offerings = plan.cluster.offerings().map(|(_, offering)| PoolSettings::of(offering, &plan.parameters.vpc_cni));
+    offerings.chain(plan.cluster.fargate_profiles.iter().map(|_| ON_FARGATE)).collect()
+}
+
+/// No VPC CNI runs on Fargate: the address of a micro-VM is that of its pod.
+const ON_FARGATE: PoolSettings = PoolSettings {
+    enis: 1,
+    slots: 0,
+    max_pods: 1,
+    prefixes: false,
+    custom_networking: false,
+    warm_enis: 0,
+    warm_ips: 0,
+    minimum_ips: 0,
+    warm_prefixes: 0,
+    cooldown: SimDuration::ZERO,
+    eni_life: SimDuration::ZERO,
+    decrease_pause: SimDuration::ZERO,
+};
+
+/// How the balancer before etcd chooses members.
+pub(crate) const ROUTE: Purpose = Purpose::new("etcd/route");
+
+/// The members that the balancer chose for the API servers' first connections.
+pub(crate) fn first_routes(servers: usize, members: u8, key: RunKey) -> Vec<MemberId> {
+    let route = |server: u64| MemberId(key.draw(ROUTE, server, 0).below(u64::from(members)) as u8);
+    (0..servers as u64).map(route).collect()
+}
+
+/// The runaway clients of a plan, which come after its `clients` other ones.
+pub(crate) fn runaways(plan: &Plan, clients: usize) -> Vec<Runaway> {
+    let fills = (0u32..).zip(&plan.steps).filter_map(|(step, planned)| match planned.change.storage() {
+        Some(StorageChange::Fill { object_bytes, .. }) => Some((step, u64::from(*object_bytes))),
+        _ => None,
+    });
+    let runaway = |(client, (step, bytes))| Runaway { step, client, bytes, objects: 0, active: false };
+    (clients as u32..).zip(fills).map(runaway).collect()
+}

@@ -1,0 +1,30 @@
+//! An ALB or a Classic Load Balancer grows by adding nodes, whose addresses come from subnets that it shares with the cluster.
+
+use crate::engine::world::World;
+use crate::record::{EventKind, Weight};
+use sim_kernel::SimTime;
+
+impl World {
+    /// Looks whether each zone has a subnet with room for a load balancer: a public one, if the VPC has any.
+    pub(super) fn balancers_look_for_addresses(&mut self, now: SimTime) {
+        if !self.plan.traffic.load_balancers.iter().any(|each| each.capacity.is_some() && each.kind.grows_by_nodes()) {
+            return;
+        }
+        let (subnets, wanted) = (&self.vpc.network().subnets, self.plan.parameters.elb.free_addresses);
+        let public = subnets.iter().any(|subnet| subnet.public);
+        let usable = || subnets.iter().enumerate().filter(|(_, subnet)| subnet.public == public);
+        let has_room = |index| u64::from(self.network.interfaces.free_in(index)) >= wanted;
+        let full = usable().find(|(_, one)| !usable().any(|(index, other)| other.zone == one.zone && has_room(index)));
+        let full = full.map(|(_, subnet)| subnet.name.clone());
+        if std::mem::replace(&mut self.serving().lacks_addresses, full.is_some()) == full.is_some() {
+            return;
+        }
+        let kind = if full.is_some() { EventKind::TrafficNoAddresses } else { EventKind::TrafficAddresses };
+        self.probes.timeline.record(now, Weight::Turn, self.faults.latest, kind, (), || match &full {
+            Some(subnet) => {
+                format!("load balancers cannot scale: subnet {subnet} has fewer than {wanted} free IP addresses")
+            }
+            None => "load balancers have enough free IP addresses to scale again".to_owned(),
+        });
+    }
+}

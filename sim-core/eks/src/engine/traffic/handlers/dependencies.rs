@@ -1,0 +1,69 @@
+//! Dependencies as the traffic meets them: each instance is a server outside the cluster, which DNS lists or not.
+//!
+//! A regional service, and an instance in a zone that the plan lacks, has a stand-in in every zone. Callers use that of their
+//! own zone, which falls silent when the zone is cut off.
+
+use crate::engine::dependencies::failover::Response;
+use crate::engine::dependencies::state::StandIn;
+use crate::engine::world::World;
+use crate::objects::InstanceZone;
+use crate::plan::ZoneId;
+use sim_kernel::{SimDuration, SimTime};
+use sim_traffic::{Change, Endpoint, NodeId, PodId, Process, ServiceId};
+
+impl World {
+    pub(super) fn add_dependencies_to_traffic(&mut self, now: SimTime) {
+        let all_zones: Vec<ZoneId> = (0..self.plan.cluster.zones.len() as u8).map(ZoneId).collect();
+        let across_zones = self.zones.mean(ZoneId(0), ZoneId(1)) * 2;
+        // The cluster numbers its pods from zero.
+        let mut pod = PodId(u32::MAX);
+        for index in 0..self.dependencies.len() {
+            let Some(serving) = &mut self.serving else { return };
+            let service = ServiceId((self.plan.traffic.servers.len() + index) as u16);
+            let tracked = &mut self.dependencies[index];
+            for (instance, place) in tracked.state.instances.iter().map(|instance| &instance.zone).enumerate() {
+                let own_zone = place.as_ref().and_then(InstanceZone::planned);
+                for &zone in own_zone.as_ref().map_or(&all_zones[..], std::slice::from_ref) {
+                    pod.0 -= 1;
+                    let node = NodeId::outside(sim_traffic::ZoneId(zone.0));
+                    serving.stream.change(now, Change::PodAdded { pod, service, node, cpu_limit_milli: None });
+                    if matches!(place, Some(InstanceZone::Other(_))) {
+                        serving.stream.change(now, Change::PodDelay(pod, across_zones));
+                    }
+                    let response = Response::Refuses;
+                    tracked.stand_ins.push(StandIn { id: pod, instance, zone, response, is_listed: false });
+                }
+            }
+            self.traffic_follows_dependency(now, index);
+        }
+    }
+
+    /// Tells the stream what has changed of a dependency.
+    pub(crate) fn traffic_follows_dependency(&mut self, now: SimTime, index: usize) {
+        let Some(serving) = &mut self.serving else { return };
+        let tracked = &mut self.dependencies[index];
+        for stand_in in &mut tracked.stand_ins {
+            let place = tracked.state.instances[stand_in.instance].zone.as_ref();
+            let is_remote = place.and_then(InstanceZone::planned).is_none();
+            let response = match is_remote && self.zones.is_isolated(stand_in.zone) {
+                true => Response::Silent,
+                false => tracked.state.response(stand_in.instance),
+            };
+            let (pod, is_listed) = (stand_in.id, tracked.state.resolved == stand_in.instance);
+            if std::mem::replace(&mut stand_in.response, response) != response {
+                let loss = if response == Response::Silent { 1.0 } else { 0.0 };
+                serving.stream.change(now, Change::PodLink { pod, delay: SimDuration::ZERO, loss });
+                // A silent instance keeps its process: stopping that would close the clients' connections.
+                match response {
+                    Response::Serves => serving.stream.change(now, Change::Process(pod, Process::Serving)),
+                    Response::Refuses => serving.stream.change(now, Change::Process(pod, Process::Down)),
+                    Response::Silent => {}
+                }
+            }
+            if std::mem::replace(&mut stand_in.is_listed, is_listed) != is_listed {
+                let endpoint = if is_listed { Endpoint::Ready } else { Endpoint::Absent };
+                serving.stream.change(now, Change::Endpoint(pod, endpoint));
+            }
+        }
+    }
+}

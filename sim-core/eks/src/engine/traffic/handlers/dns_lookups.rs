@@ -1,0 +1,64 @@
+//! Requests and CoreDNS act on each other.
+//!
+//! ```text
+//! new connections -> queries -> more than a replica answers -> backlog -> OOM kill -> failed calls, retries
+//! no watch on the API server -> records expire, if they have a lifetime -> failed calls
+//! ```
+
+use crate::engine::cluster::pod::Containers;
+use crate::engine::event::Future;
+use crate::engine::network::handlers::coredns::dns_settings;
+use crate::engine::traffic::dns_lookups::DnsReplica;
+use crate::engine::world::World;
+use crate::ids::PodId;
+use crate::record::{EventKind, Weight};
+use sim_kernel::SimTime;
+
+impl World {
+    /// The queries a second that reach CoreDNS for the connections of requests, before any is repeated.
+    pub(crate) fn queries_of_traffic(&self) -> f64 {
+        let (Some(serving), coredns) = (&self.serving, &self.plan.parameters.coredns) else { return 0.0 };
+        let queries = (1 + coredns.call_search_queries) * (1 + u64::from(coredns.both_families));
+        serving.look_ups.per_second * queries as f64 * (1.0 - coredns.node_cache_hits)
+    }
+
+    pub(super) fn coredns_follows_traffic(&mut self, now: SimTime, future: &mut Future) {
+        let plan = self.plan.clone();
+        let (coredns, period) = (&plan.parameters.coredns, plan.parameters.server.sync_period);
+        let total = self.serving().stream.at(now).look_ups();
+        let look_ups = &mut self.serving().look_ups;
+        look_ups.per_second = (total - std::mem::replace(&mut look_ups.total, total)) as f64 / period.as_secs_f64();
+        let before = std::mem::take(&mut look_ups.replicas);
+        let excess = (self.dns_now().utilization - 1.0) * dns_settings(coredns).capacity;
+        for pod in self.network.coredns.listed().to_vec() {
+            let state = &self.cluster.pods[pod.index()];
+            let Some(node) = state.node.filter(|_| state.containers() == Containers::Running) else { continue };
+            let mut replica = before.get(&pod).copied().unwrap_or_default();
+            replica.takes(if state.is_unresponsive { 0.0 } else { excess }, period, coredns.client_timeout);
+            replica.cut_off = (!self.kubelet_hears(node)).then(|| replica.cut_off.unwrap_or(now));
+            self.keep_or_kill_replica(now, pod, replica, future);
+        }
+        self.records_expire(now);
+    }
+
+    fn keep_or_kill_replica(&mut self, now: SimTime, pod: PodId, replica: DnsReplica, future: &mut Future) {
+        let coredns = &self.plan.parameters.coredns;
+        if coredns.base_memory_mib + replica.backlog * coredns.query_memory_kib / 1024.0 <= coredns.memory_limit_mib {
+            self.serving().look_ups.replicas.insert(pod, replica);
+            return;
+        }
+        let why = (EventKind::DnsOutOfMemory, "its backlog of queries exceeded its memory limit");
+        self.container_is_oom_killed(now, pod, self.faults.latest, why, future);
+    }
+
+    fn records_expire(&mut self, now: SimTime) {
+        let lifetime = self.plan.parameters.coredns.record_lifetime;
+        let look_ups = &mut self.serving().look_ups;
+        let sum: f64 = look_ups.replicas.values().map(|replica| replica.expired(now, lifetime)).sum();
+        let before = std::mem::replace(&mut look_ups.expired, sum / look_ups.replicas.len().max(1) as f64);
+        if before == 0.0 && sum > 0.0 {
+            let text = || "DNS records start to expire: cluster DNS cannot reach the API server".to_owned();
+            self.probes.timeline.record(now, Weight::Turn, self.faults.latest, EventKind::DnsRecordsExpire, (), text);
+        }
+    }
+}

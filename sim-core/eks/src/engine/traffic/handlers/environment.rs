@@ -1,0 +1,114 @@
+//! What requests meet on their way to a pod: nodes, zones and the links between them, CoreDNS, and the controllers of
+//! load balancers.
+
+use crate::engine::cluster::node::Ready;
+use crate::engine::network::zones::Place;
+use crate::engine::world::World;
+use crate::fault::Target;
+use crate::ids::{Component, NodeId};
+use crate::plan::{AwsService, ZoneId};
+use sim_kernel::SimTime;
+use sim_traffic::{BalancerId, Change, ServiceId};
+
+/// Keeps a node out of target groups, whatever its value.
+const EXCLUSION_LABEL: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
+
+impl World {
+    pub(super) fn traffic_follows_nodes(&mut self, now: SimTime) {
+        self.serving().keeps_unknown_nodes = self.node_targets_fail_open();
+        (0..self.cluster.node_count()).for_each(|node| self.traffic_follows_node(now, NodeId(node)));
+    }
+
+    /// A node may have died, returned, or lost its watch.
+    pub(crate) fn traffic_follows_node(&mut self, now: SimTime, node: NodeId) {
+        let Some(serving) = &self.serving else { return };
+        let host = &self.cluster.nodes[node.index()];
+        let is_well =
+            host.ready() == Some(Ready::True) || serving.keeps_unknown_nodes && host.ready() == Some(Ready::Unknown);
+        let state = sim_traffic::Node {
+            zone: sim_traffic::ZoneId(host.zone.0),
+            reachable: host.has_network() && !self.is_isolated(node),
+            watching: host.lives() && self.kube_proxy_hears(node),
+            eligible: is_well && !host.is_being_removed() && !self.is_micro_vm(node) && !self.has_exclusion_label(node),
+        };
+        let before = self.serving().set_node(now, node, state);
+        if state.reachable && before.is_some_and(|before| !before.reachable) {
+            for pod in self.cluster.nodes[node.index()].pods().to_vec() {
+                self.traffic_follows_pod(now, pod);
+            }
+        }
+    }
+
+    fn has_exclusion_label(&self, node: NodeId) -> bool {
+        let group = &self.plan.cluster.node_groups[self.cluster.nodes[node.index()].group.index()];
+        let observed = self.cluster.placement.observed_index(node).map(|index| &self.plan.objects.nodes[index]);
+        group.labels.contains_key(EXCLUSION_LABEL)
+            || observed.is_some_and(|node| node.labels.contains_key(EXCLUSION_LABEL))
+    }
+
+    /// Zones, links, DNS or controllers may have changed.
+    pub(crate) fn traffic_follows_surroundings(&mut self, now: SimTime) {
+        if self.serving.is_none() {
+            return;
+        }
+        let mut states = Vec::new();
+        for zone in (0..self.plan.cluster.zones.len() as u8).map(ZoneId) {
+            states.push(Change::Zone { zone: sim_traffic::ZoneId(zone.0), dark: !self.zones.has_power(zone) });
+            states.push(self.link_for_traffic(None, zone));
+            states.push(self.link_inside(zone));
+            states.extend((0..zone.0).map(|other| self.link_for_traffic(Some(ZoneId(other)), zone)));
+        }
+        let away = self.cluster.shift.away().filter(|_| self.plan.parameters.elb.zonal_shift);
+        states.push(Change::ZonalShift(away.map(|zone| sim_traffic::ZoneId(zone.0))));
+        let time = self.zones.mean(ZoneId(0), ZoneId(1)) * 2 + self.link_to_dns().delay;
+        states.push(Change::Dns { loss: self.dns_now().lost_by_replicas, time });
+        states.push(Change::DnsErrors(self.dns_errors()));
+        let (in_tree, own) = (
+            self.leader(Component::CloudControllerManager).is_some() && !self.targets_are_frozen(),
+            self.lb_controller_works(),
+        );
+        let lacks_addresses = self.serving().lacks_addresses;
+        for (balancer, planned) in (0..).map(BalancerId).zip(self.plan.traffic.distinct_load_balancers()) {
+            states.push(Change::Controller { balancer, works: if planned.kind.is_in_tree() { in_tree } else { own } });
+            states.push(Change::CanGrow(balancer, !(lacks_addresses && planned.kind.grows_by_nodes())));
+            states.push(Change::ChecksFail(balancer, self.share_of_failing_checks()));
+        }
+        for (service, planned) in (0..).map(ServiceId).zip(&self.plan.traffic.servers) {
+            states.push(Change::ServiceImpaired(service, self.impairment_of(planned.deployment)));
+        }
+        self.serving().set_surroundings(now, states);
+    }
+
+    /// The state of a round trip to a zone, from another one or from the internet.
+    fn link_for_traffic(&self, from: Option<ZoneId>, to: ZoneId) -> Change {
+        let leg = (from.map_or(Place::Internet(0), Place::Zone), to);
+        Change::Link {
+            from: from.map(|zone| sim_traffic::ZoneId(zone.0)),
+            to: sim_traffic::ZoneId(to.0),
+            delay: self.zones.mean_added_latency(leg) * 2,
+            loss: if self.zones.passes(leg) { self.zones.loss(&[leg, leg]) } else { 1.0 },
+        }
+    }
+
+    /// The state of a round trip that stays inside a zone.
+    fn link_inside(&self, zone: ZoneId) -> Change {
+        let delay = self.faults.delay(Target::Zone(zone));
+        let zone = sim_traffic::ZoneId(zone.0);
+        Change::Link { from: Some(zone), to: zone, delay, loss: 0.0 }
+    }
+
+    /// The AWS Load Balancer Controller needs a pod, the API server and the ELB API. In EKS Auto Mode, AWS runs it.
+    pub(super) fn lb_controller_works(&self) -> bool {
+        if self.targets_are_frozen() {
+            return false;
+        }
+        let own = self.serving.as_ref().and_then(|serving| serving.controller);
+        let has_pod = own.is_none_or(|own| self.cluster.deployments[own.index()].serving > 0);
+        let is_connected = |node: NodeId| {
+            let reaches_elb =
+                || self.unreached(self.origin_of(node).site, &[AwsService::Elasticloadbalancing]).is_none();
+            self.cluster.nodes[node.index()].lives() && self.kubelet_hears(node) && reaches_elb()
+        };
+        self.plan.has_auto_mode() || has_pod && (0..self.cluster.node_count()).map(NodeId).any(is_connected)
+    }
+}

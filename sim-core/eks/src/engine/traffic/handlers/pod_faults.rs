@@ -1,0 +1,78 @@
+//! What faults of single pods and nodes do to the servers in them.
+
+use crate::cause::Cause;
+use crate::engine::cluster::pod::{Containers, Object};
+use crate::engine::event::Future;
+use crate::engine::faults::state::ActiveFault;
+use crate::engine::world::World;
+use crate::fault::{Effect, Target};
+use crate::ids::PodId;
+use crate::record::EventKind;
+use sim_kernel::{SimDuration, SimTime};
+use sim_traffic::{Change, Impairment};
+use std::collections::BTreeMap;
+
+impl World {
+    /// A fault on a pod, its node or its volume has begun or ended.
+    pub(crate) fn server_follows_fault(&mut self, now: SimTime, pod: PodId, cause: Cause) {
+        let Some(server) = self.serving.as_ref().and_then(|serving| Some(serving.pods.get(&pod)?.server)) else {
+            return;
+        };
+        let in_force = self.faults_on(pod).last().and_then(|fault| fault.cause);
+        let story = &mut self.serving().stories[server];
+        *story = in_force.or(story.filter(|story| Some(*story) != cause));
+        self.impair_server(now, pod);
+    }
+
+    /// Tells the stream what the faults in force do to a pod's link and answers.
+    pub(super) fn impair_server(&mut self, now: SimTime, pod: PodId) {
+        if !self.serving().pods.contains_key(&pod) {
+            return;
+        }
+        let (late, answered) = self.faults_on(pod).fold((SimDuration::ZERO, 1.0), |sum, fault| match fault.effect {
+            Effect::Degrade { errors, delay, .. } => (sum.0 + delay, sum.1 * (1.0 - errors)),
+            _ => sum,
+        });
+        let (link, pod) = (self.link_of(pod), sim_traffic::PodId(pod.0));
+        let stream = &mut self.serving().stream;
+        stream.change(now, Change::PodLink { pod, delay: link.delay, loss: link.loss });
+        stream.change(now, Change::PodDelay(pod, late));
+        stream.change(now, Change::PodImpaired(pod, Impairment { errors: 1.0 - answered, ..Impairment::NONE }));
+    }
+
+    /// [`World::probe_delay`] for each server that a fault touches.
+    pub(super) fn probe_delays(&self, now: SimTime) -> BTreeMap<PodId, Option<SimDuration>> {
+        let disturbed = self.serving.iter().filter(|_| self.faults.touch_pods());
+        let pods = disturbed.flat_map(|serving| serving.pods.keys().copied());
+        pods.filter(|pod| self.faults_on(*pod).next().is_some()).map(|pod| (pod, self.probe_delay(now, pod))).collect()
+    }
+
+    /// The kernel kills the containers that hold more requests than a fault allows.
+    pub(super) fn overloaded_containers_are_killed(&mut self, now: SimTime, future: &mut Future) {
+        let limit = |fault: &ActiveFault| match (&fault.target, &fault.effect) {
+            (&Target::Workload(workload), &Effect::Limit(in_flight)) => Some((workload, in_flight, fault.cause)),
+            _ => None,
+        };
+        for (workload, in_flight, cause) in self.faults.active().filter_map(limit).collect::<Vec<_>>() {
+            for pod in self.pods_with_more_requests(now, workload, in_flight) {
+                let why = "too many requests are in flight";
+                self.container_is_oom_killed(now, pod, cause, (EventKind::MemoryLimit, why), future);
+            }
+        }
+    }
+
+    fn pods_with_more_requests(&mut self, now: SimTime, workload: usize, than: u64) -> Vec<PodId> {
+        let Some(serving) = self.serving.as_deref_mut() else { return Vec::new() };
+        // The limit is met by a peak, which a sample may not have.
+        serving.stream.stop_aggregating(now);
+        let reader = serving.stream.at(now);
+        let runs = |pod: &PodId| {
+            let state = &self.cluster.pods[pod.index()];
+            (state.deployment.index(), state.object(), state.containers())
+                == (workload, Object::Bound, Containers::Running)
+        };
+        let has_more =
+            |pod: &PodId| reader.pod(sim_traffic::PodId(pod.0)).is_some_and(|load| u64::from(load.in_flight) > than);
+        serving.pods.keys().copied().filter(runs).filter(has_more).collect()
+    }
+}

@@ -1,0 +1,202 @@
+//! A pod as a server. Its deletion starts two chains, and neither waits for the other:
+//!
+//! ```text
+//! deleted -> kubelet -> preStop -> SIGTERM: the port closes -> exit or SIGKILL: the address is gone
+//!         -> EndpointSlice -> kube-proxies; controller -> load balancer: no new traffic
+//! ```
+
+use crate::cause::Cause;
+use crate::engine::cluster::pod::{Containers, Object};
+use crate::engine::event::steps::TrafficStep;
+use crate::engine::event::{Event, Future};
+use crate::engine::metrics::timeline::Involved;
+use crate::engine::traffic::state::{Gate, Prober, ServingPod};
+use crate::engine::world::World;
+use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::objects::TerminationStep;
+use crate::plan::traffic::{OnSigterm, Reuse};
+use crate::quantity::show_duration;
+use crate::record::{EventKind, Weight};
+use sim_kernel::{Purpose, SimTime};
+use sim_traffic::{Change, Endpoint, Process, ServiceId};
+
+const PROBE_PHASE: Purpose = Purpose::new("traffic/probe-phase");
+
+impl World {
+    /// A pod has changed: its server may have started or stopped.
+    #[inline]
+    pub(crate) fn traffic_follows_pod(&mut self, now: SimTime, pod: PodId) {
+        let Some(serving) = &self.serving else { return };
+        let state = &self.cluster.pods[pod.index()];
+        if let (Some(server), Some(node)) = (serving.server_of(state.deployment), state.node) {
+            self.server_follows_pod(now, pod, server, node);
+        }
+    }
+
+    fn server_follows_pod(&mut self, now: SimTime, pod: PodId, server: usize, node: NodeId) {
+        let state = &self.cluster.pods[pod.index()];
+        let (object, containers) = (state.object(), state.containers());
+        let known = self.serving().pods.get(&pod).map(|known| (known.process, known.endpoint));
+        let (before, endpoint) = known.unwrap_or((Process::Gone, Endpoint::Absent));
+        let process = match (object, containers) {
+            (Object::Gone, _) | (_, Containers::Stopped) => Process::Gone,
+            (_, Containers::Running) if self.hangs(pod) => Process::Frozen,
+            (_, Containers::Running) => Process::Serving,
+            (_, Containers::Stopping) => before,
+            // A dead node resets no connection.
+            _ if before == Process::Gone || !self.cluster.nodes[node.index()].lives() => before,
+            _ => Process::Down,
+        };
+        if before == Process::Gone && process != Process::Gone {
+            self.add_server(now, pod, server, node);
+        }
+        if self.faults_on(pod).next().is_some() {
+            self.impair_server(now, pod);
+        }
+        let [was_up, is_up] = [before, process].map(|process| matches!(process, Process::Serving | Process::Frozen));
+        if is_up && !was_up {
+            self.probes_start(now, pod, server);
+            self.start_sidecar(now, pod);
+        }
+        let runs = (object, containers) == (Object::Bound, Containers::Running);
+        if was_up && !runs {
+            let (exit, cause) = (self.exit_of(pod, node), self.why_pod_leaves(pod, node));
+            self.serving().stories[server] = cause;
+            self.probes.servers.add_exit(now, server, exit, cause);
+        }
+        // These two leave the EndpointSlice without a change of their Ready condition.
+        if endpoint == Endpoint::Gated && !runs || endpoint == Endpoint::Terminating && process == Process::Gone {
+            self.serving().set_endpoint(now, pod, Endpoint::Absent);
+        }
+        self.serving().set_process(now, pod, process);
+    }
+
+    fn why_pod_leaves(&self, pod: PodId, node: NodeId) -> Cause {
+        let (state, host) = (&self.cluster.pods[pod.index()], &self.cluster.nodes[node.index()]);
+        match state.containers() {
+            _ if !host.lives() || !host.is_schedulable() => host.story,
+            Containers::Restarting => state.story,
+            _ => self.cluster.deployments[state.deployment.index()].story,
+        }
+    }
+
+    fn add_server(&mut self, now: SimTime, pod: PodId, server: usize, node: NodeId) {
+        self.traffic_follows_node(now, node);
+        let mut gated = self.plan.traffic.load_balancers.iter().filter(|each| each.readiness_gate);
+        let has_gate = gated.any(|each| self.frontends_of(server).contains(&each.server));
+        let gate = if has_gate && !self.cluster.pods[pod.index()].is_ready() { Gate::Closed } else { Gate::Open };
+        let added = Change::PodAdded {
+            pod: sim_traffic::PodId(pod.0),
+            service: ServiceId(server as u16),
+            node: sim_traffic::NodeId(node.0),
+            cpu_limit_milli: self.plan.traffic.servers[server].cpu_limit_milli,
+        };
+        self.serving().stream.change(now, added);
+        self.serving().pods.insert(pod, ServingPod::new(server, node, gate));
+    }
+
+    /// The servers through which requests reach a server's pods.
+    fn frontends_of(&self, server: usize) -> &[usize] {
+        self.serving.as_ref().map_or(&[], |serving| &serving.frontends[server])
+    }
+
+    fn probes_start(&mut self, now: SimTime, pod: PodId, server: usize) {
+        let (state, planned) = (&self.cluster.pods[pod.index()], &self.plan.traffic.servers[server]);
+        let mut draw = self.key.draw(PROBE_PHASE, state.entity(), u64::from(state.life()));
+        let probes = [planned.readiness_probe, planned.liveness_probe];
+        let from = [now, now + self.liveness_delay_left(pod)];
+        let probers = [0, 1].map(|kind| Prober::starting(from[kind], probes[kind], draw.uniform()));
+        let known = self.serving().pods.get_mut(&pod).expect("the stream knows a pod that starts to serve");
+        [known.readiness, known.liveness] = probers;
+    }
+
+    /// A pod's entry in its EndpointSlice has been written.
+    pub(crate) fn traffic_follows_endpoint(&mut self, now: SimTime, pod: PodId) {
+        let Some(known) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else { return };
+        let (state, server, node, before) = (&self.cluster.pods[pod.index()], known.server, known.node, known.endpoint);
+        let still_serves = before != Endpoint::Absent && known.process != Process::Gone;
+        let endpoint = match state.object() {
+            _ if state.is_ready() && !state.is_left_out => Endpoint::Ready,
+            Object::Terminating if still_serves => Endpoint::Terminating,
+            _ => Endpoint::Absent,
+        };
+        self.serving().set_endpoint(now, pod, endpoint);
+        if before == Endpoint::Ready && endpoint != Endpoint::Ready {
+            let cause = self.trouble_of_server(server, Some(node));
+            self.note_server(now, server, cause, EventKind::TrafficEndpointRemoved, "is no longer a ready endpoint");
+            self.note_stuck_connections(now, server, node, cause);
+            if !self.serving().pods.values().any(|other| (other.server, other.endpoint) == (server, Endpoint::Ready)) {
+                self.pod_targets_fail_open(now);
+            }
+        } else if before != Endpoint::Ready && endpoint == Endpoint::Ready && now > SimTime::ZERO {
+            let cause = self.cluster.pods[pod.index()].story;
+            self.note_server(now, server, cause, EventKind::TrafficEndpointAdded, "becomes a ready endpoint");
+        }
+    }
+
+    /// Removing an endpoint steers new connections only, and a dead node closes none of the old ones.
+    fn note_stuck_connections(&mut self, now: SimTime, server: usize, node: NodeId, cause: Cause) {
+        // A sidecar drops the connection together with the endpoint.
+        let is_multiplexed = |frontend: &usize| {
+            self.plan.traffic.calls().any(|call| {
+                let is_balanced = self.plan.proxy_policy(&call.name).is_some_and(|policy| !policy.uses_cluster_ip);
+                call.to == *frontend && call.client.connections == Reuse::Multiplexed && !is_balanced
+            })
+        };
+        if !self.cluster.nodes[node.index()].lives() && self.frontends_of(server).iter().any(is_multiplexed) {
+            let limit = show_duration(self.plan.parameters.app_client.dead_after);
+            let what = format!("is down, but gRPC clients keep their connections to it open for {limit}");
+            self.note_server(now, server, cause, EventKind::TrafficConnectionKept, &what);
+        }
+    }
+
+    /// A kubelet starts a pod's preStop hook at `from`, and sends SIGTERM after it.
+    pub(crate) fn pre_stop_begins(&mut self, from: SimTime, pod: PodId, future: &mut Future) {
+        let delay = self.stop_proxy(from, pod, future);
+        let Some(known) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else { return };
+        let state = &self.cluster.pods[pod.index()];
+        let sigterm = from + self.plan.pod_start(state.deployment).stop.pre_stop;
+        future.schedule(sigterm + delay, Event::Traffic(TrafficStep::Sigterm(pod, state.life())));
+        let settings = self.plan.objects.traffic.servers.get(&self.plan.traffic.servers[known.server].name);
+        if let Some(step) = settings.and_then(|settings| settings.fails_health_check) {
+            let start = if step == TerminationStep::Sigterm { sigterm } else { from };
+            self.serving().stream.fail_health_checks(sim_traffic::PodId(pod.0), start);
+        }
+    }
+
+    pub(super) fn server_gets_sigterm(&mut self, now: SimTime, pod: PodId, life: u32) {
+        let is_current = self.cluster.pods[pod.index()].life() == life;
+        let known = self.serving().pods.get(&pod).filter(|known| is_current && known.process == Process::Serving);
+        let Some(server) = known.map(|known| known.server) else { return };
+        let process = match self.plan.traffic.servers[server].on_sigterm {
+            OnSigterm::Drain => Process::Closing,
+            OnSigterm::Exit => Process::Down,
+            OnSigterm::Ignore => return,
+        };
+        self.serving().set_process(now, pod, process);
+        let cause = self.serving().stories[server];
+        self.note_server(now, server, cause, EventKind::TrafficSigterm, "receives SIGTERM and closes its port");
+    }
+
+    /// Notes what a pod does.
+    pub(super) fn note_server(
+        &mut self,
+        now: SimTime,
+        server: usize,
+        cause: Cause,
+        kind: EventKind,
+        what: &str,
+    ) -> Cause {
+        let traffic = &self.plan.traffic;
+        let text = || format!("{} pod {what}", traffic.servers[server].name);
+        let workload = DeploymentId(traffic.servers[server].deployment as u32);
+        self.probes.timeline.record(
+            now,
+            Weight::Step,
+            cause,
+            kind,
+            Involved::from(workload).with_key(server as u64),
+            text,
+        )
+    }
+}

@@ -1,0 +1,128 @@
+//! Proxies in pods: when they get no more endpoints, and how they shut down.
+//!
+//! ```text
+//! EndpointSlice -> API server -> the proxy's own watch, or istiod -> the proxy's list of pods
+//! deleted -> preStop -> SIGTERM -> a gateway's shutdown delay -> it drains -> exit
+//!         -> SIGTERM to a classic sidecar -> it drains -> exit, whatever the application does
+//! ```
+
+use crate::engine::cluster::pod::Containers;
+use crate::engine::event::{Event, Future};
+use crate::engine::network::zones::Place;
+use crate::engine::traffic::proxies::{PodProxy, Role};
+use crate::engine::world::World;
+use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::record::{EventKind, Weight};
+use sim_kernel::{SimDuration, SimTime};
+use sim_traffic::Process;
+use std::collections::BTreeMap;
+
+impl World {
+    fn proxy_in(&self, pod: PodId) -> Option<PodProxy> {
+        let serving = self.serving.as_ref()?;
+        serving.proxies[serving.pods.get(&pod)?.server]
+    }
+
+    /// A pod's containers have started, and with them its sidecar if it has one.
+    pub(super) fn start_sidecar(&mut self, now: SimTime, pod: PodId) {
+        if self.proxy_in(pod).is_some_and(|proxy| !matches!(proxy.role, Role::Gateway { .. })) {
+            self.serving().stream.set_sidecar(now, sim_traffic::PodId(pod.0), true);
+        }
+    }
+
+    /// A kubelet starts to stop a pod at `from`. Returns how long the pod's server ignores its SIGTERM.
+    ///
+    /// The kubelet stops ordinary containers in parallel, each after its own preStop hook, and native sidecars after
+    /// them (`killContainersWithSyncResult` in kuberuntime_container.go).
+    pub(super) fn stop_proxy(&mut self, from: SimTime, pod: PodId, future: &mut Future) -> SimDuration {
+        match self.proxy_in(pod).map(|proxy| proxy.role) {
+            Some(Role::Gateway { shutdown_delay }) => return shutdown_delay,
+            Some(Role::ClassicSidecar { exits_after }) => {
+                future.schedule(from + exits_after, Event::SidecarExits(pod, self.cluster.pods[pod.index()].life()));
+            }
+            Some(Role::NativeSidecar) | None => {}
+        }
+        SimDuration::ZERO
+    }
+
+    /// A classic sidecar has drained.
+    pub(crate) fn on_sidecar_exit(&mut self, now: SimTime, pod: PodId, life: u32) {
+        let is_current = self.cluster.pods[pod.index()].life() == life;
+        let known = self.serving().pods.get(&pod).filter(|known| is_current && known.process != Process::Gone);
+        let Some((server, process)) = known.map(|known| (known.server, known.process)) else { return };
+        let serving = self.serving();
+        serving.stream.set_sidecar(now, sim_traffic::PodId(pod.0), false);
+        serving.last_change = now;
+        if process == Process::Serving {
+            let (cause, what) = (serving.stories[server], "loses its sidecar while the application is still serving");
+            self.note_server(now, server, cause, EventKind::TrafficSidecarExited, what);
+        }
+    }
+
+    /// Freezes the endpoint lists of the proxies that get no updates, and thaws those that get them again.
+    pub(super) fn update_proxy_watches(&mut self, now: SimTime) {
+        let Some(serving) = self.serving.as_ref().filter(|it| it.proxies.iter().any(Option::is_some)) else { return };
+        let mut informed_nodes: BTreeMap<DeploymentId, Vec<NodeId>> = BTreeMap::new();
+        let mut changed = Vec::new();
+        for (&pod, known) in serving.pods.iter().filter(|(_, known)| known.process != Process::Gone) {
+            let Some(proxy) = serving.proxies[known.server] else { continue };
+            let gets_updates = match proxy.control_plane {
+                None => self.watches_api(known.node),
+                Some(workload) => {
+                    let nodes = informed_nodes.entry(workload).or_insert_with(|| self.informed_nodes_of(workload));
+                    nodes.iter().any(|other| self.nodes_connect(known.node, *other))
+                }
+            };
+            if gets_updates == known.endpoints_frozen {
+                changed.push((pod, known.node, proxy.control_plane, !gets_updates));
+            }
+        }
+        for (pod, node, control_plane, frozen) in changed {
+            let serving = self.serving();
+            serving.pods.entry(pod).and_modify(|known| known.endpoints_frozen = frozen);
+            serving.stream.freeze_endpoints(now, sim_traffic::PodId(pod.0), frozen);
+            if frozen && self.cluster.nodes[node.index()].lives() {
+                self.note_frozen_endpoints(now, control_plane);
+            }
+        }
+    }
+
+    fn watches_api(&self, node: NodeId) -> bool {
+        self.cluster.nodes[node.index()].lives() && self.kubelet_hears(node)
+    }
+
+    /// The nodes on which a pod of a mesh's control plane runs and gets updates from the API server.
+    fn informed_nodes_of(&self, workload: DeploymentId) -> Vec<NodeId> {
+        let sets = self.cluster.deployments[workload.index()].sets().iter();
+        let pods = sets.flat_map(|set| self.cluster.replica_sets[set.index()].pods());
+        let running =
+            pods.filter(|pod| self.cluster.pods[pod.index()].containers() == Containers::Running && !self.hangs(**pod));
+        running.filter_map(|pod| self.cluster.pods[pod.index()].node).filter(|node| self.watches_api(*node)).collect()
+    }
+
+    fn nodes_connect(&self, from: NodeId, to: NodeId) -> bool {
+        let [from_zone, to_zone] = [from, to].map(|node| self.cluster.nodes[node.index()].zone);
+        let is_cut_off = self.is_isolated(from) || self.is_isolated(to);
+        from == to || !is_cut_off && self.zones.passes((Place::Zone(from_zone), to_zone))
+    }
+
+    fn note_frozen_endpoints(&mut self, now: SimTime, control_plane: Option<DeploymentId>) {
+        let plan = &self.plan;
+        let text = || match control_plane {
+            Some(workload) => {
+                let name = plan.workload_name(workload.index());
+                format!("proxies keep stale endpoints because {name} is down or unreachable")
+            }
+            None => "proxies keep stale endpoints because they cannot reach the API server".to_owned(),
+        };
+        let key = control_plane.map_or(0, |workload| u64::from(workload.0) + 1);
+        self.probes.timeline.record(
+            now,
+            Weight::Step,
+            self.faults.latest,
+            EventKind::TrafficEndpointsFrozen,
+            key,
+            text,
+        );
+    }
+}

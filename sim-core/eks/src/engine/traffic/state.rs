@@ -1,0 +1,235 @@
+//! The cluster's side of its traffic: what the stream of requests has been told, and what kubelets and controllers
+//! remember about the pods that serve.
+
+use super::dns_lookups::LookUps;
+use super::proxies::PodProxy;
+use crate::cause::Cause;
+use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::model::Model;
+use crate::plan::traffic::Probe;
+use sim_kernel::{SimDuration, SimTime};
+use sim_traffic::{Change, Endpoint, Process, Traffic};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The stream of requests, and the pods that serve them.
+#[derive(Clone)]
+pub(crate) struct Serving {
+    pub stream: Traffic,
+    /// The pods that the stream knows.
+    pub pods: BTreeMap<PodId, ServingPod>,
+    /// The starting pods, with the life of their containers, whose AWS credentials are on their way.
+    pub credentials: BTreeSet<(PodId, u32)>,
+    /// What the stream knows of each node.
+    nodes: Vec<Option<sim_traffic::Node>>,
+    /// What it knows of zones, links, DNS and controllers, always in the same order.
+    surroundings: Vec<Change>,
+    /// By Deployment: its index among the plan's servers.
+    servers: Vec<Option<usize>>,
+    /// By server: the servers whose pods answer its requests. That is itself, unless it is a shared Service.
+    pub backends: Vec<Vec<usize>>,
+    /// By server: the servers through which requests reach its pods.
+    pub frontends: Vec<Vec<usize>>,
+    /// By server: the proxy in its pods.
+    pub proxies: Vec<Option<PodProxy>>,
+    /// Whether nodes of unknown state stay instance targets.
+    pub keeps_unknown_nodes: bool,
+    /// Whether the subnets are too full for load balancers to grow.
+    pub lacks_addresses: bool,
+    pub look_ups: LookUps,
+    /// When a server or a target last changed.
+    pub last_change: SimTime,
+    /// By server: why a pod of it last stopped serving.
+    pub stories: Vec<Cause>,
+    /// The Deployment of the AWS Load Balancer Controller, if the plan has it.
+    pub controller: Option<DeploymentId>,
+}
+
+/// A pod that the stream knows.
+#[derive(Clone, Debug)]
+pub(crate) struct ServingPod {
+    pub server: usize,
+    pub node: NodeId,
+    pub process: Process,
+    pub endpoint: Endpoint,
+    pub gate: Gate,
+    /// Whether it stays a target although it is not ready, for want of others.
+    pub fails_open: bool,
+    /// Whether its proxy gets no updates of endpoints.
+    pub endpoints_frozen: bool,
+    pub readiness: Prober,
+    pub liveness: Prober,
+}
+
+/// A pod's readiness gate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Gate {
+    /// Its containers are not ready yet.
+    Closed,
+    /// The controller asks the load balancer at this time.
+    Asked(SimTime),
+    /// It has opened, or the pod has none.
+    Open,
+}
+
+/// A kubelet's worker for one probe of one pod.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Prober {
+    due: SimTime,
+    failures: u32,
+}
+
+impl Serving {
+    /// A stream that has been told nothing yet. `members` are those of each shared Service.
+    pub fn new(plan: &Model, stream: Traffic, members: Vec<Vec<usize>>) -> Self {
+        let (mut backends, mut frontends) = (members, vec![Vec::new(); plan.traffic.servers.len()]);
+        for (server, backends) in backends.iter_mut().enumerate() {
+            if backends.is_empty() {
+                backends.push(server);
+            }
+            if plan.traffic.is_addressed(server) {
+                backends.iter().for_each(|backend| frontends[*backend].push(server));
+            }
+        }
+        let mut servers = vec![None; plan.deployments.len()];
+        for (index, server) in plan.traffic.servers.iter().enumerate() {
+            servers[server.deployment] = Some(index);
+        }
+        let controller = plan.deployments.iter().position(|each| each.name.ends_with("aws-load-balancer-controller"));
+        Serving {
+            stream,
+            pods: BTreeMap::new(),
+            credentials: BTreeSet::new(),
+            nodes: Vec::new(),
+            surroundings: Vec::new(),
+            servers,
+            backends,
+            frontends,
+            proxies: PodProxy::of_servers(plan),
+            keeps_unknown_nodes: false,
+            lacks_addresses: false,
+            look_ups: LookUps::default(),
+            last_change: SimTime::ZERO,
+            stories: vec![None; plan.traffic.servers.len()],
+            controller: controller.map(|index| DeploymentId(index as u32)),
+        }
+    }
+
+    /// A workload's index among the plan's servers, if traffic reaches it.
+    pub fn server_of(&self, workload: DeploymentId) -> Option<usize> {
+        self.servers.get(workload.index()).copied().flatten()
+    }
+
+    /// Tells the stream what differs from the last such list.
+    pub fn set_surroundings(&mut self, now: SimTime, states: Vec<Change>) {
+        for (index, state) in states.iter().enumerate() {
+            if self.surroundings.get(index) != Some(state) {
+                self.stream.change(now, state.clone());
+            }
+        }
+        self.surroundings = states;
+    }
+
+    /// Tells the stream of a node, if it has changed. Returns its state before.
+    pub fn set_node(&mut self, now: SimTime, node: NodeId, state: sim_traffic::Node) -> Option<sim_traffic::Node> {
+        if self.nodes.len() <= node.index() {
+            self.nodes.resize(node.index() + 1, None);
+        }
+        let before = self.nodes[node.index()].replace(state);
+        if before != Some(state) {
+            self.stream.change(now, Change::Node(sim_traffic::NodeId(node.0), state));
+        }
+        before
+    }
+
+    /// Tells the stream of a pod's server, if it has changed.
+    pub fn set_process(&mut self, now: SimTime, pod: PodId, process: Process) {
+        if let Some(known) = self.pods.get_mut(&pod).filter(|known| known.process != process) {
+            (known.process, self.last_change) = (process, now);
+            self.stream.change(now, Change::Process(sim_traffic::PodId(pod.0), process));
+            self.forget_if_over(pod);
+        }
+    }
+
+    /// Tells the stream of a pod's endpoint, if it has changed.
+    pub fn set_endpoint(&mut self, now: SimTime, pod: PodId, endpoint: Endpoint) {
+        if let Some(known) = self.pods.get_mut(&pod).filter(|known| known.endpoint != endpoint) {
+            known.endpoint = endpoint;
+            self.stream.change(now, Change::Endpoint(sim_traffic::PodId(pod.0), endpoint));
+            self.forget_if_over(pod);
+        }
+    }
+
+    fn forget_if_over(&mut self, pod: PodId) {
+        let known = &self.pods[&pod];
+        if (known.process, known.endpoint) == (Process::Gone, Endpoint::Absent) {
+            self.pods.remove(&pod);
+        }
+    }
+}
+
+impl ServingPod {
+    /// A pod that has an address and does not serve yet.
+    pub fn new(server: usize, node: NodeId, gate: Gate) -> Self {
+        ServingPod {
+            server,
+            node,
+            process: Process::Down,
+            endpoint: Endpoint::Absent,
+            gate,
+            fails_open: false,
+            endpoints_frozen: false,
+            readiness: Prober::default(),
+            liveness: Prober::default(),
+        }
+    }
+}
+
+impl Prober {
+    /// A worker whose first probe comes after this share of a period.
+    pub fn starting(now: SimTime, probe: Option<Probe>, phase: f64) -> Self {
+        Prober { due: probe.map_or(now, |probe| now + probe.period.scaled(phase)), failures: 0 }
+    }
+
+    /// Probes if that is due; `wait` is how long the answer takes, if one comes. Returns whether the verdict has changed.
+    pub fn run(&mut self, now: SimTime, probe: Option<Probe>, wait: impl FnOnce() -> Option<SimDuration>) -> bool {
+        let Some(rule) = probe.filter(|_| self.due <= now) else { return false };
+        let before = self.fails(probe);
+        self.due = (self.due + rule.period).max(now);
+        self.failures = if wait().is_some_and(|wait| wait <= rule.timeout) { 0 } else { self.failures + 1 };
+        before != self.fails(probe)
+    }
+
+    /// Whether the last probe passed.
+    pub fn has_passed(&self) -> bool {
+        self.failures == 0
+    }
+
+    /// All probes that are due by `now` pass.
+    pub fn pass_until(&mut self, now: SimTime, probe: Option<Probe>) {
+        if let Some(rule) = probe.filter(|_| self.due <= now) {
+            let periods = (now - self.due).as_nanos().checked_div(rule.period.as_nanos()).unwrap_or(0);
+            self.due += rule.period * (periods + 1);
+        }
+    }
+
+    /// Whether the probe has reached its failure threshold.
+    pub fn fails(&self, probe: Option<Probe>) -> bool {
+        probe.is_some_and(|probe| self.failures >= probe.failures)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_probe_fails_at_its_threshold_and_passes_with_one_answer() {
+        let seconds = SimDuration::from_secs;
+        let probe = Some(Probe { period: seconds(10), timeout: seconds(1), failures: 3 });
+        let mut prober = Prober::starting(SimTime::ZERO, probe, 0.5);
+        let wait = |at| Some(seconds(if at < 40 { 2 } else { 0 }));
+        let turns: Vec<u64> =
+            (0..60).filter(|at| prober.run(SimTime::ZERO + seconds(*at), probe, || wait(*at))).collect();
+        assert_eq!(turns, [25, 45]);
+    }
+}

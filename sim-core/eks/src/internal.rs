@@ -1,0 +1,20 @@
+//! Parts of the engine that ekssim's other crates and this crate's tests use. This module is not part of the API.
+
+pub use crate::engine::api_server::cores::Cores;
+pub use crate::engine::api_server::flow_control::{Admission, FlowControl, Listed, Width, deal};
+pub use crate::engine::controllers::disruption_budget::disruptions_allowed;
+pub use crate::engine::ec2::api::{Ec2Action, Ec2Api};
+pub use crate::engine::etcd::consensus::{Etcd, Ground};
+pub use crate::engine::etcd::cpu::{EtcdMachines, FifoCores, ObjectTimes, Pace};
+pub use crate::engine::etcd::storage::defragmentation_time;
+pub use crate::engine::fargate::launcher::{Fargate, Turn};
+pub use crate::engine::fargate::size::{fargate_size, fargate_usd_per_hour};
+pub use crate::engine::kubelet::image_store::{ImageStore, PullSettings};
+pub use crate::engine::metrics::costs::{cross_zone_gb, cross_zone_share};
+pub use crate::engine::network::coredns::{Offered, Replica, serve};
+pub use crate::engine::network::handlers::coredns::{dns_settings, offered};
+pub use crate::engine::network::regions::Distances;
+pub use crate::engine::network::trace::{Closure, Hop};
+pub use crate::engine::network::vpc_cni::{AddressPool, PoolSettings, max_pods, pods_recommended};
+pub use crate::engine::network::zones::{Place, Zones};
+pub use crate::engine::scheduler::framework::{Placement, disk_pressure};
