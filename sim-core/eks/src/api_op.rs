@@ -1,4 +1,4 @@
-//! API operations ([`Aim`]): who sends a request, what it costs, and what it changes once etcd commits it.
+//! API operations ([`ApiOp`]): who sends a request, what it costs, and what it changes once etcd commits it.
 
 mod cost;
 mod flow;
@@ -6,7 +6,7 @@ mod flow;
 pub use cost::{Resource, Verb};
 pub use flow::{FlowSchema, Level, User};
 
-use crate::ids::{ApiServerId, Component, Controller, DeploymentId, NodeId, PodId, ReplicaSetId, VolumeId};
+use crate::ids::{ApiServerId, Component, Controller, NodeId, PodId, ReplicaSetId, VolumeId, WorkloadId};
 use crate::plan::ExternalClient;
 use serde::{Deserialize, Serialize};
 
@@ -29,7 +29,7 @@ pub enum Caller {
 
 /// What a request is for. The comments say whose it is and what its commit changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Aim {
+pub enum ApiOp {
     /// Kubelet: renews the node's lease.
     RenewLease(NodeId),
     /// Kubelet: reports the node's status; Ready once its network is.
@@ -61,11 +61,11 @@ pub enum Aim {
     /// A controller: deletes a pod gracefully; it is Terminating until its kubelet confirms.
     DeletePod(PodId, Controller),
     /// EndpointSlice controller: writes a slice of a Service, by its number.
-    UpdateEndpointSlice(DeploymentId, u32),
+    UpdateEndpointSlice(WorkloadId, u32),
     /// HorizontalPodAutoscaler controller: asks metrics-server, through the API server, what a workload's pods use.
-    ReadMetrics(DeploymentId),
+    ReadMetrics(WorkloadId),
     /// HorizontalPodAutoscaler controller: gives a Deployment another number of pods.
-    ScaleDeployment(DeploymentId, u32),
+    ScaleDeployment(WorkloadId, u32),
     /// Whoever drains a node: no new pods are to be placed on it, by a cordon or a taint.
     CordonNode(NodeId),
     /// Whoever drains a node: takes that back.
@@ -73,7 +73,7 @@ pub enum Aim {
     /// Whoever drains a node: evicts a pod, unless a disruption budget refuses.
     EvictPod(PodId),
     /// Deployment controller: creates the ReplicaSet of a new template, with so many pods.
-    CreateReplicaSet(DeploymentId, u32),
+    CreateReplicaSet(WorkloadId, u32),
     /// ReplicaSet controller: deletes a pod gracefully that is one too many for its set.
     DeleteReplica(PodId, ReplicaSetId),
     /// Controller manager: deletes a pod at once (pod GC).
@@ -81,15 +81,15 @@ pub enum Aim {
     /// ReplicaSet controller: creates a pod.
     CreatePod(ReplicaSetId),
     /// DaemonSet controller: creates the pod of a node.
-    CreateDaemonPod(DeploymentId, NodeId),
+    CreateDaemonPod(WorkloadId, NodeId),
     /// DaemonSet controller: writes the status of a DaemonSet.
-    ReportDaemonSet(DeploymentId),
+    ReportDaemonSet(WorkloadId),
     /// ReplicaSet controller: writes the status of a ReplicaSet.
     ReportReplicaSet(ReplicaSetId),
     /// Deployment controller: gives a ReplicaSet another number of pods.
     ScaleReplicaSet(ReplicaSetId, u32),
     /// Deployment controller: writes the status of a Deployment.
-    ReportDeployment(DeploymentId),
+    ReportDeployment(WorkloadId),
     /// Cloud controller manager: deletes the Node of an instance that is gone.
     DeleteNode(NodeId),
     /// Scheduler: binds a pod to a node.
@@ -119,13 +119,13 @@ pub enum Aim {
     /// StatefulSet controller: writes the status of a StatefulSet.
     ReportStatefulSet(ReplicaSetId),
     /// Job controller: creates a pod.
-    CreateJobPod(DeploymentId),
+    CreateJobPod(WorkloadId),
     /// Job controller: takes its finalizer from a pod that has ended.
     UntrackPod(PodId),
     /// Job controller: writes the status of a Job.
-    ReportJob(DeploymentId),
+    ReportJob(WorkloadId),
     /// Job controller, for the controller of the time to live: deletes a Job.
-    DeleteJob(DeploymentId),
+    DeleteJob(WorkloadId),
     /// Whoever looks after nodes: taints a node as out of service, or takes that taint away.
     SetOutOfService(NodeId, bool),
     /// Whoever looks after pods: deletes a pod at once (`kubectl delete --force`).
@@ -238,71 +238,72 @@ impl ClientClass {
     }
 }
 
-impl Aim {
+impl ApiOp {
     /// What it is called in reports: verb and resource. The index orders the table.
     #[inline]
     pub fn verb(self) -> (usize, &'static str) {
         match self {
-            Aim::RenewLease(_) => (0, "renew node lease"),
-            Aim::ReportStatus(_) => (1, "report node status"),
-            Aim::RegisterNode(_) => (2, "register node"),
-            Aim::ReportPodReady(_)
-            | Aim::ReportPodUnready(_)
-            | Aim::ReportPodStarted(_)
-            | Aim::ReportPodFinished(_) => (3, "report pod status"),
-            Aim::RemovePod(_) => (4, "confirm pod deletion"),
-            Aim::MarkNotReady(_) => (5, "mark node NotReady"),
-            Aim::RemoveTaints(_) => (6, "untaint node"),
-            Aim::TaintNoExecute(_) => (7, "taint node"),
-            Aim::DeletePod(..) | Aim::DeleteReplica(..) | Aim::ForceDeletePod(_) | Aim::DeleteStatefulPod(..) => {
-                (8, "delete pod")
-            }
-            Aim::CreatePod(_) | Aim::CreateDaemonPod(..) | Aim::CreateStatefulPod(_) | Aim::CreateJobPod(_) => {
+            ApiOp::RenewLease(_) => (0, "renew node lease"),
+            ApiOp::ReportStatus(_) => (1, "report node status"),
+            ApiOp::RegisterNode(_) => (2, "register node"),
+            ApiOp::ReportPodReady(_)
+            | ApiOp::ReportPodUnready(_)
+            | ApiOp::ReportPodStarted(_)
+            | ApiOp::ReportPodFinished(_) => (3, "report pod status"),
+            ApiOp::RemovePod(_) => (4, "confirm pod deletion"),
+            ApiOp::MarkNotReady(_) => (5, "mark node NotReady"),
+            ApiOp::RemoveTaints(_) => (6, "untaint node"),
+            ApiOp::TaintNoExecute(_) => (7, "taint node"),
+            ApiOp::DeletePod(..)
+            | ApiOp::DeleteReplica(..)
+            | ApiOp::ForceDeletePod(_)
+            | ApiOp::DeleteStatefulPod(..) => (8, "delete pod"),
+            ApiOp::CreatePod(_) | ApiOp::CreateDaemonPod(..) | ApiOp::CreateStatefulPod(_) | ApiOp::CreateJobPod(_) => {
                 (9, "create pod")
             }
-            Aim::DeleteNode(_) => (10, "delete node"),
-            Aim::BindPod(..) | Aim::BindToMicroVm(..) => (11, "bind pod"),
-            Aim::RenewLeadership(..) | Aim::AcquireLeadership(..) => (12, "renew leadership"),
-            Aim::ReadLeadership(..) => (13, "read leadership"),
-            Aim::Get(_) => (14, "get"),
-            Aim::List(_) => (15, "list"),
-            Aim::Apply(_) => (16, "apply"),
-            Aim::ReportReplicaSet(_) => (17, "report ReplicaSet status"),
-            Aim::ScaleReplicaSet(..) => (18, "scale ReplicaSet"),
-            Aim::ReportDeployment(_) => (19, "report Deployment status"),
-            Aim::CordonNode(_) => (20, "cordon node"),
-            Aim::EvictPod(_) => (21, "evict pod"),
-            Aim::CreateReplicaSet(..) => (22, "create ReplicaSet"),
-            Aim::MarkPodNotReady(..) => (23, "mark pod not ready"),
-            Aim::UpdateEndpointSlice(..) => (24, "update EndpointSlice"),
-            Aim::ReadMetrics(_) => (25, "read metrics"),
-            Aim::ScaleDeployment(..) => (26, "scale Deployment"),
-            Aim::SubmitPod(_) => (27, "submit pod"),
-            Aim::DeleteFinishedPod(_) => (28, "delete finished pod"),
-            Aim::DeleteAnyPod(_) => (29, "delete any pod"),
-            Aim::ListWatched(_) => (30, "list for informers"),
-            Aim::BeginWatches(_) => (31, "watch"),
-            Aim::FillInformers(..) => (32, "list for informers"),
-            Aim::Workload(Call::List, _) => (33, "list pods"),
-            Aim::Workload(Call::Fill, _) => (34, "list pods for an informer"),
-            Aim::Workload(Call::Watch, _) => (35, "watch pods"),
-            Aim::Workload(Call::Get, _) => (36, "get"),
-            Aim::Workload(Call::Apply, _) => (37, "apply"),
-            Aim::ReportDaemonSet(_) => (38, "report DaemonSet status"),
-            Aim::NominatePod(_) => (39, "nominate node"),
-            Aim::Exec(_) => (40, "exec"),
-            Aim::ReportStatefulSet(_) => (41, "report StatefulSet status"),
-            Aim::AttachVolume(..) => (42, "attach volume"),
-            Aim::ReportAttached(..) => (43, "report volume attached"),
-            Aim::DetachVolume(..) => (44, "detach volume"),
-            Aim::SetOutOfService(..) => (45, "put node out of service"),
-            Aim::DeletePodNow(_) => (46, "delete pod by force"),
-            Aim::UncordonNode(_) => (47, "uncordon node"),
-            Aim::UntrackPod(_) => (48, "untrack pod"),
-            Aim::ReportJob(_) => (49, "report Job status"),
-            Aim::DeleteJob(_) => (50, "delete Job"),
-            Aim::Workload(Call::Create, _) => (51, "create"),
-            Aim::Workload(Call::Update, _) => (52, "update"),
+            ApiOp::DeleteNode(_) => (10, "delete node"),
+            ApiOp::BindPod(..) | ApiOp::BindToMicroVm(..) => (11, "bind pod"),
+            ApiOp::RenewLeadership(..) | ApiOp::AcquireLeadership(..) => (12, "renew leadership"),
+            ApiOp::ReadLeadership(..) => (13, "read leadership"),
+            ApiOp::Get(_) => (14, "get"),
+            ApiOp::List(_) => (15, "list"),
+            ApiOp::Apply(_) => (16, "apply"),
+            ApiOp::ReportReplicaSet(_) => (17, "report ReplicaSet status"),
+            ApiOp::ScaleReplicaSet(..) => (18, "scale ReplicaSet"),
+            ApiOp::ReportDeployment(_) => (19, "report Deployment status"),
+            ApiOp::CordonNode(_) => (20, "cordon node"),
+            ApiOp::EvictPod(_) => (21, "evict pod"),
+            ApiOp::CreateReplicaSet(..) => (22, "create ReplicaSet"),
+            ApiOp::MarkPodNotReady(..) => (23, "mark pod not ready"),
+            ApiOp::UpdateEndpointSlice(..) => (24, "update EndpointSlice"),
+            ApiOp::ReadMetrics(_) => (25, "read metrics"),
+            ApiOp::ScaleDeployment(..) => (26, "scale Deployment"),
+            ApiOp::SubmitPod(_) => (27, "submit pod"),
+            ApiOp::DeleteFinishedPod(_) => (28, "delete finished pod"),
+            ApiOp::DeleteAnyPod(_) => (29, "delete any pod"),
+            ApiOp::ListWatched(_) => (30, "list for informers"),
+            ApiOp::BeginWatches(_) => (31, "watch"),
+            ApiOp::FillInformers(..) => (32, "list for informers"),
+            ApiOp::Workload(Call::List, _) => (33, "list pods"),
+            ApiOp::Workload(Call::Fill, _) => (34, "list pods for an informer"),
+            ApiOp::Workload(Call::Watch, _) => (35, "watch pods"),
+            ApiOp::Workload(Call::Get, _) => (36, "get"),
+            ApiOp::Workload(Call::Apply, _) => (37, "apply"),
+            ApiOp::ReportDaemonSet(_) => (38, "report DaemonSet status"),
+            ApiOp::NominatePod(_) => (39, "nominate node"),
+            ApiOp::Exec(_) => (40, "exec"),
+            ApiOp::ReportStatefulSet(_) => (41, "report StatefulSet status"),
+            ApiOp::AttachVolume(..) => (42, "attach volume"),
+            ApiOp::ReportAttached(..) => (43, "report volume attached"),
+            ApiOp::DetachVolume(..) => (44, "detach volume"),
+            ApiOp::SetOutOfService(..) => (45, "put node out of service"),
+            ApiOp::DeletePodNow(_) => (46, "delete pod by force"),
+            ApiOp::UncordonNode(_) => (47, "uncordon node"),
+            ApiOp::UntrackPod(_) => (48, "untrack pod"),
+            ApiOp::ReportJob(_) => (49, "report Job status"),
+            ApiOp::DeleteJob(_) => (50, "delete Job"),
+            ApiOp::Workload(Call::Create, _) => (51, "create"),
+            ApiOp::Workload(Call::Update, _) => (52, "update"),
         }
     }
 
@@ -313,9 +314,9 @@ impl Aim {
     #[inline]
     pub fn class(self) -> ClientClass {
         match self {
-            Aim::ListWatched(_) | Aim::BeginWatches(_) => return ClientClass::Kubelet,
-            Aim::Workload(..) => return ClientClass::Workload,
-            Aim::Exec(_) => return ClientClass::Admin,
+            ApiOp::ListWatched(_) | ApiOp::BeginWatches(_) => return ClientClass::Kubelet,
+            ApiOp::Workload(..) => return ClientClass::Workload,
+            ApiOp::Exec(_) => return ClientClass::Admin,
             _ => {}
         }
         match self.verb().0 {
@@ -330,31 +331,35 @@ impl Aim {
     /// The controller that orders it; `None` for what kubelets, candidates and people send.
     pub fn controller(self) -> Option<Controller> {
         match self {
-            Aim::MarkNotReady(_) | Aim::MarkPodNotReady(..) | Aim::RemoveTaints(_) | Aim::TaintNoExecute(_) => {
+            ApiOp::MarkNotReady(_) | ApiOp::MarkPodNotReady(..) | ApiOp::RemoveTaints(_) | ApiOp::TaintNoExecute(_) => {
                 Some(Controller::NodeLifecycle)
             }
-            Aim::DeletePod(_, controller) => Some(controller),
-            Aim::ForceDeletePod(_) => Some(Controller::PodGc),
-            Aim::CreatePod(_) | Aim::DeleteReplica(..) | Aim::ReportReplicaSet(_) => Some(Controller::ReplicaSet),
-            Aim::ScaleReplicaSet(..) | Aim::CreateReplicaSet(..) | Aim::ReportDeployment(_) => {
+            ApiOp::DeletePod(_, controller) => Some(controller),
+            ApiOp::ForceDeletePod(_) => Some(Controller::PodGc),
+            ApiOp::CreatePod(_) | ApiOp::DeleteReplica(..) | ApiOp::ReportReplicaSet(_) => Some(Controller::ReplicaSet),
+            ApiOp::ScaleReplicaSet(..) | ApiOp::CreateReplicaSet(..) | ApiOp::ReportDeployment(_) => {
                 Some(Controller::Deployment)
             }
-            Aim::CreateDaemonPod(..) | Aim::ReportDaemonSet(_) => Some(Controller::DaemonSet),
-            Aim::CreateStatefulPod(_) | Aim::DeleteStatefulPod(..) | Aim::ReportStatefulSet(_) => {
+            ApiOp::CreateDaemonPod(..) | ApiOp::ReportDaemonSet(_) => Some(Controller::DaemonSet),
+            ApiOp::CreateStatefulPod(_) | ApiOp::DeleteStatefulPod(..) | ApiOp::ReportStatefulSet(_) => {
                 Some(Controller::StatefulSet)
             }
-            Aim::CreateJobPod(_) | Aim::UntrackPod(_) | Aim::ReportJob(_) | Aim::DeleteJob(_) => Some(Controller::Job),
-            Aim::AttachVolume(..) | Aim::ReportAttached(..) | Aim::DetachVolume(..) => Some(Controller::AttachDetach),
-            Aim::UpdateEndpointSlice(..) => Some(Controller::EndpointSlice),
-            Aim::ReadMetrics(_) | Aim::ScaleDeployment(..) => Some(Controller::HorizontalPodAutoscaler),
-            Aim::CordonNode(_)
-            | Aim::UncordonNode(_)
-            | Aim::EvictPod(_)
-            | Aim::SetOutOfService(..)
-            | Aim::DeletePodNow(_) => Some(Controller::Drain),
-            Aim::DeleteNode(_) => Some(Controller::CloudNode),
-            Aim::BindPod(..) | Aim::NominatePod(_) => Some(Controller::Scheduler),
-            Aim::BindToMicroVm(..) => Some(Controller::FargateScheduler),
+            ApiOp::CreateJobPod(_) | ApiOp::UntrackPod(_) | ApiOp::ReportJob(_) | ApiOp::DeleteJob(_) => {
+                Some(Controller::Job)
+            }
+            ApiOp::AttachVolume(..) | ApiOp::ReportAttached(..) | ApiOp::DetachVolume(..) => {
+                Some(Controller::AttachDetach)
+            }
+            ApiOp::UpdateEndpointSlice(..) => Some(Controller::EndpointSlice),
+            ApiOp::ReadMetrics(_) | ApiOp::ScaleDeployment(..) => Some(Controller::HorizontalPodAutoscaler),
+            ApiOp::CordonNode(_)
+            | ApiOp::UncordonNode(_)
+            | ApiOp::EvictPod(_)
+            | ApiOp::SetOutOfService(..)
+            | ApiOp::DeletePodNow(_) => Some(Controller::Drain),
+            ApiOp::DeleteNode(_) => Some(Controller::CloudNode),
+            ApiOp::BindPod(..) | ApiOp::NominatePod(_) => Some(Controller::Scheduler),
+            ApiOp::BindToMicroVm(..) => Some(Controller::FargateScheduler),
             _ => None,
         }
     }
@@ -363,12 +368,12 @@ impl Aim {
     #[inline]
     pub fn work(self) -> Work {
         match self {
-            Aim::ReadLeadership(..) | Aim::Get(_) | Aim::Workload(Call::Get, _) => Work::QuorumRead,
-            Aim::ReadMetrics(_) => Work::Cached, // metrics-server answers it from its memory
-            Aim::List(_) | Aim::Workload(Call::List, _) => Work::List,
-            Aim::Exec(_) => Work::Stream,
-            Aim::ListWatched(_) | Aim::BeginWatches(_) | Aim::FillInformers(..) => Work::Cached,
-            Aim::Workload(Call::Fill | Call::Watch, _) => Work::Cached,
+            ApiOp::ReadLeadership(..) | ApiOp::Get(_) | ApiOp::Workload(Call::Get, _) => Work::QuorumRead,
+            ApiOp::ReadMetrics(_) => Work::Cached, // metrics-server answers it from its memory
+            ApiOp::List(_) | ApiOp::Workload(Call::List, _) => Work::List,
+            ApiOp::Exec(_) => Work::Stream,
+            ApiOp::ListWatched(_) | ApiOp::BeginWatches(_) | ApiOp::FillInformers(..) => Work::Cached,
+            ApiOp::Workload(Call::Fill | Call::Watch, _) => Work::Cached,
             _ => Work::Write,
         }
     }

@@ -5,9 +5,12 @@ use std::num::NonZeroU32;
 /// A fact of the timeline, to be named as a cause: its number, from 1 on, so that a [`Cause`] takes no more room than a
 /// fact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct FactId(NonZeroU32);
+pub struct TimelineEventId(NonZeroU32);
 
-impl FactId {
+#[doc(hidden)]
+pub use TimelineEventId as FactId;
+
+impl TimelineEventId {
     /// Its place among the facts.
     pub(crate) fn index(self) -> u32 {
         self.0.get() - 1
@@ -15,9 +18,9 @@ impl FactId {
 
     /// The fact at a place.
     pub(crate) fn at(index: u32) -> Self {
-        FactId(NonZeroU32::MIN.saturating_add(index))
+        TimelineEventId(NonZeroU32::MIN.saturating_add(index))
     }
 }
 
 /// Why something happened: the fact that brought it about, if one did and probes are on. It never decides anything.
-pub type Cause = Option<FactId>;
+pub type Cause = Option<TimelineEventId>;

@@ -23,7 +23,7 @@ pub(crate) mod settings;
 pub(crate) mod traffic;
 pub(crate) mod world;
 
-use event::{Event, Future};
+use event::{Calendar, Event};
 use sim_kernel::{Model, SimTime};
 use world::World;
 
@@ -40,7 +40,7 @@ impl Model for Engine {
     }
 
     #[inline]
-    fn handle(&mut self, now: SimTime, event: Event, future: &mut Future) {
-        self.0.handle_event(now, event, future);
+    fn handle(&mut self, now: SimTime, event: Event, calendar: &mut Calendar) {
+        self.0.handle_event(now, event, calendar);
     }
 }

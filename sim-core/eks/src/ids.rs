@@ -46,9 +46,12 @@ id!(
 );
 id!(
     /// What pods belong to: a Deployment by its index in the plan, or a DaemonSet, counted after the Deployments.
-    DeploymentId(u32),
+    WorkloadId(u32),
     "deployment"
 );
+
+#[doc(hidden)]
+pub use WorkloadId as DeploymentId;
 id!(
     /// A volume that the pods of an ordinal of a StatefulSet claim.
     VolumeId(u32),

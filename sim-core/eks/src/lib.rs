@@ -13,7 +13,7 @@
 //! | [`stations`] | Components ("stations"): state machines such as an API server, an etcd member or the scheduler |
 //! | [`journeys`] | Event handlers ("journeys") of each request flow and controller, which connect the components |
 //! | [`world`] | The state of all components, and the dispatch of events to their handlers |
-//! | [`probes`] | Metrics collectors ("probes"), and the timeline of events ([`record::Fact`]) with their causes |
+//! | [`probes`] | Metrics collectors ("probes"), and the timeline of events ([`record::TimelineEvent`]) with their causes |
 //! | [`measures`] | The name, unit and definition of every metric ("measure") |
 //! | [`parameters`] | Every parameter, with its default, range and source |
 //! | [`omissions`] | What the model leaves out, and how that affects results |

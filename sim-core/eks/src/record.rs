@@ -149,7 +149,7 @@ pub struct Record {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network: Option<NetworkRecord>,
     /// What happened and why, in the order of first occurrence, at most [`Record::FACTS_MAX`].
-    pub timeline: Vec<Fact>,
+    pub timeline: Vec<TimelineEvent>,
     /// Facts beyond the limit, not listed.
     pub facts_dropped: u64,
     /// The named results.
@@ -273,7 +273,7 @@ pub struct VerbRecord {
 
 /// Something that happened, once or many times under one cause.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Fact {
+pub struct TimelineEvent {
     /// Its number; causes have smaller ones.
     pub id: u32,
     /// The fact that brought it about.
@@ -292,6 +292,9 @@ pub struct Fact {
     /// How much it matters to a reader.
     pub weight: Weight,
 }
+
+#[doc(hidden)]
+pub use TimelineEvent as Fact;
 
 /// How much a fact matters to a reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -9,7 +9,7 @@ mod pods;
 mod sampling;
 
 use crate::model::Model;
-use crate::record::{DetailedRecord, Fact};
+use crate::record::{DetailedRecord, TimelineEvent};
 use crate::replay::{Limit, Replay, RunLabel};
 use crate::run::Run;
 use pods::PodRecorder;
@@ -50,7 +50,7 @@ pub fn record_replay(
         }
         let now = SimTime::from_nanos(ms.saturating_mul(NANOS_PER_MS)).min(model.end());
         run.run_until(now).map_err(|stuck| StudyError::Stuck { replication, stuck })?;
-        if sampling.is_due(ms, run.world().probes.timeline.events()) {
+        if sampling.is_due(ms, run.world().metrics.timeline.events()) {
             recorder.sample(&run, ms, now);
         }
     }
@@ -77,8 +77,8 @@ impl Recorder {
     fn new(run: &Run, interval_ms: u64) -> Recorder {
         let world = run.world();
         let mut replay = Replay {
-            warm_up_ms: world.plan.warm_up.as_nanos() / NANOS_PER_MS,
-            end_ms: world.plan.end().as_nanos().div_ceil(NANOS_PER_MS),
+            warm_up_ms: world.model.warm_up.as_nanos() / NANOS_PER_MS,
+            end_ms: world.model.end().as_nanos().div_ceil(NANOS_PER_MS),
             interval_ms,
             ..Replay::default()
         };
@@ -117,7 +117,7 @@ fn add_results(replay: &mut Replay, record: &DetailedRecord) {
     let is_kept = |series: &&Series| SERIES.iter().any(|prefix| series.name.starts_with(prefix));
     replay.series = record.series.iter().filter(is_kept).map(rounded).collect();
 
-    let mut events: Vec<&Fact> = record.timeline.iter().collect();
+    let mut events: Vec<&TimelineEvent> = record.timeline.iter().collect();
     events.sort_by_key(|event| Reverse(event.weight));
     events.truncate(EVENTS_MAX);
     events.sort_by_key(|event| event.id);

@@ -24,7 +24,7 @@ pub use network::{
 };
 pub use track::Track;
 
-use crate::record::Fact;
+use crate::record::TimelineEvent;
 use serde::{Deserialize, Serialize};
 use sim_study::{Series, Unit};
 
@@ -75,7 +75,7 @@ pub struct Replay {
     /// The number of pods by workload, node group, zone and state.
     pub pod_counts: Vec<PodCount>,
     /// The run's timeline. Its times are nanoseconds, and a cause may be among the omitted events.
-    pub events: Vec<Fact>,
+    pub events: Vec<TimelineEvent>,
     /// The run's main series, to six significant digits. A value is the mean over its window.
     pub series: Vec<Series>,
 }

@@ -10,7 +10,7 @@ use crate::cause::Cause;
 use crate::control_plane_placement::Placement;
 use crate::engine::Engine;
 use crate::engine::cluster::client_rate;
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::metrics::costs::RunCost;
 use crate::engine::metrics::handlers::usage::WorkloadUsage;
 use crate::engine::metrics::limits::{Resource, Wanted};
@@ -95,7 +95,7 @@ impl Subject for Run {
     fn apply(&mut self, change: &Change) {
         let now = self.simulation.now();
         self.branches.iter_mut().for_each(Branches::on_change);
-        self.simulation.act(|Engine(world), future| world.make_change_now(now, change, future));
+        self.simulation.act(|Engine(world), calendar| world.make_change_now(now, change, calendar));
     }
 
     /// Share of the control plane's API servers and etcd members that are down.
@@ -172,15 +172,15 @@ impl Run {
     pub fn of_model(model: &Arc<Model>, seed: u64, replication: u32) -> Run {
         let key = RunKey::new(seed, replication);
         let placement = Placement::of_replication(model, seed, replication);
-        let mut future = Future::new();
+        let mut calendar = Calendar::new();
         if model.modes.shuffle_ties {
-            future.shuffle_ties(key.draw(TIES, 0, 0).next_u64());
+            calendar.shuffle_ties(key.draw(TIES, 0, 0).next_u64());
         }
         let plan = model.with_max_pods().map_or_else(|| model.clone(), |plan| Arc::new(model.with_plan(plan)));
-        let mut world = World::new(plan.clone(), &placement, key, &mut future);
+        let mut world = World::new(plan.clone(), &placement, key, &mut calendar);
         world.ways_begin(replication == 0);
         let mut simulation = Simulation::new(Engine(world));
-        *simulation.future() = future;
+        *simulation.future() = calendar;
         let case = placement.case(&plan);
         let (baseline_due, branches) = (baseline_time(&plan), Branches::of(&plan));
         Run { simulation, replication, placement, case, baseline_due, baseline: None, branches }
@@ -190,7 +190,7 @@ impl Run {
     pub fn finish_detailed(mut self) -> DetailedRecord {
         let work = self.work();
         let (now, mut digest) = (self.simulation.now(), self.simulation.digest());
-        self.simulation.act(|Engine(world), future| world.stop_skipping_tries(now, future));
+        self.simulation.act(|Engine(world), calendar| world.stop_skipping_tries(now, calendar));
         let mut world = self.simulation.model.0;
         let zone_name = |zone: ZoneId| world.zone_name(zone);
         let placement = PlacementRecord {
@@ -200,42 +200,42 @@ impl Run {
         };
         world.count_hung_api_requests(now);
         world.close_outages(now);
-        let mut measures = world.probes.requests.measures();
-        measures.extend(world.probes.slo.measures());
-        measures.extend(world.probes.struck_zone.measures());
-        measures.extend(world.probes.flow.measures());
-        measures.extend(world.probes.limits.measures());
-        measures.extend(world.probes.addresses.measures(world.network.ec2.throttled()));
-        measures.extend(world.probes.images.measures(world.network.registries.throttled()));
-        measures.extend(world.probes.coredns.measures());
-        measures.extend(world.probes.inner.measures());
+        let mut measures = world.metrics.requests.measures();
+        measures.extend(world.metrics.slo.measures());
+        measures.extend(world.metrics.struck_zone.measures());
+        measures.extend(world.metrics.flow.measures());
+        measures.extend(world.metrics.limits.measures());
+        measures.extend(world.metrics.addresses.measures(world.network.ec2.throttled()));
+        measures.extend(world.metrics.images.measures(world.network.registries.throttled()));
+        measures.extend(world.metrics.coredns.measures());
+        measures.extend(world.metrics.inner.measures());
         measures.extend(world.control_plane_measures(now));
-        let mut series = world.probes.requests.series(now);
+        let mut series = world.metrics.requests.series(now);
         series.push(world.database_series(now));
         let mut balances = world.control_plane_balances();
         let (more_measures, more_series, more_balances) = world.cluster_measures(now);
         measures.extend(more_measures);
         series.extend(more_series);
         balances.extend(more_balances);
-        let mut cost = RunCost::of(&world.bill, world.standing.as_deref(), &world.plan, now);
+        let mut cost = RunCost::of(&world.bill, world.standing.as_deref(), &world.model, now);
         let traffic = world.traffic_results(now, &mut cost, &mut balances, &mut digest);
-        measures.extend(cost.measures(&world.plan));
-        let outages = world.cluster.outages.results(&world.plan, now);
+        measures.extend(cost.measures(&world.model));
+        let outages = world.cluster.outages.results(&world.model, now);
         measures.extend(outages.totals);
         measures.extend(world.cluster.pod_counts.totals());
-        measures.extend(world.probes.clients.measures(&world.plan));
-        if !world.plan.cluster.fargate_profiles.is_empty() {
+        measures.extend(world.metrics.clients.measures(&world.model));
+        if !world.model.cluster.fargate_profiles.is_empty() {
             measures.extend(world.cluster.fargate.measures());
         }
-        measures.extend(cost.further_measures(&world.plan));
+        measures.extend(cost.further_measures(&world.model));
         measures.extend(world.memory_measures());
-        if world.plan.weighs_consolidation() {
-            let counted_from = SimTime::ZERO + world.plan.warm_up;
+        if world.model.weighs_consolidation() {
+            let counted_from = SimTime::ZERO + world.model.warm_up;
             measures.extend(world.cluster.karpenter.refused.measures(now, counted_from));
         }
         measures.extend(world.cluster.probe.own_measures(now, &world.cluster.pods));
         measures.extend(outages.named);
-        measures.extend(world.cluster.pod_counts.replicas(&world.plan, &world.cluster.deployments));
+        measures.extend(world.cluster.pod_counts.replicas(&world.model, &world.cluster.deployments));
         let open_waits = world.count_open_waits(now, &mut measures);
         let mut last_pods = world.last_pods(now);
         measures.extend(traffic.measures);
@@ -243,35 +243,35 @@ impl Run {
         let (cpu, cpu_measures) = world.cpu_results();
         measures.extend(cpu_measures);
         series.extend(traffic.series);
-        series.retain(|series| world.plan.collection.has_series(&series.name));
+        series.retain(|series| world.model.collection.has_series(&series.name));
         let dependencies = world.dependency_results(now);
         measures.extend(dependencies.measures);
         measures.extend(self.branches.iter().flat_map(|branches| branches.measures(&world)));
-        let clients = world.probes.requests.records();
+        let clients = world.metrics.requests.records();
         let (places, closed_ways) = (world.placed_clients(), world.closed_ways());
         let network = world.network_record(now);
         let creation = world.creation_record();
-        let events = world.probes.timeline.details(&world.plan);
-        let (timeline, facts_dropped) = std::mem::take(&mut world.probes.timeline).into_facts();
+        let events = world.metrics.timeline.details(&world.model);
+        let (timeline, facts_dropped) = std::mem::take(&mut world.metrics.timeline).into_facts();
         let lacked_capacity = timeline.iter().any(|event| event.is(EventKind::GroupNoCapacity));
         let details = Details {
             work,
             baseline: self.baseline.map(|census| census.named(&world, &timeline, &events)),
             fitting_groups: if lacked_capacity {
-                groups_of_last_pods(&world.plan, &last_pods)
+                groups_of_last_pods(&world.model, &last_pods)
             } else {
                 BTreeMap::new()
             },
             events,
-            unreachable_tolerations: tolerations_of_last_pods(&world.plan, &last_pods),
+            unreachable_tolerations: tolerations_of_last_pods(&world.model, &last_pods),
             pod_waits: world.finish_pod_waits(now),
             closed_by_nat_gateway: world.closed_by_nat_gateway(),
             private_clients: world.private_clients(),
-            gateways: world.plan.gateways(),
-            calls: calls::notable_calls(&world.plan),
+            gateways: world.model.gateways(),
+            calls: calls::notable_calls(&world.model),
             cpu,
             dependencies: dependencies.records,
-            requests: world.probes.api_causes.added_to(traffic.details, &world.plan),
+            requests: world.metrics.api_causes.added_to(traffic.details, &world.model),
             services: outages.impacts,
         };
         let record = Record {
@@ -409,20 +409,20 @@ impl World {
                 _ => Resource::ControllerClients,
             };
             let parameters = others[usize::from(controller != Controller::Scheduler)].as_deref();
-            let (rate, _) = client_rate(parameters.unwrap_or(&self.plan.parameters), controller);
+            let (rate, _) = client_rate(parameters.unwrap_or(&self.model.parameters), controller);
             add(resource, self.cluster.clients[controller.index()].wanted() as f64, rate);
         }
         let cache = self.cache_memory();
         let living = self.api.servers.iter_mut().filter(|server| server.is_up());
         let used: Vec<_> = living.map(|server| (Resource::ApiServerMemory, server.memory.look(cache))).collect();
-        self.probes.limits.look(now, &wanted, &used, &mut self.probes.timeline);
+        self.metrics.limits.look(now, &wanted, &used, &mut self.metrics.timeline);
     }
 
     /// The parameters that hold the client rates of a component's leader, if its tier is not the plan's. No other
     /// difference between instances changes a rate. They are boxed because moving them takes microseconds.
     fn other_rates_of_leader(&self, component: Component) -> Option<Box<Parameters>> {
         let kind = self.kind_of_leader(component);
-        (kind.tier != self.plan.parameters.control_plane.tier).then(|| Box::new(self.parameters_of(kind)))
+        (kind.tier != self.model.parameters.control_plane.tier).then(|| Box::new(self.parameters_of(kind)))
     }
 
     /// What became of the requests of applications. They are no events, so the digest gets their counts.
@@ -436,10 +436,10 @@ impl World {
         let Some(serving) = &mut self.serving else { return TrafficResults::default() };
         let stream = serving.stream.at(end);
         digest.handled(end, &stream.flows());
-        cost.add_traffic(&self.plan, stream.flows(), self.standing.as_ref().map(|standing| standing.end), end);
+        cost.add_traffic(&self.model, stream.flows(), self.standing.as_ref().map(|standing| standing.end), end);
         balances.push(traffic::balance(stream.flows(), stream.in_flight()));
-        let mut results = TrafficResults::of(&self.plan, &mut serving.stream, &self.probes, serving.last_change, end);
-        crate::engine::metrics::proxies::add_measures(&self.plan, serving.stream.at(end), end, &mut results.measures);
+        let mut results = TrafficResults::of(&self.model, &mut serving.stream, &self.metrics, serving.last_change, end);
+        crate::engine::metrics::proxies::add_measures(&self.model, serving.stream.at(end), end, &mut results.measures);
         results
     }
 
@@ -468,7 +468,7 @@ impl World {
         Series {
             name: "etcd.database_gb".to_owned(),
             unit: Unit::Count,
-            window_s: self.plan.window().as_secs_f64(),
+            window_s: self.model.window().as_secs_f64(),
             values: self.etcd.database_gauge.windows(end),
             definition: "Size of the largest etcd database file on any member, in GB.".to_owned(),
         }

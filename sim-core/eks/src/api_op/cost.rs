@@ -1,6 +1,6 @@
 //! What a request costs an API server: a base for its verb, and each pass over the bytes of its objects.
 
-use super::{Aim, Call, Caller, Work};
+use super::{ApiOp, Call, Caller, Work};
 use crate::parameters::{ApiServerParameters, Parameters};
 use sim_kernel::{Draw, SimDuration};
 
@@ -62,64 +62,65 @@ impl Caller {
     }
 }
 
-impl Aim {
+impl ApiOp {
     /// What it does.
     #[inline]
     pub fn verb_kind(self) -> Verb {
         match self {
-            Aim::ReadLeadership(..) | Aim::Get(_) | Aim::Exec(_) => Verb::Get,
-            Aim::ReadMetrics(_) | Aim::Workload(Call::Get, _) => Verb::Get,
-            Aim::List(_) | Aim::ListWatched(_) | Aim::FillInformers(..) => Verb::List,
-            Aim::Workload(Call::List | Call::Fill, _) => Verb::List,
-            Aim::Workload(Call::Create, _) => Verb::Create,
-            Aim::Workload(Call::Update, _) => Verb::Update,
-            Aim::BeginWatches(_) | Aim::Workload(Call::Watch, _) => Verb::Watch,
-            Aim::RegisterNode(_)
-            | Aim::CreatePod(_)
-            | Aim::BindPod(..)
-            | Aim::BindToMicroVm(..)
-            | Aim::CreateReplicaSet(..) => Verb::Create,
-            Aim::SubmitPod(_)
-            | Aim::CreateDaemonPod(..)
-            | Aim::CreateStatefulPod(_)
-            | Aim::CreateJobPod(_)
-            | Aim::AttachVolume(..) => Verb::Create,
-            Aim::RenewLease(_) | Aim::MarkNotReady(_) | Aim::RenewLeadership(..) | Aim::AcquireLeadership(..) => {
-                Verb::Update
-            }
-            Aim::ReportReplicaSet(_)
-            | Aim::ScaleReplicaSet(..)
-            | Aim::ReportDeployment(_)
-            | Aim::ReportDaemonSet(_)
-            | Aim::ReportStatefulSet(_)
-            | Aim::ReportJob(_)
-            | Aim::ScaleDeployment(..)
-            | Aim::UpdateEndpointSlice(..) => Verb::Update,
-            Aim::ReportStatus(_) | Aim::ReportPodReady(_) | Aim::RemoveTaints(_) | Aim::TaintNoExecute(_) => {
+            ApiOp::ReadLeadership(..) | ApiOp::Get(_) | ApiOp::Exec(_) => Verb::Get,
+            ApiOp::ReadMetrics(_) | ApiOp::Workload(Call::Get, _) => Verb::Get,
+            ApiOp::List(_) | ApiOp::ListWatched(_) | ApiOp::FillInformers(..) => Verb::List,
+            ApiOp::Workload(Call::List | Call::Fill, _) => Verb::List,
+            ApiOp::Workload(Call::Create, _) => Verb::Create,
+            ApiOp::Workload(Call::Update, _) => Verb::Update,
+            ApiOp::BeginWatches(_) | ApiOp::Workload(Call::Watch, _) => Verb::Watch,
+            ApiOp::RegisterNode(_)
+            | ApiOp::CreatePod(_)
+            | ApiOp::BindPod(..)
+            | ApiOp::BindToMicroVm(..)
+            | ApiOp::CreateReplicaSet(..) => Verb::Create,
+            ApiOp::SubmitPod(_)
+            | ApiOp::CreateDaemonPod(..)
+            | ApiOp::CreateStatefulPod(_)
+            | ApiOp::CreateJobPod(_)
+            | ApiOp::AttachVolume(..) => Verb::Create,
+            ApiOp::RenewLease(_)
+            | ApiOp::MarkNotReady(_)
+            | ApiOp::RenewLeadership(..)
+            | ApiOp::AcquireLeadership(..) => Verb::Update,
+            ApiOp::ReportReplicaSet(_)
+            | ApiOp::ScaleReplicaSet(..)
+            | ApiOp::ReportDeployment(_)
+            | ApiOp::ReportDaemonSet(_)
+            | ApiOp::ReportStatefulSet(_)
+            | ApiOp::ReportJob(_)
+            | ApiOp::ScaleDeployment(..)
+            | ApiOp::UpdateEndpointSlice(..) => Verb::Update,
+            ApiOp::ReportStatus(_) | ApiOp::ReportPodReady(_) | ApiOp::RemoveTaints(_) | ApiOp::TaintNoExecute(_) => {
                 Verb::Patch
             }
-            Aim::ReportAttached(..)
-            | Aim::UntrackPod(_)
-            | Aim::ReportPodStarted(_)
-            | Aim::ReportPodUnready(_)
-            | Aim::ReportPodFinished(_)
-            | Aim::NominatePod(_) => Verb::Patch,
-            Aim::Apply(_)
-            | Aim::CordonNode(_)
-            | Aim::SetOutOfService(..)
-            | Aim::UncordonNode(_)
-            | Aim::MarkPodNotReady(..)
-            | Aim::Workload(Call::Apply, _) => Verb::Patch,
-            Aim::RemovePod(_)
-            | Aim::DeletePod(..)
-            | Aim::EvictPod(_)
-            | Aim::DeleteReplica(..)
-            | Aim::DeleteStatefulPod(..)
-            | Aim::DetachVolume(..)
-            | Aim::DeleteJob(_)
-            | Aim::ForceDeletePod(_)
-            | Aim::DeleteNode(_) => Verb::Delete,
-            Aim::DeleteFinishedPod(_) | Aim::DeleteAnyPod(_) | Aim::DeletePodNow(_) => Verb::Delete,
+            ApiOp::ReportAttached(..)
+            | ApiOp::UntrackPod(_)
+            | ApiOp::ReportPodStarted(_)
+            | ApiOp::ReportPodUnready(_)
+            | ApiOp::ReportPodFinished(_)
+            | ApiOp::NominatePod(_) => Verb::Patch,
+            ApiOp::Apply(_)
+            | ApiOp::CordonNode(_)
+            | ApiOp::SetOutOfService(..)
+            | ApiOp::UncordonNode(_)
+            | ApiOp::MarkPodNotReady(..)
+            | ApiOp::Workload(Call::Apply, _) => Verb::Patch,
+            ApiOp::RemovePod(_)
+            | ApiOp::DeletePod(..)
+            | ApiOp::EvictPod(_)
+            | ApiOp::DeleteReplica(..)
+            | ApiOp::DeleteStatefulPod(..)
+            | ApiOp::DetachVolume(..)
+            | ApiOp::DeleteJob(_)
+            | ApiOp::ForceDeletePod(_)
+            | ApiOp::DeleteNode(_) => Verb::Delete,
+            ApiOp::DeleteFinishedPod(_) | ApiOp::DeleteAnyPod(_) | ApiOp::DeletePodNow(_) => Verb::Delete,
         }
     }
 
@@ -127,30 +128,31 @@ impl Aim {
     #[inline]
     pub fn resource(self) -> Resource {
         match self {
-            Aim::RenewLease(_) | Aim::RenewLeadership(..) | Aim::ReadLeadership(..) | Aim::AcquireLeadership(..) => {
-                Resource::Leases
-            }
-            Aim::ReportStatus(_)
-            | Aim::RegisterNode(_)
-            | Aim::MarkNotReady(_)
-            | Aim::RemoveTaints(_)
-            | Aim::TaintNoExecute(_)
-            | Aim::CordonNode(_)
-            | Aim::UncordonNode(_)
-            | Aim::SetOutOfService(..)
-            | Aim::ReportAttached(..)
-            | Aim::DeleteNode(_) => Resource::Nodes,
-            Aim::ReportReplicaSet(_)
-            | Aim::ScaleReplicaSet(..)
-            | Aim::CreateReplicaSet(..)
-            | Aim::ReportStatefulSet(_)
-            | Aim::ReportJob(_)
-            | Aim::DeleteJob(_)
-            | Aim::ReportDeployment(_) => Resource::Workloads,
-            Aim::ReadMetrics(_) | Aim::ScaleDeployment(..) | Aim::ReportDaemonSet(_) => Resource::Workloads,
-            Aim::UpdateEndpointSlice(..) => Resource::EndpointSlices,
-            Aim::AttachVolume(..) | Aim::DetachVolume(..) => Resource::Applied,
-            Aim::Apply(_) | Aim::Workload(Call::Get | Call::Apply | Call::Create | Call::Update, _) => {
+            ApiOp::RenewLease(_)
+            | ApiOp::RenewLeadership(..)
+            | ApiOp::ReadLeadership(..)
+            | ApiOp::AcquireLeadership(..) => Resource::Leases,
+            ApiOp::ReportStatus(_)
+            | ApiOp::RegisterNode(_)
+            | ApiOp::MarkNotReady(_)
+            | ApiOp::RemoveTaints(_)
+            | ApiOp::TaintNoExecute(_)
+            | ApiOp::CordonNode(_)
+            | ApiOp::UncordonNode(_)
+            | ApiOp::SetOutOfService(..)
+            | ApiOp::ReportAttached(..)
+            | ApiOp::DeleteNode(_) => Resource::Nodes,
+            ApiOp::ReportReplicaSet(_)
+            | ApiOp::ScaleReplicaSet(..)
+            | ApiOp::CreateReplicaSet(..)
+            | ApiOp::ReportStatefulSet(_)
+            | ApiOp::ReportJob(_)
+            | ApiOp::DeleteJob(_)
+            | ApiOp::ReportDeployment(_) => Resource::Workloads,
+            ApiOp::ReadMetrics(_) | ApiOp::ScaleDeployment(..) | ApiOp::ReportDaemonSet(_) => Resource::Workloads,
+            ApiOp::UpdateEndpointSlice(..) => Resource::EndpointSlices,
+            ApiOp::AttachVolume(..) | ApiOp::DetachVolume(..) => Resource::Applied,
+            ApiOp::Apply(_) | ApiOp::Workload(Call::Get | Call::Apply | Call::Create | Call::Update, _) => {
                 Resource::Applied
             }
             _ => Resource::Pods,
@@ -173,7 +175,7 @@ impl Aim {
 
     /// Whether its write only takes an object away; a graceful deletion of a pod writes the pod first.
     pub fn deletes(self) -> bool {
-        self.verb_kind() == Verb::Delete && !matches!(self, Aim::DeletePod(..))
+        self.verb_kind() == Verb::Delete && !matches!(self, ApiOp::DeletePod(..))
     }
 
     /// CPU time that it takes on a core of an API server for `caller`; a LIST answers with `objects` objects of so many
@@ -249,28 +251,28 @@ mod tests {
     use crate::ids::{NodeId, PodId, ReplicaSetId};
     use sim_kernel::{Purpose, RunKey};
 
-    fn cpu_ms(aim: Aim, objects: u64, parameters: &Parameters) -> f64 {
+    fn cpu_ms(op: ApiOp, objects: u64, parameters: &Parameters) -> f64 {
         let mut draw = RunKey::new(1, 0).draw(Purpose::new("test/cost"), 0, 0);
-        aim.cpu(Caller::External(0), (objects, aim.object_bytes(parameters)), parameters, &mut draw).as_secs_f64() * 1e3
+        op.cpu(Caller::External(0), (objects, op.object_bytes(parameters)), parameters, &mut draw).as_secs_f64() * 1e3
     }
 
     /// 150 MB: the Kubernetes blog on version 1.2 has 30,000 pods of 5 kB.
     #[test]
     fn a_list_of_thirty_thousand_pods_costs_a_second_and_a_small_write_a_part_of_a_millisecond() {
         let parameters = Parameters::default().still();
-        let list = cpu_ms(Aim::List(0), 30_000, &parameters);
+        let list = cpu_ms(ApiOp::List(0), 30_000, &parameters);
         assert!((1000.0..2000.0).contains(&list), "150 MB: {list}");
-        for aim in [Aim::RenewLease(NodeId(0)), Aim::CreatePod(ReplicaSetId(0)), Aim::ForceDeletePod(PodId(0))] {
-            assert!((0.4..1.0).contains(&cpu_ms(aim, 0, &parameters)), "{aim:?}");
+        for op in [ApiOp::RenewLease(NodeId(0)), ApiOp::CreatePod(ReplicaSetId(0)), ApiOp::ForceDeletePod(PodId(0))] {
+            assert!((0.4..1.0).contains(&cpu_ms(op, 0, &parameters)), "{op:?}");
         }
     }
 
     #[test]
     fn a_large_object_costs_what_its_bytes_cost() {
         let mut parameters = Parameters::default().still();
-        let small = cpu_ms(Aim::Apply(0), 0, &parameters);
+        let small = cpu_ms(ApiOp::Apply(0), 0, &parameters);
         parameters.object_bytes.applied = 505_000;
-        let large = cpu_ms(Aim::Apply(0), 0, &parameters);
+        let large = cpu_ms(ApiOp::Apply(0), 0, &parameters);
         let more = 0.5 * 2.0 / parameters.api_server.write_mb_per_s + 0.505 / parameters.api_server.gzip_mb_per_s;
         assert!((large - small - more * 1e3).abs() < 1e-3, "{small} and {large}");
     }
@@ -281,10 +283,10 @@ mod tests {
         let mut parameters = Parameters::default().still();
         (parameters.object_bytes.node, parameters.object_bytes.pod) = (500_000, 500_000);
         let [update, patch] =
-            [Aim::MarkNotReady(NodeId(0)), Aim::RemoveTaints(NodeId(0))].map(|aim| cpu_ms(aim, 0, &parameters));
+            [ApiOp::MarkNotReady(NodeId(0)), ApiOp::RemoveTaints(NodeId(0))].map(|op| cpu_ms(op, 0, &parameters));
         assert!((patch - update - 11.111 - 0.27).abs() < 1e-2, "{update} and {patch}");
         let draw = &mut RunKey::new(1, 0).draw(Purpose::new("test/cost"), 0, 0);
-        let kubelet = Aim::ReportPodReady(PodId(0)).cpu(Caller::Kubelet(NodeId(0)), (0, 500_000), &parameters, draw);
+        let kubelet = ApiOp::ReportPodReady(PodId(0)).cpu(Caller::Kubelet(NodeId(0)), (0, 500_000), &parameters, draw);
         assert!(kubelet.as_secs_f64() * 1e3 < patch - 10.0, "{kubelet:?} against {patch} ms");
     }
 }

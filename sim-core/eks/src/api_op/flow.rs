@@ -2,7 +2,7 @@
 //!
 //! Source of their order: aws/aws-eks-best-practices, scalability/control-plane.adoc.
 
-use super::{Aim, Caller, Resource, Verb};
+use super::{ApiOp, Caller, Resource, Verb};
 use crate::ids::Component;
 use serde::{Deserialize, Serialize};
 
@@ -182,11 +182,11 @@ impl Caller {
     }
 }
 
-impl Aim {
+impl ApiOp {
     /// The flow schema of a request. Streams run long, and are no matter of priority and fairness.
     #[inline]
     pub fn flow_schema(self, caller: Caller) -> FlowSchema {
-        if let Aim::Exec(_) = self {
+        if let ApiOp::Exec(_) = self {
             return FlowSchema::Exempt;
         }
         FlowSchema::of(self.user(caller), self.verb_kind(), self.resource())
@@ -195,7 +195,7 @@ impl Aim {
     /// Who its caller is to the API server: the processes of a workload client share a service account.
     pub fn user(self, caller: Caller) -> User {
         match self {
-            Aim::Workload(_, account) => account,
+            ApiOp::Workload(_, account) => account,
             _ => caller.user(),
         }
     }
@@ -209,17 +209,17 @@ mod tests {
     /// aws/aws-eks-best-practices, scalability/control-plane.adoc: the order of flow schemas on EKS.
     #[test]
     fn the_first_matching_schema_decides_the_level() {
-        let level = |caller: Caller, aim: Aim| aim.flow_schema(caller).level();
+        let level = |caller: Caller, op: ApiOp| op.flow_schema(caller).level();
         let kubelet = Caller::Kubelet(NodeId(1));
-        assert_eq!(level(kubelet, Aim::RenewLease(NodeId(1))), Level::NodeHigh);
-        assert_eq!(level(kubelet, Aim::ReportStatus(NodeId(1))), Level::NodeHigh);
-        assert_eq!(level(kubelet, Aim::ReportPodReady(PodId(1))), Level::System);
+        assert_eq!(level(kubelet, ApiOp::RenewLease(NodeId(1))), Level::NodeHigh);
+        assert_eq!(level(kubelet, ApiOp::ReportStatus(NodeId(1))), Level::NodeHigh);
+        assert_eq!(level(kubelet, ApiOp::ReportPodReady(PodId(1))), Level::System);
         for component in Component::ALL {
             let caller = Caller::Component(component, ApiServerId(0));
-            assert_eq!(level(caller, Aim::RenewLeadership(component, ApiServerId(0))), Level::LeaderElection);
-            assert_eq!(level(caller, Aim::ForceDeletePod(PodId(1))), Level::WorkloadHigh);
+            assert_eq!(level(caller, ApiOp::RenewLeadership(component, ApiServerId(0))), Level::LeaderElection);
+            assert_eq!(level(caller, ApiOp::ForceDeletePod(PodId(1))), Level::WorkloadHigh);
         }
-        assert_eq!(level(Caller::External(0), Aim::Apply(0)), Level::GlobalDefault);
+        assert_eq!(level(Caller::External(0), ApiOp::Apply(0)), Level::GlobalDefault);
         let of = |user| FlowSchema::of(user, Verb::List, Resource::Pods).level();
         assert_eq!(of(User::Masters), Level::Exempt);
         assert_eq!(of(User::KubeSystem(0)), Level::WorkloadHigh);

@@ -9,8 +9,8 @@ use crate::engine::event::steps::{
 };
 use crate::engine::world::World;
 use crate::ids::{
-    ApiServerId, Component, ConnectionRef, Controller, DeploymentId, GroupId, MemberId, NodeId, PodId, RequestRef,
-    VolumeId,
+    ApiServerId, Component, ConnectionRef, Controller, GroupId, MemberId, NodeId, PodId, RequestRef, VolumeId,
+    WorkloadId,
 };
 use crate::plan::ZoneId;
 use sim_kernel::{Calendar, Model, SimTime};
@@ -129,7 +129,7 @@ pub enum Event {
     /// EKS looks whether a node that was not Ready is to be repaired: which look.
     NodeRepair(NodeId, u32),
     /// A DaemonSet is created.
-    DaemonSet(DeploymentId),
+    DaemonSet(WorkloadId),
     /// The pods of the nodes' autoscaler look at their lease.
     AutoscalerLease,
     /// The Cluster Autoscaler has come a step further.
@@ -137,7 +137,7 @@ pub enum Event {
     /// Karpenter has come a step further.
     Karpenter(KarpenterStep),
     /// A Job is created.
-    Job(DeploymentId),
+    Job(WorkloadId),
     /// A volume has come a step further: the volume, the life of its mount.
     Volume(VolumeId, u32, VolumeStep),
     /// The update of a managed node group has come a step further: its number.

@@ -1,7 +1,7 @@
 //! The module paths of earlier releases. `tests/released/api/check.py` fails if one is missing.
 
 pub mod aim {
-    pub use crate::api_op::{Aim, Call, Caller, ClientClass, Outcome, Work};
+    pub use crate::api_op::{ApiOp as Aim, Call, Caller, ClientClass, Outcome, Work};
     pub use crate::api_op::{FlowSchema, Level, User};
     pub use crate::api_op::{Resource, Verb};
 }
@@ -149,9 +149,9 @@ pub mod placement {
 }
 
 pub mod probes {
-    pub use crate::cause::{Cause, FactId};
+    pub use crate::cause::{Cause, TimelineEventId as FactId};
     pub use crate::engine::clients::outage::Outage;
-    pub use crate::engine::metrics::Probes;
+    pub use crate::engine::metrics::Metrics as Probes;
     pub use crate::engine::metrics::addresses::AddressProbe;
     pub use crate::engine::metrics::affected_zone::StruckZone;
     pub use crate::engine::metrics::clients::ClientProbe;
@@ -207,7 +207,7 @@ pub mod probes {
         pub use crate::engine::metrics::affected_zone::StruckZone;
     }
     pub mod timeline {
-        pub use crate::cause::{Cause, FactId};
+        pub use crate::cause::{Cause, TimelineEventId as FactId};
         pub use crate::engine::metrics::timeline::Timeline;
     }
     pub mod ways {

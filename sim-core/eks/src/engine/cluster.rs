@@ -8,7 +8,7 @@ pub(crate) mod node;
 pub(crate) mod pod;
 pub(crate) mod pod_table;
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::conservation::Balance;
 use crate::engine::controllers::client::ControllerClient;
@@ -48,7 +48,7 @@ use crate::engine::scheduler::framework::{Found, Placement};
 use crate::engine::scheduler::preemption::Candidate;
 use crate::engine::scheduler::queue::{QueueTiming, SchedulerQueue};
 use crate::engine::settings::pull_settings;
-use crate::ids::{Controller, DeploymentId, NodeId, PodId, ReplicaSetId};
+use crate::ids::{Controller, NodeId, PodId, ReplicaSetId, WorkloadId};
 use crate::model::Model;
 use crate::parameters::Parameters;
 use crate::plan::{Images, Plan, WorkloadKind, ZoneId};
@@ -113,7 +113,7 @@ pub struct ClusterState {
     /// The lowest priority that any pod has.
     pub(crate) lowest_priority: i32,
     /// The controllers' clients, with what each has still to send.
-    pub(crate) clients: [ControllerClient<(Aim, Cause)>; Controller::COUNT],
+    pub(crate) clients: [ControllerClient<(ApiOp, Cause)>; Controller::COUNT],
     /// The controllers' work queues.
     pub(crate) work: [WorkQueue; Controller::COUNT],
     /// The pods that the workers of the node lifecycle controller have still to mark not ready, by node.
@@ -305,17 +305,17 @@ impl ClusterState {
     }
 
     /// What the pods of a DaemonSet belong to.
-    pub(crate) fn daemon_set_id(&self, index: usize) -> DeploymentId {
-        DeploymentId((self.deployments.len() + index) as u32)
+    pub(crate) fn daemon_set_id(&self, index: usize) -> WorkloadId {
+        WorkloadId((self.deployments.len() + index) as u32)
     }
 
     /// The DaemonSet that pods belong to.
-    pub(crate) fn daemon_set_index(&self, id: DeploymentId) -> usize {
+    pub(crate) fn daemon_set_index(&self, id: WorkloadId) -> usize {
         id.index() - self.deployments.len()
     }
 
     /// The place of a StatefulSet in the table of its kind.
-    pub(crate) fn stateful_index(&self, deployment: DeploymentId) -> Option<usize> {
+    pub(crate) fn stateful_index(&self, deployment: WorkloadId) -> Option<usize> {
         self.stateful_sets.binary_search_by_key(&deployment, |set| set.deployment).ok()
     }
 
@@ -329,7 +329,7 @@ impl ClusterState {
     }
 
     /// A pod's object goes.
-    pub(crate) fn forget_pod(&mut self, workload: DeploymentId, was_pending: bool) {
+    pub(crate) fn forget_pod(&mut self, workload: WorkloadId, was_pending: bool) {
         self.pods.loses_object(workload);
         self.gone += 1;
         self.probe.pod_is_gone(was_pending);
@@ -385,18 +385,18 @@ fn daemon_set(planned: &crate::plan::DaemonSet, begins_empty: bool) -> DaemonSet
 }
 
 fn replica_set(id: u32, planned: &crate::plan::Deployment, size: u32) -> ReplicaSet {
-    let mut set = ReplicaSet::new(DeploymentId(id), 0, size);
+    let mut set = ReplicaSet::new(WorkloadId(id), 0, size);
     set.is_stateful = planned.control.kind == WorkloadKind::StatefulSet;
     set
 }
 
 fn jobs(plan: &Plan) -> Vec<Job> {
-    let all = (0..).map(DeploymentId).zip(&plan.deployments);
+    let all = (0..).map(WorkloadId).zip(&plan.deployments);
     all.filter_map(|(id, planned)| planned.control.job.as_ref().map(|job| Job::new(id, job))).collect()
 }
 
 fn stateful_sets(plan: &Plan, begins_empty: bool) -> Vec<StatefulSet> {
-    let all = (0..).map(DeploymentId).zip(&plan.deployments);
+    let all = (0..).map(WorkloadId).zip(&plan.deployments);
     let own = all.filter(|(_, planned)| planned.control.kind == WorkloadKind::StatefulSet);
     let size = |planned: &crate::plan::Deployment| if begins_empty { 0 } else { planned.replicas };
     own.map(|(id, planned)| StatefulSet::new(id, size(planned), planned.control.is_parallel)).collect()
@@ -413,7 +413,7 @@ fn queue_timing(plan: &Plan) -> QueueTiming {
     }
 }
 
-fn client(plan: &Plan, controller: Controller) -> ControllerClient<(Aim, Cause)> {
+fn client(plan: &Plan, controller: Controller) -> ControllerClient<(ApiOp, Cause)> {
     let (rate, burst) = client_rate(&plan.parameters, controller);
     let controllers = &plan.parameters.controllers;
     let client = ControllerClient::new(rate, burst, controllers.retry_backoff, controllers.pace);

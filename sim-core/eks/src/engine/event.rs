@@ -9,11 +9,10 @@ pub(crate) mod steps;
 
 use crate::api_op::Level;
 use crate::ids::{
-    ApiServerId, Component, ConnectionRef, Controller, DeploymentId, GroupId, MemberId, NodeId, PodId, RequestRef,
-    VolumeId,
+    ApiServerId, Component, ConnectionRef, Controller, GroupId, MemberId, NodeId, PodId, RequestRef, VolumeId,
+    WorkloadId,
 };
 use crate::plan::ZoneId;
-use sim_kernel::Calendar;
 use steps::{
     AccessStep, CandidateStep, ConnectionStep, CreationStep, EtcdStep, FargateStep, InstanceStep, InterfaceStep,
     KarpenterStep, KubeletClock, LinkStep, MemberStep, NatStep, NlbStep, NodeLifecycleClock, Part, PatchStep, PodStep,
@@ -22,7 +21,7 @@ use steps::{
 };
 
 /// The pending events of a run.
-pub type Future = Calendar<Event>;
+pub type Calendar = sim_kernel::Calendar<Event>;
 
 /// What can happen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -135,7 +134,7 @@ pub enum Event {
     /// EKS looks whether a node that was not Ready is to be repaired: which look.
     NodeRepair(NodeId, u32),
     /// A DaemonSet is created.
-    DaemonSet(DeploymentId),
+    DaemonSet(WorkloadId),
     /// The pods of the nodes' autoscaler look at their lease.
     AutoscalerLease,
     /// The Cluster Autoscaler has come a step further.
@@ -143,7 +142,7 @@ pub enum Event {
     /// Karpenter has come a step further.
     Karpenter(KarpenterStep),
     /// The planned time of a Job has come.
-    Job(DeploymentId),
+    Job(WorkloadId),
     /// A volume has come a step further: the volume, the life of its mount.
     Volume(VolumeId, u32, VolumeStep),
     /// The update of a managed node group has come a step further: its number.

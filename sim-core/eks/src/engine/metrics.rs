@@ -52,7 +52,7 @@ use timeline::Timeline;
 
 /// Everything that is measured.
 #[derive(Clone, Debug)]
-pub struct Probes {
+pub struct Metrics {
     /// The failed requests of each source of traffic.
     pub(crate) bursts: Vec<bursts::Bursts>,
     /// The pods behind each Service over time.
@@ -87,17 +87,17 @@ pub struct Probes {
     pub inner: InnerProbe,
 }
 
-impl Probes {
+impl Metrics {
     /// The probes of a plan.
     pub fn new(plan: &Plan) -> Self {
-        Probes::collecting(plan, Collection::Everything)
+        Metrics::collecting(plan, Collection::Everything)
     }
 
     pub(crate) fn collecting(plan: &Plan, collection: Collection) -> Self {
         let off = plan.modes.probes_off;
         let has_latency = !off && collection.has_api_latency();
         let counted_from = SimTime::ZERO + plan.warm_up;
-        Probes {
+        Metrics {
             bursts: vec![bursts::Bursts::default(); plan.traffic.sources.len()],
             servers: servers::ServerProbe::new(plan.traffic.servers.len()),
             api_causes: api_causes::ApiCauseProbe::new(plan),

@@ -41,7 +41,7 @@ impl Run {
 /// Whether the pods of a node request more than it has, or are more than it may hold.
 fn is_overfull(world: &World, node: NodeId) -> bool {
     let state = &world.cluster.nodes[node.index()];
-    let Some((_, offering)) = world.plan.cluster.offerings().nth(state.offering.index()) else {
+    let Some((_, offering)) = world.model.cluster.offerings().nth(state.offering.index()) else {
         return state.pods().len() > 1; // a micro-VM of Fargate is as large as its one pod needs
     };
     let mut used = [0; 4];

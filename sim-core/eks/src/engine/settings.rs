@@ -6,17 +6,17 @@ use crate::engine::clients::runaway::Runaway;
 use crate::engine::kubelet::image_store::PullSettings;
 use crate::engine::kubelet::registry::RegistryLimits;
 use crate::engine::network::vpc_cni::PoolSettings;
-use crate::ids::{DeploymentId, MemberId};
+use crate::ids::{MemberId, WorkloadId};
 use crate::parameters::{ImageParameters, Parameters, declaration, tier_settings};
 use crate::plan::{Plan, StorageChange};
 use crate::quantity::{MIB, Tier};
 use sim_kernel::{Purpose, RunKey, SimDuration};
 
 /// The Deployment of a plan that is CoreDNS.
-pub(crate) fn coredns_of(plan: &Plan) -> Option<DeploymentId> {
+pub(crate) fn coredns_of(plan: &Plan) -> Option<WorkloadId> {
     let is_coredns =
         |of: &crate::plan::Deployment| of.namespace == "kube-system" && (of.name == "coredns" || of.name == "kube-dns");
-    plan.deployments.iter().position(is_coredns).map(|at| DeploymentId(at as u32))
+    plan.deployments.iter().position(is_coredns).map(|at| WorkloadId(at as u32))
 }
 
 /// What the pulls on a node keep to.

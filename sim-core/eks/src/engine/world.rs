@@ -1,6 +1,6 @@
 //! The simulation state ([`World`]): all components, and the dispatch of events to their handlers.
 
-use crate::api_op::{Aim, Caller, ClientClass, Outcome, Work};
+use crate::api_op::{ApiOp, Caller, ClientClass, Outcome, Work};
 use crate::cause::Cause;
 use crate::control_plane_placement::Placement;
 use crate::engine::api_server::fast_path::SteadyState;
@@ -14,10 +14,10 @@ use crate::engine::controllers::state::Controllers;
 use crate::engine::creation::tasks::Creation;
 use crate::engine::dependencies::state::Tracked;
 use crate::engine::etcd::state::EtcdCluster;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::state::Faults;
 use crate::engine::kubelet::cpu::Cpu;
-use crate::engine::metrics::Probes;
+use crate::engine::metrics::Metrics;
 use crate::engine::metrics::bill::{Bill, Standing};
 use crate::engine::network::dns::Addresses;
 use crate::engine::network::state::Network;
@@ -27,7 +27,7 @@ use crate::engine::traffic::state::Serving;
 use crate::ids::{ApiServerId, Component};
 use crate::model::Model;
 use crate::plan::{Plan, ZoneId};
-use sim_kernel::{Calendar, Law, Purpose, RunKey, SimTime};
+use sim_kernel::{Law, Purpose, RunKey, SimTime};
 use std::sync::Arc;
 
 const SEATS_PHASE: Purpose = Purpose::new("api-server/seats-phase");
@@ -36,7 +36,7 @@ const SEATS_PHASE: Purpose = Purpose::new("api-server/seats-phase");
 #[derive(Clone)]
 pub struct World {
     /// What is run.
-    pub(crate) plan: Arc<Model>,
+    pub(crate) model: Arc<Model>,
     /// The key of every random draw.
     pub(crate) key: RunKey,
     /// Distances and power.
@@ -76,12 +76,12 @@ pub struct World {
     /// The same before anything happens to the cluster.
     pub(crate) standing: Option<Box<Standing>>,
     /// What is measured.
-    pub(crate) probes: Probes,
+    pub(crate) metrics: Metrics,
 }
 
 impl World {
     /// The world of a plan in its steady state, with everything scheduled that keeps it going.
-    pub(crate) fn new(plan: Arc<Model>, placement: &Placement, key: RunKey, future: &mut Future) -> Self {
+    pub(crate) fn new(plan: Arc<Model>, placement: &Placement, key: RunKey, calendar: &mut Calendar) -> Self {
         let (parameters, vpc) = (&plan.parameters, Vpc::new(&plan));
         let (externals, runaways) = crate::engine::clients::state::externals(&plan, &vpc);
         let ways_in: Vec<&Law> =
@@ -97,7 +97,7 @@ impl World {
             steady_state: SteadyState::default(),
             api,
             etcd: EtcdCluster::new(&plan, placement, runaways, key),
-            clients: Clients::new(&plan, externals, future),
+            clients: Clients::new(&plan, externals, calendar),
             cluster: ClusterState::of_model(&plan, key, |group, zone| vpc.lets_join(&plan, group, zone)),
             controllers: Controllers::new(&plan),
             serving: None,
@@ -107,17 +107,17 @@ impl World {
             faults: Faults::new(&plan),
             bill: bill(&plan),
             standing: None,
-            probes: Probes::collecting(&plan, plan.collection),
+            metrics: Metrics::collecting(&plan, plan.collection),
             vpc,
-            plan,
+            model: plan,
             key,
         };
-        world.begin(future);
+        world.begin(calendar);
         world
     }
 
     /// Everything that goes on by itself begins, somewhere in its rounds.
-    fn begin(&mut self, future: &mut Future) {
+    fn begin(&mut self, calendar: &mut Calendar) {
         self.steady_state_begins();
         for component in Component::ALL {
             let loopbacks = self.server_ids().map(|server| self.open_loopback(component, server)).collect();
@@ -128,40 +128,40 @@ impl World {
             self.api.servers[server.index()].flow_control.is_in_its_rounds(left);
         }
         self.begin_pod_waits();
-        self.address_pools_begin(future);
+        self.address_pools_begin(calendar);
         self.nat_gateways_begin();
         self.bill_begins();
-        self.checks_run(future);
+        self.checks_run(calendar);
         self.note_locked_out(SimTime::ZERO);
-        self.scaling_runs(future);
-        self.support_runs_out(future);
-        self.kubelets_run(future);
+        self.scaling_runs(calendar);
+        self.support_runs_out(calendar);
+        self.kubelets_run(calendar);
         self.identities_are_known();
-        self.workloads_run(future);
-        self.candidates_run(future);
+        self.workloads_run(calendar);
+        self.candidates_run(calendar);
         for component in Component::ALL {
-            self.component_acts(SimTime::ZERO, component, future);
+            self.component_acts(SimTime::ZERO, component, calendar);
         }
         for client in 0..self.clients.externals.len() as u32 {
-            self.external_waits(SimTime::ZERO, client, future);
+            self.external_waits(SimTime::ZERO, client, calendar);
         }
         self.webhooks_are_listed();
         self.dns_begins();
-        self.daemon_sets_wait(future);
-        self.creation_begins(future);
-        self.jobs_wait(future);
-        self.gates_at_start(future);
-        self.memory_begins(future);
-        self.observed_crash_loops_begin(future);
-        self.pod_trace_begins(future);
-        self.churn_begins(future);
-        self.node_autoscaler_begins(future);
-        self.traffic_begins(future);
-        self.cpu_begins(future);
-        self.steps_begin(future);
-        self.stop_conditions_begin(future);
-        self.etcd_storage_begins(future);
-        self.etcd_turn(SimTime::ZERO, None, future, |etcd, turn| etcd.begin(turn));
+        self.daemon_sets_wait(calendar);
+        self.creation_begins(calendar);
+        self.jobs_wait(calendar);
+        self.gates_at_start(calendar);
+        self.memory_begins(calendar);
+        self.observed_crash_loops_begin(calendar);
+        self.pod_trace_begins(calendar);
+        self.churn_begins(calendar);
+        self.node_autoscaler_begins(calendar);
+        self.traffic_begins(calendar);
+        self.cpu_begins(calendar);
+        self.steps_begin(calendar);
+        self.stop_conditions_begin(calendar);
+        self.etcd_storage_begins(calendar);
+        self.etcd_turn(SimTime::ZERO, None, calendar, |etcd, turn| etcd.begin(turn));
     }
 
     /// The API servers' ids.
@@ -176,7 +176,7 @@ impl World {
 
     /// The name of a zone.
     pub(crate) fn zone_name(&self, zone: ZoneId) -> String {
-        self.plan.cluster.zones[zone.index()].name.clone()
+        self.model.cluster.zones[zone.index()].name.clone()
     }
 
     /// The entity and ordinal of the draws of a caller's next request, which is counted.
@@ -218,12 +218,14 @@ impl World {
     }
 
     /// A write is in etcd: what it changes, changes.
-    pub(crate) fn committed(&mut self, now: SimTime, aim: Aim, begun: SimTime, cause: Cause, future: &mut Future) {
-        self.fan_out(now, aim, future);
-        match aim {
-            Aim::RenewLeadership(..) | Aim::AcquireLeadership(..) => self.leadership_committed(now, aim, begun, future),
-            Aim::ReadLeadership(..) | Aim::Get(_) | Aim::List(_) | Aim::Apply(_) | Aim::Workload(..) => {}
-            _ => self.cluster_committed(now, aim, cause, future),
+    pub(crate) fn committed(&mut self, now: SimTime, op: ApiOp, begun: SimTime, cause: Cause, calendar: &mut Calendar) {
+        self.fan_out(now, op, calendar);
+        match op {
+            ApiOp::RenewLeadership(..) | ApiOp::AcquireLeadership(..) => {
+                self.leadership_committed(now, op, begun, calendar)
+            }
+            ApiOp::ReadLeadership(..) | ApiOp::Get(_) | ApiOp::List(_) | ApiOp::Apply(_) | ApiOp::Workload(..) => {}
+            _ => self.cluster_committed(now, op, cause, calendar),
         }
     }
 
@@ -232,45 +234,45 @@ impl World {
         &mut self,
         now: SimTime,
         caller: Caller,
-        aim: Aim,
+        op: ApiOp,
         outcome: Outcome,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
-        match (caller, aim) {
-            (Caller::Kubelet(node), Aim::RenewLease(_) | Aim::ReportStatus(_) | Aim::RegisterNode(_)) => {
-                self.kubelet_answered(now, node, aim, outcome, cause, future);
+        match (caller, op) {
+            (Caller::Kubelet(node), ApiOp::RenewLease(_) | ApiOp::ReportStatus(_) | ApiOp::RegisterNode(_)) => {
+                self.kubelet_answered(now, node, op, outcome, cause, calendar);
             }
-            (Caller::Submitter(_) | Caller::Churn(_), _) => self.submitter_answered(now, caller, aim, outcome, future),
-            (Caller::Kubelet(node), Aim::ListWatched(_) | Aim::BeginWatches(_)) => {
-                self.kubelet_watch_answered(now, node, aim, outcome, future);
+            (Caller::Submitter(_) | Caller::Churn(_), _) => self.submitter_answered(now, caller, op, outcome, calendar),
+            (Caller::Kubelet(node), ApiOp::ListWatched(_) | ApiOp::BeginWatches(_)) => {
+                self.kubelet_watch_answered(now, node, op, outcome, calendar);
             }
-            (Caller::Workload(worker), _) => self.workload_answered(now, worker, aim, outcome, future),
-            (_, Aim::FillInformers(component, server)) => {
-                self.informers_filled(now, component, server, outcome, future);
+            (Caller::Workload(worker), _) => self.workload_answered(now, worker, op, outcome, calendar),
+            (_, ApiOp::FillInformers(component, server)) => {
+                self.informers_filled(now, component, server, outcome, calendar);
             }
-            (Caller::External(client), _) => self.external_answered(now, client, aim, outcome, cause, future),
-            (_, Aim::RenewLeadership(..) | Aim::ReadLeadership(..) | Aim::AcquireLeadership(..)) => {
-                self.leadership_answered(now, aim, outcome, cause, future);
+            (Caller::External(client), _) => self.external_answered(now, client, op, outcome, cause, calendar),
+            (_, ApiOp::RenewLeadership(..) | ApiOp::ReadLeadership(..) | ApiOp::AcquireLeadership(..)) => {
+                self.leadership_answered(now, op, outcome, cause, calendar);
             }
-            _ => self.cluster_answered(now, aim, outcome, cause, future),
+            _ => self.cluster_answered(now, op, outcome, cause, calendar),
         }
     }
 
     /// Keeps the longest time in which one living client had nothing but failures.
     #[inline]
-    pub(crate) fn note_outage(&mut self, now: SimTime, begun: SimTime, caller: Caller, aim: Aim, outcome: Outcome) {
+    pub(crate) fn note_outage(&mut self, now: SimTime, begun: SimTime, caller: Caller, op: ApiOp, outcome: Outcome) {
         let kind = self.kind_of(caller);
         if let Some(kind) = kind {
-            self.probes.clients.ends(now, begun, kind, outcome);
+            self.metrics.clients.ends(now, begun, kind, outcome);
         }
-        if aim.work() == Work::Cached && !matches!(caller, Caller::Workload(_)) {
+        if op.work() == Work::Cached && !matches!(caller, Caller::Workload(_)) {
             return; // what a cache answers tells nothing of an API that works, unless a client asks for nothing else
         }
         if let (Caller::External(client), Some(kind)) = (caller, kind) {
             let outage = &mut self.clients.externals[client as usize].users_outage;
             if let Some(lasted) = outage.hears(now, begun, outcome) {
-                self.probes.clients.outage(kind, lasted);
+                self.metrics.clients.outage(kind, lasted);
             }
         }
         let outage = match caller {
@@ -284,9 +286,9 @@ impl World {
             Caller::Component(component, server) => &mut self.api.components[component.index()][server.index()].outage,
         };
         if let Some(lasted) = outage.hears(now, begun, outcome) {
-            self.probes.requests.outage(aim.class(), lasted);
+            self.metrics.requests.outage(op.class(), lasted);
             if let (Caller::Workload(_), Some(kind)) = (caller, kind) {
-                self.probes.clients.outage(kind, lasted);
+                self.metrics.clients.outage(kind, lasted);
             }
         }
     }
@@ -302,7 +304,7 @@ impl World {
     }
 
     fn kind_of_worker(&self, worker: &Worker) -> usize {
-        self.plan.clients.len() + self.clients.processes[worker.process as usize].client as usize
+        self.model.clients.len() + self.clients.processes[worker.process as usize].client as usize
     }
 
     /// The outages that last at the end count up to the end.
@@ -314,17 +316,17 @@ impl World {
         let submitter = std::iter::once((ClientClass::Submitter, self.clients.submitter.outage));
         for (class, outage) in kubelets.chain(components).chain(externals).chain(submitter).chain(processes) {
             if let Some(lasted) = outage.lasts(end) {
-                self.probes.requests.outage(class, lasted);
+                self.metrics.requests.outage(class, lasted);
             }
         }
         for external in &self.clients.externals {
             if let Some(lasted) = external.users_outage.lasts(end) {
-                self.probes.clients.outage(self.vpc.kind_of(external.origin.site), lasted);
+                self.metrics.clients.outage(self.vpc.kind_of(external.origin.site), lasted);
             }
         }
         for process in &self.clients.processes {
             if let Some(lasted) = process.outage.lasts(end) {
-                self.probes.clients.outage(self.plan.clients.len() + process.client as usize, lasted);
+                self.metrics.clients.outage(self.model.clients.len() + process.client as usize, lasted);
             }
         }
     }
@@ -352,90 +354,90 @@ impl World {
     }
 
     // What happens seldom is marked as cold: else the room for it would be made on the stack for every event.
-    pub(crate) fn handle_event(&mut self, now: SimTime, event: Event, future: &mut Calendar<Event>) {
+    pub(crate) fn handle_event(&mut self, now: SimTime, event: Event, calendar: &mut Calendar) {
         let may_change = self.before_event(now, &event);
-        if self.probes.limits.is_due(now) {
+        if self.metrics.limits.is_due(now) {
             self.look_at_dns(now);
             self.look_for_limits(now);
             self.look_at_ways(now);
         }
         match event {
-            Event::Request(request, step) => self.api_request(now, request, step, future),
-            Event::Resampled(request) => self.resampled_request_is_served(now, request, future),
-            Event::RequestDeadline(request) => self.request_deadline(now, request, future),
-            Event::ServerDeadline(request) => self.server_deadline(now, request, future),
-            Event::OutOfMemory(server, life) => self.out_of_memory(now, server, life, future),
-            Event::SeatsShared(server) => self.seats_shared(now, server, future),
-            Event::LastSeats(server, level, seats, life) => self.last_seats(now, server, level, seats, life, future),
-            Event::Core(server, core, generation) => self.core(now, server, core, generation, future),
-            Event::QueueDeadline(request) => self.queue_deadline(now, request, future),
-            Event::Connection(connection, step) => self.connection(now, connection, step, future),
-            Event::Kubelet(node, generation, clock) => self.kubelet(now, node, generation, clock, future),
-            Event::Watches(node, generation, step) => self.watches(now, node, generation, step, future),
-            Event::Workload(worker, generation, step) => self.workload(now, worker, generation, step, future),
-            Event::External(client, command) => self.external(now, client, command, future),
-            Event::CiRetry(client, job) => self.ci_retry(now, client, job, future),
-            Event::Etcd(step) => self.etcd_step(now, step, future),
-            Event::EtcdStorage(step) => self.etcd_storage(now, step, future),
+            Event::Request(request, step) => self.api_request(now, request, step, calendar),
+            Event::Resampled(request) => self.resampled_request_is_served(now, request, calendar),
+            Event::RequestDeadline(request) => self.request_deadline(now, request, calendar),
+            Event::ServerDeadline(request) => self.server_deadline(now, request, calendar),
+            Event::OutOfMemory(server, life) => self.out_of_memory(now, server, life, calendar),
+            Event::SeatsShared(server) => self.seats_shared(now, server, calendar),
+            Event::LastSeats(server, level, seats, life) => self.last_seats(now, server, level, seats, life, calendar),
+            Event::Core(server, core, generation) => self.core(now, server, core, generation, calendar),
+            Event::QueueDeadline(request) => self.queue_deadline(now, request, calendar),
+            Event::Connection(connection, step) => self.connection(now, connection, step, calendar),
+            Event::Kubelet(node, generation, clock) => self.kubelet(now, node, generation, clock, calendar),
+            Event::Watches(node, generation, step) => self.watches(now, node, generation, step, calendar),
+            Event::Workload(worker, generation, step) => self.workload(now, worker, generation, step, calendar),
+            Event::External(client, command) => self.external(now, client, command, calendar),
+            Event::CiRetry(client, job) => self.ci_retry(now, client, job, calendar),
+            Event::Etcd(step) => self.etcd_step(now, step, calendar),
+            Event::EtcdStorage(step) => self.etcd_storage(now, step, calendar),
             Event::EtcdLink(server, member, generation, step) => {
-                self.etcd_link(now, server, member, generation, step, future)
+                self.etcd_link(now, server, member, generation, step, calendar)
             }
             Event::Candidate(component, server, generation, step) => {
-                self.candidate(now, component, server, generation, step, future);
+                self.candidate(now, component, server, generation, step, calendar);
             }
-            Event::Nlb(zone, generation, step) => self.balancing(now, zone, generation, step, future),
-            Event::Target(server, node, number, step) => self.target(now, server, node, number, step, future),
-            Event::Start(part, life) => self.start(now, part, life, future),
-            Event::Member(member, life, step) => self.member_life(now, member, life, step, future),
+            Event::Nlb(zone, generation, step) => self.balancing(now, zone, generation, step, calendar),
+            Event::Target(server, node, number, step) => self.target(now, server, node, number, step, calendar),
+            Event::Start(part, life) => self.start(now, part, life, calendar),
+            Event::Member(member, life, step) => self.member_life(now, member, life, step, calendar),
             Event::Stream(place, generation, step) => self.stream(now, place, generation, step),
             Event::Access(update, step) => self.access_goes_on(now, update, step),
             Event::Interface(place, turns, step) => self.interface(now, place, turns, step),
-            Event::Server(server, life, step) => self.server_life(now, server, life, step, future),
-            Event::Nat(nat, step) => self.nat_gateway(now, nat, step, future),
-            Event::Scaling => self.scaling_looks(now, future),
-            Event::Roll(generation) => self.roll_goes_on(now, generation, future),
-            Event::SupportEnded(tries) => self.forced_upgrade(now, tries, future),
-            Event::Step(position) => self.step_is_due(now, position, future),
-            Event::StepEnds => self.end_faults(now, future),
-            Event::StepAgain(index) => self.try_step(now, index, future),
-            Event::NodeLifecycle(generation, clock) => self.node_lifecycle(now, generation, clock, future),
-            Event::TolerationEnds(node) => self.toleration_ends(now, node, future),
-            Event::CloudNodeTick(generation) => self.cloud_node_tick(now, generation, future),
-            Event::PodGcTick(generation) => self.pod_gc_tick(now, generation, future),
-            Event::Dispatch(controller, generation) => self.dispatch(now, controller, generation, future),
-            Event::Evict(pod) => self.evict(now, pod, future),
-            Event::Work(controller, key, generation) => self.work_comes(now, controller, key, generation, future),
-            Event::SchedulerHears(pod, generation) => self.scheduler_learns(now, pod, generation, future),
-            Event::Scheduler(generation, clock) => self.scheduler(now, generation, clock, future),
-            Event::Churn(turn) => self.churn(now, turn, future),
-            Event::PodArrives(row) => self.pod_arrives(now, row, future),
-            Event::SubmitAgain(row) => self.submit(now, row, None, future),
-            Event::Pod(pod, generation, step) => self.pod(now, pod, generation, step, future),
-            Event::Instance(node, generation, step) => self.instance(now, node, generation, step, future),
-            Event::AddressPool(node, generation, step) => self.address_pool(now, node, generation, step, future),
-            Event::Disk(node, turn) => self.kubelet_looks_at_disk(now, node, turn, future),
-            Event::StopCondition(index) => self.check_stop_condition(now, index, future),
-            Event::Memory(node, turn) => self.memory_is_due(now, node, turn, future),
-            Event::Images(node, life, generation) => self.images_arrive(now, node, life, generation, future),
-            Event::NodeGroup(group) => self.node_group(now, group, future),
-            Event::AutoscalerLease => self.autoscaler_lease(now, future),
-            Event::Karpenter(step) => self.karpenter(now, step, future),
-            Event::Rebalance(group) => self.rebalance(now, group, future),
-            Event::Autoshift(zone) => self.autoshift(now, zone, future),
-            Event::NodeRepair(node, look) => self.repair_node(now, node, look, future),
-            Event::ClusterAutoscaler(step) => self.cluster_autoscaler(now, step, future),
-            Event::DaemonSet(id) => self.daemon_set_is_created(now, id, future),
-            Event::Job(id) => self.job_is_due(now, id, future),
-            Event::Volume(id, life, step) => self.volume(now, id, life, step, future),
-            Event::GroupUpdate(update, step) => self.group_update(now, update, step, future),
-            Event::Creation(task, step) => self.creation(now, task, step, future),
-            Event::Fargate(generation, step) => self.fargate(now, generation, step, future),
-            Event::Cpu(step) => self.cpu_is_due(now, step, future),
+            Event::Server(server, life, step) => self.server_life(now, server, life, step, calendar),
+            Event::Nat(nat, step) => self.nat_gateway(now, nat, step, calendar),
+            Event::Scaling => self.scaling_looks(now, calendar),
+            Event::Roll(generation) => self.roll_goes_on(now, generation, calendar),
+            Event::SupportEnded(tries) => self.forced_upgrade(now, tries, calendar),
+            Event::Step(position) => self.step_is_due(now, position, calendar),
+            Event::StepEnds => self.end_faults(now, calendar),
+            Event::StepAgain(index) => self.try_step(now, index, calendar),
+            Event::NodeLifecycle(generation, clock) => self.node_lifecycle(now, generation, clock, calendar),
+            Event::TolerationEnds(node) => self.toleration_ends(now, node, calendar),
+            Event::CloudNodeTick(generation) => self.cloud_node_tick(now, generation, calendar),
+            Event::PodGcTick(generation) => self.pod_gc_tick(now, generation, calendar),
+            Event::Dispatch(controller, generation) => self.dispatch(now, controller, generation, calendar),
+            Event::Evict(pod) => self.evict(now, pod, calendar),
+            Event::Work(controller, key, generation) => self.work_comes(now, controller, key, generation, calendar),
+            Event::SchedulerHears(pod, generation) => self.scheduler_learns(now, pod, generation, calendar),
+            Event::Scheduler(generation, clock) => self.scheduler(now, generation, clock, calendar),
+            Event::Churn(turn) => self.churn(now, turn, calendar),
+            Event::PodArrives(row) => self.pod_arrives(now, row, calendar),
+            Event::SubmitAgain(row) => self.submit(now, row, None, calendar),
+            Event::Pod(pod, generation, step) => self.pod(now, pod, generation, step, calendar),
+            Event::Instance(node, generation, step) => self.instance(now, node, generation, step, calendar),
+            Event::AddressPool(node, generation, step) => self.address_pool(now, node, generation, step, calendar),
+            Event::Disk(node, turn) => self.kubelet_looks_at_disk(now, node, turn, calendar),
+            Event::StopCondition(index) => self.check_stop_condition(now, index, calendar),
+            Event::Memory(node, turn) => self.memory_is_due(now, node, turn, calendar),
+            Event::Images(node, life, generation) => self.images_arrive(now, node, life, generation, calendar),
+            Event::NodeGroup(group) => self.node_group(now, group, calendar),
+            Event::AutoscalerLease => self.autoscaler_lease(now, calendar),
+            Event::Karpenter(step) => self.karpenter(now, step, calendar),
+            Event::Rebalance(group) => self.rebalance(now, group, calendar),
+            Event::Autoshift(zone) => self.autoshift(now, zone, calendar),
+            Event::NodeRepair(node, look) => self.repair_node(now, node, look, calendar),
+            Event::ClusterAutoscaler(step) => self.cluster_autoscaler(now, step, calendar),
+            Event::DaemonSet(id) => self.daemon_set_is_created(now, id, calendar),
+            Event::Job(id) => self.job_is_due(now, id, calendar),
+            Event::Volume(id, life, step) => self.volume(now, id, life, step, calendar),
+            Event::GroupUpdate(update, step) => self.group_update(now, update, step, calendar),
+            Event::Creation(task, step) => self.creation(now, task, step, calendar),
+            Event::Fargate(generation, step) => self.fargate(now, generation, step, calendar),
+            Event::Cpu(step) => self.cpu_is_due(now, step, calendar),
             Event::SidecarExits(pod, life) => self.on_sidecar_exit(now, pod, life),
-            Event::Traffic(step) => self.traffic(now, step, future),
-            Event::Dependency(index) => self.advance_dependency(now, index as usize, future),
-            Event::FargatePatch(step) => self.fargate_patch(now, step, future),
+            Event::Traffic(step) => self.traffic(now, step, calendar),
+            Event::Dependency(index) => self.advance_dependency(now, index as usize, calendar),
+            Event::FargatePatch(step) => self.fargate_patch(now, step, calendar),
         }
-        self.after_event(now, may_change, future);
+        self.after_event(now, may_change, calendar);
     }
 }

@@ -1,7 +1,7 @@
 //! What a pod needs to start and to end on its node: images, init containers, its readiness probe, its grace.
 
 use super::Plan;
-use crate::ids::{DeploymentId, ImageId};
+use crate::ids::{ImageId, WorkloadId};
 use serde::{Deserialize, Serialize};
 use sim_kernel::SimDuration;
 use std::collections::BTreeMap;
@@ -99,7 +99,7 @@ impl PodStop {
 
 impl Plan {
     /// How the pods of a workload start and end, by its index: Deployments first, then DaemonSets.
-    pub fn pod_start(&self, workload: DeploymentId) -> &PodStart {
+    pub fn pod_start(&self, workload: WorkloadId) -> &PodStart {
         match self.deployments.get(workload.index()) {
             Some(deployment) => &deployment.control.start,
             None => &self.cluster.daemon_sets[workload.index() - self.deployments.len()].start,
@@ -121,7 +121,7 @@ impl Images {
         let count = plan.deployments.len() + plan.cluster.daemon_sets.len();
         let mut images = Images { images: Vec::new(), needs: Vec::with_capacity(count) };
         let mut named = BTreeMap::new();
-        for workload in (0..count as u32).map(DeploymentId) {
+        for workload in (0..count as u32).map(WorkloadId) {
             let start = plan.pod_start(workload);
             let own = images.add(&start.image, &mut named);
             let inits = start.init_containers.iter();
@@ -147,17 +147,17 @@ impl Images {
     }
 
     /// The image of a workload's container.
-    pub fn own(&self, workload: DeploymentId) -> ImageId {
+    pub fn own(&self, workload: WorkloadId) -> ImageId {
         self.needs[workload.index()][0]
     }
 
     /// The image of a workload's init container.
-    pub fn of_init(&self, workload: DeploymentId, init: usize) -> ImageId {
+    pub fn of_init(&self, workload: WorkloadId, init: usize) -> ImageId {
         self.needs[workload.index()][1 + init]
     }
 
     /// The images that a workload's pods need, its own first.
-    pub fn needed_by(&self, workload: DeploymentId) -> &[ImageId] {
+    pub fn needed_by(&self, workload: WorkloadId) -> &[ImageId] {
         &self.needs[workload.index()]
     }
 }

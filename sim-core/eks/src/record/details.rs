@@ -1,6 +1,6 @@
 //! What a run reports in addition to its [`Record`]: the objects and values of its timeline events, and its baseline.
 
-use super::{EventKind, Fact, Record};
+use super::{EventKind, Record, TimelineEvent};
 use serde::{Deserialize, Serialize};
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::{Case, Measure, Outcome, Series};
@@ -102,7 +102,7 @@ pub struct UnschedulablePods {
 #[serde(default)]
 #[non_exhaustive]
 pub struct EventDetails {
-    /// The event's [`Fact::id`].
+    /// The event's [`TimelineEvent::id`].
     pub id: u32,
     /// The workload as `namespace/name`; a DaemonSet by its name alone.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -138,12 +138,12 @@ impl Details {
     }
 
     /// The objects and values of an event, if it has any.
-    pub fn of(&self, event: &Fact) -> Option<&EventDetails> {
+    pub fn of(&self, event: &TimelineEvent) -> Option<&EventDetails> {
         self.events.binary_search_by_key(&event.id, |details| details.id).ok().map(|index| &self.events[index])
     }
 }
 
-impl Fact {
+impl TimelineEvent {
     /// The event's kind. It is `None` in records of 0.1.0, and for kinds that this version does not know.
     pub fn event_kind(&self) -> Option<EventKind> {
         // Before 0.2.0, Karpenter's reasons for removing a node were stored as kinds.

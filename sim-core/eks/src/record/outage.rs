@@ -76,7 +76,7 @@ pub struct LostReplica {
     pub at: SimTime,
     /// Why it did.
     pub how: ReplicaLoss,
-    /// The [`super::Fact::id`] of the latest event that had affected the pod or its node.
+    /// The [`super::TimelineEvent::id`] of the latest event that had affected the pod or its node.
     pub event: Option<u32>,
 }
 

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Adds the node groups, workloads and services.
 pub(super) fn describe(world: &World, replay: &mut Replay) {
-    let (plan, cluster) = (&world.plan, &world.plan.cluster);
+    let (plan, cluster) = (&world.model, &world.model.cluster);
     for (id, group) in (0..).map(GroupId).zip(&cluster.node_groups) {
         let kind = if world.is_of_pool(id) { NodeGroupKind::NodePool } else { NodeGroupKind::NodeGroup };
         replay.groups.push(NodeGroup { name: group.name.clone(), kind });
@@ -110,10 +110,10 @@ fn describe_node(world: &World, id: NodeId, groups: &[NodeGroup]) -> Node {
         let size = world.cluster.fargate.size_on(id).unwrap_or_default();
         (format!("{} vCPU, {} GB", size.milli_cpu as f64 / 1000.0, size.memory_mib as f64 / 1024.0), false)
     } else {
-        let offering = world.plan.cluster.offering(node.offering);
+        let offering = world.model.cluster.offering(node.offering);
         (offering.instance_type.clone(), offering.spot)
     };
-    let observed = world.cluster.observed_index(id).map(|index| world.plan.objects.nodes[index].name.clone());
+    let observed = world.cluster.observed_index(id).map(|index| world.model.objects.nodes[index].name.clone());
     let name = observed.unwrap_or_else(|| format!("{}-{}", groups[group].name, id.0));
     Node { name, group, zone, instance_type, is_spot, states: Track::default() }
 }

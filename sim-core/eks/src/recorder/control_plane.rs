@@ -17,10 +17,10 @@ use crate::replay::{
 /// The world has its control plane from the start, even if the run creates the cluster. It counts as existing once the
 /// API server is available or the cluster's stack is complete.
 pub(super) fn exists(world: &World) -> bool {
-    let (Some(planned), Some(progress)) = (&world.plan.creation, &world.creation) else { return true };
+    let (Some(planned), Some(progress)) = (&world.model.creation, &world.creation) else { return true };
     let stack = planned.tasks.iter().position(|task| matches!(task.work, Work::ClusterStack { .. }));
     stack.is_none_or(|task| progress.remote(task) == Remote::Complete)
-        || world.probes.timeline.events().iter().any(|event| event.is(EventKind::CreationApi))
+        || world.metrics.timeline.events().iter().any(|event| event.is(EventKind::CreationApi))
 }
 
 pub(super) fn sample(world: &World, ms: u64, recorded: &mut ControlPlane) {

@@ -20,7 +20,7 @@ pub(super) struct NetworkRecorder {
 impl NetworkRecorder {
     /// Adds the objects that exist throughout the run.
     pub fn new(world: &World, replay: &mut Replay) -> NetworkRecorder {
-        let zones = world.plan.cluster.zones.iter();
+        let zones = world.model.cluster.zones.iter();
         replay.zones = zones
             .map(|zone| Zone { name: zone.name.clone(), in_cluster: zone.in_cluster, ..Zone::default() })
             .collect();
@@ -100,16 +100,16 @@ pub(super) fn merge_equal_paths(paths: &mut Vec<ApiPath>) {
 fn paths(world: &World, groups: usize) -> Vec<(SiteId, ApiPath)> {
     let mut paths = Vec::new();
     for group in 0..groups {
-        for (nth, zone) in world.plan.cluster.places_of(group).0.iter().enumerate() {
+        for (nth, zone) in world.model.cluster.places_of(group).0.iter().enumerate() {
             let place = format!("nodes in {}", world.zone_name(*zone));
             let path = ApiPath { place, zone: Some(zone.index()), groups: vec![group], ..ApiPath::default() };
             paths.push((world.vpc.nodes(group, nth), path));
         }
     }
     paths.sort_by_key(|(_, path)| path.zone);
-    for (kind, client) in world.plan.clients.iter().enumerate() {
+    for (kind, client) in world.model.clients.iter().enumerate() {
         let site = world.vpc.client(kind);
-        let place = world.plan.cluster.network.describe_place(&client.place);
+        let place = world.model.cluster.network.describe_place(&client.place);
         let zone = world.vpc.zone_of(site).map(ZoneId::index);
         paths.push((site, ApiPath { client: Some(client.name.clone()), place, zone, ..ApiPath::default() }));
     }
@@ -131,7 +131,7 @@ fn path_state(world: &World, site: SiteId) -> PathState {
 
 fn zone_status(world: &World, zone: ZoneId) -> ZoneStatus {
     let zones = &world.zones;
-    let mut others = (0..world.plan.cluster.zones.len() as u8).map(ZoneId);
+    let mut others = (0..world.model.cluster.zones.len() as u8).map(ZoneId);
     if !zones.has_power(zone) {
         ZoneStatus::PowerLoss
     } else if zones.is_isolated(zone) {
@@ -158,7 +158,7 @@ fn nat_state(world: &World, nat: u8) -> NatState {
 }
 
 fn load_balancers(world: &World) -> Vec<LoadBalancer> {
-    let (Some(serving), traffic) = (&world.serving, &world.plan.traffic) else { return Vec::new() };
+    let (Some(serving), traffic) = (&world.serving, &world.model.traffic) else { return Vec::new() };
     let describe = |planned: &crate::plan::traffic::LoadBalancer| LoadBalancer {
         name: planned.name.clone(),
         kind: planned.kind.name().to_owned(),
@@ -171,7 +171,7 @@ fn load_balancers(world: &World) -> Vec<LoadBalancer> {
 /// The traffic catches up at least once a second by itself, so the recorder does not have to make it.
 fn sample_targets(world: &World, ms: u64, balancers: &mut [LoadBalancer]) {
     let Some(serving) = &world.serving else { return };
-    let zones = world.plan.cluster.zones.len();
+    let zones = world.model.cluster.zones.len();
     for (group, balancer) in (0..).map(sim_traffic::GroupId).zip(balancers) {
         let mut targets = Targets { healthy: vec![0; zones], registered: vec![0; zones] };
         for (zone, is_healthy) in serving.stream.targets(group) {
@@ -184,12 +184,12 @@ fn sample_targets(world: &World, ms: u64, balancers: &mut [LoadBalancer]) {
 
 fn databases(world: &World) -> Vec<Database> {
     let mut databases = Vec::new();
-    for (spec, tracked) in world.plan.objects.dependencies.iter().zip(&world.dependencies) {
+    for (spec, tracked) in world.model.objects.dependencies.iter().zip(&world.dependencies) {
         let zones = tracked.state.instances.iter().filter_map(|instance| instance.zone.as_ref());
         databases.push(Database {
             name: spec.name.clone(),
             kind: spec.kind.title().to_owned(),
-            instances: zones.map(|zone| zone.name(&world.plan.cluster).to_owned()).collect(),
+            instances: zones.map(|zone| zone.name(&world.model.cluster).to_owned()).collect(),
             ..Database::default()
         });
     }

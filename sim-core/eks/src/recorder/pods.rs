@@ -4,7 +4,7 @@ use crate::engine::cluster::node::{Node, Ready};
 use crate::engine::cluster::pod::{Object, Pod};
 use crate::engine::scheduler::framework::PodKey;
 use crate::engine::world::World;
-use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::plan::ZoneId;
 use crate::record::WaitPhase;
 use crate::replay::{self, PodCount, PodPlace, PodState, PodStatus, Replay, Track};
@@ -70,7 +70,7 @@ struct Messages {
     texts: Vec<String>,
     indices: BTreeMap<String, u32>,
     /// The latest message by workload and volume zone, and when it was looked up.
-    latest: BTreeMap<(DeploymentId, Option<ZoneId>), (SimTime, u32)>,
+    latest: BTreeMap<(WorkloadId, Option<ZoneId>), (SimTime, u32)>,
 }
 
 const GONE: State = State {

@@ -2,7 +2,7 @@
 
 use super::NANOS_PER_MS;
 use crate::engine::world::World;
-use crate::record::{Fact, Weight};
+use crate::record::{TimelineEvent, Weight};
 use crate::replay::Limit;
 
 /// How often the timeline is checked for new events. An etcd election takes about ten times as long.
@@ -34,9 +34,9 @@ pub(super) struct Sampling {
 
 impl Sampling {
     pub fn new(world: &World) -> Sampling {
-        let end_ms = world.plan.end().as_nanos().div_ceil(NANOS_PER_MS);
+        let end_ms = world.model.end().as_nanos().div_ceil(NANOS_PER_MS);
         let objects = world.cluster.nodes.len() + world.cluster.pods.len();
-        let window_ms = world.plan.window().as_nanos() / NANOS_PER_MS;
+        let window_ms = world.model.window().as_nanos() / NANOS_PER_MS;
         let visits = end_ms / window_ms * objects as u64;
         Sampling {
             end_ms,
@@ -66,7 +66,7 @@ impl Sampling {
     }
 
     /// Whether to sample at this instant, given the timeline so far.
-    pub fn is_due(&mut self, ms: u64, timeline: &[Fact]) -> bool {
+    pub fn is_due(&mut self, ms: u64, timeline: &[TimelineEvent]) -> bool {
         let newest = timeline[self.events_seen..].iter().map(|event| event.weight).max();
         self.events_seen = timeline.len();
         if newest.is_some() {

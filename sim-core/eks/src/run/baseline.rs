@@ -2,9 +2,9 @@
 
 use crate::engine::cluster::node::Ready;
 use crate::engine::world::World;
-use crate::ids::{DeploymentId, NodeId};
+use crate::ids::{NodeId, WorkloadId};
 use crate::model::Model;
-use crate::record::{Baseline, EventDetails, EventKind, Fact, NodeGroupUse, UnschedulablePods};
+use crate::record::{Baseline, EventDetails, EventKind, NodeGroupUse, TimelineEvent, UnschedulablePods};
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 pub(super) struct PodCensus {
     at: SimTime,
     pods_by_zone: Vec<u32>,
-    unschedulable: BTreeMap<DeploymentId, u32>,
+    unschedulable: BTreeMap<WorkloadId, u32>,
     node_groups: Vec<NodeGroupUse>,
 }
 
@@ -27,7 +27,7 @@ pub(super) fn baseline_time(model: &Model) -> Option<SimTime> {
 
 /// The Ready nodes of each node group. Fargate's micro-VMs belong to none.
 fn ready_nodes(world: &World) -> Vec<NodeGroupUse> {
-    let (cluster, placement) = (&world.plan.cluster, &world.cluster.placement);
+    let (cluster, placement) = (&world.model.cluster, &world.cluster.placement);
     let names = cluster.node_groups.iter().map(|group| group.name.clone());
     let mut groups: Vec<NodeGroupUse> = names.map(|name| NodeGroupUse { name, ..NodeGroupUse::default() }).collect();
     for (id, node) in (0..).map(NodeId).zip(&world.cluster.nodes) {
@@ -46,7 +46,7 @@ fn ready_nodes(world: &World) -> Vec<NodeGroupUse> {
 
 impl PodCensus {
     pub(super) fn of(world: &World, at: SimTime) -> PodCensus {
-        let pods_by_zone = vec![0; world.plan.cluster.zones.len()];
+        let pods_by_zone = vec![0; world.model.cluster.zones.len()];
         let mut census =
             PodCensus { at, pods_by_zone, unschedulable: BTreeMap::new(), node_groups: ready_nodes(world) };
         for pod in world.cluster.pods.iter().filter(|pod| pod.is_served() && pod.is_active()) {
@@ -60,8 +60,8 @@ impl PodCensus {
     }
 
     /// The census with names in the place of ids, and the peak of each node group in the finished run.
-    pub(super) fn named(&self, world: &World, timeline: &[Fact], events: &[EventDetails]) -> Baseline {
-        let plan = &world.plan;
+    pub(super) fn named(&self, world: &World, timeline: &[TimelineEvent], events: &[EventDetails]) -> Baseline {
+        let plan = &world.model;
         let groups = self.node_groups.iter().zip(&world.cluster.groups);
         let zones = plan.cluster.zones.iter().zip(&self.pods_by_zone).filter(|(zone, _)| zone.in_cluster);
         let unschedulable = self.unschedulable.iter().map(|(workload, pods)| {
@@ -78,7 +78,7 @@ impl PodCensus {
     }
 
     /// The scheduler's latest reason for rejecting a pod of a workload before the census.
-    fn scheduler_reason(&self, workload: &str, timeline: &[Fact], events: &[EventDetails]) -> Option<String> {
+    fn scheduler_reason(&self, workload: &str, timeline: &[TimelineEvent], events: &[EventDetails]) -> Option<String> {
         let is_rejection = |details: &&EventDetails| {
             let event = &timeline[details.id as usize];
             event.first <= self.at && event.is_any(&[EventKind::PodNoRoom, EventKind::PodBoundToZone])

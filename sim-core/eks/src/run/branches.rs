@@ -93,7 +93,7 @@ impl Branches {
 
     fn add(&mut self, world: &World, times: i64) {
         for (class, excess) in self.classes.iter().zip(&mut self.excess) {
-            let outcomes = world.probes.requests.outcomes(*class);
+            let outcomes = world.metrics.requests.outcomes(*class);
             excess.iter_mut().zip(outcomes).for_each(|(excess, count)| *excess += times * count as i64);
         }
     }
@@ -109,7 +109,7 @@ impl Branches {
     pub fn measures(&self, world: &World) -> impl Iterator<Item = Measure> {
         let weight = if self.stage == Stage::Compared { 1.0 / f64::from(COPIES + 1) } else { 0.0 };
         self.classes.iter().zip(&self.excess).map(move |(class, excess)| {
-            let own = world.probes.requests.outcomes(*class);
+            let own = world.metrics.requests.outcomes(*class);
             let [good, bad] = [0, 1].map(|index| own[index] as f64 + weight * excess[index] as f64);
             let name = format!("{}{}", metric(*class), Findings::EXPECTED);
             measure(name, (own != [0, 0]).then(|| good / (good + bad)))

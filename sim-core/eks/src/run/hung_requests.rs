@@ -16,7 +16,7 @@ impl World {
                 (Verb::List, _) => Plan::SLO_LIST_LATENCY,
                 _ => Plan::SLO_CALL_LATENCY,
             };
-            let slowest = self.probes.requests.slowest_success(request.aim.class());
+            let slowest = self.metrics.requests.slowest_success(request.aim.class());
             end.saturating_since(request.begun) > limit.max(slowest) && !self.runs_away(request.caller)
         });
         let mut hung: Vec<_> = hung.cloned().collect();
@@ -26,9 +26,9 @@ impl World {
             // The service levels are measured at the API server, so they count what a running one still works on.
             let is_inside = !matches!(request.standing, Standing::Outside | Standing::Arriving);
             if is_inside && self.api.servers[request.server.index()].is_up() {
-                self.probes.slo.answered(end, request.arrived, request.aim);
+                self.metrics.slo.answered(end, request.arrived, request.aim);
             }
-            self.probes.requests.ends(end, request.begun, request.aim, Outcome::TimedOut);
+            self.metrics.requests.ends(end, request.begun, request.aim, Outcome::TimedOut);
             self.note_outage(end, request.begun, request.caller, request.aim, Outcome::TimedOut);
         }
     }

@@ -3,7 +3,7 @@
 use crate::story::{Story, at_minute, deployment, fact, measure, story, value};
 use sim_eks::Record;
 use sim_eks::plan::{Change, ZoneId};
-use sim_eks::record::{Fact, Weight};
+use sim_eks::record::{TimelineEvent, Weight};
 use sim_kernel::SimDuration;
 
 fn dark(nodes: u32) -> Story {
@@ -11,7 +11,7 @@ fn dark(nodes: u32) -> Story {
 }
 
 /// Whether a fact goes back to another, through the causes between them.
-fn goes_back_to(record: &Record, fact: &Fact, root: &str) -> bool {
+fn goes_back_to(record: &Record, fact: &TimelineEvent, root: &str) -> bool {
     let mut fact = Some(fact);
     while let Some(found) = fact {
         if found.text.contains(root) {
@@ -83,8 +83,9 @@ fn planned_scale_in_makes_no_node_not_ready() {
     assert_eq!(measure(&record, "nodes.deleted"), 6.0);
     assert_eq!([measure(&record, "nodes.not_ready"), measure(&record, "nodes.tainted")], [0.0, 0.0]);
     assert_eq!(value(&record, "nodes.last_not_ready"), None);
-    let trouble = |fact: &&Fact| ["NotReady", "tainted", "disrupted"].iter().any(|word| fact.text.contains(word));
-    let told: Vec<&Fact> = record.timeline.iter().filter(trouble).collect();
+    let trouble =
+        |fact: &&TimelineEvent| ["NotReady", "tainted", "disrupted"].iter().any(|word| fact.text.contains(word));
+    let told: Vec<&TimelineEvent> = record.timeline.iter().filter(trouble).collect();
     assert!(!told.is_empty() && told.iter().all(|fact| fact.weight == Weight::Detail), "{told:#?}");
     let drained = fact(&record, "node/drained").expect("six");
     assert!(goes_back_to(&record, drained, "is scaled from 9 to 3 instances"));
@@ -143,8 +144,8 @@ fn replacement_cuts_the_tail_of_tainting_short_and_the_timeline_says_why() {
         tainted[0] < 30.0 && tainted[1] == 60.0,
         "one in ten seconds, while EC2 finds the instances dead: {tainted:?}"
     );
-    let is_early = |fact: &&Fact| fact.text.contains("before the node was tainted");
-    let early: Vec<&Fact> = replaced.timeline.iter().filter(is_early).collect();
+    let is_early = |fact: &&TimelineEvent| fact.text.contains("before the node was tainted");
+    let early: Vec<&TimelineEvent> = replaced.timeline.iter().filter(is_early).collect();
     assert!(early.iter().map(|fact| fact.count).sum::<u64>() > 30, "most Nodes");
     assert!(early.iter().all(|fact| goes_back_to(&replaced, fact, "zone eu-west-1a loses power")));
     let recoveries = [measure(&replaced, "workload.recovery"), measure(&left_alone, "workload.recovery")];

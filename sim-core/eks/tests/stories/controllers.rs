@@ -182,7 +182,7 @@ fn an_autoscaler_follows_the_load_up_in_seconds_and_down_after_five_minutes() {
     let wants = |count: u32| {
         let text = format!("to {count} pods");
         let is_scaling =
-            |fact: &&sim_eks::record::Fact| fact.kind == "deployment/autoscaled" && fact.text.ends_with(&text);
+            |fact: &&sim_eks::record::TimelineEvent| fact.kind == "deployment/autoscaled" && fact.text.ends_with(&text);
         record.timeline.iter().find(is_scaling).map(|fact| fact.first.saturating_since(at_minute(0)).as_secs_f64())
     };
     let (twenty, forty) = (wants(20).expect("the double at first"), wants(40).expect("then the double again"));

@@ -4,7 +4,7 @@ use crate::story::{Story, at_minute, deployment, fact, measure, story};
 use sim_eks::Record;
 use sim_eks::plan::{Change, PodMemory};
 use sim_eks::quantity::Resources;
-use sim_eks::record::Fact;
+use sim_eks::record::TimelineEvent;
 use sim_kernel::{SimDuration, SimTime};
 
 /// Nodes of 7,000 MiB with ten pods of 128 MiB each, and a pod of another workload on one of them, which leaks from minute 10 on.
@@ -14,7 +14,7 @@ fn leak(nodes: u32, mib_per_minute: u64) -> Story {
     story.at(10, Change::LeakMemory { deployment: 1, mib_per_minute, up_to_mib: None })
 }
 
-fn seconds_after(fact: &Fact, from: SimTime) -> f64 {
+fn seconds_after(fact: &TimelineEvent, from: SimTime) -> f64 {
     fact.first.as_secs_f64() - from.as_secs_f64()
 }
 
@@ -81,9 +81,10 @@ fn a_memory_limit_protects_the_node_and_its_pods() {
 #[test]
 fn an_evicted_pod_brings_the_next_node_into_trouble() {
     let record = leak(3, 450).record();
-    let is_because_of =
-        |fact: &Fact, text: &str| fact.cause.is_some_and(|cause| record.timeline[cause as usize].text.contains(text));
-    let pressures: Vec<&Fact> =
+    let is_because_of = |fact: &TimelineEvent, text: &str| {
+        fact.cause.is_some_and(|cause| record.timeline[cause as usize].text.contains(text))
+    };
+    let pressures: Vec<&TimelineEvent> =
         record.timeline.iter().filter(|fact| fact.text.contains("reports MemoryPressure")).collect();
     let second = pressures.iter().find(|fact| is_because_of(fact, "kubelet evicts"));
     assert!(second.is_some(), "{pressures:#?}");

@@ -1,7 +1,7 @@
 //! The scheduler's search for a node.
 
 use crate::story::{deployment, story};
-use sim_eks::ids::{DeploymentId, NodeId, OfferingId};
+use sim_eks::ids::{NodeId, OfferingId, WorkloadId};
 use sim_eks::internal::{Placement, disk_pressure};
 use sim_eks::plan::{Deployment, ZoneId};
 use sim_eks::quantity::Resources;
@@ -25,11 +25,11 @@ fn search_finds_the_nodes_that_pass_the_filters() {
         placement.set_open(NodeId(node), true);
     }
     let mut draw = RunKey::new(1, 0).draw(Purpose::new("test/placement"), 0, 0);
-    let (mut pods, mut unschedulable, mut workload) = (Vec::new(), 0, DeploymentId(0));
+    let (mut pods, mut unschedulable, mut workload) = (Vec::new(), 0, WorkloadId(0));
     for _ in 0..4_000 {
         let node = NodeId(draw.below(u64::from(NODES)) as u32);
         match draw.below(12) {
-            0 => workload = DeploymentId(draw.below(4) as u32),
+            0 => workload = WorkloadId(draw.below(4) as u32),
             1 => _ = placement.set_open(node, draw.chance(0.9)),
             2 if draw.chance(0.1) => placement.taint(node, disk_pressure()),
             2 => placement.untaint(node, &disk_pressure()),

@@ -7,7 +7,7 @@ use sim_eks::plan::{
     Step, Toleration, VpcLayout, Zone, ZoneId,
 };
 use sim_eks::quantity::{Price, Resources};
-use sim_eks::record::{Fact, VerbRecord};
+use sim_eks::record::{TimelineEvent, VerbRecord};
 use sim_eks::{Parameters, Plan, Record, Run};
 use sim_kernel::{SimDuration, SimTime};
 use sim_study::Subject;
@@ -262,7 +262,7 @@ pub fn failed(verb: &VerbRecord, error: &str) -> u64 {
 ///
 /// # Panics
 /// If the model has no such kind, so that a misspelt one is not taken for something that did not happen.
-pub fn fact<'a>(record: &'a Record, wanted: &str) -> Option<&'a Fact> {
+pub fn fact<'a>(record: &'a Record, wanted: &str) -> Option<&'a TimelineEvent> {
     let mut words = wanted.split(' ');
     let kind = words.next().filter(|kind| kind.contains('/') && !kind.starts_with('/'));
     let Some(kind) = kind else {

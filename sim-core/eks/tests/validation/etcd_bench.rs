@@ -201,15 +201,15 @@ impl Running {
         self.machines.pace(&mut draw, self.bench.object.copying)
     }
 
-    fn at_member(&mut self, now: SimTime, client: u32, future: &mut Calendar<Step>) {
+    fn at_member(&mut self, now: SimTime, client: u32, calendar: &mut Calendar<Step>) {
         let (member, rtt, operation) = (self.member(client), self.bench.member_rtt, self.bench.operation);
         let pace = self.pace(client);
         if operation == Operation::Serializable {
             let answered = self.machines.handle(member, now, pace) + self.bench.client_rtt / 2;
-            return future.schedule(answered, Step::Answered(client));
+            return calendar.schedule(answered, Step::Answered(client));
         }
         if member == LEADER {
-            return self.at_leader(now, client, future);
+            return self.at_leader(now, client, calendar);
         }
         let sent = if operation == Operation::Put {
             self.machines.handle(member, now, pace.without_copies())
@@ -219,10 +219,10 @@ impl Running {
             let etcd = &self.etcd;
             self.machines.ask(member, LEADER, (now, pace), |_, _| rtt / 2, |asked| etcd.confirm(asked, LEADER, &site))
         };
-        future.schedule(sent + rtt / 2, Step::AtLeader(client));
+        calendar.schedule(sent + rtt / 2, Step::AtLeader(client));
     }
 
-    fn at_leader(&mut self, now: SimTime, client: u32, future: &mut Calendar<Step>) {
+    fn at_leader(&mut self, now: SimTime, client: u32, calendar: &mut Calendar<Step>) {
         let (member, rtt) = (self.member(client), self.bench.member_rtt);
         let delay = |_: MemberId, _: MemberId| rtt / 2;
         let pace = self.pace(client);
@@ -240,10 +240,10 @@ impl Running {
             self.machines.read(member, LEADER, (now, pace), delay, |asked| etcd.confirm(asked, LEADER, &site))
         };
         let answered = done.expect("a quorum").answered.max(now) + self.bench.client_rtt / 2;
-        future.schedule(answered, Step::Answered(client));
+        calendar.schedule(answered, Step::Answered(client));
     }
 
-    fn answered(&mut self, now: SimTime, client: u32, future: &mut Calendar<Step>) {
+    fn answered(&mut self, now: SimTime, client: u32, calendar: &mut Calendar<Step>) {
         self.answered += 1;
         let (from, to) = self.bench.counted;
         if self.answered == from {
@@ -255,7 +255,7 @@ impl Running {
         self.number[client as usize] += 1;
         if self.answered < to {
             let again = self.client.serve(now, self.bench.client_cpu);
-            future.schedule(again, Step::Begins(client));
+            calendar.schedule(again, Step::Begins(client));
         }
     }
 }
@@ -263,15 +263,15 @@ impl Running {
 impl Model for Running {
     type Event = Step;
 
-    fn handle(&mut self, now: SimTime, step: Step, future: &mut Calendar<Step>) {
+    fn handle(&mut self, now: SimTime, step: Step, calendar: &mut Calendar<Step>) {
         match step {
             Step::Begins(client) => {
                 self.sent[client as usize] = now;
-                future.schedule(now + self.bench.client_rtt / 2, Step::AtMember(client));
+                calendar.schedule(now + self.bench.client_rtt / 2, Step::AtMember(client));
             }
-            Step::AtMember(client) => self.at_member(now, client, future),
-            Step::AtLeader(client) => self.at_leader(now, client, future),
-            Step::Answered(client) => self.answered(now, client, future),
+            Step::AtMember(client) => self.at_member(now, client, calendar),
+            Step::AtLeader(client) => self.at_leader(now, client, calendar),
+            Step::Answered(client) => self.answered(now, client, calendar),
         }
     }
 }

@@ -6,8 +6,8 @@ use crate::sources;
 use crate::story::{Story, story, verb};
 use crate::table::{Allowed, Evidence, calibration, check};
 use sim_eks::Parameters;
-use sim_eks::api_op::{Aim, Caller, Work};
-use sim_eks::ids::{DeploymentId, NodeId, PodId};
+use sim_eks::api_op::{ApiOp, Caller, Work};
+use sim_eks::ids::{NodeId, PodId, WorkloadId};
 use sim_eks::internal::Cores;
 use sim_eks::plan::{AutoscalerBounds, WorkloadCall, WorkloadClient};
 use sim_kernel::{Purpose, RunKey, SimDuration};
@@ -19,7 +19,7 @@ const KIB: u64 = 1024;
 
 /// The mean CPU time that an idle API server spends for a request: on its way, on waking up for it, and on the change that
 /// comes back from etcd.
-fn cpu_ms(aim: Aim, objects: u64, bytes: u64) -> f64 {
+fn cpu_ms(aim: ApiOp, objects: u64, bytes: u64) -> f64 {
     let parameters = Parameters::default();
     let key = RunKey::new(1, 0);
     let one = |number| {
@@ -32,21 +32,21 @@ fn cpu_ms(aim: Aim, objects: u64, bytes: u64) -> f64 {
 
 #[test]
 fn m1_a_request_costs_an_idle_api_server_what_was_measured() {
-    let (create, update, patch) = (Aim::SubmitPod(0), Aim::RenewLease(NodeId(0)), Aim::Apply(0));
+    let (create, update, patch) = (ApiOp::SubmitPod(0), ApiOp::RenewLease(NodeId(0)), ApiOp::Apply(0));
     let rows = [
         ("POST, 1 KiB", create, 1, KIB, 1.10),
-        ("GET, 1 KiB", Aim::Get(0), 1, KIB, 0.67),
-        ("GET from the watch cache, 1 KiB", Aim::ReadMetrics(DeploymentId(0)), 1, KIB, 0.60),
+        ("GET, 1 KiB", ApiOp::Get(0), 1, KIB, 0.67),
+        ("GET from the watch cache, 1 KiB", ApiOp::ReadMetrics(WorkloadId(0)), 1, KIB, 0.60),
         ("PUT, 1 KiB", update, 1, KIB, 1.30),
         ("PATCH, 1 KiB", patch, 1, KIB, 1.60),
-        ("DELETE, 1 KiB", Aim::ForceDeletePod(PodId(0)), 1, KIB, 1.33),
+        ("DELETE, 1 KiB", ApiOp::ForceDeletePod(PodId(0)), 1, KIB, 1.33),
         ("PUT of a lease, 0.6 kB", update, 1, 600, 1.17),
         ("POST, 100 KiB", create, 1, 100 * KIB, 4.60),
-        ("GET, 100 KiB", Aim::Get(0), 1, 100 * KIB, 1.07),
+        ("GET, 100 KiB", ApiOp::Get(0), 1, 100 * KIB, 1.07),
         ("PUT, 100 KiB", update, 1, 100 * KIB, 4.73),
         ("PATCH, 100 KiB", patch, 1, 100 * KIB, 7.40),
-        ("LIST of 10, 1 KiB each", Aim::List(0), 10, KIB, 0.70),
-        ("LIST of 1,000, 1 KiB each", Aim::List(0), 1_000, KIB, 8.0),
+        ("LIST of 10, 1 KiB each", ApiOp::List(0), 10, KIB, 0.70),
+        ("LIST of 1,000, 1 KiB each", ApiOp::List(0), 1_000, KIB, 8.0),
     ];
     check(&rows.map(|(what, aim, objects, bytes, published)| {
         REQUESTS.row(format!("CPU ms, {what}"), published, cpu_ms(aim, objects, bytes), Allowed::Share(0.25))

@@ -4,7 +4,7 @@
 //! cancelled, its write is on its way through etcd. Its place is free when all have ended.
 
 use super::flow_control::Seat;
-use crate::api_op::{Aim, Caller, Level, Outcome, Verb, Work};
+use crate::api_op::{ApiOp, Caller, Level, Outcome, Verb, Work};
 use crate::cause::Cause;
 use crate::engine::clients::connections::NONE;
 use crate::ids::{ApiServerId, MemberId, RequestRef};
@@ -72,7 +72,7 @@ pub struct Request {
     /// Who sent it.
     pub caller: Caller,
     /// What it is for.
-    pub aim: Aim,
+    pub aim: ApiOp,
     /// Entity of its random draws: its client.
     pub entity: u64,
     /// Ordinal of its random draws: which of its client's requests it is.
@@ -168,16 +168,16 @@ impl Requests {
     pub fn add(
         &mut self,
         caller: Caller,
-        aim: Aim,
+        op: ApiOp,
         (entity, ordinal): (u64, u64),
         connection: u32,
         now: SimTime,
     ) -> u32 {
-        let asks = if aim.verb_kind() == Verb::Delete { Work::QuorumRead } else { aim.work() };
+        let asks = if op.verb_kind() == Verb::Delete { Work::QuorumRead } else { op.work() };
         let fresh = |generation| Request {
             generation,
             caller,
-            aim,
+            aim: op,
             entity,
             ordinal,
             begun: now,
@@ -270,7 +270,7 @@ mod tests {
     fn one_request() -> (Requests, RequestRef) {
         let mut requests = Requests::default();
         let node = NodeId(0);
-        let slot = requests.add(Caller::Kubelet(node), Aim::RenewLease(node), (0, 1), 0, SimTime::ZERO);
+        let slot = requests.add(Caller::Kubelet(node), ApiOp::RenewLease(node), (0, 1), 0, SimTime::ZERO);
         let life = requests.life(slot);
         (requests, life)
     }
@@ -302,7 +302,7 @@ mod tests {
     fn a_delete_reads_its_object_first() {
         let mut requests = Requests::default();
         let node = NodeId(0);
-        let slot = requests.add(Caller::Kubelet(node), Aim::DeleteNode(node), (0, 1), 0, SimTime::ZERO);
-        assert_eq!((requests.at(slot).asks, Aim::DeleteNode(node).work()), (Work::QuorumRead, Work::Write));
+        let slot = requests.add(Caller::Kubelet(node), ApiOp::DeleteNode(node), (0, 1), 0, SimTime::ZERO);
+        assert_eq!((requests.at(slot).asks, ApiOp::DeleteNode(node).work()), (Work::QuorumRead, Work::Write));
     }
 }

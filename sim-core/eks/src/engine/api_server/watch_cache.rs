@@ -81,8 +81,8 @@ impl WatchCache {
 }
 
 impl Window {
-    fn adapts(&mut self, now: SimTime, least: usize, most: usize, aim: SimDuration) {
-        let young = |at: usize| self.changes.get(at).is_none_or(|change| now.saturating_since(*change) < aim);
+    fn adapts(&mut self, now: SimTime, least: usize, most: usize, op: SimDuration) {
+        let young = |at: usize| self.changes.get(at).is_none_or(|change| now.saturating_since(*change) < op);
         if young(0) {
             self.capacity = (self.capacity * 2).min(most);
         } else if !young(self.changes.len() - self.capacity / 4) {

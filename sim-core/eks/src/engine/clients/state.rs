@@ -1,12 +1,12 @@
 //! The clients of the API but for the components of the control plane, and their patience.
 
-use crate::api_op::{Aim, Caller};
+use crate::api_op::{ApiOp, Caller};
 use crate::engine::clients::exec_streams::Streams;
 use crate::engine::clients::external::External;
 use crate::engine::clients::runaway::Runaway;
 use crate::engine::clients::submitter::Submitter;
 use crate::engine::clients::workload::{Process, Worker};
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::kubelet::client::Kubelet;
 use crate::engine::network::vpc::{SiteId, Vpc};
 use crate::engine::network::zones::{Origin, Place};
@@ -39,7 +39,7 @@ pub(crate) struct Clients {
 
 impl Clients {
     /// The external clients; kubelets and workloads come with their nodes and pods.
-    pub fn new(plan: &Plan, externals: Vec<External>, future: &mut Future) -> Self {
+    pub fn new(plan: &Plan, externals: Vec<External>, calendar: &mut Calendar) -> Self {
         Clients {
             kubelets: Vec::new(),
             externals,
@@ -48,7 +48,7 @@ impl Clients {
             processes: Vec::new(),
             processes_on: Vec::new(),
             workers: Vec::new(),
-            lanes: Lanes::new(plan, future),
+            lanes: Lanes::new(plan, calendar),
             retry_after: SimDuration::ZERO,
         }
     }
@@ -77,12 +77,12 @@ pub(crate) struct Patience {
 }
 
 impl Lanes {
-    fn new(plan: &Plan, future: &mut Future) -> Self {
+    fn new(plan: &Plan, calendar: &mut Calendar) -> Self {
         let parameters = &plan.parameters;
         let most = parameters.api_server.request_timeout;
         let mut patience = |whole: SimDuration, is_clients| Patience {
-            lane: future.lane(whole),
-            in_queue: future.lane(whole.min(most).scaled(parameters.flow_control.queue_wait_share)),
+            lane: calendar.lane(whole),
+            in_queue: calendar.lane(whole.min(most).scaled(parameters.flow_control.queue_wait_share)),
             is_clients,
         };
         Lanes {
@@ -96,13 +96,15 @@ impl Lanes {
     }
 
     /// The patience with a request; `kubectl` has none of its own.
-    pub(crate) fn patience(&self, caller: Caller, aim: Aim) -> Patience {
-        match (caller, aim) {
-            (Caller::Kubelet(_), Aim::RenewLease(_) | Aim::ReportStatus(_) | Aim::RegisterNode(_)) => self.heartbeat,
+    pub(crate) fn patience(&self, caller: Caller, op: ApiOp) -> Patience {
+        match (caller, op) {
+            (Caller::Kubelet(_), ApiOp::RenewLease(_) | ApiOp::ReportStatus(_) | ApiOp::RegisterNode(_)) => {
+                self.heartbeat
+            }
             (Caller::Kubelet(_), _) => self.kubelet,
             (
                 Caller::Component(..),
-                Aim::RenewLeadership(..) | Aim::ReadLeadership(..) | Aim::AcquireLeadership(..),
+                ApiOp::RenewLeadership(..) | ApiOp::ReadLeadership(..) | ApiOp::AcquireLeadership(..),
             ) => self.leadership,
             (Caller::Component(..), _) => self.controllers,
             (Caller::External(_) | Caller::Workload(_), _) => self.servers,

@@ -8,7 +8,7 @@ use crate::cause::Cause;
 use crate::engine::cluster::Watcher;
 use crate::engine::cluster::pod::{Object, Owner, Pod, PodChange};
 use crate::engine::event::steps::PodStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::recovery::Wait;
 use crate::engine::network::pod_link::PodLink;
 use crate::engine::scheduler::framework::PodKey;
@@ -27,33 +27,33 @@ impl World {
         pod: PodId,
         change: PodChange,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         // Measures, the Deployment's count of who serves, webhooks, CoreDNS.
         self.change_pod(now, pod, |pod| pod.becomes(change));
         self.pod_is_counted(now, pod, change);
         self.update_quota_usage(now, pod, change);
         // Scheduler, autoscalers, drains: the room that it takes or waits for.
-        self.room_changes(now, pod, change, future);
+        self.room_changes(now, pod, change, calendar);
         // Its address, images, memory and volume.
-        self.belongings_change(now, pod, change, future);
+        self.belongings_change(now, pod, change, calendar);
         // EndpointSlices, for all who send traffic to pods.
-        self.endpoint_changes(now, pod, change, future);
+        self.endpoint_changes(now, pod, change, calendar);
         // ReplicaSet, StatefulSet, DaemonSet, Job, or the client that submitted it: they may replace it.
-        self.owner_hears(now, pod, change, cause, future);
+        self.owner_hears(now, pod, change, cause, calendar);
         if matches!(change, PodChange::Gone(_)) {
             // After the owner, which names the cause that the volume takes over.
-            self.volume_is_released(now, pod, future);
+            self.volume_is_released(now, pod, calendar);
         }
-        self.kubelet_hears_of_pod(now, pod, change, future);
+        self.kubelet_hears_of_pod(now, pod, change, calendar);
         // The pods that the scheduler has found no room for.
-        self.room_may_appear(now, pod, change, future);
+        self.room_may_appear(now, pod, change, calendar);
     }
 
     /// What the API holds of a pod's readiness may change, by a report or because the pod ends.
-    pub(crate) fn readiness_changes(&mut self, now: SimTime, pod: PodId, reported: bool, future: &mut Future) {
+    pub(crate) fn readiness_changes(&mut self, now: SimTime, pod: PodId, reported: bool, calendar: &mut Calendar) {
         if let Some(ready) = self.cluster.pods[pod.index()].new_readiness(reported) {
-            self.pod_changes(now, pod, PodChange::Readiness(ready), None, future);
+            self.pod_changes(now, pod, PodChange::Readiness(ready), None, calendar);
         }
     }
 
@@ -75,7 +75,7 @@ impl World {
         let after = state.standing();
         self.observe_pod(now, pod);
         let state = &self.cluster.pods[pod.index()];
-        let timeouts = (self.plan.parameters.connection.syn_retry, self.plan.parameters.app_client.connect_timeout);
+        let timeouts = (self.model.parameters.connection.syn_retry, self.model.parameters.app_client.connect_timeout);
         let unconnected = if state.is_daemon() { 0.0 } else { link.failing_connections(timeouts) };
         self.cluster.probe.link_changes(now, pod, (zone, after), unconnected);
         if before == after {
@@ -108,7 +108,7 @@ impl World {
 
     /// Every Deployment serves in full again.
     pub(crate) fn note_whole(&mut self, now: SimTime, cause: Cause) {
-        self.probes.timeline.record(now, Weight::Outcome, cause, EventKind::WorkloadWhole, (), || {
+        self.metrics.timeline.record(now, Weight::Outcome, cause, EventKind::WorkloadWhole, (), || {
             "all workloads have their desired replicas available again".to_owned()
         });
     }
@@ -149,33 +149,33 @@ impl World {
         }
     }
 
-    fn room_changes(&mut self, now: SimTime, pod: PodId, change: PodChange, future: &mut Future) {
+    fn room_changes(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let (node, key) = (state.node, PodKey::of(state));
         match (change, node) {
-            (PodChange::Bound(node), _) => self.node_gains_pod(now, pod, node, future),
+            (PodChange::Bound(node), _) => self.node_gains_pod(now, pod, node, calendar),
             (PodChange::Readiness(true), _) => self.pod_without_room_ends(now, pod, true),
             (PodChange::Deleted, Some(node)) => self.cluster.placement.terminate(key, node),
             (PodChange::Finished, Some(node)) => {
                 self.cluster.placement.terminate(key, node);
                 self.free_room(now, pod, node);
             }
-            (PodChange::Gone(was), _) => self.room_is_left(now, pod, was, future),
+            (PodChange::Gone(was), _) => self.room_is_left(now, pod, was, calendar),
             _ => {}
         }
     }
 
-    fn node_gains_pod(&mut self, now: SimTime, pod: PodId, node: NodeId, future: &mut Future) {
+    fn node_gains_pod(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         self.cluster.nodes[node.index()].binds(pod);
-        self.evict_for_taints(now, node, future);
+        self.evict_for_taints(now, node, calendar);
         if self.cluster.nodes[node.index()].is_deleted() {
             self.cluster.pod_gc.is_deleted(node);
         }
     }
 
     /// A pod is gone: it leaves its node, or whatever was reserved for it.
-    fn room_is_left(&mut self, now: SimTime, pod: PodId, was: Object, future: &mut Future) {
-        self.micro_vm_may_lose(now, pod, future);
+    fn room_is_left(&mut self, now: SimTime, pod: PodId, was: Object, calendar: &mut Calendar) {
+        self.micro_vm_may_lose(now, pod, calendar);
         if was == Object::Pending {
             self.give_up_node(now, pod);
             self.denominate(pod);
@@ -191,21 +191,21 @@ impl World {
             self.free_room(now, pod, node);
         }
         self.cluster.nodes[node.index()].loses(pod);
-        self.node_may_be_empty(now, node, future);
+        self.node_may_be_empty(now, node, calendar);
     }
 
-    fn belongings_change(&mut self, now: SimTime, pod: PodId, change: PodChange, future: &mut Future) {
+    fn belongings_change(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
         match change {
-            PodChange::Bound(_) => self.volume_may_move(now, pod, future),
-            PodChange::Started => self.memory_is_taken(now, pod, future),
+            PodChange::Bound(_) => self.volume_may_move(now, pod, calendar),
+            PodChange::Started => self.memory_is_taken(now, pod, calendar),
             PodChange::Runs => {
-                self.memory_is_taken(now, pod, future);
-                self.network_may_come(now, pod, future);
+                self.memory_is_taken(now, pod, calendar);
+                self.network_may_come(now, pod, calendar);
             }
-            PodChange::Stopped => self.pod_returns_address(now, pod, future),
-            PodChange::Finished => self.release_volume_of_finished(now, pod, future),
+            PodChange::Stopped => self.pod_returns_address(now, pod, calendar),
+            PodChange::Finished => self.release_volume_of_finished(now, pod, calendar),
             PodChange::Gone(_) => {
-                self.pod_returns_address(now, pod, future);
+                self.pod_returns_address(now, pod, calendar);
                 self.start_needs_no_more(pod);
                 self.cluster.memory.forgets(pod);
             }
@@ -214,56 +214,56 @@ impl World {
     }
 
     /// A pod that ends is not ready any more.
-    fn endpoint_changes(&mut self, now: SimTime, pod: PodId, change: PodChange, future: &mut Future) {
+    fn endpoint_changes(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
         match change {
             PodChange::Readiness(_) if self.cluster.pods[pod.index()].is_served() => {
-                self.service_changes(now, pod, future);
+                self.service_changes(now, pod, calendar);
             }
             PodChange::Deleted | PodChange::Finished | PodChange::Gone(_) => {
-                self.readiness_changes(now, pod, false, future);
+                self.readiness_changes(now, pod, false, calendar);
             }
             _ => {}
         }
     }
 
-    fn owner_hears(&mut self, now: SimTime, pod: PodId, change: PodChange, cause: Cause, future: &mut Future) {
+    fn owner_hears(&mut self, now: SimTime, pod: PodId, change: PodChange, cause: Cause, calendar: &mut Calendar) {
         match (self.cluster.pods[pod.index()].owner(), change) {
-            (Owner::Set, _) => self.replica_changes(now, pod, change, cause, future),
+            (Owner::Set, _) => self.replica_changes(now, pod, change, cause, calendar),
             (Owner::DaemonSet(_), PodChange::Readiness(ready)) => {
-                self.daemon_readiness_changes(now, pod, ready, future)
+                self.daemon_readiness_changes(now, pod, ready, calendar)
             }
-            (Owner::DaemonSet(node), PodChange::Gone(_)) => self.daemon_is_gone(now, pod, node, future),
-            (Owner::Job | Owner::Nobody(_), PodChange::Runs) => self.work_begins(now, pod, future),
-            (Owner::Job, PodChange::Finished) => self.job_pod_has_ended(now, pod, future),
-            (Owner::Job, PodChange::Deleted | PodChange::Gone(_)) => self.job_pod_is_lost(now, pod, future),
-            (Owner::Nobody(_), PodChange::Finished) => self.pod_watch_tells(now, pod, PodStep::FinishSeen, future),
+            (Owner::DaemonSet(node), PodChange::Gone(_)) => self.daemon_is_gone(now, pod, node, calendar),
+            (Owner::Job | Owner::Nobody(_), PodChange::Runs) => self.work_begins(now, pod, calendar),
+            (Owner::Job, PodChange::Finished) => self.job_pod_has_ended(now, pod, calendar),
+            (Owner::Job, PodChange::Deleted | PodChange::Gone(_)) => self.job_pod_is_lost(now, pod, calendar),
+            (Owner::Nobody(_), PodChange::Finished) => self.pod_watch_tells(now, pod, PodStep::FinishSeen, calendar),
             _ => {}
         }
     }
 
     /// A kubelet does the next thing at once when it has changed the pod itself. Of the API's changes it hears if its connection
     /// lives; it lists its pods later otherwise.
-    fn kubelet_hears_of_pod(&mut self, now: SimTime, pod: PodId, change: PodChange, future: &mut Future) {
+    fn kubelet_hears_of_pod(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
         let step = match change {
             PodChange::Started | PodChange::Runs | PodChange::Stopped => {
-                return self.kubelet_turns_to(now, pod, future);
+                return self.kubelet_turns_to(now, pod, calendar);
             }
             PodChange::Bound(_) => PodStep::Seen,
             PodChange::Deleted => PodStep::DeletionSeen,
             _ => return,
         };
         if self.cluster.pods[pod.index()].node.is_some_and(|node| self.kubelet_hears(node)) {
-            self.pod_watch_tells(now, pod, step, future);
+            self.pod_watch_tells(now, pod, step, calendar);
         }
     }
 
     /// A client's watch tells it of a pod's change.
-    fn pod_watch_tells(&mut self, now: SimTime, pod: PodId, step: PodStep, future: &mut Future) {
+    fn pod_watch_tells(&mut self, now: SimTime, pod: PodId, step: PodStep, calendar: &mut Calendar) {
         let heard = now + self.watch_delay(Watcher::Pod(pod));
-        future.schedule(heard, Event::Pod(pod, self.cluster.pods[pod.index()].life(), step));
+        calendar.schedule(heard, Event::Pod(pod, self.cluster.pods[pod.index()].life(), step));
     }
 
-    fn room_may_appear(&mut self, now: SimTime, pod: PodId, change: PodChange, future: &mut Future) {
+    fn room_may_appear(&mut self, now: SimTime, pod: PodId, change: PodChange, calendar: &mut Calendar) {
         let leaves_room = match change {
             PodChange::Finished => true,
             PodChange::Gone(was) => was != Object::Finished,
@@ -271,8 +271,8 @@ impl World {
         };
         let node = self.cluster.pods[pod.index()].node.filter(|_| leaves_room);
         match node {
-            Some(node) if self.cluster.placement.is_open(node) => self.room_appears(now, future),
-            Some(_) => self.topology_changes(now, future),
+            Some(node) if self.cluster.placement.is_open(node) => self.room_appears(now, calendar),
+            Some(_) => self.topology_changes(now, calendar),
             None => {}
         }
     }

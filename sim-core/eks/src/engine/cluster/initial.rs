@@ -11,7 +11,7 @@ use crate::engine::controllers::daemon_set::DaemonSet;
 use crate::engine::controllers::volumes::Volumes;
 use crate::engine::node_autoscaling::autoscaler::Demand;
 use crate::engine::scheduler::preemption::{Amounts, covers};
-use crate::ids::{DeploymentId, GroupId, NodeId, PodId};
+use crate::ids::{GroupId, NodeId, PodId, WorkloadId};
 use crate::model::Model;
 use crate::objects;
 use crate::plan::ZoneId;
@@ -30,7 +30,7 @@ impl ClusterState {
     /// Creates the nodes and pods. Nodes that cannot reach the API server have not joined.
     pub(super) fn fill(&mut self, model: &Model, key: RunKey, joins: impl Joins) {
         self.volumes = Volumes::of_model(model);
-        for workload in (0..model.deployments.len() as u32).map(DeploymentId) {
+        for workload in (0..model.deployments.len() as u32).map(WorkloadId) {
             if self.volumes.is_shared_by(workload) {
                 self.fargate.refuse(workload);
             }
@@ -150,7 +150,7 @@ impl ClusterState {
             let workload = index.find(&observed.workload).filter(|workload| *workload < placed.len());
             let node = observed.node.as_deref().and_then(|name| nodes.get(name).copied());
             let (Some(workload), Some(node)) = (workload, node) else { continue };
-            let id = DeploymentId(workload as u32);
+            let id = WorkloadId(workload as u32);
             let free = self.placement.free_on(node);
             let free = std::array::from_fn(|kind| free[kind] + daemon_requests[node.index()][kind]);
             let is_desired =
@@ -164,7 +164,7 @@ impl ClusterState {
         placed
     }
 
-    fn is_free_ordinal(&self, workload: DeploymentId, observed: &objects::Pod) -> bool {
+    fn is_free_ordinal(&self, workload: WorkloadId, observed: &objects::Pod) -> bool {
         let (Some(set), Some(ordinal)) = (self.stateful_index(workload), observed.ordinal) else { return true };
         let set = &self.stateful_sets[set];
         ordinal < self.deployments[workload.index()].wanted()
@@ -189,12 +189,12 @@ impl ClusterState {
     ///
     /// A running cluster has found room for its pods, so those that are hard to place go first: by priority, then those with
     /// the fewest possible nodes, then the large ones. The order is random otherwise.
-    fn placement_order(&self, model: &Model, key: RunKey, observed: &[u32]) -> Vec<(DeploymentId, u32, Draw)> {
+    fn placement_order(&self, model: &Model, key: RunKey, observed: &[u32]) -> Vec<(WorkloadId, u32, Draw)> {
         let capacities = (0..self.node_count()).map(|node| self.placement.capacity_of(NodeId(node)));
         let largest = capacities.fold([0; 2], |most, node| [most[0].max(node[0]), most[1].max(node[1])]);
         let (mut order, replicas) = (Vec::new(), model.replicas_within_quotas());
         for (index, observed) in observed.iter().enumerate() {
-            let workload = DeploymentId(index as u32);
+            let workload = WorkloadId(index as u32);
             let pods = replicas[index].saturating_sub(*observed);
             if pods == 0 {
                 continue;
@@ -211,7 +211,7 @@ impl ClusterState {
         order.into_iter().map(|(_, workload)| workload).collect()
     }
 
-    fn add_pods_of(&mut self, model: &Model, workload: DeploymentId, pods: u32, ties: &mut Draw, joins: &impl Joins) {
+    fn add_pods_of(&mut self, model: &Model, workload: WorkloadId, pods: u32, ties: &mut Draw, joins: &impl Joins) {
         let needs = self.placement.needs_of(workload);
         let is_on_fargate = self.fargate.profile_of(workload).is_some();
         let is_pinned = self.volumes.has_known_zone(workload);
@@ -236,7 +236,7 @@ impl ClusterState {
         }
     }
 
-    fn find_initial_node(&mut self, pod: PodId, workload: DeploymentId, ties: &mut Draw) -> Option<NodeId> {
+    fn find_initial_node(&mut self, pod: PodId, workload: WorkloadId, ties: &mut Draw) -> Option<NodeId> {
         let key = self.placement.newest_pod(workload);
         let volume = self.volumes.of(pod).map(|id| self.volumes.at(id));
         // Pods that share a ReadWriteOnce volume can only run on its node.
@@ -247,7 +247,7 @@ impl ClusterState {
     }
 
     /// Tells a workload's controller of its next pod, and returns the pod's id and number.
-    fn create_initial_pod(&mut self, model: &Model, workload: DeploymentId, ordinal: Option<u32>) -> (PodId, u32) {
+    fn create_initial_pod(&mut self, model: &Model, workload: WorkloadId, ordinal: Option<u32>) -> (PodId, u32) {
         let pod = PodId(self.pods.len() as u32);
         let set = self.deployments[workload.index()].set(0);
         self.replica_sets[set.index()].gains_a_pod();
@@ -265,7 +265,7 @@ impl ClusterState {
     }
 
     /// Adds a pod that is Ready on a node, or Pending.
-    fn start_initial_pod(&mut self, pod: PodId, workload: DeploymentId, number: u32, node: Option<NodeId>) {
+    fn start_initial_pod(&mut self, pod: PodId, workload: WorkloadId, number: u32, node: Option<NodeId>) {
         let profile = self.fargate.profile_of(workload);
         let Some(node) = node else {
             return self.pods.push(Pod::new(workload, number, None).on_fargate(profile));
@@ -280,7 +280,7 @@ impl ClusterState {
     }
 
     /// Binds a pod to a node, which has its images.
-    fn bind_initial_pod(&mut self, pod: PodId, workload: DeploymentId, node: NodeId) {
+    fn bind_initial_pod(&mut self, pod: PodId, workload: WorkloadId, node: NodeId) {
         self.placement.take(workload, node);
         self.nodes[node.index()].binds(pod);
         for &image in self.images.needed_by(workload) {

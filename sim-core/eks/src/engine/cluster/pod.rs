@@ -3,7 +3,7 @@
 //! Left out: readiness that comes and goes by itself, and restarts of containers but for those that the kernel has killed.
 
 use crate::cause::Cause;
-use crate::ids::{DeploymentId, NodeId};
+use crate::ids::{NodeId, WorkloadId};
 use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
 
@@ -149,7 +149,7 @@ pub struct Way {
 #[derive(Clone, Debug)]
 pub struct Pod {
     /// Whose it is.
-    pub deployment: DeploymentId,
+    pub deployment: WorkloadId,
     /// Where it is bound, or assumed by the scheduler to be bound soon.
     pub node: Option<NodeId>,
     /// Why it was created.
@@ -206,17 +206,17 @@ pub struct Pod {
 
 impl Pod {
     /// A pod that no controller owns, from a row of a trace.
-    pub fn bare(shape: DeploymentId, row: u32, now: SimTime, cause: Cause) -> Self {
+    pub fn bare(shape: WorkloadId, row: u32, now: SimTime, cause: Cause) -> Self {
         Pod { owner: Owner::Nobody(row), created: now, ..Pod::new(shape, row, cause) }
     }
 
     /// The `number`th pod of a DaemonSet, for a node.
-    pub fn of_daemon_set(set: DeploymentId, number: u32, node: NodeId, cause: Cause) -> Self {
+    pub fn of_daemon_set(set: WorkloadId, number: u32, node: NodeId, cause: Cause) -> Self {
         Pod { owner: Owner::DaemonSet(node), ..Pod::new(set, number, cause) }
     }
 
     /// The `number`th pod of a Job.
-    pub fn of_job(job: DeploymentId, number: u32, cause: Cause) -> Self {
+    pub fn of_job(job: WorkloadId, number: u32, cause: Cause) -> Self {
         Pod { owner: Owner::Job, ..Pod::new(job, number, cause) }
     }
 
@@ -260,7 +260,7 @@ impl Pod {
     }
 
     /// A new pod without a node, the `number`th of its Deployment.
-    pub fn new(deployment: DeploymentId, number: u32, cause: Cause) -> Self {
+    pub fn new(deployment: WorkloadId, number: u32, cause: Cause) -> Self {
         Pod {
             deployment,
             number,
@@ -297,13 +297,13 @@ impl Pod {
     }
 
     /// A pod that runs on a node and is listed.
-    pub fn running(deployment: DeploymentId, number: u32, node: NodeId) -> Self {
+    pub fn running(deployment: WorkloadId, number: u32, node: NodeId) -> Self {
         Pod { listed: true, ..Pod::new(deployment, number, None).runs_from_the_start(node) }
     }
 
     /// What stands for a pod that is over.
     pub fn over() -> Self {
-        Pod { object: Object::Gone, ..Pod::new(DeploymentId(u32::MAX), 0, None) }
+        Pod { object: Object::Gone, ..Pod::new(WorkloadId(u32::MAX), 0, None) }
     }
 
     /// Whether any kube-proxy sends traffic to it.
@@ -482,7 +482,7 @@ mod tests {
 
     #[test]
     fn a_pod_serves_while_it_answers_and_is_listed() {
-        let mut pod = Pod::running(DeploymentId(0), 1, NodeId(0));
+        let mut pod = Pod::running(WorkloadId(0), 1, NodeId(0));
         let serves = Standing { listed: true, serving: true, answers: true, is_client: true, ..Standing::default() };
         assert_eq!(pod.standing(), serves);
         pod.dies_with_its_node();
@@ -497,7 +497,7 @@ mod tests {
     fn a_zone_that_hears_nothing_keeps_its_rules() {
         let [a, b] = [ZoneId(0), ZoneId(1)];
         let deaf = ZoneSet::default().with(a);
-        let mut pod = Pod::running(DeploymentId(0), 1, NodeId(0));
+        let mut pod = Pod::running(WorkloadId(0), 1, NodeId(0));
         pod.becomes(PodChange::Readiness(false));
         pod.is_propagated(deaf);
         let listed = |pod: &Pod| [a, b].map(|zone| pod.standing().is_listed_in(zone));
@@ -513,7 +513,7 @@ mod tests {
 
     #[test]
     fn a_pod_is_pending_until_its_containers_are_said_to_have_started() {
-        let mut pod = Pod::new(DeploymentId(0), 1, None);
+        let mut pod = Pod::new(WorkloadId(0), 1, None);
         assert!(pod.standing().pending);
         pod.is_bound(NodeId(0));
         pod.starts();
@@ -523,7 +523,7 @@ mod tests {
 
     #[test]
     fn a_terminating_pod_is_not_ready_whatever_its_kubelet_says() {
-        let mut pod = Pod::running(DeploymentId(0), 1, NodeId(0));
+        let mut pod = Pod::running(WorkloadId(0), 1, NodeId(0));
         pod.is_deleted();
         assert_eq!(pod.new_readiness(true), Some(false));
         assert!(!pod.is_active());

@@ -2,7 +2,7 @@
 //! not those that ever did. A fork shares the table with its original, and copies only the parts in which pods change.
 
 use super::pod::{Object, Pod};
-use crate::ids::{DeploymentId, PodId};
+use crate::ids::{PodId, WorkloadId};
 use std::ops::{Index, IndexMut};
 use std::sync::Arc;
 
@@ -73,12 +73,12 @@ impl Pods {
     }
 
     /// A pod's object goes.
-    pub fn loses_object(&mut self, workload: DeploymentId) {
+    pub fn loses_object(&mut self, workload: WorkloadId) {
         self.objects[workload.index()] -= 1;
     }
 
     /// Pod objects of a workload.
-    pub fn objects_of(&self, workload: DeploymentId) -> u64 {
+    pub fn objects_of(&self, workload: WorkloadId) -> u64 {
         self.objects.get(workload.index()).copied().unwrap_or(0).into()
     }
 
@@ -141,12 +141,12 @@ impl IndexMut<usize> for Pods {
 mod tests {
     use super::*;
     use crate::engine::cluster::pod::{PodChange, ZoneSet};
-    use crate::ids::{DeploymentId, NodeId};
+    use crate::ids::{NodeId, WorkloadId};
 
     #[test]
     fn a_fork_copies_only_the_part_in_which_a_pod_changes() {
         let mut pods = Pods::default();
-        (0..=PART as u32).for_each(|number| pods.push(Pod::new(DeploymentId(0), number, None)));
+        (0..=PART as u32).for_each(|number| pods.push(Pod::new(WorkloadId(0), number, None)));
         let mut fork = pods.clone();
         fork[3].reports = true;
         assert!(fork[3].reports && !pods[3].reports);
@@ -157,17 +157,17 @@ mod tests {
     #[test]
     fn places_are_used_again_and_ids_are_not() {
         let mut pods = Pods::default();
-        pods.push(Pod::running(DeploymentId(0), 1, NodeId(4)));
-        pods.push(Pod::new(DeploymentId(0), 2, None));
+        pods.push(Pod::running(WorkloadId(0), 1, NodeId(4)));
+        pods.push(Pod::new(WorkloadId(0), 2, None));
         pods[0].is_gone();
         pods.free_if_over(PodId(0));
         assert_eq!(pods[0].node, Some(NodeId(4)), "services still list it");
         pods[0].becomes(PodChange::Readiness(false));
         pods[0].is_propagated(ZoneSet::default());
         pods.free_if_over(PodId(0));
-        pods.push(Pod::new(DeploymentId(1), 1, None));
+        pods.push(Pod::new(WorkloadId(1), 1, None));
         assert_eq!((pods.len(), pods.peak()), (3, 2));
-        assert_eq!(pods[2].deployment, DeploymentId(1));
+        assert_eq!(pods[2].deployment, WorkloadId(1));
         assert_eq!((pods[0].object(), pods[0].node), (Object::Gone, None));
         pods[0].node = Some(NodeId(1));
         pods[0].reports = false;

@@ -3,7 +3,7 @@
 //! A budget's status is computed when it is needed, so it never lags behind the pods as the disruption controller's does.
 
 use super::disruption_budget::desired_healthy;
-use crate::ids::DeploymentId;
+use crate::ids::WorkloadId;
 use crate::model::Model;
 use crate::objects::{PodDisruptionBudget, PodSelector};
 use crate::plan::{Amount, DisruptionBudget};
@@ -53,7 +53,7 @@ struct Status {
 #[derive(Debug)]
 struct Budget {
     object: PodDisruptionBudget,
-    workloads: Vec<DeploymentId>,
+    workloads: Vec<WorkloadId>,
 }
 
 /// All budgets, with their selectors compiled.
@@ -72,14 +72,14 @@ impl Budgets {
             for &workload in &selected {
                 all.by_workload[workload].push(BudgetId(all.budgets.len() as u32));
             }
-            let workloads = selected.into_iter().map(|workload| DeploymentId(workload as u32)).collect();
+            let workloads = selected.into_iter().map(|workload| WorkloadId(workload as u32)).collect();
             all.budgets.push(Budget { object, workloads });
         }
         all
     }
 
     /// The budgets that select a workload's pods.
-    pub(crate) fn of(&self, workload: DeploymentId) -> &[BudgetId] {
+    pub(crate) fn of(&self, workload: WorkloadId) -> &[BudgetId] {
         self.by_workload.get(workload.index()).map_or(&[], Vec::as_slice)
     }
 
@@ -88,7 +88,7 @@ impl Budgets {
     }
 
     /// The `disruptionsAllowed` of a budget.
-    pub(crate) fn disruptions_allowed(&self, budget: BudgetId, counts: impl Fn(DeploymentId) -> WorkloadCounts) -> u32 {
+    pub(crate) fn disruptions_allowed(&self, budget: BudgetId, counts: impl Fn(WorkloadId) -> WorkloadCounts) -> u32 {
         self.status(budget, counts).disruptions_allowed
     }
 
@@ -96,9 +96,9 @@ impl Budgets {
     /// `pkg/registry/core/pod/storage/eviction.go`.
     pub(crate) fn refusal(
         &self,
-        workload: DeploymentId,
+        workload: WorkloadId,
         is_ready: bool,
-        counts: impl Fn(DeploymentId) -> WorkloadCounts,
+        counts: impl Fn(WorkloadId) -> WorkloadCounts,
     ) -> Option<Refusal> {
         let budget = match *self.of(workload) {
             [] => return None,
@@ -119,7 +119,7 @@ impl Budgets {
     }
 
     /// Follows `getExpectedPodCount` and `updatePdbStatus` in `pkg/controller/disruption/disruption.go`.
-    fn status(&self, budget: BudgetId, counts: impl Fn(DeploymentId) -> WorkloadCounts) -> Status {
+    fn status(&self, budget: BudgetId, counts: impl Fn(WorkloadId) -> WorkloadCounts) -> Status {
         let budget = &self.budgets[budget.0 as usize];
         let (mut pods, mut healthy, mut scale) = (0, 0, Some(0));
         // Upstream finds the controllers through the pods, so one without any pod adds nothing.
@@ -161,7 +161,7 @@ impl Model {
     /// names of the PodDisruptionBudgets that select it: one that allows no disruption, or several that overlap.
     pub fn never_evictable_workloads(&self) -> Vec<(usize, Vec<String>)> {
         let budgets = Budgets::new(self);
-        let healthy = |id: DeploymentId| {
+        let healthy = |id: WorkloadId| {
             let (pods, scale) = match self.deployments.get(id.index()) {
                 Some(workload) => match &workload.control.job {
                     Some(job) => (job.parallelism, Scale::Unsupported),
@@ -172,7 +172,7 @@ impl Model {
             };
             WorkloadCounts { pods, healthy: pods, scale }
         };
-        let ids = (0..self.deployments.len() as u32).map(DeploymentId);
+        let ids = (0..self.deployments.len() as u32).map(WorkloadId);
         let blocked = ids.filter(|id| healthy(*id).pods > 0 && budgets.refusal(*id, true, healthy).is_some());
         let names = |id| budgets.of(id).iter().map(|budget| budgets.name(*budget).to_owned()).collect();
         blocked.map(|id| (id.index(), names(id))).collect()

@@ -1,6 +1,6 @@
 //! The CronJobs of a run: the Jobs that each has created, and the scheduled time that it has not acted on yet.
 
-use crate::ids::DeploymentId;
+use crate::ids::WorkloadId;
 use crate::model::Model;
 use crate::objects::CronJob;
 use std::collections::BTreeMap;
@@ -10,16 +10,16 @@ use std::collections::BTreeMap;
 pub(crate) struct CronJobState {
     pub(crate) spec: CronJob,
     /// The Job that it created last.
-    pub(crate) latest: Option<DeploymentId>,
+    pub(crate) latest: Option<WorkloadId>,
     /// The Job of the most recent scheduled time, until it is created. Earlier ones are skipped (`mostRecentScheduleTime`).
-    pub(crate) due: Option<DeploymentId>,
+    pub(crate) due: Option<WorkloadId>,
 }
 
 /// All CronJobs.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CronJobs {
     pub(crate) all: Vec<CronJobState>,
-    by_job: BTreeMap<DeploymentId, usize>,
+    by_job: BTreeMap<WorkloadId, usize>,
 }
 
 impl CronJobs {
@@ -32,13 +32,13 @@ impl CronJobs {
                 cron_jobs.all.push(CronJobState { spec: spec.clone(), latest: None, due: None });
                 cron_jobs.all.len() - 1
             });
-            cron_jobs.by_job.insert(DeploymentId(index as u32), owner);
+            cron_jobs.by_job.insert(WorkloadId(index as u32), owner);
         }
         cron_jobs
     }
 
     /// The index of the CronJob that creates a Job.
-    pub(crate) fn owner_of(&self, job: DeploymentId) -> Option<usize> {
+    pub(crate) fn owner_of(&self, job: WorkloadId) -> Option<usize> {
         self.by_job.get(&job).copied()
     }
 }

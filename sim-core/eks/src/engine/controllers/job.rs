@@ -8,7 +8,7 @@
 //! Left out: indexed Jobs, success and failure policies, active deadlines.
 
 use crate::cause::Cause;
-use crate::ids::{DeploymentId, PodId};
+use crate::ids::{PodId, WorkloadId};
 use crate::plan::Job as Planned;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::BTreeSet;
@@ -55,7 +55,7 @@ type Status = (u32, u32, u32);
 #[derive(Clone, Debug)]
 pub struct Job {
     /// Its place among the workloads.
-    pub deployment: DeploymentId,
+    pub deployment: WorkloadId,
     /// Why it last lost a pod.
     pub story: Cause,
     /// When it was created. A CronJob may create it later than planned.
@@ -82,7 +82,7 @@ pub struct Job {
 
 impl Job {
     /// A Job that is not created yet.
-    pub fn new(deployment: DeploymentId, planned: &Planned) -> Self {
+    pub fn new(deployment: WorkloadId, planned: &Planned) -> Self {
         Job {
             deployment,
             story: None,
@@ -258,7 +258,7 @@ mod tests {
             ttl: None,
             created: SimTime::ZERO,
         };
-        let mut job = Job::new(DeploymentId(0), &planned);
+        let mut job = Job::new(WorkloadId(0), &planned);
         assert_eq!(job.sync(at(0), BACKOFF), Action::Nothing, "it is not created yet");
         job.begins();
         job

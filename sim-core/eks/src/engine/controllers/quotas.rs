@@ -3,7 +3,7 @@
 //! Follows `CheckRequest` in `k8s.io/apiserver/pkg/admission/plugin/resourcequota/controller.go` and the pod evaluator in
 //! `pkg/quota/v1/evaluator/core/pods.go`. The pods of a trace count against no quota.
 
-use crate::ids::{DeploymentId, PodId};
+use crate::ids::{PodId, WorkloadId};
 use crate::model::Model;
 use crate::objects::{Container, QUOTA_SYNC_PERIOD, QuotaResource, QuotaScope};
 use sim_kernel::SimTime;
@@ -27,7 +27,7 @@ struct Limit {
     resource: QuotaResource,
     hard: u64,
     /// What one pod of each workload in scope uses; `None` if a container does not specify it.
-    usage: BTreeMap<DeploymentId, Option<u64>>,
+    usage: BTreeMap<WorkloadId, Option<u64>>,
 }
 
 /// All quotas of a run.
@@ -35,7 +35,7 @@ struct Limit {
 pub(crate) struct Quotas {
     limits: Arc<[Limit]>,
     /// Pods whose objects exist but are not charged from a certain time on.
-    released: BTreeMap<(DeploymentId, PodId), SimTime>,
+    released: BTreeMap<(WorkloadId, PodId), SimTime>,
 }
 
 impl Quotas {
@@ -48,7 +48,7 @@ impl Quotas {
                 .filter(|workload| quota.scopes.iter().all(|scope| is_in_scope(model, *workload, scope)))
                 .collect();
             for (&resource, &hard) in &quota.hard {
-                let usage = in_scope.iter().map(|at| (DeploymentId(*at as u32), pod_usage(model, *at, resource)));
+                let usage = in_scope.iter().map(|at| (WorkloadId(*at as u32), pod_usage(model, *at, resource)));
                 limits.push(Limit { quota: index, resource, hard, usage: usage.collect() });
             }
         }
@@ -56,7 +56,7 @@ impl Quotas {
     }
 
     /// Whether any quota counts the pods of a workload.
-    pub(crate) fn covers(&self, workload: DeploymentId) -> bool {
+    pub(crate) fn covers(&self, workload: WorkloadId) -> bool {
         self.limits.iter().any(|limit| limit.usage.contains_key(&workload))
     }
 
@@ -64,10 +64,10 @@ impl Quotas {
     pub(crate) fn refusal(
         &self,
         now: SimTime,
-        workload: DeploymentId,
-        objects: impl Fn(DeploymentId) -> u64,
+        workload: WorkloadId,
+        objects: impl Fn(WorkloadId) -> u64,
     ) -> Option<QuotaRefusal> {
-        let charged = |id: DeploymentId| {
+        let charged = |id: WorkloadId| {
             let released = self.released.range((id, PodId(0))..=(id, PodId(u32::MAX)));
             objects(id).saturating_sub(released.filter(|(_, from)| **from <= now).count() as u64)
         };
@@ -78,24 +78,24 @@ impl Quotas {
     }
 
     /// A pod has succeeded or failed, and is no longer charged.
-    pub(crate) fn on_pod_finished(&mut self, now: SimTime, workload: DeploymentId, pod: PodId) {
+    pub(crate) fn on_pod_finished(&mut self, now: SimTime, workload: WorkloadId, pod: PodId) {
         self.released.insert((workload, pod), now);
     }
 
     /// A pod is terminating. If its kubelet never confirms, it is charged until the controller's first full
     /// recalculation after its grace period (`QuotaV1Pod`).
-    pub(crate) fn on_pod_deleted(&mut self, grace_ends: SimTime, workload: DeploymentId, pod: PodId) {
+    pub(crate) fn on_pod_deleted(&mut self, grace_ends: SimTime, workload: WorkloadId, pod: PodId) {
         let periods = grace_ends.saturating_since(SimTime::ZERO).as_nanos() / QUOTA_SYNC_PERIOD.as_nanos() + 1;
         self.released.entry((workload, pod)).or_insert(SimTime::ZERO + QUOTA_SYNC_PERIOD * periods);
     }
 
-    pub(crate) fn on_pod_gone(&mut self, workload: DeploymentId, pod: PodId) {
+    pub(crate) fn on_pod_gone(&mut self, workload: WorkloadId, pod: PodId) {
         self.released.remove(&(workload, pod));
     }
 }
 
 impl Limit {
-    fn refusal(&self, workload: DeploymentId, used: impl FnOnce() -> u64) -> Option<QuotaRefusal> {
+    fn refusal(&self, workload: WorkloadId, used: impl FnOnce() -> u64) -> Option<QuotaRefusal> {
         let requested = *self.usage.get(&workload)?;
         // A pod that uses none of a resource passes even where the quota is already exceeded.
         let is_refused = requested.is_none_or(|amount| amount > 0 && used().saturating_add(amount) > self.hard);
@@ -195,12 +195,12 @@ impl Model {
         let quotas = Quotas::new(self);
         let mut admitted: Vec<_> = self.deployments.iter().map(|workload| (workload.replicas, None)).collect();
         let daemon_usage = |limit: &Limit| {
-            let daemons = limit.usage.range(DeploymentId(self.deployments.len() as u32)..);
+            let daemons = limit.usage.range(WorkloadId(self.deployments.len() as u32)..);
             daemons.map(|(_, each)| each.unwrap_or(0) * u64::from(self.cluster.nodes())).sum()
         };
         let mut used: Vec<u64> = quotas.limits.iter().map(daemon_usage).collect();
-        let mut waiting: Vec<DeploymentId> =
-            (0..admitted.len() as u32).map(DeploymentId).filter(|id| quotas.covers(*id)).collect();
+        let mut waiting: Vec<WorkloadId> =
+            (0..admitted.len() as u32).map(WorkloadId).filter(|id| quotas.covers(*id)).collect();
         waiting.sort_by_key(|id| self.workload_full_name(id.index()));
         waiting.iter().for_each(|id| admitted[id.index()].0 = 0);
         while !waiting.is_empty() {

@@ -8,7 +8,7 @@
 //! The pods of a StatefulSet are counted, created in batches and told of here too; which ones it creates and deletes is
 //! decided in [`crate::engine::controllers::stateful_set`].
 
-use crate::ids::{DeploymentId, PodId};
+use crate::ids::{PodId, WorkloadId};
 
 /// What a ReplicaSet does when it looks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,7 +34,7 @@ pub struct Status {
 #[derive(Clone, Debug)]
 pub struct ReplicaSet {
     /// The Deployment that it belongs to.
-    pub deployment: DeploymentId,
+    pub deployment: WorkloadId,
     /// Which template of the Deployment its pods have.
     pub revision: u32,
     /// Whether it is a StatefulSet.
@@ -64,7 +64,7 @@ pub struct ReplicaSet {
 
 impl ReplicaSet {
     /// A ReplicaSet without pods.
-    pub fn new(deployment: DeploymentId, revision: u32, wanted: u32) -> Self {
+    pub fn new(deployment: WorkloadId, revision: u32, wanted: u32) -> Self {
         let none = Status::default();
         let (seen, told, has) = (none, none, none);
         let (is_stateful, terminating, left, batch, in_flight, failed) = (false, 0, 0, 0, 0, false);
@@ -247,7 +247,7 @@ mod tests {
 
     #[test]
     fn batches_double_up_to_the_burst() {
-        let mut set = ReplicaSet::new(DeploymentId(0), 0, 1000);
+        let mut set = ReplicaSet::new(WorkloadId(0), 0, 1000);
         assert_eq!(batches(&mut set, 500), [1, 2, 4, 8, 16, 32, 64, 128, 245]);
         set.want(6);
         assert_eq!(batches(&mut set, 500), [1, 2, 3]);
@@ -255,7 +255,7 @@ mod tests {
 
     #[test]
     fn a_failure_ends_the_batches() {
-        let mut set = ReplicaSet::new(DeploymentId(0), 0, 100);
+        let mut set = ReplicaSet::new(WorkloadId(0), 0, 100);
         set.look(500);
         let first = set.next_batch();
         set.sends(first);
@@ -268,7 +268,7 @@ mod tests {
 
     #[test]
     fn pods_too_many_are_deleted_and_the_status_is_told_once() {
-        let mut set = ReplicaSet::new(DeploymentId(0), 0, 1);
+        let mut set = ReplicaSet::new(WorkloadId(0), 0, 1);
         (0..3).for_each(|_| set.gains_a_pod());
         set.readiness_changes(true);
         assert_eq!(set.look(500), Reconciliation::Delete(2));

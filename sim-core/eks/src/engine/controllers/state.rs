@@ -5,7 +5,7 @@ use crate::engine::controllers::budgets::Budgets;
 use crate::engine::controllers::cron_job::CronJobs;
 use crate::engine::controllers::quotas::Quotas;
 use crate::engine::controllers::taint_eviction::TaintEviction;
-use crate::ids::DeploymentId;
+use crate::ids::WorkloadId;
 use crate::model::Model;
 use crate::objects::Rollout;
 use crate::plan::Amount;
@@ -23,9 +23,9 @@ pub(crate) struct Controllers {
     /// By workload.
     pub(crate) rollouts: Arc<[Rollout]>,
     /// The Argo Rollouts that are being updated.
-    pub(crate) progress: BTreeMap<DeploymentId, Progress>,
+    pub(crate) progress: BTreeMap<WorkloadId, Progress>,
     /// The revision that each Argo Rollout has promoted last.
-    pub(crate) stable_revisions: BTreeMap<DeploymentId, u32>,
+    pub(crate) stable_revisions: BTreeMap<WorkloadId, u32>,
     /// By controller and key: the next delayed sync, and the generation of the leader that asked for it.
     pub(crate) delayed_syncs: BTreeMap<(usize, u32), (SimTime, u32)>,
 }
@@ -44,11 +44,11 @@ impl Controllers {
         }
     }
 
-    pub(crate) fn stable_revision(&self, workload: DeploymentId) -> u32 {
+    pub(crate) fn stable_revision(&self, workload: WorkloadId) -> u32 {
         self.stable_revisions.get(&workload).copied().unwrap_or(0)
     }
 
-    pub(crate) fn rollout(&self, workload: DeploymentId) -> &Rollout {
+    pub(crate) fn rollout(&self, workload: WorkloadId) -> &Rollout {
         &self.rollouts[workload.index()]
     }
 }

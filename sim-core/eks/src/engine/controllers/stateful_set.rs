@@ -11,7 +11,7 @@
 //! Left out: the `maxUnavailable` of a rolling update.
 
 use crate::cause::Cause;
-use crate::ids::{DeploymentId, PodId};
+use crate::ids::{PodId, WorkloadId};
 use crate::objects::{Rollout, UpdateStrategy};
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
@@ -57,7 +57,7 @@ pub struct Loss {
 #[derive(Clone, Debug)]
 pub struct StatefulSet {
     /// Whose pods they are.
-    pub deployment: DeploymentId,
+    pub deployment: WorkloadId,
     is_parallel: bool,
     wanted: u32,
     /// By ordinal: the pod whose object exists.
@@ -74,7 +74,7 @@ pub struct StatefulSet {
 
 impl StatefulSet {
     /// A StatefulSet without pods.
-    pub fn new(deployment: DeploymentId, wanted: u32, is_parallel: bool) -> Self {
+    pub fn new(deployment: WorkloadId, wanted: u32, is_parallel: bool) -> Self {
         let (places, ordinals, losses) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
         StatefulSet {
             deployment,
@@ -247,7 +247,7 @@ mod tests {
 
     /// With pods 0, 1, ... for the first ordinals.
     fn with_pods(pods: u32, wanted: u32, is_parallel: bool) -> StatefulSet {
-        let mut set = StatefulSet::new(DeploymentId(0), wanted, is_parallel);
+        let mut set = StatefulSet::new(WorkloadId(0), wanted, is_parallel);
         (0..pods).for_each(|ordinal| set.gains(ordinal, PodId(ordinal)));
         set
     }

@@ -3,7 +3,7 @@
 
 use crate::cause::Cause;
 use crate::engine::scheduler::framework::is_tolerated;
-use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::model::Model;
 use crate::plan::{Taint, TaintEffect, Toleration};
 use sim_kernel::{SimDuration, SimTime};
@@ -87,14 +87,14 @@ impl TaintEviction {
     }
 
     /// How long a workload's pods stay on a node with these taints; `None` if they are never evicted.
-    pub(crate) fn tolerated_for(&self, workload: DeploymentId, taints: &[Taint]) -> Option<SimDuration> {
+    pub(crate) fn tolerated_for(&self, workload: WorkloadId, taints: &[Taint]) -> Option<SimDuration> {
         tolerated_for(&self.tolerations[workload.index()], taints)
     }
 
     /// The shortest and longest time for which any workload tolerates a built-in taint, among those with a time limit.
     pub(crate) fn toleration_range(&self, key: &str) -> Option<(SimDuration, SimDuration)> {
         let taints = [built_in_taint(key)];
-        let workloads = (0..self.tolerations.len() as u32).map(DeploymentId);
+        let workloads = (0..self.tolerations.len() as u32).map(WorkloadId);
         let durations = workloads.filter_map(|workload| self.tolerated_for(workload, &taints));
         durations.clone().min().zip(durations.max())
     }

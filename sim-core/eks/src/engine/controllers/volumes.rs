@@ -13,7 +13,7 @@
 mod claims;
 
 use crate::cause::Cause;
-use crate::ids::{DeploymentId, NodeId, PodId, VolumeId};
+use crate::ids::{NodeId, PodId, VolumeId, WorkloadId};
 use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::{BTreeMap, BTreeSet};
@@ -59,7 +59,7 @@ pub struct Host {
 #[derive(Clone, Debug)]
 pub struct Volume {
     /// The workload whose pods claim it; of several, the first.
-    pub deployment: DeploymentId,
+    pub deployment: WorkloadId,
     /// The ordinal of its pod.
     pub ordinal: u32,
     /// The newest pod that claims it, if there is one.
@@ -93,7 +93,7 @@ pub struct Volume {
 }
 
 impl Volume {
-    fn new(deployment: DeploymentId, ordinal: u32) -> Self {
+    fn new(deployment: WorkloadId, ordinal: u32) -> Self {
         Volume {
             deployment,
             ordinal,
@@ -187,9 +187,9 @@ impl Volume {
 pub struct Volumes {
     table: Vec<Volume>,
     of_pods: BTreeMap<PodId, VolumeId>,
-    of_claims: BTreeMap<(DeploymentId, u32), VolumeId>,
+    of_claims: BTreeMap<(WorkloadId, u32), VolumeId>,
     /// The volume that all pods of a workload share.
-    of_workloads: BTreeMap<DeploymentId, VolumeId>,
+    of_workloads: BTreeMap<WorkloadId, VolumeId>,
     /// What kubelets have begun or ceased to use and have not told yet.
     untold: BTreeSet<(NodeId, VolumeId)>,
 }
@@ -221,20 +221,20 @@ impl Volumes {
     }
 
     /// The pod of an ordinal comes, and claims the volume that its predecessors had, or a new one.
-    pub fn is_claimed(&mut self, deployment: DeploymentId, ordinal: u32, pod: PodId) -> VolumeId {
+    pub fn is_claimed(&mut self, deployment: WorkloadId, ordinal: u32, pod: PodId) -> VolumeId {
         let id = self.of_ordinal(deployment, ordinal);
         self.add_pod(id, pod);
         id
     }
 
     /// A new pod claims the volume that the pods of its workload share, if they have one and it has none of its own.
-    pub(crate) fn claim_shared(&mut self, workload: DeploymentId, pod: PodId) {
+    pub(crate) fn claim_shared(&mut self, workload: WorkloadId, pod: PodId) {
         if let Some(id) = self.of_workloads.get(&workload).copied().filter(|_| self.of(pod).is_none()) {
             self.add_pod(id, pod);
         }
     }
 
-    fn of_ordinal(&mut self, deployment: DeploymentId, ordinal: u32) -> VolumeId {
+    fn of_ordinal(&mut self, deployment: WorkloadId, ordinal: u32) -> VolumeId {
         *self.of_claims.entry((deployment, ordinal)).or_insert_with(|| {
             self.table.push(Volume::new(deployment, ordinal));
             VolumeId(self.table.len() as u32 - 1)
@@ -327,7 +327,7 @@ mod tests {
 
     fn used() -> (Volumes, VolumeId) {
         let mut volumes = Volumes::default();
-        let id = volumes.is_claimed(DeploymentId(0), 0, PodId(5));
+        let id = volumes.is_claimed(WorkloadId(0), 0, PodId(5));
         volumes.at_mut(id).is_used_from_the_start(NodeId(1), ZoneId(0));
         (volumes, id)
     }
@@ -376,16 +376,16 @@ mod tests {
         let (mut volumes, id) = used();
         assert_eq!(volumes.is_released(PodId(5)), Some(id));
         assert_eq!((volumes.of(PodId(5)), volumes.at(id).pod), (None, None));
-        assert_eq!(volumes.is_claimed(DeploymentId(0), 0, PodId(8)), id);
+        assert_eq!(volumes.is_claimed(WorkloadId(0), 0, PodId(8)), id);
         assert_eq!(volumes.zone_of(PodId(8)), Some(ZoneId(0)));
-        assert_ne!(volumes.is_claimed(DeploymentId(0), 1, PodId(9)), id);
+        assert_ne!(volumes.is_claimed(WorkloadId(0), 1, PodId(9)), id);
         assert_eq!(volumes.zone_of(PodId(9)), None, "it is bound where its pod is placed first");
     }
 
     #[test]
     fn a_volume_is_attached_once_it_exists_and_mounted_once_its_node_says_so_twice() {
         let mut volumes = Volumes::default();
-        let id = volumes.is_claimed(DeploymentId(0), 0, PodId(5));
+        let id = volumes.is_claimed(WorkloadId(0), 0, PodId(5));
         let attach = |volumes: &mut Volumes| volumes.at_mut(id).reconcile(at(0), Some(NodeId(1)), |_| READY, PATIENCE);
         assert_eq!(attach(&mut volumes), Reconciliation::Content);
         volumes.at_mut(id).exists = true;

@@ -4,9 +4,9 @@
 //! zone fault | dependency fault | timer -> the dependency advances -> timeline, outages, traffic -> next timer
 //! ```
 
-use crate::cause::{Cause, FactId};
+use crate::cause::{Cause, TimelineEventId};
 use crate::engine::dependencies::failover::{ClientWait, Transition, ZoneState};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::dependencies::DependencyResults;
 use crate::engine::network::zones::Zones;
 use crate::engine::world::World;
@@ -17,36 +17,36 @@ use sim_kernel::SimTime;
 
 impl World {
     /// A fault has begun or ended: each dependency takes the state that the zones and its own faults add up to.
-    pub(crate) fn dependencies_follow_faults(&mut self, now: SimTime, cause: Cause, future: &mut Future) {
+    pub(crate) fn dependencies_follow_faults(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
         if self.dependencies.is_empty() {
             return;
         }
         // An instance can reset its old connections only once the stream knows that its zone is back.
         self.traffic_follows_surroundings(now);
         for index in 0..self.dependencies.len() {
-            let (spec, zones) = (&self.plan.objects.dependencies[index], &self.zones);
+            let (spec, zones) = (&self.model.objects.dependencies[index], &self.zones);
             let (tracked, outage) = (&mut self.dependencies[index], self.faults.dependency_outage(&spec.name));
             if outage.is_some() && !tracked.state.is_held_down {
                 tracked.latest = outage.flatten().or(cause);
             }
             tracked.state.is_held_down = outage.is_some();
             tracked.state.observe(now, spec, self.key, |zone| zone_state(zones, zone));
-            self.advance_dependency(now, index, future);
+            self.advance_dependency(now, index, calendar);
         }
     }
 
     /// The fault `dependency.failover`.
-    pub(crate) fn dependency_fails_over(&mut self, now: SimTime, name: &str, cause: Cause, future: &mut Future) {
-        let all = &self.plan.objects.dependencies;
+    pub(crate) fn dependency_fails_over(&mut self, now: SimTime, name: &str, cause: Cause, calendar: &mut Calendar) {
+        let all = &self.model.objects.dependencies;
         let Some(index) = all.iter().position(|spec| spec.name == name) else { return };
         self.dependencies[index].latest = cause;
         self.dependencies[index].state.fail_primary(now, &all[index], self.key);
-        self.advance_dependency(now, index, future);
+        self.advance_dependency(now, index, calendar);
     }
 
     /// The latest timeline event of the dependency that a server of the traffic stands for.
     pub(crate) fn latest_of_dependency(&self, server: usize) -> Cause {
-        self.dependencies.get(server.checked_sub(self.plan.traffic.servers.len())?)?.latest
+        self.dependencies.get(server.checked_sub(self.model.traffic.servers.len())?)?.latest
     }
 
     pub(crate) fn dependency_results(&self, end: SimTime) -> DependencyResults {
@@ -56,20 +56,20 @@ impl World {
                 open.kept_dead_connections = tracked.state.client_wait() == Some(ClientWait::DeadConnections);
             }
             let record = DependencyRecord {
-                name: self.plan.objects.dependencies[index].name.clone(),
-                server: self.plan.traffic.servers.len() + index,
+                name: self.model.objects.dependencies[index].name.clone(),
+                server: self.model.traffic.servers.len() + index,
                 zone: self.instance_zone_name(index, 0),
                 outages,
             };
             (record, tracked.failovers)
         });
-        DependencyResults::of(records.collect(), SimTime::ZERO + self.plan.warm_up, end)
+        DependencyResults::of(records.collect(), SimTime::ZERO + self.model.warm_up, end)
     }
 
     /// Carries out what is due. A timer that is no longer needed changes nothing.
     #[cold]
-    pub(crate) fn advance_dependency(&mut self, now: SimTime, index: usize, future: &mut Future) {
-        let plan = self.plan.clone();
+    pub(crate) fn advance_dependency(&mut self, now: SimTime, index: usize, calendar: &mut Calendar) {
+        let plan = self.model.clone();
         let spec = &plan.objects.dependencies[index];
         let primary = self.dependencies[index].state.primary;
         for transition in self.dependencies[index].state.advance(now, spec, self.key) {
@@ -79,7 +79,7 @@ impl World {
         let tracked = &mut self.dependencies[index];
         if let Some(at) = tracked.state.next_timer(now, spec).filter(|at| tracked.timer != Some(*at)) {
             tracked.timer = Some(at);
-            future.schedule(at, Event::Dependency(index as u32));
+            calendar.schedule(at, Event::Dependency(index as u32));
         }
     }
 
@@ -90,7 +90,7 @@ impl World {
         }
         let promoted =
             if let Transition::Promoted(to) = transition { self.instance_zone_name(index, to) } else { None };
-        let (name, tracked) = (&self.plan.objects.dependencies[index].name, &mut self.dependencies[index]);
+        let (name, tracked) = (&self.model.objects.dependencies[index].name, &mut self.dependencies[index]);
         let Some(outage) = tracked.outages.last_mut() else { return };
         let (kind, weight, text) = match transition {
             Transition::Lost => {
@@ -118,8 +118,8 @@ impl World {
                 (EventKind::DependencyUsable, Weight::Outcome, format!("clients can use {name} again"))
             }
         };
-        tracked.latest = self.probes.timeline.record(now, weight, tracked.latest, kind, index as u64, || text);
-        outage.events.extend(tracked.latest.map(FactId::index));
+        tracked.latest = self.metrics.timeline.record(now, weight, tracked.latest, kind, index as u64, || text);
+        outage.events.extend(tracked.latest.map(TimelineEventId::index));
     }
 
     /// Begins an outage, unless clients have not recovered from the last one yet.
@@ -143,7 +143,7 @@ impl World {
 
     fn instance_zone_name(&self, index: usize, instance: usize) -> Option<String> {
         let zone = self.dependencies[index].state.instances[instance].zone.as_ref()?;
-        Some(zone.name(&self.plan.cluster).to_owned())
+        Some(zone.name(&self.model.cluster).to_owned())
     }
 }
 

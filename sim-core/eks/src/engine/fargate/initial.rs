@@ -4,7 +4,7 @@ use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Launch, Node};
 use crate::engine::controllers::daemon_set::DaemonSet;
 use crate::engine::network::vpc_cni::AddressPool;
-use crate::ids::{DeploymentId, GroupId, NodeId, PodId};
+use crate::ids::{GroupId, NodeId, PodId, WorkloadId};
 use crate::plan::{Plan, ZoneId};
 use sim_kernel::SimTime;
 
@@ -16,7 +16,7 @@ impl ClusterState {
     }
 
     /// A micro-VM comes into being for a pod of a workload.
-    pub(crate) fn add_micro_vm(&mut self, node: Node, pod: PodId, workload: DeploymentId) -> NodeId {
+    pub(crate) fn add_micro_vm(&mut self, node: Node, pod: PodId, workload: WorkloadId) -> NodeId {
         let profile = node.group.index() - self.groups.len();
         let id = NodeId(self.node_count());
         let size = self.fargate.size_of(workload).expect("Fargate has a size for what it launches");
@@ -34,7 +34,7 @@ impl ClusterState {
         &mut self,
         plan: &Plan,
         pod: PodId,
-        workload: DeploymentId,
+        workload: WorkloadId,
         joins: &impl Fn(usize, ZoneId) -> bool,
     ) -> Option<NodeId> {
         let (profile, size) = (self.fargate.profile_of(workload)?, self.fargate.size_of(workload)?);

@@ -5,7 +5,7 @@
 
 use crate::engine::conservation::Balance;
 use crate::engine::fargate::size::fargate_size;
-use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::measures::{count, measure, time};
 use crate::parameters::FargateParameters;
 use crate::plan::{Plan, ZoneId};
@@ -136,7 +136,7 @@ impl Fargate {
     }
 
     /// The profile that a new pod of a workload gets: the first of those that select it and are there.
-    pub fn profile_of(&self, workload: DeploymentId) -> Option<usize> {
+    pub fn profile_of(&self, workload: WorkloadId) -> Option<usize> {
         self.wish_of(workload)?.profiles.iter().copied().find(|profile| self.active[*profile])
     }
 
@@ -152,18 +152,18 @@ impl Fargate {
     }
 
     /// The size of the micro-VMs for a workload's pods.
-    pub fn size_of(&self, workload: DeploymentId) -> Option<Resources> {
+    pub fn size_of(&self, workload: WorkloadId) -> Option<Resources> {
         self.wish_of(workload)?.size
     }
 
     /// Refuses the pods of a workload because they claim an EBS volume, which Fargate cannot mount.
-    pub(crate) fn refuse(&mut self, workload: DeploymentId) {
+    pub(crate) fn refuse(&mut self, workload: WorkloadId) {
         if let Some(Some(wish)) = self.wishes.get_mut(workload.index()) {
             wish.size = None;
         }
     }
 
-    fn wish_of(&self, workload: DeploymentId) -> Option<&Wish> {
+    fn wish_of(&self, workload: WorkloadId) -> Option<&Wish> {
         self.wishes.get(workload.index())?.as_ref()
     }
 
@@ -240,7 +240,7 @@ impl Fargate {
     ///
     /// # Panics
     /// If there is none as large.
-    pub fn launches(&mut self, node: NodeId, pod: PodId, workload: DeploymentId, (profile, zone): (usize, ZoneId)) {
+    pub fn launches(&mut self, node: NodeId, pod: PodId, workload: WorkloadId, (profile, zone): (usize, ZoneId)) {
         let size = self.size_of(workload).expect("Fargate has the size");
         self.in_zone(profile, zone).running += 1;
         self.used += size.milli_cpu;
@@ -329,7 +329,7 @@ mod tests {
     use super::*;
     use crate::parameters::Parameters;
 
-    const POD: DeploymentId = DeploymentId(0);
+    const POD: WorkloadId = WorkloadId(0);
 
     /// Micro-VMs of half a vCPU in three zones, at most ten of them.
     fn fargate() -> Fargate {
@@ -412,8 +412,8 @@ mod tests {
     #[test]
     fn pods_that_no_profile_selects_are_none_of_its() {
         let fargate = fargate();
-        assert_eq!((fargate.profile_of(POD), fargate.profile_of(DeploymentId(1))), (Some(0), None));
-        assert_eq!(fargate.profile_of(DeploymentId(7)), None, "a DaemonSet");
+        assert_eq!((fargate.profile_of(POD), fargate.profile_of(WorkloadId(1))), (Some(0), None));
+        assert_eq!(fargate.profile_of(WorkloadId(7)), None, "a DaemonSet");
         let mut fargate = fargate.begins_without_profiles();
         assert_eq!(fargate.profile_of(POD), None);
         fargate.gets_profile(0);

@@ -24,20 +24,20 @@ pub(crate) mod timeline;
 use crate::cause::Cause;
 use crate::engine::cluster::pod::Object;
 use crate::engine::event::steps::Part;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::state::ActiveFault;
 use crate::engine::network::zones::Impairment;
 use crate::engine::world::World;
 use crate::fault::Effect::*;
 use crate::fault::{Effect, Fault, Target};
-use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::ids::{NodeId, PodId, WorkloadId};
 pub(crate) use aws::AwsCall;
 pub(crate) use network::impaired;
 use sim_kernel::SimTime;
 
 impl World {
     /// Begins the fault of a step. It ends when planned, even if it begins late.
-    pub(crate) fn begin_fault(&mut self, now: SimTime, step: u32, planned: &Fault, future: &mut Future) {
+    pub(crate) fn begin_fault(&mut self, now: SimTime, step: u32, planned: &Fault, calendar: &mut Calendar) {
         let until = planned.duration.map(|duration| self.faults.step(step).start + duration);
         let mut fault = ActiveFault::new(step, planned, now, until);
         let selected = self.select_targets(&mut fault);
@@ -50,94 +50,94 @@ impl World {
         }
         if let Some(until) = until {
             self.expect_step(until, step);
-            future.schedule(until, Event::StepEnds);
+            calendar.schedule(until, Event::StepEnds);
         }
         if planned.lasts() {
             self.faults.activate(fault.clone());
         }
-        self.aws_may_notice(now, &fault, true, future);
-        self.apply_effect(now, &fault, future);
+        self.aws_may_notice(now, &fault, true, calendar);
+        self.apply_effect(now, &fault, calendar);
         if planned.lasts() {
-            self.pods_follow_fault(now, &fault, future);
+            self.pods_follow_fault(now, &fault, calendar);
         }
-        self.dependencies_follow_faults(now, fault.cause, future);
+        self.dependencies_follow_faults(now, fault.cause, calendar);
     }
 
     /// Ends the faults whose time is over.
-    pub(crate) fn end_faults(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn end_faults(&mut self, now: SimTime, calendar: &mut Calendar) {
         while let Some(fault) = self.faults.take_expired(now) {
             let cause = self.record_end(now, &fault);
-            self.aws_may_notice(now, &fault, false, future);
-            self.revert_effect(now, &fault, cause, future);
-            self.pods_follow_fault(now, &fault, future);
-            self.dependencies_follow_faults(now, cause, future);
+            self.aws_may_notice(now, &fault, false, calendar);
+            self.revert_effect(now, &fault, cause, calendar);
+            self.pods_follow_fault(now, &fault, calendar);
+            self.dependencies_follow_faults(now, cause, calendar);
             self.traffic_follows_surroundings(now);
         }
     }
 
-    fn apply_effect(&mut self, now: SimTime, fault: &ActiveFault, future: &mut Future) {
+    fn apply_effect(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         let (step, cause) = (fault.step, fault.cause);
         match (&fault.target, &fault.effect) {
-            (&Target::Zone(zone), Stop) => self.zone_loses_power(now, zone, cause, future),
-            (&Target::Zone(zone), Partition) => self.zone_cut_off(now, zone, true, cause, future),
-            (&Target::Zone(zone), PartitionFromZones) => self.zone_cut_off(now, zone, false, cause, future),
+            (&Target::Zone(zone), Stop) => self.zone_loses_power(now, zone, cause, calendar),
+            (&Target::Zone(zone), Partition) => self.zone_cut_off(now, zone, true, cause, calendar),
+            (&Target::Zone(zone), PartitionFromZones) => self.zone_cut_off(now, zone, false, cause, calendar),
             (&Target::Zone(zone), ImpairBorder { latency, loss }) => {
                 self.zones.impair(Impairment { index: step, zone, latency: latency.clone(), loss: *loss });
             }
             (&Target::Zone(zone), ShiftEndpoint) => {
-                self.shift_zone(now, zone, true, future);
+                self.shift_zone(now, zone, true, calendar);
                 if self.api.nlb.shifted() != Some(zone) {
                     self.faults.discard(step); // refused, as another zone is shifted
                 }
             }
-            (&Target::Zone(zone), ShiftCluster) => self.shift_cluster(now, step, zone, future),
-            (&Target::Zone(zone), OutOfService) => self.put_out_of_service(now, step, zone, true, future),
+            (&Target::Zone(zone), ShiftCluster) => self.shift_cluster(now, step, zone, calendar),
+            (&Target::Zone(zone), OutOfService) => self.put_out_of_service(now, step, zone, true, calendar),
 
             (Target::ApiServer(_) | Target::EtcdMembers(_), Stop | Restart | Terminate { .. }) => {
-                fault.parts.iter().for_each(|part| self.strike_part(now, *part, fault, future));
+                fault.parts.iter().for_each(|part| self.strike_part(now, *part, fault, calendar));
             }
-            (Target::EtcdMembers(_), Partition) => self.etcd_ways_change(now, cause, future),
+            (Target::EtcdMembers(_), Partition) => self.etcd_ways_change(now, cause, calendar),
             (Target::EtcdMembers(_), _) => fault.members().for_each(|member| self.disk_follows_faults(member)),
-            (Target::EtcdDatabase, _) => self.runaway_begins(now, step, cause, future),
+            (Target::EtcdDatabase, _) => self.runaway_begins(now, step, cause, calendar),
             (Target::Sts, _) => self.sts_follows_faults(),
             (&Target::Webhook(webhook), _) => self.webhook_follows_faults(webhook),
 
             (Target::NatGateways(_) | Target::Interfaces(_) | Target::VpcEndpoint(_), _) => {
-                self.vpc_part_fails(now, &fault.target, cause, future);
+                self.vpc_part_fails(now, &fault.target, cause, calendar);
             }
             // Callers that do not reach a service name the latest turn of the network as the cause.
             (Target::UpstreamDns, _) | (Target::AwsApi(_), Errors(1.0..)) => self.network.vpc_story = cause,
 
-            (Target::Nodes(_), Reclaim) => self.spot_is_reclaimed(now, fault, future),
-            (Target::Nodes(_) | Target::Kubelets(_), _) => self.strike_nodes(now, fault, future),
-            (Target::Pods(_) | Target::Volumes(_), _) => self.strike_pods(now, fault, future),
+            (Target::Nodes(_), Reclaim) => self.spot_is_reclaimed(now, fault, calendar),
+            (Target::Nodes(_) | Target::Kubelets(_), _) => self.strike_nodes(now, fault, calendar),
+            (Target::Pods(_) | Target::Volumes(_), _) => self.strike_pods(now, fault, calendar),
             (&Target::Workload(workload), &Leak { mib_per_minute, up_to_mib }) => {
-                self.workload_leaks(now, step, DeploymentId(workload as u32), (mib_per_minute, up_to_mib), future);
+                self.workload_leaks(now, step, WorkloadId(workload as u32), (mib_per_minute, up_to_mib), calendar);
             }
-            (Target::Dependency(name), Restart) => self.dependency_fails_over(now, name, cause, future),
+            (Target::Dependency(name), Restart) => self.dependency_fails_over(now, name, cause, calendar),
             _ => {}
         }
     }
 
     /// `cause` is the event of the fault's end. The fault is no longer among the active ones.
-    fn revert_effect(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, future: &mut Future) {
+    fn revert_effect(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, calendar: &mut Calendar) {
         let step = fault.step;
         match (&fault.target, &fault.effect) {
             (Target::Zone(_), Stop | ShiftEndpoint | OutOfService) if self.is_still_in_force(fault) => {}
-            (&Target::Zone(zone), Stop) => self.zone_regains_power(now, zone, cause, future),
-            (&Target::Zone(zone), Partition) => self.zone_reached_again(now, zone, true, cause, future),
-            (&Target::Zone(zone), PartitionFromZones) => self.zone_reached_again(now, zone, false, cause, future),
+            (&Target::Zone(zone), Stop) => self.zone_regains_power(now, zone, cause, calendar),
+            (&Target::Zone(zone), Partition) => self.zone_reached_again(now, zone, true, cause, calendar),
+            (&Target::Zone(zone), PartitionFromZones) => self.zone_reached_again(now, zone, false, cause, calendar),
             (Target::Zone(_), ImpairBorder { .. }) => _ = self.zones.clear(step),
-            (&Target::Zone(zone), ShiftEndpoint) => self.shift_zone(now, zone, false, future),
-            (Target::Zone(_), ShiftCluster) => self.cluster_shift_expires(now, step, future),
-            (&Target::Zone(zone), OutOfService) => self.put_out_of_service(now, step, zone, false, future),
+            (&Target::Zone(zone), ShiftEndpoint) => self.shift_zone(now, zone, false, calendar),
+            (Target::Zone(_), ShiftCluster) => self.cluster_shift_expires(now, step, calendar),
+            (&Target::Zone(zone), OutOfService) => self.put_out_of_service(now, step, zone, false, calendar),
 
             (Target::ApiServer(_) | Target::EtcdMembers(_), Stop) => {
-                fault.parts.iter().for_each(|part| self.release_part(now, *part, future));
+                fault.parts.iter().for_each(|part| self.release_part(now, *part, calendar));
             }
             (Target::EtcdMembers(_), Partition) => {
                 let other = self.faults.etcd_partitions().last().map(|other| other.cause);
-                self.etcd_ways_change(now, other.unwrap_or(cause), future);
+                self.etcd_ways_change(now, other.unwrap_or(cause), calendar);
             }
             (Target::EtcdMembers(_), _) => fault.members().for_each(|member| self.disk_follows_faults(member)),
             (Target::EtcdDatabase, _) => self.runaway_ends(step),
@@ -145,11 +145,11 @@ impl World {
             (&Target::Webhook(webhook), _) => self.webhook_follows_faults(webhook),
 
             (Target::NatGateways(_) | Target::Interfaces(_) | Target::VpcEndpoint(_), _) => {
-                self.vpc_part_recovers(now, &fault.target, fault.cause, future);
+                self.vpc_part_recovers(now, &fault.target, fault.cause, calendar);
             }
 
-            (Target::Nodes(_), Reclaim) => self.spot_recommendation_ends(now, step, future),
-            (Target::Nodes(_) | Target::Kubelets(_), _) => self.release_nodes(now, fault, cause, future),
+            (Target::Nodes(_), Reclaim) => self.spot_recommendation_ends(now, step, calendar),
+            (Target::Nodes(_) | Target::Kubelets(_), _) => self.release_nodes(now, fault, cause, calendar),
             _ => {}
         }
     }
@@ -159,31 +159,33 @@ impl World {
         self.faults.find(ended.target.clone(), ended.effect.clone()).is_some()
     }
 
-    fn strike_part(&mut self, now: SimTime, part: Part, fault: &ActiveFault, future: &mut Future) {
+    fn strike_part(&mut self, now: SimTime, part: Part, fault: &ActiveFault, calendar: &mut Calendar) {
         match (part, &fault.effect) {
-            (Part::EtcdMember(member), _) => self.member_dies(now, member, fault.cause, future),
-            (Part::ApiServer(server), Restart) => self.server_crashes(now, server, fault.cause, future),
-            (Part::ApiServer(server), Terminate { .. }) => self.server_is_terminated(now, server, fault.cause, future),
-            (Part::ApiServer(server), _) => self.server_dies(now, server, fault.cause, future),
+            (Part::EtcdMember(member), _) => self.member_dies(now, member, fault.cause, calendar),
+            (Part::ApiServer(server), Restart) => self.server_crashes(now, server, fault.cause, calendar),
+            (Part::ApiServer(server), Terminate { .. }) => {
+                self.server_is_terminated(now, server, fault.cause, calendar)
+            }
+            (Part::ApiServer(server), _) => self.server_dies(now, server, fault.cause, calendar),
         }
     }
 
-    fn release_part(&mut self, now: SimTime, part: Part, future: &mut Future) {
+    fn release_part(&mut self, now: SimTime, part: Part, calendar: &mut Calendar) {
         if !self.faults.hold_down(part) {
-            self.start_later(now, part, future);
+            self.start_later(now, part, calendar);
         }
     }
 
     /// A fault has begun or ended: the pods that it touches take the state that all active faults add up to.
-    fn pods_follow_fault(&mut self, now: SimTime, fault: &ActiveFault, future: &mut Future) {
+    fn pods_follow_fault(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         if !fault.touches_pods() {
             return;
         }
         if fault.isolates_nodes() {
-            self.nodes_part_or_rejoin(now, fault, future);
+            self.nodes_part_or_rejoin(now, fault, calendar);
         }
         if matches!(fault.effect, Effect::FillDisk(_)) {
-            fault.nodes.keys().for_each(|node| self.await_disk_look(now, *node, future));
+            fault.nodes.keys().for_each(|node| self.await_disk_look(now, *node, calendar));
         }
         let pods = self.pods_touched_by(fault);
         for &pod in &pods {
@@ -192,7 +194,7 @@ impl World {
         }
         if fault.effect.takes_memory() {
             let hosts = pods.iter().filter_map(|pod| self.cluster.pods[pod.index()].node).collect();
-            self.memory_use_changes(now, &hosts, future);
+            self.memory_use_changes(now, &hosts, calendar);
         }
     }
 

@@ -9,7 +9,7 @@ use crate::engine::event::steps::Part;
 use crate::engine::faults::alarm::Alarm;
 use crate::engine::kubelet::memory::Watch;
 use crate::fault::{Effect, Fault, Step, Target, compile};
-use crate::ids::{ApiServerId, DeploymentId, MemberId, NodeId, VolumeId};
+use crate::ids::{ApiServerId, MemberId, NodeId, VolumeId, WorkloadId};
 use crate::model::Model;
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,7 +43,7 @@ pub(crate) struct Faults {
     /// What kubelets know of the disks that faults have filled.
     pub disks: BTreeMap<NodeId, Watch>,
     /// From when on the new pods of a workload have which priority, in the order of time.
-    pub priorities: Vec<(SimTime, DeploymentId, i32)>,
+    pub priorities: Vec<(SimTime, WorkloadId, i32)>,
 }
 
 /// A fault that has begun, with what was selected for it.

@@ -9,7 +9,7 @@
 //! Left out: memory of the node's own programs, swap, page cache that the kernel takes back first, soft thresholds.
 
 use crate::cause::Cause;
-use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::plan::SYSTEM_CLUSTER_CRITICAL;
 use sim_kernel::{SimDuration, SimTime};
 use std::cmp::Reverse;
@@ -173,7 +173,7 @@ pub struct Memory {
     pub killed: u64,
     /// Pods that kubelets have evicted.
     pub evicted: u64,
-    leaks: BTreeMap<DeploymentId, Leak>,
+    leaks: BTreeMap<WorkloadId, Leak>,
     uses: BTreeMap<PodId, (u32, Usage)>,
     restarts: BTreeMap<PodId, Restart>,
     nodes: BTreeMap<NodeId, Watch>,
@@ -181,13 +181,13 @@ pub struct Memory {
 
 impl Memory {
     /// The containers of a workload grow from now on.
-    pub fn leaks(&mut self, workload: DeploymentId, leak: Leak) {
+    pub fn leaks(&mut self, workload: WorkloadId, leak: Leak) {
         self.is_watched = true;
         self.leaks.insert(workload, leak);
     }
 
     /// How the containers of a workload grow, if they do.
-    pub fn leak_of(&self, workload: DeploymentId) -> Option<&Leak> {
+    pub fn leak_of(&self, workload: WorkloadId) -> Option<&Leak> {
         self.leaks.get(&workload)
     }
 

@@ -7,11 +7,11 @@
 //!
 //! Every renewal and every look is a request over the loopback of the instance.
 
-use crate::api_op::{Aim, Caller, Outcome};
+use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
 use crate::engine::api_server::state::Start;
 use crate::engine::event::steps::CandidateStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::leader_election::lease::CandidateState;
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, Component};
@@ -32,15 +32,15 @@ impl World {
     }
 
     /// The candidates that exist when the run begins: each somewhere in its rounds.
-    pub(crate) fn candidates_run(&mut self, future: &mut Future) {
+    pub(crate) fn candidates_run(&mut self, calendar: &mut Calendar) {
         for component in Component::ALL {
             let (holder, _) = self.leader(component).expect("a run begins with leaders");
-            let period = self.plan.parameters.leader_election.retry_period;
+            let period = self.model.parameters.leader_election.retry_period;
             let renews = period.scaled(self.key.draw(PHASE, entity(component, holder), 0).uniform());
             self.api.leases[component.index()].holder_ran(holder, renews, period);
             for server in self.server_ids() {
                 let next = if server == holder { renews } else { self.standby_ran(component, server, period - renews) };
-                future.schedule(SimTime::ZERO + next, Event::Candidate(component, server, 0, CandidateStep::Tries));
+                calendar.schedule(SimTime::ZERO + next, Event::Candidate(component, server, 0, CandidateStep::Tries));
             }
         }
     }
@@ -48,7 +48,7 @@ impl World {
     /// A standby that has looked at its lease for long, and whose holder renewed `renewed` ago: when it looks next. A
     /// longer pause is the likelier to be met the longer it is.
     fn standby_ran(&mut self, component: Component, server: ApiServerId, renewed: SimDuration) -> SimDuration {
-        let parameters = &self.plan.parameters.leader_election;
+        let parameters = &self.model.parameters.leader_election;
         let mut draw = self.key.draw(PHASE, entity(component, server), 0);
         let phase = draw.uniform();
         let most = 1.0 + parameters.jitter;
@@ -66,7 +66,7 @@ impl World {
         server: ApiServerId,
         generation: u32,
         step: CandidateStep,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let is_current = self.api.leases[component.index()].is_current(server, generation);
         if !is_current || step == CandidateStep::Tries && !self.catch_up_with_tries(now, component, server) {
@@ -76,45 +76,45 @@ impl World {
         if step == CandidateStep::Tries {
             if lease.gives_up_at(server) == Some(now) {
                 // Failed tries may be in step with the deadline, which then comes first.
-                return self.gives_up(now, component, server, future);
+                return self.gives_up(now, component, server, calendar);
             }
             lease.tries(server, now);
         }
         let caller = Caller::Component(component, server);
         match (step, lease.state(server)) {
             (CandidateStep::Tries, CandidateState::Holder { .. }) => {
-                self.renew_leader_lease(now, component, server, future);
+                self.renew_leader_lease(now, component, server, calendar);
             }
             (CandidateStep::Tries, CandidateState::Standby { .. }) => {
-                self.read_leader_lease(now, component, server, future);
+                self.read_leader_lease(now, component, server, calendar);
             }
-            (CandidateStep::GivesUp, CandidateState::Holder { .. }) => self.gives_up(now, component, server, future),
+            (CandidateStep::GivesUp, CandidateState::Holder { .. }) => self.gives_up(now, component, server, calendar),
             (CandidateStep::Restarted, CandidateState::Down) => {
                 lease.start(server, now);
                 let generation = lease.generation(server);
-                future.schedule(now, Event::Candidate(component, server, generation, CandidateStep::Tries));
+                calendar.schedule(now, Event::Candidate(component, server, generation, CandidateStep::Tries));
             }
             (CandidateStep::Synced, CandidateState::Holder { .. }) => {
                 self.api.components[component.index()][server.index()].start.ready = Some(generation);
-                self.may_begin_to_act(now, component, server, future);
+                self.may_begin_to_act(now, component, server, calendar);
             }
             (CandidateStep::Lists, CandidateState::Holder { .. }) => {
-                self.call(now, caller, Aim::FillInformers(component, server), None, future);
+                self.call(now, caller, ApiOp::FillInformers(component, server), None, calendar);
             }
             _ => {}
         }
     }
 
     /// A request about a lease is committed.
-    pub(crate) fn leadership_committed(&mut self, now: SimTime, aim: Aim, begun: SimTime, future: &mut Future) {
-        match aim {
-            Aim::RenewLeadership(component, server) => self.api.leases[component.index()].renew(server, begun),
-            Aim::AcquireLeadership(component, server) => self.acquires(now, component, server, future),
+    pub(crate) fn leadership_committed(&mut self, now: SimTime, op: ApiOp, begun: SimTime, calendar: &mut Calendar) {
+        match op {
+            ApiOp::RenewLeadership(component, server) => self.api.leases[component.index()].renew(server, begun),
+            ApiOp::AcquireLeadership(component, server) => self.acquires(now, component, server, calendar),
             _ => {}
         }
     }
 
-    fn acquires(&mut self, now: SimTime, component: Component, server: ApiServerId, future: &mut Future) {
+    fn acquires(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
         let lease = &mut self.api.leases[component.index()];
         if !lease.acquire(server, now) {
             return;
@@ -122,14 +122,14 @@ impl World {
         let generation = lease.generation(server);
         let ordinal = u64::from(generation);
         self.api.components[component.index()][server.index()].start = Start::default();
-        self.call(now, Caller::Component(component, server), Aim::FillInformers(component, server), None, future);
-        let lists = self.plan.parameters.leader_election.informer_sync.duration(&mut self.key.draw(
+        self.call(now, Caller::Component(component, server), ApiOp::FillInformers(component, server), None, calendar);
+        let lists = self.model.parameters.leader_election.informer_sync.duration(&mut self.key.draw(
             SYNC,
             entity(component, server),
             ordinal,
         ));
-        future.schedule(now + lists, Event::Candidate(component, server, generation, CandidateStep::Synced));
-        self.candidate_pauses(now, component, server, future);
+        calendar.schedule(now + lists, Event::Candidate(component, server, generation, CandidateStep::Synced));
+        self.candidate_pauses(now, component, server, calendar);
     }
 
     /// A new holder's first lists have ended; those that failed are tried again after a pause.
@@ -139,30 +139,30 @@ impl World {
         component: Component,
         server: ApiServerId,
         outcome: Outcome,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let generation = self.api.leases[component.index()].generation(server);
         let start = &mut self.api.components[component.index()][server.index()].start;
         if outcome == Outcome::Succeeded {
             start.listed = Some(generation);
-            return self.may_begin_to_act(now, component, server, future);
+            return self.may_begin_to_act(now, component, server, calendar);
         }
         let ordinal = u64::from(generation) << 32 | start.backoff.failures();
         let share = self.key.draw(LISTS, entity(component, server), ordinal).uniform();
-        let pause = start.backoff.failed(now, share, &self.plan.parameters.informer);
-        future.schedule(now + pause, Event::Candidate(component, server, generation, CandidateStep::Lists));
+        let pause = start.backoff.failed(now, share, &self.model.parameters.informer);
+        calendar.schedule(now + pause, Event::Candidate(component, server, generation, CandidateStep::Lists));
     }
 
     /// A new holder acts once it has its lists and its time to start is over.
-    fn may_begin_to_act(&mut self, now: SimTime, component: Component, server: ApiServerId, future: &mut Future) {
+    fn may_begin_to_act(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
         let generation = Some(self.api.leases[component.index()].generation(server));
         let start = self.api.components[component.index()][server.index()].start;
         if start.listed == generation && start.ready == generation {
-            self.begins_to_act(now, component, server, future);
+            self.begins_to_act(now, component, server, calendar);
         }
     }
 
-    fn begins_to_act(&mut self, now: SimTime, component: Component, server: ApiServerId, future: &mut Future) {
+    fn begins_to_act(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
         let lease = &mut self.api.leases[component.index()];
         let vacant = lease.vacant_since();
         lease.act();
@@ -172,7 +172,7 @@ impl World {
             self.api.failover_time = Some(self.api.failover_time.map_or(took, |longest| longest.max(took)));
         }
         let zone = self.zone_name(self.api.servers[server.index()].zone);
-        self.probes.timeline.record(
+        self.metrics.timeline.record(
             now,
             Weight::Turn,
             cause,
@@ -186,43 +186,43 @@ impl World {
                 )
             },
         );
-        self.component_acts(now, component, future);
+        self.component_acts(now, component, calendar);
     }
 
     /// A request about a lease has ended for its candidate.
     pub(crate) fn leadership_answered(
         &mut self,
         now: SimTime,
-        aim: Aim,
+        op: ApiOp,
         outcome: Outcome,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let succeeded = outcome == Outcome::Succeeded;
-        match aim {
-            Aim::RenewLeadership(component, server) => {
+        match op {
+            ApiOp::RenewLeadership(component, server) => {
                 if succeeded {
-                    self.candidate_pauses(now, component, server, future);
+                    self.candidate_pauses(now, component, server, calendar);
                 } else {
-                    self.renewal_failed(now, component, server, cause, future);
+                    self.renewal_failed(now, component, server, cause, calendar);
                 }
             }
-            Aim::ReadLeadership(component, server) => {
+            ApiOp::ReadLeadership(component, server) => {
                 if succeeded && self.api.leases[component.index()].look(server, now) {
                     self.call(
                         now,
                         Caller::Component(component, server),
-                        Aim::AcquireLeadership(component, server),
+                        ApiOp::AcquireLeadership(component, server),
                         cause,
-                        future,
+                        calendar,
                     );
                 } else {
-                    self.candidate_pauses(now, component, server, future);
+                    self.candidate_pauses(now, component, server, calendar);
                 }
             }
-            Aim::AcquireLeadership(component, server) => {
+            ApiOp::AcquireLeadership(component, server) => {
                 if matches!(self.api.leases[component.index()].state(server), CandidateState::Standby { .. }) {
-                    self.candidate_pauses(now, component, server, future);
+                    self.candidate_pauses(now, component, server, calendar);
                 }
             }
             _ => unreachable!("only requests about leases come here"),
@@ -236,27 +236,27 @@ impl World {
         component: Component,
         server: ApiServerId,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let lease = &self.api.leases[component.index()];
         let Some(deadline) = lease.gives_up_at(server) else { return };
         self.api.leadership_causes[component.index()] = cause;
         if now >= deadline {
-            return self.gives_up(now, component, server, future);
+            return self.gives_up(now, component, server, calendar);
         }
         let generation = lease.generation(server);
-        future.schedule(deadline, Event::Candidate(component, server, generation, CandidateStep::GivesUp));
-        self.holder_polls(now, component, server, future);
+        calendar.schedule(deadline, Event::Candidate(component, server, generation, CandidateStep::GivesUp));
+        self.holder_polls(now, component, server, calendar);
     }
 
-    fn gives_up(&mut self, now: SimTime, component: Component, server: ApiServerId, future: &mut Future) {
+    fn gives_up(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
         let lease = &self.api.leases[component.index()];
         if lease.gives_up_at(server).is_some_and(|deadline| now < deadline) {
             return; // it has renewed since
         }
         let cause = self.api.leadership_causes[component.index()];
         let zone = self.zone_name(self.api.servers[server.index()].zone);
-        let noted = self.probes.timeline.record(
+        let noted = self.metrics.timeline.record(
             now,
             Weight::Turn,
             cause,
@@ -266,17 +266,17 @@ impl World {
         );
         self.candidate_stops(now, component, server, noted.or(cause));
         let generation = self.api.leases[component.index()].generation(server);
-        let time = self.plan.parameters.leader_election.restart_time.duration(&mut self.key.draw(
+        let time = self.model.parameters.leader_election.restart_time.duration(&mut self.key.draw(
             RESTART,
             entity(component, server),
             u64::from(generation),
         ));
-        future.schedule(now + time, Event::Candidate(component, server, generation, CandidateStep::Restarted));
+        calendar.schedule(now + time, Event::Candidate(component, server, generation, CandidateStep::Restarted));
     }
 
     /// The instance of a server is shut down in an orderly way: those of its holders that do so give their leases back.
     pub(crate) fn leases_are_given_back(&mut self, server: ApiServerId) {
-        let parameters = &self.plan.parameters.leader_election;
+        let parameters = &self.model.parameters.leader_election;
         for component in Component::ALL {
             let releases = match component {
                 Component::Scheduler => parameters.scheduler_releases,
@@ -302,18 +302,18 @@ impl World {
     }
 
     /// Sets the candidate's next try.
-    fn candidate_pauses(&mut self, now: SimTime, component: Component, server: ApiServerId, future: &mut Future) {
+    fn candidate_pauses(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
         let lease = &self.api.leases[component.index()];
         if lease.state(server) != CandidateState::Down {
             let pause = self.pause_after_try(component, server, lease.last_try(server).0);
-            self.candidate_tries_at(now + pause, component, server, future);
+            self.candidate_tries_at(now + pause, component, server, calendar);
         }
     }
 
     /// The pause after the answer to a candidate's try of this number: the retry period, with jitter for a standby.
     #[inline]
     pub(crate) fn pause_after_try(&self, component: Component, server: ApiServerId, tries: u32) -> SimDuration {
-        let parameters = &self.plan.parameters.leader_election;
+        let parameters = &self.model.parameters.leader_election;
         if let CandidateState::Holder { .. } = self.api.leases[component.index()].state(server) {
             return parameters.retry_period;
         }
@@ -322,10 +322,10 @@ impl World {
     }
 
     /// A holder whose renewal failed polls on: the retry period after the try that failed, or at once if that is past.
-    fn holder_polls(&mut self, now: SimTime, component: Component, server: ApiServerId, future: &mut Future) {
+    fn holder_polls(&mut self, now: SimTime, component: Component, server: ApiServerId, calendar: &mut Calendar) {
         let (_, tried) = self.api.leases[component.index()].last_try(server);
-        let next = tried + self.plan.parameters.leader_election.retry_period;
-        self.candidate_tries_at(next.max(now), component, server, future);
+        let next = tried + self.model.parameters.leader_election.retry_period;
+        self.candidate_tries_at(next.max(now), component, server, calendar);
     }
 
     pub(crate) fn candidate_tries_at(
@@ -333,10 +333,10 @@ impl World {
         at: SimTime,
         component: Component,
         server: ApiServerId,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let generation = self.api.leases[component.index()].generation(server);
-        future.schedule(at, Event::Candidate(component, server, generation, CandidateStep::Tries));
+        calendar.schedule(at, Event::Candidate(component, server, generation, CandidateStep::Tries));
     }
 }
 

@@ -1,7 +1,7 @@
 //! Which requests to the Kubernetes API failed and what they ran into, and who used the API servers' CPU.
 
 use crate::api_op::{ClientClass, Level, Outcome};
-use crate::cause::{Cause, FactId};
+use crate::cause::{Cause, TimelineEventId};
 use crate::engine::network::dns::Address;
 use crate::engine::network::vpc::SiteId;
 use crate::plan::Plan;
@@ -92,7 +92,7 @@ impl ApiCauseProbe {
             class: kind.class,
             level: kind.level,
             outcome: kind.outcome,
-            event: kind.event.map(FactId::index),
+            event: kind.event.map(TimelineEventId::index),
             blocked_by: failures.blocked_by.clone(),
             count: failures.count,
             first: failures.first,

@@ -8,7 +8,7 @@ use crate::engine::cluster::pod_table::Pods;
 use crate::engine::conservation::Balance;
 use crate::engine::controllers::deployment::Deployment;
 use crate::engine::metrics::gauge::Gauge;
-use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::measures::{count, measure, time};
 use crate::objects::Objects;
 use crate::plan::{Plan, ZoneId};
@@ -174,7 +174,7 @@ impl ClusterProbe {
         self.counts.pods.bound_at_start = pods.len() as u64 - self.waiting;
         self.serve = vec![Serve::default(); deployments.len()];
         for index in 0..deployments.len() {
-            self.serve_changes(SimTime::ZERO, DeploymentId(index as u32), deployments, None);
+            self.serve_changes(SimTime::ZERO, WorkloadId(index as u32), deployments, None);
         }
         if self.all.is_whole() {
             self.recovery.is_whole(SimTime::ZERO);
@@ -185,7 +185,7 @@ impl ClusterProbe {
 
     /// A Deployment wants another number of pods. Whether every Deployment serves in full by it, after a disturbance.
     /// `before` is the number that it wanted until now.
-    pub fn wants(&mut self, now: SimTime, deployment: DeploymentId, before: u32, deployments: &[Deployment]) -> bool {
+    pub fn wants(&mut self, now: SimTime, deployment: WorkloadId, before: u32, deployments: &[Deployment]) -> bool {
         self.serve_changes(now, deployment, deployments, None);
         self.set_levels(now);
         let of = &deployments[deployment.index()];
@@ -200,7 +200,7 @@ impl ClusterProbe {
     pub fn standing_changes(
         &mut self,
         now: SimTime,
-        deployment: DeploymentId,
+        deployment: WorkloadId,
         deployments: &[Deployment],
         before: Standing,
         after: Standing,
@@ -606,7 +606,7 @@ impl ClusterProbe {
     fn serve_changes(
         &mut self,
         now: SimTime,
-        deployment: DeploymentId,
+        deployment: WorkloadId,
         deployments: &[Deployment],
         lost_by: Option<SimTime>,
     ) -> bool {

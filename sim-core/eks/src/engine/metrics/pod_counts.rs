@@ -1,7 +1,7 @@
 //! Counts of what happens to pods: evictions by drains, container restarts, and the replicas that workloads want.
 
 use crate::engine::controllers::deployment::Deployment;
-use crate::ids::DeploymentId;
+use crate::ids::WorkloadId;
 use crate::measures::count;
 use crate::plan::Plan;
 use crate::plan::metric_names::served_workloads;
@@ -31,7 +31,7 @@ impl PodCounts {
     }
 
     /// Notes the replicas that a workload wanted until now.
-    pub fn on_scale(&mut self, workload: DeploymentId, before: u32) {
+    pub fn on_scale(&mut self, workload: WorkloadId, before: u32) {
         let peak = self.peak_replicas.entry(workload.index()).or_default();
         *peak = before.max(*peak);
     }

@@ -2,7 +2,7 @@
 //!
 //! A wait passes from a deleted pod to the next pod that its workload creates. In between it is a vacancy.
 
-use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::objects::wait_resolution::{BINDING, SHORTEST_STEP};
 use crate::plan::{Plan, ZoneId};
 use crate::record::{PodWait, SchedulingFailure, Shortage, WaitPhase, WaitStep, WorkloadWaits};
@@ -18,7 +18,7 @@ const STEPS_MAX: usize = 32;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct WaitingPod {
     pub(crate) id: PodId,
-    pub(crate) workload: DeploymentId,
+    pub(crate) workload: WorkloadId,
     pub(crate) phase: WaitPhase,
     pub(crate) node: Option<(NodeId, ZoneId)>,
     /// When the instance of its node was launched, if that was during the run.
@@ -75,7 +75,7 @@ impl PodWaitProbe {
     }
 
     /// Whether it follows the pods of a workload.
-    pub(crate) fn follows(&self, workload: DeploymentId) -> bool {
+    pub(crate) fn follows(&self, workload: WorkloadId) -> bool {
         workload.index() < self.workloads.len()
     }
 
@@ -84,7 +84,7 @@ impl PodWaitProbe {
         Some(self.open.get(&pod)?.steps.last()?.phase)
     }
 
-    pub(crate) fn on_wanted(&mut self, now: SimTime, workload: DeploymentId, wanted: u32, event: Option<u32>) {
+    pub(crate) fn on_wanted(&mut self, now: SimTime, workload: WorkloadId, wanted: u32, event: Option<u32>) {
         if let Some(replicas) = self.workloads.get_mut(workload.index()) {
             replicas.wanted = wanted;
             replicas.balance(now, self.counted_from, event);
@@ -96,7 +96,7 @@ impl PodWaitProbe {
     }
 
     /// A pod serves, or runs if no Service stands in front of it.
-    pub(crate) fn on_serving(&mut self, now: SimTime, pod: PodId, workload: DeploymentId, held_up_by: Option<u32>) {
+    pub(crate) fn on_serving(&mut self, now: SimTime, pod: PodId, workload: WorkloadId, held_up_by: Option<u32>) {
         if self.set_serves(pod, true) {
             return;
         }
@@ -171,7 +171,7 @@ impl PodWaitProbe {
     }
 
     /// The cache of the node groups that fit a workload.
-    pub(crate) fn fitting_groups(&mut self, workload: DeploymentId) -> &mut Option<Vec<(usize, ZoneId)>> {
+    pub(crate) fn fitting_groups(&mut self, workload: WorkloadId) -> &mut Option<Vec<(usize, ZoneId)>> {
         &mut self.workloads[workload.index()].fitting
     }
 
@@ -203,7 +203,7 @@ impl PodWaitProbe {
     }
 
     /// The records of the workloads that had any wait. `workload_of` names the workload of a pod that still waits.
-    pub(crate) fn finish(&mut self, end: SimTime, workload_of: impl Fn(PodId) -> DeploymentId) -> Vec<WorkloadWaits> {
+    pub(crate) fn finish(&mut self, end: SimTime, workload_of: impl Fn(PodId) -> WorkloadId) -> Vec<WorkloadWaits> {
         for (pod, wait) in std::mem::take(&mut self.open) {
             self.workloads[workload_of(pod).index()].close(end, PodWait { is_unfinished: true, ..wait });
         }

@@ -1,6 +1,6 @@
 //! What each class of clients saw: requests by verb and outcome, latency, availability over time.
 
-use crate::api_op::{Aim, ClientClass, Outcome};
+use crate::api_op::{ApiOp, ClientClass, Outcome};
 use crate::collection::Collection;
 use crate::ids::PodId;
 use crate::measures::{measure, time};
@@ -117,7 +117,7 @@ impl RequestProbe {
             collection: Collection::Everything,
             counted_from,
             window,
-            verbs: vec![VerbCount::default(); Aim::VERBS],
+            verbs: vec![VerbCount::default(); ApiOp::VERBS],
             classes: vec![ClassCount::default(); ClientClass::ALL.len()],
         }
     }
@@ -128,32 +128,32 @@ impl RequestProbe {
 
     /// A client begins a request.
     #[inline]
-    pub fn begins(&mut self, now: SimTime, aim: Aim) {
-        self.count_begins(now, aim, 1);
+    pub fn begins(&mut self, now: SimTime, op: ApiOp) {
+        self.count_begins(now, op, 1);
     }
 
     #[inline(always)]
-    fn count_begins(&mut self, now: SimTime, aim: Aim, count: u64) {
+    fn count_begins(&mut self, now: SimTime, op: ApiOp, count: u64) {
         if self.off {
             return;
         }
-        let (index, name) = aim.verb();
+        let (index, name) = op.verb();
         let verb = &mut self.verbs[index];
         verb.name = name;
-        verb.class = Some(aim.class());
+        verb.class = Some(op.class());
         verb.sent += if now >= self.counted_from { count } else { 0 };
     }
 
     /// A request ends for its client.
-    pub fn ends(&mut self, now: SimTime, begun: SimTime, aim: Aim, outcome: Outcome) {
-        self.count_ends(now, (begun, now.saturating_since(begun)), aim, outcome, 1);
+    pub fn ends(&mut self, now: SimTime, begun: SimTime, op: ApiOp, outcome: Outcome) {
+        self.count_ends(now, (begun, now.saturating_since(begun)), op, outcome, 1);
     }
 
     /// Counts successful requests with this start and latency in the window of `now`.
     #[inline(always)]
-    pub(crate) fn succeed_at_once(&mut self, now: SimTime, timing: (SimTime, SimDuration), aim: Aim, count: u64) {
-        self.count_begins(timing.0, aim, count);
-        self.count_ends(now, timing, aim, Outcome::Succeeded, count);
+    pub(crate) fn succeed_at_once(&mut self, now: SimTime, timing: (SimTime, SimDuration), op: ApiOp, count: u64) {
+        self.count_begins(timing.0, op, count);
+        self.count_ends(now, timing, op, Outcome::Succeeded, count);
     }
 
     #[inline(always)]
@@ -161,7 +161,7 @@ impl RequestProbe {
         &mut self,
         now: SimTime,
         (begun, latency): (SimTime, SimDuration),
-        aim: Aim,
+        op: ApiOp,
         outcome: Outcome,
         count: u64,
     ) {
@@ -169,12 +169,12 @@ impl RequestProbe {
             return;
         }
         if self.collection == Collection::Everything {
-            self.classes[aim.class() as usize].count((now, self.window), latency, outcome, count);
+            self.classes[op.class() as usize].count((now, self.window), latency, outcome, count);
         }
         if begun < self.counted_from {
             return;
         }
-        let verb = &mut self.verbs[aim.verb().0];
+        let verb = &mut self.verbs[op.verb().0];
         verb.ended[outcome as usize] += count;
         if outcome == Outcome::Succeeded {
             verb.slowest = verb.slowest.max(latency);
@@ -290,7 +290,7 @@ impl VerbCount {
         let latency = &self.latency;
         let figures = [latency.mean(), latency.quantile(0.5), latency.quantile(0.99), latency.max()];
         // Budgets withhold evictions. Any other request with this outcome is a pod that a quota has refused.
-        let is_eviction = self.name == Aim::EvictPod(PodId(0)).verb().1;
+        let is_eviction = self.name == ApiOp::EvictPod(PodId(0)).verb().1;
         let name_of = |outcome: &Outcome| match outcome {
             Outcome::Withheld if !is_eviction => "refused by a ResourceQuota",
             _ => outcome.name(),
@@ -319,14 +319,14 @@ mod tests {
     #[test]
     fn the_warm_up_counts_in_the_series_but_not_in_the_totals() {
         let mut probe = RequestProbe::new(SimDuration::from_secs(10), at(60), false);
-        let aim = Aim::RenewLease(NodeId(0));
+        let op = ApiOp::RenewLease(NodeId(0));
         for (begun, ended, outcome) in
             [(5, 6, Outcome::TimedOut), (61, 62, Outcome::Succeeded), (63, 75, Outcome::ServerError)]
         {
-            probe.begins(at(begun), aim);
-            probe.ends(at(ended), at(begun), aim, outcome);
+            probe.begins(at(begun), op);
+            probe.ends(at(ended), at(begun), op, outcome);
         }
-        probe.begins(at(76), aim);
+        probe.begins(at(76), op);
         let series = probe.series(at(80));
         assert_eq!(series[0].values, [Some(0.0), None, None, None, None, None, Some(1.0), Some(0.0)]);
         assert_eq!(probe.measures()[0].value, Some(0.5));

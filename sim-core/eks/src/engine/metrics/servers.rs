@@ -1,6 +1,6 @@
 //! The state of each Service's pods over time, and the circumstances of its failed and delayed requests.
 
-use crate::cause::{Cause, FactId};
+use crate::cause::{Cause, TimelineEventId};
 use crate::record::{BusyWindow, FailureEpisode, FlowRecord, PodExit, RunPhase, ServerLoad, ServerState};
 use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::{Caller, Counts, Failure, Flow};
@@ -44,7 +44,7 @@ impl ServerProbe {
     pub fn observe(&mut self, now: SimTime, server: usize, backends: &[usize], mut state: ServerState) {
         let exit = backends.iter().filter_map(|backend| self.exits[*backend]).max_by_key(|(at, ..)| *at);
         state.last_exit = exit.map(|(_, exit, _)| exit);
-        state.exit_event = exit.and_then(|(.., cause)| cause).map(FactId::index);
+        state.exit_event = exit.and_then(|(.., cause)| cause).map(TimelineEventId::index);
         let states = &mut self.states[server];
         if states.last().is_none_or(|(_, last)| *last != state) {
             states.push((now, state));

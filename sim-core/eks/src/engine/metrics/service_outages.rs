@@ -4,7 +4,7 @@
 //! serve as before. Scaling up and rolling updates lose no replica in this sense, unless they take the service down.
 
 use crate::engine::controllers::deployment::Deployment;
-use crate::ids::{DeploymentId, NodeId};
+use crate::ids::{NodeId, WorkloadId};
 use crate::measures::{count, time};
 use crate::model::Model;
 use crate::objects::MonitoredService;
@@ -25,7 +25,7 @@ const PERIODS_KEPT: usize = 16;
 /// A pod that stops serving.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Loss {
-    pub workload: DeploymentId,
+    pub workload: WorkloadId,
     pub node: NodeId,
     pub zone: ZoneId,
     pub at: SimTime,
@@ -130,7 +130,7 @@ impl Outages {
     }
 
     /// A workload wants or serves with another number of pods.
-    pub fn update(&mut self, now: SimTime, workload: DeploymentId, deployments: &[Deployment], loss: Option<Loss>) {
+    pub fn update(&mut self, now: SimTime, workload: WorkloadId, deployments: &[Deployment], loss: Option<Loss>) {
         for &index in self.services_of.get(workload.index()).into_iter().flatten() {
             self.trackers[index].update(now, Replicas::of(&self.services[index], deployments), loss, self.window);
         }

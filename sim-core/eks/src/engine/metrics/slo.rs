@@ -4,7 +4,7 @@
 //!
 //! Source: kubernetes/community, sig-scalability/slos/api_call_latency.md.
 
-use crate::api_op::{Aim, Verb, Work};
+use crate::api_op::{ApiOp, Verb, Work};
 use crate::measures::time;
 use crate::plan::Plan;
 use sim_kernel::{SimDuration, SimTime, statistics::Histogram};
@@ -41,27 +41,27 @@ struct Calls {
 impl SloProbe {
     /// A probe that counts calls that arrive from `counted_from` on; or one that is off.
     pub fn new(counted_from: SimTime, off: bool) -> Self {
-        SloProbe { off, counted_from, open: 0, verbs: vec![Calls::default(); Aim::VERBS] }
+        SloProbe { off, counted_from, open: 0, verbs: vec![Calls::default(); ApiOp::VERBS] }
     }
 
     /// An API server answers a call that arrived at `arrived`. Watches and streams do not count.
     #[inline]
-    pub fn answered(&mut self, now: SimTime, arrived: SimTime, aim: Aim) {
-        self.answered_many(now, arrived, aim, 1);
+    pub fn answered(&mut self, now: SimTime, arrived: SimTime, op: ApiOp) {
+        self.answered_many(now, arrived, op, 1);
     }
 
     /// The same for `count` equal calls.
     #[inline(always)]
-    pub(crate) fn answered_many(&mut self, now: SimTime, arrived: SimTime, aim: Aim, count: u64) {
-        if self.off || arrived < self.counted_from || aim.verb_kind() == Verb::Watch || aim.work() == Work::Stream {
+    pub(crate) fn answered_many(&mut self, now: SimTime, arrived: SimTime, op: ApiOp, count: u64) {
+        if self.off || arrived < self.counted_from || op.verb_kind() == Verb::Watch || op.work() == Work::Stream {
             return;
         }
         let window = now.saturating_since(self.counted_from).as_nanos() / Plan::SLO_WINDOW.as_nanos();
         if self.open < window {
             self.close_until(window);
         }
-        let calls = &mut self.verbs[aim.verb().0];
-        calls.scope = Some(match aim.work() {
+        let calls = &mut self.verbs[op.verb().0];
+        calls.scope = Some(match op.work() {
             Work::Write => Scope::Mutating,
             Work::QuorumRead | Work::Stream => Scope::Resource,
             Work::List | Work::Cached => Scope::Cluster,
@@ -117,15 +117,15 @@ mod tests {
     #[test]
     fn the_worst_window_of_a_short_run_decides_and_the_warm_up_does_not_count() {
         let mut probe = SloProbe::new(at(60.0), false);
-        probe.answered(at(50.0), at(10.0), Aim::RenewLease(NodeId(0)));
+        probe.answered(at(50.0), at(10.0), ApiOp::RenewLease(NodeId(0)));
         for call in 0..1000 {
             let begun = 100.0 + f64::from(call) / 10.0;
-            probe.answered(at(begun + 0.01), at(begun), Aim::RenewLease(NodeId(0)));
+            probe.answered(at(begun + 0.01), at(begun), ApiOp::RenewLease(NodeId(0)));
         }
         for call in 0..100 {
             let begun = 400.0 + f64::from(call) / 10.0;
             let took = if call < 2 { 3.0 } else { 0.02 };
-            probe.answered(at(begun + took), at(begun), Aim::RenewLease(NodeId(0)));
+            probe.answered(at(begun + took), at(begun), ApiOp::RenewLease(NodeId(0)));
         }
         let measures = probe.measures();
         let mutating = measures[0].value.expect("there were calls");

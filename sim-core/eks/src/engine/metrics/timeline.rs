@@ -1,10 +1,10 @@
 //! The timeline: what happened, to which objects, and because of what. Equal events under one cause are counted, not listed.
 
 use crate::api_op::ClientClass;
-pub use crate::cause::{Cause, FactId};
-use crate::ids::{DeploymentId, GroupId, NodeId};
+pub use crate::cause::{Cause, TimelineEventId};
+use crate::ids::{GroupId, NodeId, WorkloadId};
 use crate::plan::{Plan, ZoneId};
-use crate::record::{EventDetails, EventKind, Fact, Record, Weight};
+use crate::record::{EventDetails, EventKind, Record, TimelineEvent, Weight};
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -15,7 +15,7 @@ use std::ops::ControlFlow;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Involved {
     key: u64,
-    workload: Option<DeploymentId>,
+    workload: Option<WorkloadId>,
     node: Option<NodeId>,
     group: Option<GroupId>,
     zone: Option<ZoneId>,
@@ -50,7 +50,7 @@ macro_rules! involved_from {
     )+};
 }
 
-involved_from!(workload: DeploymentId, node: NodeId, group: GroupId, zone: ZoneId, client: ClientClass);
+involved_from!(workload: WorkloadId, node: NodeId, group: GroupId, zone: ZoneId, client: ClientClass);
 
 impl From<u64> for Involved {
     fn from(key: u64) -> Involved {
@@ -104,10 +104,10 @@ type Identity = (Cause, Involved, &'static str);
 #[derive(Clone, Debug, Default)]
 pub struct Timeline {
     off: bool,
-    facts: Vec<Fact>,
+    facts: Vec<TimelineEvent>,
     /// The objects and values of each event.
     details: Vec<(Involved, Values)>,
-    last_of: BTreeMap<Identity, FactId>,
+    last_of: BTreeMap<Identity, TimelineEventId>,
     dropped: u64,
 }
 
@@ -160,7 +160,12 @@ impl Timeline {
     }
 
     /// Handles an event that needs no message. Otherwise continues with the last event of the same identity.
-    fn count_repeat(&mut self, now: SimTime, weight: Weight, identity: Identity) -> ControlFlow<Cause, Option<FactId>> {
+    fn count_repeat(
+        &mut self,
+        now: SimTime,
+        weight: Weight,
+        identity: Identity,
+    ) -> ControlFlow<Cause, Option<TimelineEventId>> {
         if self.off {
             return ControlFlow::Break(None);
         }
@@ -180,22 +185,31 @@ impl Timeline {
         now: SimTime,
         weight: Weight,
         identity: Identity,
-        known: Option<FactId>,
+        known: Option<TimelineEventId>,
         message: Message,
-    ) -> FactId {
+    ) -> TimelineEventId {
         let Message { text, values } = message;
         if let Some(known) = known.filter(|known| self.facts[known.index() as usize].text == text) {
             return self.count(now, known);
         }
         let (cause, involved, kind) = identity;
-        let (id, cause) = (self.facts.len() as u32, cause.map(FactId::index));
-        self.facts.push(Fact { id, cause, first: now, last: now, count: 1, kind: kind.to_owned(), text, weight });
+        let (id, cause) = (self.facts.len() as u32, cause.map(TimelineEventId::index));
+        self.facts.push(TimelineEvent {
+            id,
+            cause,
+            first: now,
+            last: now,
+            count: 1,
+            kind: kind.to_owned(),
+            text,
+            weight,
+        });
         self.details.push((involved, values));
-        self.last_of.insert(identity, FactId::at(id));
-        FactId::at(id)
+        self.last_of.insert(identity, TimelineEventId::at(id));
+        TimelineEventId::at(id)
     }
 
-    fn count(&mut self, now: SimTime, known: FactId) -> FactId {
+    fn count(&mut self, now: SimTime, known: TimelineEventId) -> TimelineEventId {
         let fact = &mut self.facts[known.index() as usize];
         fact.count += 1;
         fact.last = now;
@@ -213,13 +227,13 @@ impl Timeline {
     }
 
     /// The events so far, in the order of their first occurrence.
-    pub(crate) fn events(&self) -> &[Fact] {
+    pub(crate) fn events(&self) -> &[TimelineEvent] {
         &self.facts
     }
 
     /// The fact at an index, if there is one yet.
     pub(crate) fn fact_at(&self, index: usize) -> Cause {
-        self.facts.get(index).map(|fact| FactId::at(fact.id))
+        self.facts.get(index).map(|fact| TimelineEventId::at(fact.id))
     }
 
     /// The weight of the latest event of one of these kinds about an object.
@@ -260,7 +274,7 @@ impl Timeline {
     }
 
     /// The facts in the order of their first occurrence, and how many did not fit.
-    pub fn into_facts(self) -> (Vec<Fact>, u64) {
+    pub fn into_facts(self) -> (Vec<TimelineEvent>, u64) {
         (self.facts, self.dropped)
     }
 }

@@ -1,8 +1,8 @@
 //! What became of the requests of applications: measures, series and failures from the stream's counts.
 
-use super::Probes;
+use super::Metrics;
 use super::servers::{Circumstances, joined};
-use crate::cause::FactId;
+use crate::cause::TimelineEventId;
 use crate::engine::conservation::Balance;
 use crate::measures::measure;
 use crate::measures::traffic::TOTAL;
@@ -30,7 +30,7 @@ impl TrafficResults {
     /// The results of a run that ends at `end`. The flows are those of the plan's sources, then those of the calls of
     /// [`Model::full_traffic`].
     /// No server or target has changed since `settled`.
-    pub fn of(plan: &Model, stream: &mut Traffic, probes: &Probes, settled: SimTime, end: SimTime) -> Self {
+    pub fn of(plan: &Model, stream: &mut Traffic, probes: &Metrics, settled: SimTime, end: SimTime) -> Self {
         let drained = stream.drained_flows(end);
         let open = |flow: &Flow| flow.windows.iter().map(|all| all.sent - all.answered() - all.failed()).sum();
         let flows: Vec<(&Flow, u64)> = drained.iter().zip(stream.at(end).flows().iter().map(open)).collect();
@@ -65,7 +65,7 @@ impl TrafficResults {
                         .bursts
                         .get(index)
                         .and_then(|seen| seen.fact((loss.failure.cause, loss.failure.at)))
-                        .map(FactId::index),
+                        .map(TimelineEventId::index),
                 }
             }));
         }

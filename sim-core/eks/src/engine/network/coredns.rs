@@ -3,7 +3,7 @@
 //! allows; for names outside the cluster that it does not remember it asks the resolver of the VPC, which lets each
 //! network interface send so many packets and drops the others without a word.
 
-use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::ids::{NodeId, PodId, WorkloadId};
 
 /// What a replica and the VPC's resolver can do.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -120,23 +120,23 @@ fn dropped(each: f64, replicas: &[Replica], limit: f64) -> f64 {
 /// Which pods the service of CoreDNS lists.
 #[derive(Clone, Debug, Default)]
 pub struct CoreDns {
-    deployment: Option<DeploymentId>,
+    deployment: Option<WorkloadId>,
     listed: Vec<PodId>,
 }
 
 impl CoreDns {
     /// CoreDNS as this Deployment, if there is one.
-    pub fn new(deployment: Option<DeploymentId>) -> Self {
+    pub fn new(deployment: Option<WorkloadId>) -> Self {
         CoreDns { deployment, listed: Vec::new() }
     }
 
     /// The Deployment that it is.
-    pub fn deployment(&self) -> Option<DeploymentId> {
+    pub fn deployment(&self) -> Option<WorkloadId> {
         self.deployment
     }
 
     /// The service of a Deployment lists a pod, or no longer does.
-    pub fn lists(&mut self, deployment: DeploymentId, pod: PodId, listed: bool) {
+    pub fn lists(&mut self, deployment: WorkloadId, pod: PodId, listed: bool) {
         if self.deployment != Some(deployment) {
             return;
         }
@@ -205,11 +205,11 @@ mod tests {
 
     #[test]
     fn only_pods_of_coredns_count() {
-        let mut dns = CoreDns::new(Some(DeploymentId(1)));
-        dns.lists(DeploymentId(0), PodId(7), true);
-        dns.lists(DeploymentId(1), PodId(8), true);
-        dns.lists(DeploymentId(1), PodId(9), true);
-        dns.lists(DeploymentId(1), PodId(8), false);
+        let mut dns = CoreDns::new(Some(WorkloadId(1)));
+        dns.lists(WorkloadId(0), PodId(7), true);
+        dns.lists(WorkloadId(1), PodId(8), true);
+        dns.lists(WorkloadId(1), PodId(9), true);
+        dns.lists(WorkloadId(1), PodId(8), false);
         assert_eq!(dns.listed(), [PodId(9)]);
     }
 }

@@ -3,7 +3,7 @@
 
 use crate::engine::scheduler::framework::Admits;
 use crate::engine::scheduler::preemption::Amounts;
-use crate::ids::{DeploymentId, GroupId, PodId};
+use crate::ids::{GroupId, PodId, WorkloadId};
 use crate::objects::Workload;
 use crate::plan::ZoneId;
 use sim_kernel::{SimDuration, SimTime};
@@ -12,7 +12,7 @@ use sim_kernel::{SimDuration, SimTime};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Demand {
     /// The workload.
-    pub workload: DeploymentId,
+    pub workload: WorkloadId,
     /// The zone of their volumes, if they have some.
     pub zone: Option<ZoneId>,
     /// How many.
@@ -170,7 +170,7 @@ mod tests {
 
     #[test]
     fn nodes_on_their_way_take_pods_first() {
-        let (workload, needs) = (DeploymentId(0), [1000, 128, 0, 1]);
+        let (workload, needs) = (WorkloadId(0), [1000, 128, 0, 1]);
         let mut demands = [Demand { workload, zone: None, pods: 5, needs }];
         let mut bins = [Bin { group: GroupId(0), free: [2000, 8000, 0, 29] }; 2];
         absorb(&mut demands, &mut bins, |_, _| Admits::ALL);

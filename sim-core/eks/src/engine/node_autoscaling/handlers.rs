@@ -9,7 +9,7 @@
 use crate::engine::clients::connections::Far;
 use crate::engine::cluster::pod::{Object, Owner};
 use crate::engine::event::steps::ScalerStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::handlers::AwsCall;
 use crate::engine::metrics::timeline::Message;
 use crate::engine::node_autoscaling::autoscaler::{Demand, DisruptionRules, Scaler};
@@ -24,53 +24,53 @@ const CALL: Purpose = Purpose::new("cluster-autoscaler/call");
 
 impl World {
     /// The node autoscalers have run for long, so their timers start at random phases.
-    pub(crate) fn node_autoscaler_begins(&mut self, future: &mut Future) {
-        if self.plan.autoscaler.is_none() {
+    pub(crate) fn node_autoscaler_begins(&mut self, calendar: &mut Calendar) {
+        if self.model.autoscaler.is_none() {
             return;
         }
-        let rules = (0..self.plan.workload_count()).map(|index| self.plan.workload(index).map(DisruptionRules::of));
+        let rules = (0..self.model.workload_count()).map(|index| self.model.workload(index).map(DisruptionRules::of));
         self.cluster.autoscaler.rules = rules.map(Option::unwrap_or_default).collect();
-        let parameters = &self.plan.parameters;
+        let parameters = &self.model.parameters;
         let phase = |clock| self.key.draw(PHASE, clock, 0).uniform();
         if self.planned_scaler(Scaler::ClusterAutoscaler).is_some() {
             let first = SimTime::ZERO + parameters.cluster_autoscaler.scan_interval.scaled(phase(0));
             self.cluster.scaler.scan_loop.begins(first);
-            future.schedule(first, Event::ClusterAutoscaler(ScalerStep::Scans));
+            calendar.schedule(first, Event::ClusterAutoscaler(ScalerStep::Scans));
         }
         if Scaler::BOTH.into_iter().any(|scaler| self.elects_leader(scaler)) {
             let first = SimTime::ZERO + parameters.cluster_autoscaler.retry_period.scaled(phase(1));
-            future.schedule(first, Event::AutoscalerLease);
+            calendar.schedule(first, Event::AutoscalerLease);
         }
         if self.planned_scaler(Scaler::Karpenter).is_some() {
-            self.karpenter_begins(future);
+            self.karpenter_begins(calendar);
         }
     }
 
     /// The description of an autoscaler, if the cluster has it.
     pub(crate) fn planned_scaler(&self, scaler: Scaler) -> Option<&NodeAutoscaler> {
-        let mut both = self.plan.autoscaler.iter().chain(&self.plan.objects.node_autoscaling.second);
+        let mut both = self.model.autoscaler.iter().chain(&self.model.objects.node_autoscaling.second);
         both.find(|planned| (planned.kind == AutoscalerKind::Karpenter) == (scaler == Scaler::Karpenter))
     }
 
     /// Whether an autoscaler's pods compete for a lease. A single Cluster Autoscaler pod acts as soon as it works.
     fn elects_leader(&self, scaler: Scaler) -> bool {
         let deployment = self.planned_scaler(scaler).and_then(|planned| planned.deployment);
-        let replicas = deployment.map_or(0, |deployment| self.plan.deployments[deployment].replicas);
+        let replicas = deployment.map_or(0, |deployment| self.model.deployments[deployment].replicas);
         replicas > 1 || replicas == 1 && scaler == Scaler::Karpenter
     }
 
     /// A pod is unschedulable. Each autoscaler sees it and may add a node for it, unaware of the other one.
-    pub(crate) fn node_autoscaler_hears(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
-        if self.plan.autoscaler.is_none() || self.cluster.pods[pod.index()].is_daemon() {
+    pub(crate) fn node_autoscaler_hears(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
+        if self.model.autoscaler.is_none() || self.cluster.pods[pod.index()].is_daemon() {
             return;
         }
         self.cluster.autoscaler.unschedulable.push((now, pod, false));
         self.cluster.scaling.waiting += 1;
         if self.planned_scaler(Scaler::Karpenter).is_some() {
-            self.karpenter_hears(now, future);
+            self.karpenter_hears(now, calendar);
         }
         if self.planned_scaler(Scaler::ClusterAutoscaler).is_some() {
-            self.cluster_autoscaler_hears(now, future);
+            self.cluster_autoscaler_hears(now, calendar);
         }
     }
 
@@ -80,7 +80,7 @@ impl World {
             return self.fargate_pod_ends(now, pod, is_ready);
         }
         let state = &mut self.cluster.pods[pod.index()];
-        if self.plan.autoscaler.is_none() || state.is_daemon() || !std::mem::take(&mut state.is_unschedulable) {
+        if self.model.autoscaler.is_none() || state.is_daemon() || !std::mem::take(&mut state.is_unschedulable) {
             return;
         }
         let (created, cause) = (state.created, state.story);
@@ -90,18 +90,18 @@ impl World {
         }
         if self.cluster.scaling.waiting == 0 {
             let note = || "all previously unschedulable pods are Ready or deleted".to_owned();
-            self.probes.timeline.record(now, Weight::Outcome, cause, EventKind::PodsPlaced, (), note);
+            self.metrics.timeline.record(now, Weight::Outcome, cause, EventKind::PodsPlaced, (), note);
         }
     }
 
     /// Notes how far an instance is that was launched for pods without room.
     pub(crate) fn note_on_the_way(&mut self, now: SimTime, node: NodeId, kind: EventKind, what: &str) {
-        if self.plan.autoscaler.is_some() {
+        if self.model.autoscaler.is_some() {
             let state = &self.cluster.nodes[node.index()];
             let (zone, cause) = (state.zone, state.story);
             let name = self.zone_name(zone);
             let note = || format!("{what} in {name}");
-            self.probes.timeline.record(now, Weight::Step, cause, kind, zone, note);
+            self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, note);
         }
     }
 
@@ -126,26 +126,26 @@ impl World {
     }
 
     /// Lets a single Cluster Autoscaler pod act as soon as it works.
-    pub(crate) fn autoscaler_pod_acts(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn autoscaler_pod_acts(&mut self, now: SimTime, calendar: &mut Calendar) {
         if !self.elects_leader(Scaler::ClusterAutoscaler) {
-            self.renew_or_elect(now, Scaler::ClusterAutoscaler, SimDuration::ZERO, future);
+            self.renew_or_elect(now, Scaler::ClusterAutoscaler, SimDuration::ZERO, calendar);
         }
     }
 
     /// The pods of the autoscalers check their leases.
     #[cold]
-    pub(crate) fn autoscaler_lease(&mut self, now: SimTime, future: &mut Future) {
-        let parameters = &self.plan.parameters.cluster_autoscaler;
+    pub(crate) fn autoscaler_lease(&mut self, now: SimTime, calendar: &mut Calendar) {
+        let parameters = &self.model.parameters.cluster_autoscaler;
         let duration = parameters.lease_duration;
-        future.schedule(now + parameters.retry_period, Event::AutoscalerLease);
+        calendar.schedule(now + parameters.retry_period, Event::AutoscalerLease);
         for scaler in Scaler::BOTH {
             if self.elects_leader(scaler) {
-                self.renew_or_elect(now, scaler, duration, future);
+                self.renew_or_elect(now, scaler, duration, calendar);
             }
         }
     }
 
-    fn renew_or_elect(&mut self, now: SimTime, scaler: Scaler, duration: SimDuration, future: &mut Future) {
+    fn renew_or_elect(&mut self, now: SimTime, scaler: Scaler, duration: SimDuration, calendar: &mut Calendar) {
         let lease = *self.cluster.autoscaler.lease(scaler);
         if lease.holder().is_some_and(|pod| self.autoscaler_pod_works(pod)) {
             return self.cluster.autoscaler.lease_mut(scaler).renew(now);
@@ -157,12 +157,12 @@ impl World {
         self.cluster.autoscaler.lease_mut(scaler).acquire(now, pod);
         if scaler == Scaler::ClusterAutoscaler {
             self.cluster.scaler.begins();
-            self.take_removals_back(now, future);
+            self.take_removals_back(now, calendar);
         }
         if lease.holder().is_some() {
             let (cause, name) = (self.cluster.pods[pod.index()].story, self.scaler_name(scaler));
             let note = || format!("another {name} pod becomes the leader");
-            self.probes.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerBegins, scaler as u64, note);
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerBegins, scaler as u64, note);
         }
     }
 
@@ -203,7 +203,7 @@ impl World {
                 let message = Message::from(format!("{name} cannot add nodes for unschedulable pods: {why}"));
                 if lacks_aws { message.with_reason(why).with_nat_gateway(nat) } else { message }
             };
-            self.probes.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerIdle, scaler as u64, note);
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerIdle, scaler as u64, note);
         }
         false
     }
@@ -226,9 +226,9 @@ impl World {
             return None;
         }
         // Karpenter keeps the cluster's endpoint and the AMIs once it has them, so only the routes matter, not outages.
-        let (ways, settings) = (self.vpc.ways(site), &self.plan.objects.node_autoscaling.karpenter);
+        let (ways, settings) = (self.vpc.ways(site), &self.model.objects.node_autoscaling.karpenter);
         let lacks_eks = !settings.knows_cluster_endpoint && !ways.reaches(AwsService::Eks, true);
-        let lacks_ssm = !settings.has_ssm_endpoint && !ways.internet && self.plan.karpenter_resolves_amis();
+        let lacks_ssm = !settings.has_ssm_endpoint && !ways.internet && self.model.karpenter_resolves_amis();
         let (_, service) = [(lacks_eks, "eks"), (lacks_ssm, "ssm")].into_iter().find(|(lacks, _)| *lacks)?;
         let why = format!("AWS {service} is unreachable: the subnet has no internet access and no VPC endpoint for it");
         Some((why, None))
@@ -242,7 +242,7 @@ impl World {
         let leader = self.cluster.autoscaler.lease(Scaler::Karpenter).holder();
         // EKS Auto Mode has no pod and needs no queue.
         let Some(node) = leader.and_then(|pod| self.cluster.pods[pod.index()].node) else { return true };
-        let settings = &self.plan.objects.node_autoscaling.karpenter;
+        let settings = &self.model.objects.node_autoscaling.karpenter;
         let ways = self.vpc.ways(self.origin_of(node).site);
         let has_internet = ways.internet && self.way_out_is_whole(self.cluster.zone_of(node), ways.nat);
         !settings.lacks_interruption_queue && (settings.has_sqs_endpoint || has_internet)
@@ -256,7 +256,7 @@ impl World {
 
     /// The Node of a dump that a node stands for.
     pub(crate) fn observed_node(&self, node: NodeId) -> Option<&crate::objects::Node> {
-        self.cluster.observed_index(node).map(|index| &self.plan.objects.nodes[index])
+        self.cluster.observed_index(node).map(|index| &self.model.objects.nodes[index])
     }
 
     /// Pods that have a node, or are gone, are no longer without room.

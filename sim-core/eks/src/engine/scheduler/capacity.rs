@@ -2,7 +2,7 @@
 
 use super::unschedulable::EmptyGroups;
 use crate::engine::controllers::volumes::Volumes;
-use crate::ids::DeploymentId;
+use crate::ids::WorkloadId;
 use crate::model::Model;
 use crate::plan::ZoneId;
 
@@ -59,7 +59,7 @@ impl Capacity {
             }
         }
         let pod_kind = |(index, replicas): (usize, u32)| {
-            let workload = DeploymentId(index as u32);
+            let workload = WorkloadId(index as u32);
             let volume_zone = volumes.known_zone(workload, None);
             let takes_one = |kind: &usize| {
                 volume_zone.is_none_or(|zone| zone == nodes[*kind].zone)

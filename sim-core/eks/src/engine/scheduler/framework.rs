@@ -29,7 +29,7 @@ use super::queue::Reasons;
 use crate::engine::cluster::pod::{Object, Pod};
 use crate::engine::cluster::pod_table::Pods;
 use crate::engine::conservation::Balance;
-use crate::ids::{DeploymentId, NodeId, OfferingId};
+use crate::ids::{NodeId, OfferingId, WorkloadId};
 use crate::model::Model;
 use crate::plan::{Offering, Plan, Taint, ZoneId};
 use crate::quantity::Resources;
@@ -48,7 +48,7 @@ use templates::{Compiled, Template};
 /// A pod as the scheduler sees it: one revision of a workload's template.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct PodKey {
-    pub(crate) workload: DeploymentId,
+    pub(crate) workload: WorkloadId,
     pub(crate) revision: u32,
 }
 
@@ -205,32 +205,32 @@ impl Placement {
     }
 
     /// Binds a pod to a node.
-    pub fn take(&mut self, deployment: DeploymentId, node: NodeId) {
+    pub fn take(&mut self, deployment: WorkloadId, node: NodeId) {
         self.bind(self.newest_pod(deployment), node);
     }
 
     /// Marks a pod as terminating.
-    pub fn uncount(&mut self, deployment: DeploymentId, node: NodeId) {
+    pub fn uncount(&mut self, deployment: WorkloadId, node: NodeId) {
         self.terminate(self.newest_pod(deployment), node);
     }
 
     /// Removes a terminating pod.
-    pub fn free(&mut self, deployment: DeploymentId, node: NodeId) {
+    pub fn free(&mut self, deployment: WorkloadId, node: NodeId) {
         self.remove(self.newest_pod(deployment), node);
     }
 
     /// Reserves a node for a nominated pod (`1`), or releases it (`-1`).
-    pub fn keep(&mut self, workload: DeploymentId, node: NodeId, times: i32) {
+    pub fn keep(&mut self, workload: WorkloadId, node: NodeId, times: i32) {
         self.assume(self.newest_pod(workload), node, times);
     }
 
     /// Removes a pod from a node for a simulation. [`Placement::put`] undoes it.
-    pub fn lift(&mut self, workload: DeploymentId, node: NodeId) {
+    pub fn lift(&mut self, workload: WorkloadId, node: NodeId) {
         self.keep(workload, node, -1);
     }
 
     /// Adds a pod to a node for a simulation. [`Placement::lift`] undoes it.
-    pub fn put(&mut self, workload: DeploymentId, node: NodeId) {
+    pub fn put(&mut self, workload: WorkloadId, node: NodeId) {
         self.keep(workload, node, 1);
     }
 
@@ -288,7 +288,7 @@ impl Placement {
     }
 
     /// A pod of the newest revision of a workload.
-    pub(crate) fn newest_pod(&self, workload: DeploymentId) -> PodKey {
+    pub(crate) fn newest_pod(&self, workload: WorkloadId) -> PodKey {
         PodKey { workload, revision: self.newest[workload.index()] }
     }
 
@@ -318,7 +318,7 @@ impl Placement {
     }
 
     /// The requests of a pod.
-    pub fn needs_of(&self, workload: DeploymentId) -> Amounts {
+    pub fn needs_of(&self, workload: WorkloadId) -> Amounts {
         self.templates[workload.index()].requests
     }
 
@@ -341,7 +341,7 @@ impl Placement {
     }
 
     /// The kinds of cluster event that may make a workload's pods schedulable.
-    pub fn keeps_away(&self, deployment: DeploymentId) -> Reasons {
+    pub fn keeps_away(&self, deployment: WorkloadId) -> Reasons {
         let always = Reasons::ROOM.and(Reasons::NODE);
         if self.templates[deployment.index()].depends_on_pods() { always.and(Reasons::PODS) } else { always }
     }

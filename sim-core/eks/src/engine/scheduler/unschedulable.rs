@@ -3,7 +3,7 @@
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::pod::Object;
 use crate::engine::scheduler::framework::{EmptyNode, Obstacle, Placement, PodKey};
-use crate::ids::{DeploymentId, NodeId};
+use crate::ids::{NodeId, WorkloadId};
 use crate::model::Model;
 use sim_kernel::RunKey;
 use std::collections::BTreeMap;
@@ -100,7 +100,7 @@ impl EmptyGroups {
 
     fn fitting(&self, workload: usize) -> impl Iterator<Item = usize> {
         (0..self.nodes.len())
-            .filter(move |group| self.placement.fits_any(DeploymentId(workload as u32), &self.nodes[*group]))
+            .filter(move |group| self.placement.fits_any(WorkloadId(workload as u32), &self.nodes[*group]))
     }
 
     fn fits_no_node(&self, model: &Model, workload: usize) -> Option<Unschedulable> {
@@ -109,7 +109,7 @@ impl EmptyGroups {
             return None;
         }
         let (message, obstacle) =
-            self.placement.explain_on_empty(DeploymentId(workload as u32), self.nodes.iter().flatten());
+            self.placement.explain_on_empty(WorkloadId(workload as u32), self.nodes.iter().flatten());
         Some(Unschedulable { workload, pods: planned.replicas, message, obstacle })
     }
 }

@@ -20,7 +20,7 @@ pub(crate) mod proxies;
 pub(crate) mod timeline;
 
 use crate::engine::event::steps::TrafficStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::traffic::state::Serving;
 use crate::engine::world::World;
 use crate::ids::PodId;
@@ -32,21 +32,21 @@ const PHASE: Purpose = Purpose::new("traffic/sync-phase");
 
 impl World {
     /// Traffic starts in its steady state: the pods that run are endpoints and healthy targets.
-    pub(crate) fn traffic_begins(&mut self, future: &mut Future) {
-        if !self.plan.has_traffic() {
+    pub(crate) fn traffic_begins(&mut self, calendar: &mut Calendar) {
+        if !self.model.has_traffic() {
             return;
         }
-        let (now, parameters) = (SimTime::ZERO, &self.plan.parameters);
-        let mut topology = self.plan.traffic_topology();
+        let (now, parameters) = (SimTime::ZERO, &self.model.parameters);
+        let mut topology = self.model.traffic_topology();
         topology.layout.network.round_trip_in_zone = self.zones.mean(ZoneId(0), ZoneId(0)) * 2;
         topology.layout.network.round_trip_across_zones = self.zones.mean(ZoneId(0), ZoneId(1)) * 2;
         let mut stream = Traffic::of_topology(topology, self.key).expect("a plan's traffic has been checked");
-        if let Some(settings) = aggregation::aggregation_of(&self.plan) {
+        if let Some(settings) = aggregation::aggregation_of(&self.model) {
             stream = stream.aggregating(settings);
         }
         let mut draw = self.key.draw(PHASE, 0, 0);
-        future.schedule(now + draw.part_of(parameters.server.sync_period), Event::Traffic(TrafficStep::Sync));
-        self.serving = Some(Box::new(Serving::new(&self.plan, stream, self.plan.service_members())));
+        calendar.schedule(now + draw.part_of(parameters.server.sync_period), Event::Traffic(TrafficStep::Sync));
+        self.serving = Some(Box::new(Serving::new(&self.model, stream, self.model.service_members())));
         self.traffic_follows_nodes(now);
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             self.traffic_follows_pod(now, pod);
@@ -62,30 +62,30 @@ impl World {
 
     /// Something is due between the cluster and its traffic.
     #[cold]
-    pub(crate) fn traffic(&mut self, now: SimTime, step: TrafficStep, future: &mut Future) {
+    pub(crate) fn traffic(&mut self, now: SimTime, step: TrafficStep, calendar: &mut Calendar) {
         match step {
             _ if self.serving.is_none() => {} // a short copy of the run, for `run/branches.rs`
-            TrafficStep::Sync => self.traffic_syncs(now, future),
+            TrafficStep::Sync => self.traffic_syncs(now, calendar),
             TrafficStep::Sigterm(pod, life) => self.server_gets_sigterm(now, pod, life),
         }
     }
 
-    fn traffic_syncs(&mut self, now: SimTime, future: &mut Future) {
+    fn traffic_syncs(&mut self, now: SimTime, calendar: &mut Calendar) {
         self.note_surges(now);
         self.traffic_follows_nodes(now);
-        self.coredns_follows_traffic(now, future);
+        self.coredns_follows_traffic(now, calendar);
         self.balancers_look_for_addresses(now);
         self.traffic_follows_surroundings(now);
         self.update_proxy_watches(now);
         self.pod_targets_fail_open(now);
         self.note_load_balancers(now);
         self.note_failed_requests(now);
-        self.controller_checks_gates(now, future);
-        self.overloaded_containers_are_killed(now, future);
-        self.cpu_syncs(now, future);
-        self.kubelets_probe(now, future);
-        self.observe_servers(now, self.plan.traffic.load_balancers.is_empty() || self.lb_controller_works());
-        future.schedule(now + self.plan.parameters.server.sync_period, Event::Traffic(TrafficStep::Sync));
+        self.controller_checks_gates(now, calendar);
+        self.overloaded_containers_are_killed(now, calendar);
+        self.cpu_syncs(now, calendar);
+        self.kubelets_probe(now, calendar);
+        self.observe_servers(now, self.model.traffic.load_balancers.is_empty() || self.lb_controller_works());
+        calendar.schedule(now + self.model.parameters.server.sync_period, Event::Traffic(TrafficStep::Sync));
     }
 
     fn serving(&mut self) -> &mut Serving {

@@ -1,6 +1,6 @@
 //! The runtime view of the proxy in the pods of a server.
 
-use crate::ids::DeploymentId;
+use crate::ids::WorkloadId;
 use crate::model::Model;
 use sim_kernel::SimDuration;
 
@@ -8,7 +8,7 @@ use sim_kernel::SimDuration;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PodProxy {
     /// The workload that sends it endpoints; `None` if it watches the API server itself.
-    pub control_plane: Option<DeploymentId>,
+    pub control_plane: Option<WorkloadId>,
     pub role: Role,
 }
 
@@ -34,7 +34,7 @@ impl PodProxy {
                 (true, false) => Role::ClassicSidecar { exits_after: proxy.exits_after() },
                 (true, true) => Role::NativeSidecar,
             };
-            let control_plane = proxy.control_plane.as_ref().and_then(workload).map(|index| DeploymentId(index as u32));
+            let control_plane = proxy.control_plane.as_ref().and_then(workload).map(|index| WorkloadId(index as u32));
             Some(PodProxy { control_plane, role })
         };
         (0..model.traffic.servers.len()).map(of_server).collect()

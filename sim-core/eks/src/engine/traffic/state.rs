@@ -4,7 +4,7 @@
 use super::dns_lookups::LookUps;
 use super::proxies::PodProxy;
 use crate::cause::Cause;
-use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::model::Model;
 use crate::plan::traffic::Probe;
 use sim_kernel::{SimDuration, SimTime};
@@ -41,7 +41,7 @@ pub(crate) struct Serving {
     /// By server: why a pod of it last stopped serving.
     pub stories: Vec<Cause>,
     /// The Deployment of the AWS Load Balancer Controller, if the plan has it.
-    pub controller: Option<DeploymentId>,
+    pub controller: Option<WorkloadId>,
 }
 
 /// A pod that the stream knows.
@@ -110,12 +110,12 @@ impl Serving {
             look_ups: LookUps::default(),
             last_change: SimTime::ZERO,
             stories: vec![None; plan.traffic.servers.len()],
-            controller: controller.map(|index| DeploymentId(index as u32)),
+            controller: controller.map(|index| WorkloadId(index as u32)),
         }
     }
 
     /// A workload's index among the plan's servers, if traffic reaches it.
-    pub fn server_of(&self, workload: DeploymentId) -> Option<usize> {
+    pub fn server_of(&self, workload: WorkloadId) -> Option<usize> {
         self.servers.get(workload.index()).copied().flatten()
     }
 

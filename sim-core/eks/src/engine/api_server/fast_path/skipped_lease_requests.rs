@@ -1,7 +1,7 @@
 //! The renewals or reads of a leader lease that one candidate makes without an event, while the control plane is steady.
 
 use super::samples::RequestSample;
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use sim_kernel::SimTime;
 use std::collections::VecDeque;
 
@@ -21,7 +21,7 @@ pub(crate) struct SkippedTries {
 /// Successful tries of one generation of a candidate, which are counted with the latency of one sample.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MadeTries {
-    pub aim: Aim,
+    pub aim: ApiOp,
     pub generation: u32,
     pub sample: RequestSample,
     pub count: u64,

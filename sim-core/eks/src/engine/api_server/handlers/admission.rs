@@ -9,16 +9,16 @@
 //! The way to a webhook's pods leads through the API server's interface in the cluster's subnets; its time lies in the
 //! webhook's own latency.
 
-use crate::api_op::{Aim, Outcome, Work};
+use crate::api_op::{ApiOp, Outcome, Work};
 use crate::cause::Cause;
 use crate::engine::api_server::webhooks::{Backend, Reply};
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::event::steps::RequestStep;
 use crate::engine::metrics::timeline::Message;
 use crate::engine::network::vpc::SiteId;
 use crate::engine::world::World;
 use crate::fault::{Effect, Target};
-use crate::ids::{ApiServerId, DeploymentId, PodId};
+use crate::ids::{ApiServerId, PodId, WorkloadId};
 use crate::plan::{WebhookRules, WebhookTrouble};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimDuration, SimTime};
@@ -27,12 +27,12 @@ const WEBHOOK: Purpose = Purpose::new("webhook/call");
 
 impl World {
     /// A request has had its CPU time: a write that webhooks match is reviewed, everything else goes on.
-    pub(crate) fn admit(&mut self, now: SimTime, slot: u32, future: &mut Future) {
-        let aim = self.requests.at(slot).aim;
+    pub(crate) fn admit(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let op = self.requests.at(slot).aim;
         let mut waits = SimDuration::ZERO;
         let mut is_asked = false;
-        for webhook in 0..self.plan.webhooks.len() {
-            if !self.webhook_matches(webhook, aim) {
+        for webhook in 0..self.model.webhooks.len() {
+            if !self.webhook_matches(webhook, op) {
                 continue;
             }
             is_asked = true;
@@ -44,20 +44,20 @@ impl World {
             let trouble = self.note_webhook_failure(now, webhook);
             let request = self.requests.at_mut(slot);
             request.trouble = request.trouble.or(trouble); // its client may not wait that long
-            if !self.plan.webhooks[webhook].ignores_failure && !self.plan.parameters.webhook.ignore_failures {
-                return future.schedule(now + waits, self.at_step(slot, RequestStep::NotAdmitted));
+            if !self.model.webhooks[webhook].ignores_failure && !self.model.parameters.webhook.ignore_failures {
+                return calendar.schedule(now + waits, self.at_step(slot, RequestStep::NotAdmitted));
             }
         }
         if is_asked {
-            return future.schedule(now + waits, self.at_step(slot, RequestStep::Reviewed));
+            return calendar.schedule(now + waits, self.at_step(slot, RequestStep::Reviewed));
         }
-        self.ask_etcd(now, slot, future);
+        self.ask_etcd(now, slot, calendar);
     }
 
     /// The run begins with these pods behind the Services of webhooks, and with their selectors compiled.
     pub(crate) fn webhooks_are_listed(&mut self) {
-        self.api.webhooks.set_exempt(self.plan.webhook_exemptions());
-        for webhook in &self.plan.webhooks {
+        self.api.webhooks.set_exempt(self.model.webhook_exemptions());
+        for webhook in &self.model.webhooks {
             let Some(deployment) = webhook.deployment else { continue };
             let of = (0..).map(PodId).zip(self.cluster.pods.iter());
             for (id, _) in of.filter(|(_, pod)| pod.deployment.index() == deployment && pod.standing().listed) {
@@ -68,28 +68,28 @@ impl World {
 
     /// Whether a webhook reviews a request.
     #[inline]
-    pub(crate) fn has_webhook_for(&self, aim: Aim) -> bool {
-        (0..self.plan.webhooks.len()).any(|webhook| self.webhook_matches(webhook, aim))
+    pub(crate) fn has_webhook_for(&self, op: ApiOp) -> bool {
+        (0..self.model.webhooks.len()).any(|webhook| self.webhook_matches(webhook, op))
     }
 
-    fn webhook_matches(&self, webhook: usize, aim: Aim) -> bool {
+    fn webhook_matches(&self, webhook: usize, op: ApiOp) -> bool {
         // On a new cluster, a webhook is installed after its pods. Otherwise it would block the pods that nodes need.
-        if self.plan.creation.is_some() && self.api.webhooks.awaits_first_pod(webhook) {
+        if self.model.creation.is_some() && self.api.webhooks.awaits_first_pod(webhook) {
             return false;
         }
-        match self.creates_pod_of(aim) {
+        match self.creates_pod_of(op) {
             Some(workload) => self.api.webhooks.intercepts(webhook, workload.index()),
-            None => self.plan.webhooks[webhook].rules == WebhookRules::All && aim.work() == Work::Write,
+            None => self.model.webhooks[webhook].rules == WebhookRules::All && op.work() == Work::Write,
         }
     }
 
     /// The Deployment or DaemonSet for which a request creates a pod.
-    pub(crate) fn creates_pod_of(&self, aim: Aim) -> Option<DeploymentId> {
-        match aim {
-            Aim::CreatePod(set) | Aim::CreateStatefulPod(set) => {
+    pub(crate) fn creates_pod_of(&self, op: ApiOp) -> Option<WorkloadId> {
+        match op {
+            ApiOp::CreatePod(set) | ApiOp::CreateStatefulPod(set) => {
                 Some(self.cluster.replica_sets[set.index()].deployment)
             }
-            Aim::CreateDaemonPod(id, _) | Aim::CreateJobPod(id) => Some(id),
+            ApiOp::CreateDaemonPod(id, _) | ApiOp::CreateJobPod(id) => Some(id),
             _ => None,
         }
     }
@@ -98,14 +98,14 @@ impl World {
         let request = self.requests.at(slot);
         let mut draw = self.key.draw(WEBHOOK, request.entity, request.ordinal << 8 | webhook as u64);
         let latency =
-            self.plan.parameters.webhook.latency.duration(&mut draw) + self.faults.delay(Target::Webhook(webhook));
+            self.model.parameters.webhook.latency.duration(&mut draw) + self.faults.delay(Target::Webhook(webhook));
         let share = draw.uniform();
-        let planned = &self.plan.webhooks[webhook];
+        let planned = &self.model.webhooks[webhook];
         let on_the_way = match self.api.webhooks.backend(webhook, share) {
             Backend::Outside => Some(SimDuration::ZERO),
             Backend::Nobody => return Reply { answered: false, after: SimDuration::ZERO },
             Backend::Pod(pod) if !self.webhook_hears(webhook, request.server, pod) => None,
-            Backend::Pod(pod) => self.link_of(pod).round_trip(self.plan.parameters.network.rto_min, &mut draw),
+            Backend::Pod(pod) => self.link_of(pod).round_trip(self.model.parameters.network.rto_min, &mut draw),
         };
         self.api.webhooks.call(webhook, latency + on_the_way.unwrap_or_default(), planned.timeout, on_the_way.is_some())
     }
@@ -125,7 +125,7 @@ impl World {
     }
 
     fn note_webhook_failure(&mut self, now: SimTime, webhook: usize) -> Cause {
-        let deployment = self.plan.webhooks[webhook].deployment;
+        let deployment = self.model.webhooks[webhook].deployment;
         let behind = deployment.and_then(|index| self.cluster.deployments[index].story);
         let slow = self.faults.on(Target::Webhook(webhook)).next();
         let cause = self
@@ -135,25 +135,25 @@ impl World {
             .or(slow.and_then(|fault| fault.cause))
             .or(behind)
             .or(self.network.vpc_story);
-        let name = self.plan.webhooks[webhook].name.clone();
+        let name = self.model.webhooks[webhook].name.clone();
         let note = || Message::from(format!("API server call to webhook {name} fails")).with_reason(name.as_str());
-        self.probes
+        self.metrics
             .timeline
             .record(now, Weight::Step, cause, EventKind::WebhookUnanswered, webhook as u64, note)
             .or(cause)
     }
 
     /// The webhooks have let a write pass.
-    pub(crate) fn reviewed(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    pub(crate) fn reviewed(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         if self.requests.at(slot).is_in_hand() {
-            self.ask_etcd(now, slot, future);
+            self.ask_etcd(now, slot, calendar);
         }
     }
 
     /// A webhook that must answer has not.
-    pub(crate) fn not_admitted(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    pub(crate) fn not_admitted(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         if self.requests.at(slot).is_in_hand() {
-            self.leave_server(now, slot, Outcome::NotAdmitted, future);
+            self.leave_server(now, slot, Outcome::NotAdmitted, calendar);
         }
     }
 

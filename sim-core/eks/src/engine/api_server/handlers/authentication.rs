@@ -14,7 +14,7 @@
 use crate::api_op::{Caller, Outcome};
 use crate::engine::api_server::authentication::Trouble;
 use crate::engine::clients::connections::ConnectionState;
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::event::steps::RequestStep;
 use crate::engine::world::World;
 use crate::fault::{Effect, Target};
@@ -27,12 +27,12 @@ const MEMORY: Purpose = Purpose::new("authentication/memory");
 
 impl World {
     /// A request is at its API server, which wants to know whose it is.
-    pub(crate) fn authenticate(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    pub(crate) fn authenticate(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         if self.is_known(now, request.caller, request.server) {
-            return self.request_arrives(now, slot, future);
+            return self.request_arrives(now, slot, calendar);
         }
-        let parameters = &self.plan.parameters.authentication;
+        let parameters = &self.model.parameters.authentication;
         let latency = parameters.sts_latency.duration(&mut self.draw_for(slot, STS));
         let verdict = self.api.sts.ask(latency, parameters.webhook_timeout);
         let refusal = self.credentials_are_refused(now, self.requests.at(slot).caller);
@@ -40,7 +40,7 @@ impl World {
         let request = self.requests.at_mut(slot);
         request.trouble = request.trouble.or(cause);
         let step = if verdict.known && refusal.is_none() { RequestStep::Authenticated } else { RequestStep::Refused };
-        future.schedule(now + verdict.after, self.at_step(slot, step));
+        calendar.schedule(now + verdict.after, self.at_step(slot, step));
     }
 
     /// Whether an API server knows a caller without asking STS.
@@ -68,7 +68,7 @@ impl World {
             return Some(SimDuration::ZERO);
         }
         let latency =
-            self.plan.parameters.authentication.sts_latency.duration(&mut self.key.draw(STS, entity, ordinal));
+            self.model.parameters.authentication.sts_latency.duration(&mut self.key.draw(STS, entity, ordinal));
         if latency > limit {
             return None;
         }
@@ -78,35 +78,35 @@ impl World {
 
     /// Whether the signature of a client's token is enough.
     fn logs_in_by_oidc(&self, caller: Caller) -> bool {
-        self.kind_of(caller).is_some_and(|kind| self.plan.clients.get(kind).is_some_and(|client| client.oidc))
+        self.kind_of(caller).is_some_and(|kind| self.model.clients.get(kind).is_some_and(|client| client.oidc))
     }
 
     /// STS has vouched for a caller.
-    pub(crate) fn authenticated(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    pub(crate) fn authenticated(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         self.remember_caller(now, request.caller, request.server);
-        self.request_arrives(now, slot, future);
+        self.request_arrives(now, slot, calendar);
     }
 
     fn remember_caller(&mut self, now: SimTime, caller: Caller, server: ApiServerId) {
         if let Caller::Kubelet(node) = caller {
-            let forgotten = now + self.plan.parameters.authentication.cache_ttl;
+            let forgotten = now + self.model.parameters.authentication.cache_ttl;
             let renewed = self.token_renewed(node, now);
             self.api.token_caches[server.index()].learns(node, renewed, forgotten);
         }
     }
 
     /// Nobody vouches for a caller.
-    pub(crate) fn refused(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    pub(crate) fn refused(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let cause = self.api.sts.cause();
         let request = self.requests.at_mut(slot);
         request.trouble = request.trouble.or(cause);
-        self.respond(now, slot, Outcome::Unauthorized, future);
+        self.respond(now, slot, Outcome::Unauthorized, calendar);
     }
 
     /// When a kubelet renews its present token: each lives for its renewal time, from a phase of the kubelet's own.
     fn token_renewed(&self, node: NodeId, now: SimTime) -> SimTime {
-        let renewal = self.plan.parameters.authentication.token_renewal;
+        let renewal = self.model.parameters.authentication.token_renewal;
         let phase = renewal.scaled(self.key.draw(TOKEN, u64::from(node.0), 0).uniform());
         let tokens = (now + phase).as_nanos() / renewal.as_nanos();
         SimTime::ZERO + renewal * (tokens + 1) - phase
@@ -114,7 +114,7 @@ impl World {
 
     /// The servers have known the kubelets that are connected when the run begins for up to the time that they remember.
     pub(crate) fn identities_are_known(&mut self) {
-        let ttl = self.plan.parameters.authentication.cache_ttl;
+        let ttl = self.model.parameters.authentication.cache_ttl;
         for node in (0..self.clients.kubelets.len() as u32).map(NodeId) {
             let connection = self.connections.at(self.clients.kubelets[node.index()].connection);
             let ConnectionState::Open { server, .. } = connection.state else { continue };

@@ -3,102 +3,102 @@
 //! counted and takes effect when it is sent, and its client's next timer counts from when the response would come.
 
 use super::resampling::PICK;
-use crate::api_op::{Aim, Caller, Outcome, Resource, Work};
+use crate::api_op::{ApiOp, Caller, Outcome, Resource, Work};
 use crate::engine::api_server::fast_path::Resampled;
 use crate::engine::api_server::fast_path::samples::RequestSample;
 use crate::engine::clients::connections::Owner;
 use crate::engine::cluster::Watcher;
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::network::zones::Place;
 use crate::engine::world::World;
-use crate::ids::{Controller, DeploymentId, NodeId};
+use crate::ids::{Controller, NodeId, WorkloadId};
 use crate::objects::steady_state::{COMMAND_SAMPLES_MIN, LATENCY_MAX, LISTED_PODS_CHANGE};
 use sim_kernel::SimTime;
 
 impl World {
     /// A kubelet's renewal is due.
-    pub(crate) fn renew_node_lease(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
-        let (caller, aim) = (Caller::Kubelet(node), Aim::RenewLease(node));
-        let Some(resampled) = self.resample_at_once(now, caller, aim) else {
-            return self.call(now, caller, aim, None, future);
+    pub(crate) fn renew_node_lease(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        let (caller, op) = (Caller::Kubelet(node), ApiOp::RenewLease(node));
+        let Some(resampled) = self.resample_at_once(now, caller, op) else {
+            return self.call(now, caller, op, None, calendar);
         };
-        let answered = self.complete(now, caller, aim, &resampled);
+        let answered = self.complete(now, caller, op, &resampled);
         let seen = answered - resampled.sample.inbound + self.watch_delay(Watcher::Heartbeat(node));
         self.cluster.lifecycle.heartbeat(node, now, seen);
-        self.kubelet_answered(answered, node, aim, Outcome::Succeeded, None, future);
+        self.kubelet_answered(answered, node, op, Outcome::Succeeded, None, calendar);
     }
 
     /// An autoscaler reads its metrics, if nothing makes it wait. Returns when it has them.
-    pub(crate) fn read_metrics_at_once(&mut self, now: SimTime, workload: DeploymentId) -> Option<SimTime> {
-        let (controller, aim) = (Controller::HorizontalPodAutoscaler, Aim::ReadMetrics(workload));
+    pub(crate) fn read_metrics_at_once(&mut self, now: SimTime, workload: WorkloadId) -> Option<SimTime> {
+        let (controller, op) = (Controller::HorizontalPodAutoscaler, ApiOp::ReadMetrics(workload));
         let (server, _) = self.leader(controller.component())?;
         let caller = Caller::Component(controller.component(), server);
         if !self.cluster.clients[controller.index()].could_send(now) {
             return None;
         }
         self.make_tries_of_caller(now, caller);
-        let resampled = self.resample_at_once(now, caller, aim)?;
+        let resampled = self.resample_at_once(now, caller, op)?;
         self.cluster.clients[controller.index()].count_completed(now);
-        Some(self.complete(now, caller, aim, &resampled))
+        Some(self.complete(now, caller, op, &resampled))
     }
 
     /// An external client's command begins.
-    pub(crate) fn run_command(&mut self, now: SimTime, client: u32, aim: Aim, future: &mut Future) {
+    pub(crate) fn run_command(&mut self, now: SimTime, client: u32, op: ApiOp, calendar: &mut Calendar) {
         let caller = Caller::External(client);
-        let Some(resampled) = self.resample_command(now, client, aim) else {
-            return self.call(now, caller, aim, None, future);
+        let Some(resampled) = self.resample_command(now, client, op) else {
+            return self.call(now, caller, op, None, calendar);
         };
-        let answered = self.complete(now, caller, aim, &resampled);
-        if aim.work() == Work::Write {
-            self.book_writes(now, aim, 1);
-            self.fan_out(now, aim, future);
+        let answered = self.complete(now, caller, op, &resampled);
+        if op.work() == Work::Write {
+            self.book_writes(now, op, 1);
+            self.fan_out(now, op, calendar);
         }
-        self.external_answered(answered, client, aim, Outcome::Succeeded, None, future);
+        self.external_answered(answered, client, op, Outcome::Succeeded, None, calendar);
     }
 
     /// Sends a request on a long-lived connection, if it can be completed at once. Inlined, so that all that depends on
-    /// `aim` is constant.
+    /// `op` is constant.
     #[inline(always)]
-    pub(crate) fn resample_at_once(&mut self, now: SimTime, caller: Caller, aim: Aim) -> Option<Resampled> {
-        let may_go_away = self.plan.parameters.connection.goaway_chance > 0.0;
-        if may_go_away || !self.is_steady(now) || !self.is_routine_request(caller, aim) {
+    pub(crate) fn resample_at_once(&mut self, now: SimTime, caller: Caller, op: ApiOp) -> Option<Resampled> {
+        let may_go_away = self.model.parameters.connection.goaway_chance > 0.0;
+        if may_go_away || !self.is_steady(now) || !self.is_routine_request(caller, op) {
             return None;
         }
         let (connection, identity) = (self.connection_of(caller), self.next_identity(caller));
-        let server = self.connected_server(now, connection, self.level_of(caller, aim))?;
-        let sample = self.pick(now, server, aim, identity)?;
+        let server = self.connected_server(now, connection, self.level_of(caller, op))?;
+        let sample = self.pick(now, server, op, identity)?;
         let resampled = self.authenticate_at_once(now, caller, sample, identity)?;
         let connection = self.connections.at_mut(connection);
         (connection.last_sent, connection.last_read) = (now, now + resampled.latency());
         if let (Caller::Kubelet(_), Place::Zone(zone)) = (caller, connection.origin.place) {
-            self.probes.struck_zone.succeeds(connection.last_read, now, zone);
+            self.metrics.struck_zone.succeeds(connection.last_read, now, zone);
         }
         Some(resampled)
     }
 
     /// The same for a command, which dials.
-    fn resample_command(&mut self, now: SimTime, client: u32, aim: Aim) -> Option<Resampled> {
+    fn resample_command(&mut self, now: SimTime, client: u32, op: ApiOp) -> Option<Resampled> {
         let caller = Caller::External(client);
-        let is_routine = self.is_steady(now) && self.is_routine_request(caller, aim);
-        if !is_routine || !self.dials_at_once(now, client, aim) || self.is_sampled_time(now) {
+        let is_routine = self.is_steady(now) && self.is_routine_request(caller, op);
+        if !is_routine || !self.dials_at_once(now, client, op) || self.is_sampled_time(now) {
             return None;
         }
         let identity @ (entity, ordinal) = self.next_identity(caller);
         let samples = &self.steady_state.clients[client as usize].samples;
-        let sample = *samples.pick(aim.verb().0, COMMAND_SAMPLES_MIN, &mut self.key.draw(PICK, entity, ordinal))?;
+        let sample = *samples.pick(op.verb().0, COMMAND_SAMPLES_MIN, &mut self.key.draw(PICK, entity, ordinal))?;
         self.authenticate_at_once(now, caller, sample, identity)
     }
 
     /// Whether a routine command that takes the plain path is to become a sample.
-    pub(crate) fn lacks_command_sample(&mut self, now: SimTime, client: u32, aim: Aim) -> bool {
-        self.dials_at_once(now, client, aim)
+    pub(crate) fn lacks_command_sample(&mut self, now: SimTime, client: u32, op: ApiOp) -> bool {
+        self.dials_at_once(now, client, op)
             && (self.is_sampled_time(now)
-                || self.steady_state.clients[client as usize].samples.count(aim.verb().0) < COMMAND_SAMPLES_MIN)
+                || self.steady_state.clients[client as usize].samples.count(op.verb().0) < COMMAND_SAMPLES_MIN)
     }
 
     /// Whether a command would be served at once, whichever address and API server it gets. It asks its resolver as it does
     /// on the plain path, so that the resolver's cache keeps its phase. Samples that no longer fit are forgotten.
-    fn dials_at_once(&mut self, now: SimTime, client: u32, aim: Aim) -> bool {
+    fn dials_at_once(&mut self, now: SimTime, client: u32, op: ApiOp) -> bool {
         let origin = self.clients.externals[client as usize].origin;
         let addresses = self.ask_resolver(now, Owner::External(client), origin);
         let examined = (addresses, self.steady_state.checks);
@@ -111,11 +111,11 @@ impl World {
             (known.examined, known.servers) = (examined, servers);
         }
         let (known, pods) = (&mut self.steady_state.clients[client as usize], self.cluster.pod_objects());
-        if aim.work() == Work::List && pods.abs_diff(known.listed_pods) as f64 > LISTED_PODS_CHANGE * pods as f64 {
+        if op.work() == Work::List && pods.abs_diff(known.listed_pods) as f64 > LISTED_PODS_CHANGE * pods as f64 {
             known.listed_pods = pods;
-            known.samples.forget(aim.verb().0);
+            known.samples.forget(op.verb().0);
         }
-        let level = self.level_of(Caller::External(client), aim);
+        let level = self.level_of(Caller::External(client), op);
         let servers = &self.steady_state.clients[client as usize].servers;
         !servers.is_empty() && servers.iter().all(|server| self.serves_at_once(*server, level))
     }
@@ -137,11 +137,11 @@ impl World {
 
     /// A request that is sent now succeeds. Returns when its client has the response.
     #[inline(always)]
-    pub(crate) fn complete(&mut self, now: SimTime, caller: Caller, aim: Aim, resampled: &Resampled) -> SimTime {
+    pub(crate) fn complete(&mut self, now: SimTime, caller: Caller, op: ApiOp, resampled: &Resampled) -> SimTime {
         let answered = now + resampled.latency();
-        self.book_load(caller, aim, &resampled.sample);
-        self.count_successes(now, (now, caller, aim), resampled, 1);
-        self.note_outage(answered, now, caller, aim, Outcome::Succeeded);
+        self.book_load(caller, op, &resampled.sample);
+        self.count_successes(now, (now, caller, op), resampled, 1);
+        self.note_outage(answered, now, caller, op, Outcome::Succeeded);
         answered
     }
 
@@ -150,25 +150,25 @@ impl World {
     pub(crate) fn count_successes(
         &mut self,
         now: SimTime,
-        (begun, caller, aim): (SimTime, Caller, Aim),
+        (begun, caller, op): (SimTime, Caller, ApiOp),
         resampled: &Resampled,
         count: u64,
     ) {
-        self.count_served(begun, caller, aim, resampled, count);
-        if aim.work() == Work::Write && aim.resource() == Resource::Leases {
-            self.book_writes(now, aim, count);
+        self.count_served(begun, caller, op, resampled, count);
+        if op.work() == Work::Write && op.resource() == Resource::Leases {
+            self.book_writes(now, op, count);
             self.book_lease_fan_out(count);
         }
-        self.probes.requests.succeed_at_once(now, (begun, resampled.latency()), aim, count);
+        self.metrics.requests.succeed_at_once(now, (begun, resampled.latency()), op, count);
     }
 
     /// What `revision_written` does.
     #[inline(always)]
-    fn book_writes(&mut self, now: SimTime, aim: Aim, count: u64) {
-        let parameters = &self.plan.parameters;
+    fn book_writes(&mut self, now: SimTime, op: ApiOp, count: u64) {
+        let parameters = &self.model.parameters;
         self.steady_state.unlogged_writes += count;
-        self.etcd.revisions.write(now, aim.resource());
-        self.etcd.database.write((parameters.object_bytes.revision + aim.object_bytes(parameters)) * count);
+        self.etcd.revisions.write(now, op.resource());
+        self.etcd.database.write((parameters.object_bytes.revision + op.object_bytes(parameters)) * count);
     }
 
     /// What `fan_out` does. No client resumes a watch of leases, so the watch caches need not know.
@@ -176,7 +176,7 @@ impl World {
     fn book_lease_fan_out(&mut self, count: u64) {
         for (server, known) in self.api.servers.iter_mut().zip(&self.steady_state.servers) {
             if server.is_up() {
-                server.cores.wakes(self.plan.parameters.api_server.wake_up_cpu * count);
+                server.cores.wakes(self.model.parameters.api_server.wake_up_cpu * count);
                 server.cores.collects(known.lease_fan_out * count);
             }
         }

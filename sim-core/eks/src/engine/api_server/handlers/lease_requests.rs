@@ -8,10 +8,10 @@
 //! A skipped try has its own time and its own effect on the lease, so a fault meets the timers in their true phase.
 
 use super::resampling::PICK;
-use crate::api_op::{Aim, Caller, Outcome};
+use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::engine::api_server::fast_path::Resampled;
 use crate::engine::api_server::fast_path::skipped_lease_requests::{MadeTries, SkippedTries};
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, Component};
 use crate::objects::steady_state::LATENCY_MAX;
@@ -32,24 +32,36 @@ impl World {
     }
 
     /// A leader's renewal is due.
-    pub(crate) fn renew_leader_lease(&mut self, now: SimTime, of: Component, server: ApiServerId, future: &mut Future) {
-        let (caller, aim) = (Caller::Component(of, server), Aim::RenewLeadership(of, server));
-        let Some(resampled) = self.resample_at_once(now, caller, aim) else {
-            return self.call(now, caller, aim, None, future);
+    pub(crate) fn renew_leader_lease(
+        &mut self,
+        now: SimTime,
+        of: Component,
+        server: ApiServerId,
+        calendar: &mut Calendar,
+    ) {
+        let (caller, op) = (Caller::Component(of, server), ApiOp::RenewLeadership(of, server));
+        let Some(resampled) = self.resample_at_once(now, caller, op) else {
+            return self.call(now, caller, op, None, calendar);
         };
         self.api.leases[of.index()].renew(server, now);
-        self.skip_tries(now, (of, server), aim, resampled, future);
+        self.skip_tries(now, (of, server), op, resampled, calendar);
     }
 
     /// A standby's read is due. One that may lead to a takeover has its events.
-    pub(crate) fn read_leader_lease(&mut self, now: SimTime, of: Component, server: ApiServerId, future: &mut Future) {
-        let (caller, aim) = (Caller::Component(of, server), Aim::ReadLeadership(of, server));
+    pub(crate) fn read_leader_lease(
+        &mut self,
+        now: SimTime,
+        of: Component,
+        server: ApiServerId,
+        calendar: &mut Calendar,
+    ) {
+        let (caller, op) = (Caller::Component(of, server), ApiOp::ReadLeadership(of, server));
         let is_held = self.api.leases[of.index()].is_held_at(server, now + LATENCY_MAX);
-        let Some(resampled) = is_held.then(|| self.resample_at_once(now, caller, aim)).flatten() else {
-            return self.call(now, caller, aim, None, future);
+        let Some(resampled) = is_held.then(|| self.resample_at_once(now, caller, op)).flatten() else {
+            return self.call(now, caller, op, None, calendar);
         };
         self.api.leases[of.index()].look(server, now + resampled.latency());
-        self.skip_tries(now, (of, server), aim, resampled, future);
+        self.skip_tries(now, (of, server), op, resampled, calendar);
     }
 
     /// A try has succeeded. The next event is that of the last try in a window of the time series, or of one to be sampled.
@@ -58,11 +70,11 @@ impl World {
         &mut self,
         now: SimTime,
         (of, server): (Component, ApiServerId),
-        aim: Aim,
+        op: ApiOp,
         resampled: Resampled,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
-        let latency = self.steady_state.servers[server.index()].samples.mean_latency(aim.verb().0);
+        let latency = self.steady_state.servers[server.index()].samples.mean_latency(op.verb().0);
         let (mut tries, _) = self.api.leases[of.index()].last_try(server);
         let mut next = now + latency + self.pause_after_try(of, server, tries);
         let end = if self.is_lease_secure(of) { self.end_of_skipping(next) } else { now };
@@ -77,19 +89,20 @@ impl World {
         let caller = Caller::Component(of, server);
         if self.skipped_tries(of, server).next().is_some() {
             let (sample, generation) = (resampled.sample, self.api.leases[of.index()].generation(server));
-            self.skipped_tries(of, server).enclose(MadeTries { aim, generation, sample, count: 1, latest: now }, next);
+            self.skipped_tries(of, server)
+                .enclose(MadeTries { aim: op, generation, sample, count: 1, latest: now }, next);
             self.steady_state.skips_tries = true;
-            self.book_load(caller, aim, &sample);
-            self.note_outage(now + resampled.latency(), now, caller, aim, Outcome::Succeeded);
+            self.book_load(caller, op, &sample);
+            self.note_outage(now + resampled.latency(), now, caller, op, Outcome::Succeeded);
         } else {
-            self.complete(now, caller, aim, &resampled);
+            self.complete(now, caller, op, &resampled);
         }
-        self.candidate_tries_at(next, of, server, future);
+        self.candidate_tries_at(next, of, server, calendar);
     }
 
     /// Whether a lease has a holder whose renewals succeed, and come often enough that no standby can find it expired.
     fn is_lease_secure(&self, of: Component) -> bool {
-        let timing = &self.plan.parameters.leader_election;
+        let timing = &self.model.parameters.leader_election;
         let longest_pause = timing.retry_period.scaled(1.0 + timing.jitter) + LATENCY_MAX;
         let is_healthy = |(holder, _): (ApiServerId, u32)| {
             self.steady_state.servers.get(holder.index()).is_some_and(|known| known.is_healthy)
@@ -101,9 +114,9 @@ impl World {
 
     /// The time before which the tries from `first` on must have their next event.
     fn end_of_skipping(&self, first: SimTime) -> SimTime {
-        let window = self.plan.window();
+        let window = self.model.window();
         let end_of_window = SimTime::ZERO + window * (first.as_nanos() / window.as_nanos() + 1);
-        end_of_window.min(self.plan.end()).min(self.steady_state.open_until())
+        end_of_window.min(self.model.end()).min(self.steady_state.open_until())
     }
 
     /// A component's requests are numbered together with its tries, so those up to now are made before it sends another.
@@ -116,7 +129,7 @@ impl World {
 
     /// Lets the skipped tries of all candidates up to now take effect on their lease, in order.
     pub(crate) fn make_skipped_tries(&mut self, now: SimTime, of: Component) {
-        let counted_from = SimTime::ZERO + self.plan.warm_up;
+        let counted_from = SimTime::ZERO + self.model.warm_up;
         loop {
             let all = (0..).zip(&self.steady_state.servers);
             let due = all.filter_map(|(id, known)| Some((known.skipped_tries[of.index()].next()?, id)));
@@ -141,9 +154,9 @@ impl World {
     }
 
     fn count_made_tries(&mut self, now: SimTime, of: Component, server: ApiServerId) {
-        if let Some(MadeTries { aim, sample, count, latest, .. }) = self.skipped_tries(of, server).take_made() {
+        if let Some(MadeTries { aim: op, sample, count, latest, .. }) = self.skipped_tries(of, server).take_made() {
             let resampled = Resampled { sample, authentication: SimDuration::ZERO };
-            self.count_successes(now, (latest, Caller::Component(of, server), aim), &resampled, count);
+            self.count_successes(now, (latest, Caller::Component(of, server), op), &resampled, count);
         }
     }
 
@@ -162,7 +175,7 @@ impl World {
 
     /// Every try has its event again.
     #[cold]
-    pub(crate) fn stop_skipping_tries(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn stop_skipping_tries(&mut self, now: SimTime, calendar: &mut Calendar) {
         self.steady_state.skips_tries = false;
         for of in Component::ALL {
             self.make_skipped_tries(now, of);
@@ -172,7 +185,7 @@ impl World {
                 let tries = self.skipped_tries(of, server);
                 let is_current = tries.made().is_some_and(|made| made.generation == generation);
                 if let Some(next) = tries.cancel().filter(|_| is_current) {
-                    self.candidate_tries_at(next, of, server, future);
+                    self.candidate_tries_at(next, of, server, calendar);
                 }
             }
         }

@@ -12,7 +12,7 @@
 use crate::engine::api_server::server::LinkState;
 use crate::engine::etcd::raft::View;
 use crate::engine::event::steps::{NlbStep, TargetStep};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::network::dns::{Addressed, Addresses};
 use crate::engine::network::vpc::DnsView;
 use crate::engine::network::zones::Place;
@@ -44,30 +44,30 @@ enum Answer {
 
 impl World {
     /// The health checks that go on when the run begins, each somewhere in its interval.
-    pub(crate) fn checks_run(&mut self, future: &mut Future) {
+    pub(crate) fn checks_run(&mut self, calendar: &mut Calendar) {
         for node in self.api.nlb.zones().collect::<Vec<_>>() {
-            self.node_checks(SimTime::ZERO, node, future);
+            self.node_checks(SimTime::ZERO, node, calendar);
         }
     }
 
     /// The node of a zone begins to check its targets.
-    fn node_checks(&mut self, now: SimTime, node: ZoneId, future: &mut Future) {
+    fn node_checks(&mut self, now: SimTime, node: ZoneId, calendar: &mut Calendar) {
         for server in self.api.nlb.targets_of(node).collect::<Vec<_>>() {
-            self.checks_begin(now, node, server, future);
+            self.checks_begin(now, node, server, calendar);
         }
     }
 
     /// A node begins to check a target: for the first time somewhere within the interval.
-    fn checks_begin(&mut self, now: SimTime, node: ZoneId, server: ApiServerId, future: &mut Future) {
+    fn checks_begin(&mut self, now: SimTime, node: ZoneId, server: ApiServerId, calendar: &mut Calendar) {
         let round = self.api.nlb.begin_round(node, server);
         let phase = self.key.draw(CHECK_PHASE, check_entity(node, server), u64::from(round)).uniform();
-        let first = now + self.plan.parameters.nlb.health_check_interval.scaled(phase);
-        future.schedule(first, Event::Target(server, node, round, TargetStep::CheckBegins));
+        let first = now + self.model.parameters.nlb.health_check_interval.scaled(phase);
+        calendar.schedule(first, Event::Target(server, node, round, TargetStep::CheckBegins));
     }
 
     /// An API server becomes a target. Each node that may send to it begins to check it after a while; a node that is new
     /// with it checks the others too.
-    pub(crate) fn register_target(&mut self, now: SimTime, server: ApiServerId, future: &mut Future) {
+    pub(crate) fn register_target(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let zone = self.api.servers[server.index()].zone;
         let is_new = !self.api.nlb.has_node(zone);
         self.api.nlb.register(server, zone);
@@ -76,38 +76,38 @@ impl World {
                 if is_new && node == zone { self.api.nlb.targets_of(node).collect() } else { vec![server] };
             for target in targets {
                 let draw = &mut self.key.draw(REGISTRATION, check_entity(node, target), 0);
-                let time = self.plan.parameters.nlb.registration.duration(draw);
-                future.schedule(now + time, Event::Target(target, node, 0, TargetStep::Registered));
+                let time = self.model.parameters.nlb.registration.duration(draw);
+                calendar.schedule(now + time, Event::Target(target, node, 0, TargetStep::Registered));
             }
         }
     }
 
-    fn first_check(&mut self, now: SimTime, server: ApiServerId, node: ZoneId, future: &mut Future) {
+    fn first_check(&mut self, now: SimTime, server: ApiServerId, node: ZoneId, calendar: &mut Calendar) {
         if self.api.nlb.nodes_of(server).any(|checks| checks == node) && self.zones.has_power(node) {
             let round = self.api.nlb.begin_round(node, server);
-            self.check_begins(now, server, node, round, future);
+            self.check_begins(now, server, node, round, calendar);
         }
     }
 
     /// An API server is no target any more: new flows end after a lag, and the open ones are reset after the delay, where
     /// that is wanted.
-    pub(crate) fn deregister_target(&mut self, now: SimTime, server: ApiServerId, future: &mut Future) {
-        let nlb = &self.plan.parameters.nlb;
+    pub(crate) fn deregister_target(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+        let nlb = &self.model.parameters.nlb;
         let zone = self.api.servers[server.index()].zone;
         let lag = nlb.deregistration_lag.duration(&mut self.key.draw(DEREGISTRATION, u64::from(server.0), 0));
-        future.schedule(now + lag, Event::Target(server, zone, 0, TargetStep::Closed));
+        calendar.schedule(now + lag, Event::Target(server, zone, 0, TargetStep::Closed));
         if nlb.deregistration_terminates {
-            future.schedule(now + nlb.deregistration_delay, Event::Target(server, zone, 0, TargetStep::Removed));
+            calendar.schedule(now + nlb.deregistration_delay, Event::Target(server, zone, 0, TargetStep::Removed));
         }
     }
 
     /// The provider shifts traffic away from a zone, or back: its address leaves DNS, or returns.
-    pub(crate) fn shift_zone(&mut self, now: SimTime, zone: ZoneId, away: bool, future: &mut Future) {
+    pub(crate) fn shift_zone(&mut self, now: SimTime, zone: ZoneId, away: bool, calendar: &mut Calendar) {
         let name = self.zone_name(zone);
         match self.api.nlb.shifted() {
             Some(other) if away && other != zone => {
                 let other = self.zone_name(other);
-                self.probes.timeline.record(now, Weight::Turn, None, EventKind::NlbShiftRefused, zone, || {
+                self.metrics.timeline.record(now, Weight::Turn, None, EventKind::NlbShiftRefused, zone, || {
                     format!("zonal shift away from {name} is rejected: a shift away from {other} is already active")
                 });
                 return;
@@ -118,39 +118,39 @@ impl World {
         let (kind, text) =
             if away { (EventKind::NlbShifted, "away from") } else { (EventKind::NlbShiftEnds, "back to") };
         let noted = self
-            .probes
+            .metrics
             .timeline
             .record(now, Weight::Turn, None, kind, zone, || format!("EKS shifts control plane traffic {text} {name}"));
         self.faults.stories[zone.index()] = noted;
         self.api.nlb.shift(zone, away);
         if self.api.nlb.has_node(zone) {
-            self.publish_later(now, zone, future);
+            self.publish_later(now, zone, calendar);
         }
     }
 
     /// An NLB node is dead: a check of its address will find out.
-    pub(crate) fn address_dies(&mut self, now: SimTime, zone: ZoneId, future: &mut Future) {
+    pub(crate) fn address_dies(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
         let outages = self.zones.outages(zone);
         let mut draw = self.key.draw(ADDRESS_CHECK, u64::from(zone.0), u64::from(outages));
-        let check = self.plan.parameters.nlb.address_check.duration(&mut draw);
-        future.schedule(now + check, Event::Nlb(zone, outages, NlbStep::AddressDead));
+        let check = self.model.parameters.nlb.address_check.duration(&mut draw);
+        calendar.schedule(now + check, Event::Nlb(zone, outages, NlbStep::AddressDead));
     }
 
     /// An NLB node is dead or cut off no more, and checks its targets anew.
-    pub(crate) fn address_lives(&mut self, now: SimTime, zone: ZoneId, future: &mut Future) {
+    pub(crate) fn address_lives(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
         if !self.zones.answers_outside(zone) {
             return;
         }
         self.api.nlb.address_lives(zone);
-        self.node_checks(now, zone, future);
-        self.publish_later(now, zone, future);
+        self.node_checks(now, zone, calendar);
+        self.publish_later(now, zone, calendar);
     }
 
-    fn publish_later(&mut self, now: SimTime, zone: ZoneId, future: &mut Future) {
+    fn publish_later(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
         let ordinal = self.api.nlb.next_publication(zone);
         let mut draw = self.key.draw(PUBLICATION, u64::from(zone.0), u64::from(ordinal));
-        let time = self.plan.parameters.nlb.publication.duration(&mut draw);
-        future.schedule(now + time, Event::Nlb(zone, 0, NlbStep::Published));
+        let time = self.model.parameters.nlb.publication.duration(&mut draw);
+        calendar.schedule(now + time, Event::Nlb(zone, 0, NlbStep::Published));
     }
 
     /// Handles something around a node; what comes for an earlier state does nothing.
@@ -161,13 +161,13 @@ impl World {
         zone: ZoneId,
         generation: u32,
         step: NlbStep,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         match step {
             NlbStep::AddressDead => {
                 if self.zones.outages(zone) == generation && !self.zones.answers_outside(zone) {
                     self.api.nlb.address_dies(zone);
-                    self.publish_later(now, zone, future);
+                    self.publish_later(now, zone, calendar);
                 }
             }
             NlbStep::Published => self.publish(now),
@@ -183,50 +183,50 @@ impl World {
         node: ZoneId,
         number: u32,
         step: TargetStep,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         match step {
             TargetStep::Routed => self.api.nlb.route(node, server, number),
-            TargetStep::Registered => self.first_check(now, server, node, future),
+            TargetStep::Registered => self.first_check(now, server, node, calendar),
             TargetStep::Closed => {
                 self.api.nlb.close(server);
                 if self.api.nlb.has_node(node) {
-                    self.publish_later(now, node, future); // one that never served may have been the first of its zone
+                    self.publish_later(now, node, calendar); // one that never served may have been the first of its zone
                 }
             }
             TargetStep::Removed => {
                 for node in self.api.nlb.zones().collect::<Vec<_>>() {
-                    self.reset_flows(now, node, server, None, future);
+                    self.reset_flows(now, node, server, None, calendar);
                 }
             }
             _ if !self.api.nlb.is_round(node, server, number) || !self.zones.has_power(node) => {}
-            TargetStep::CheckBegins => self.check_begins(now, server, node, number, future),
+            TargetStep::CheckBegins => self.check_begins(now, server, node, number, calendar),
             TargetStep::CheckEnds => {
-                let timeout = self.plan.parameters.nlb.health_check_timeout;
+                let timeout = self.model.parameters.nlb.health_check_timeout;
                 let begun = SimTime::ZERO + now.saturating_since(SimTime::ZERO + timeout);
                 let is_late = self.check_is_late(begun, node, server);
                 let passed = !is_late && self.answer(now, node, server) == Answer::Passes; // a SYN is repeated, and so is `/readyz`'s question
-                self.check_ends(now, server, node, number, passed, future);
+                self.check_ends(now, server, node, number, passed, calendar);
             }
         }
     }
 
-    fn check_begins(&mut self, now: SimTime, server: ApiServerId, node: ZoneId, round: u32, future: &mut Future) {
-        let nlb = &self.plan.parameters.nlb;
+    fn check_begins(&mut self, now: SimTime, server: ApiServerId, node: ZoneId, round: u32, calendar: &mut Calendar) {
+        let nlb = &self.model.parameters.nlb;
         let (interval, timeout, from_end) =
             (nlb.health_check_interval, nlb.health_check_timeout, nlb.interval_from_end);
-        let patience = timeout.min(self.plan.parameters.api_server.readyz_etcd_timeout);
+        let patience = timeout.min(self.model.parameters.api_server.readyz_etcd_timeout);
         if !from_end {
-            future.schedule(now + interval, Event::Target(server, node, round, TargetStep::CheckBegins));
+            calendar.schedule(now + interval, Event::Target(server, node, round, TargetStep::CheckBegins));
         }
         let waits = match self.answer(now, node, server) {
             _ if self.check_is_late(now, node, server) => timeout,
-            Answer::Passes => return self.check_ends(now, server, node, round, true, future),
-            Answer::Refuses => return self.check_ends(now, server, node, round, false, future),
+            Answer::Passes => return self.check_ends(now, server, node, round, true, calendar),
+            Answer::Refuses => return self.check_ends(now, server, node, round, false, calendar),
             Answer::Silent => timeout,
             Answer::Waits => patience,
         };
-        future.schedule(now + waits, Event::Target(server, node, round, TargetStep::CheckEnds));
+        calendar.schedule(now + waits, Event::Target(server, node, round, TargetStep::CheckEnds));
     }
 
     /// Whether the network between a node and its target is so slow and lossy that a check that begins now takes longer
@@ -241,7 +241,7 @@ impl World {
         let handshakes = self.handshake_over(&legs, self.zones.mean(node, to), draw);
         let question = self.zones.impaired(self.zones.mean(node, to), &legs, draw);
         let answer = self.zones.impaired(self.zones.mean(node, to), &legs, draw);
-        handshakes + question + answer > self.plan.parameters.nlb.health_check_timeout
+        handshakes + question + answer > self.model.parameters.nlb.health_check_timeout
     }
 
     /// What a target answers to a health check of a node that comes now.
@@ -250,7 +250,7 @@ impl World {
         if process.is_silent() || !self.zones.reaches(node, process.zone) {
             return Answer::Silent;
         }
-        let asks = self.plan.parameters.nlb.check_readyz;
+        let asks = self.model.parameters.nlb.check_readyz;
         match (process.listens(), asks && !process.is_ready()) {
             (false, _) | (true, true) => Answer::Refuses,
             (true, false) if asks && !self.etcd_answers(now, server) => Answer::Waits,
@@ -284,42 +284,46 @@ impl World {
         node: ZoneId,
         round: u32,
         passed: bool,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
-        let nlb = &self.plan.parameters.nlb;
+        let nlb = &self.model.parameters.nlb;
         if nlb.interval_from_end {
             let next = now + nlb.health_check_interval;
-            future.schedule(next, Event::Target(server, node, round, TargetStep::CheckBegins));
+            calendar.schedule(next, Event::Target(server, node, round, TargetStep::CheckBegins));
         }
         let Some((healthy, change)) = self.api.nlb.checked(node, server, passed) else { return };
         if !healthy {
-            self.target_unhealthy(now, server, node, future);
+            self.target_unhealthy(now, server, node, calendar);
         }
         let mut draw = self.key.draw(ROUTING, check_entity(node, server), u64::from(change));
-        let lag = self.plan.parameters.nlb.routing_lag.duration(&mut draw);
-        future.schedule(now + lag, Event::Target(server, node, change, TargetStep::Routed));
-        self.publish_later(now, node, future);
+        let lag = self.model.parameters.nlb.routing_lag.duration(&mut draw);
+        calendar.schedule(now + lag, Event::Target(server, node, change, TargetStep::Routed));
+        self.publish_later(now, node, calendar);
     }
 
-    fn target_unhealthy(&mut self, now: SimTime, server: ApiServerId, node: ZoneId, future: &mut Future) {
+    fn target_unhealthy(&mut self, now: SimTime, server: ApiServerId, node: ZoneId, calendar: &mut Calendar) {
         let zone = self.api.servers[server.index()].zone;
         let down = self.api.servers[server.index()].down_since();
         let cause = down.or(self.etcd.raft.vacant_since()).and_then(|(_, cause)| cause);
         let name = self.zone_name(zone);
-        let noted =
-            self.probes.timeline.record(now, Weight::Turn, cause, EventKind::NlbUnhealthy, u64::from(server.0), || {
-                format!("the NLB marks the API server in {name} unhealthy")
-            });
+        let noted = self.metrics.timeline.record(
+            now,
+            Weight::Turn,
+            cause,
+            EventKind::NlbUnhealthy,
+            u64::from(server.0),
+            || format!("the NLB marks the API server in {name} unhealthy"),
+        );
         let healthy = self.api.nlb.targets_of(node).any(|target| self.api.nlb.is_healthy(node, target));
         if !healthy && self.api.nlb.targets_of(node).count() > 1 {
             let name = self.zone_name(node);
             let because = noted.or(cause);
-            self.probes.timeline.record(now, Weight::Turn, because, EventKind::NlbFailOpen, u64::from(node.0), || {
+            self.metrics.timeline.record(now, Weight::Turn, because, EventKind::NlbFailOpen, u64::from(node.0), || {
                 format!("the NLB node in {name} has no healthy target and fails open: it routes to all API servers")
             });
         }
-        if self.plan.parameters.nlb.reset_unhealthy_flows {
-            self.reset_flows(now, node, server, noted.or(cause), future);
+        if self.model.parameters.nlb.reset_unhealthy_flows {
+            self.reset_flows(now, node, server, noted.or(cause), calendar);
         }
     }
 
@@ -327,13 +331,13 @@ impl World {
         let (gone, back) = self.network.dns.publish(DnsView::Public, self.api.nlb.answer());
         for zone in balancers(gone) {
             let (name, cause) = (self.zone_name(zone), self.faults.stories[zone.index()]);
-            self.probes.timeline.record(now, Weight::Step, cause, EventKind::DnsWithdrawn, zone, || {
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DnsWithdrawn, zone, || {
                 format!("the NLB address in {name} is removed from DNS (cached until the TTL expires)")
             });
         }
         for zone in balancers(back) {
             let (name, cause) = (self.zone_name(zone), self.faults.stories[zone.index()]);
-            self.probes.timeline.record(now, Weight::Step, cause, EventKind::DnsListed, zone, || {
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DnsListed, zone, || {
                 format!("the NLB address in {name} is added to DNS")
             });
         }

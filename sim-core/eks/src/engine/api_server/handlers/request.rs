@@ -8,13 +8,13 @@
 //!
 //! Whatever dies on the way leaves the request where it was: its client learns of it only through its own timers.
 
-use crate::api_op::{Aim, Caller, Outcome};
+use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
 use crate::engine::api_server::requests::{Passage, Request, Standing};
 use crate::engine::clients::connections::NONE;
 use crate::engine::clients::connections::{ConnectionState, Owner};
 use crate::engine::event::steps::{ConnectionStep, RequestStep};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::{Involved, Message};
 use crate::engine::network::dns::{Address, Addressed};
 use crate::engine::network::zones::{Legs, Origin, Place};
@@ -30,47 +30,53 @@ const REPEATED: Purpose = Purpose::new("request/way-back-repeated");
 
 impl World {
     /// Sends a request for `caller`. Its write takes effect through `committed`, its caller learns through `answered`.
-    pub(crate) fn call(&mut self, now: SimTime, caller: Caller, aim: Aim, cause: Cause, future: &mut Future) {
+    pub(crate) fn call(&mut self, now: SimTime, caller: Caller, op: ApiOp, cause: Cause, calendar: &mut Calendar) {
         self.make_tries_of_caller(now, caller);
         let connection = self.connection_of(caller);
         let identity = self.identity(caller);
-        let slot = self.requests.add(caller, aim, identity, connection, now);
-        let body_bytes = self.bytes_written(caller, aim);
+        let slot = self.requests.add(caller, op, identity, connection, now);
+        let body_bytes = self.bytes_written(caller, op);
         let request = self.requests.at_mut(slot);
         (request.cause, request.body_bytes) = (cause, body_bytes);
         self.put_on_connection(slot, connection);
         if !self.runs_away(caller) {
-            self.probes.requests.begins(now, aim);
+            self.metrics.requests.begins(now, op);
         }
-        if !self.resample(now, slot, future) {
-            self.take_plain_path(now, slot, future);
+        if !self.resample(now, slot, calendar) {
+            self.take_plain_path(now, slot, calendar);
         }
     }
 
     /// Sends a request step by step through the network, an API server and etcd.
-    pub(crate) fn take_plain_path(&mut self, now: SimTime, slot: u32, future: &mut Future) {
-        let Request { caller, aim, connection, .. } = *self.requests.at(slot);
-        let patience = self.clients.lanes.patience(caller, aim);
+    pub(crate) fn take_plain_path(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let Request { caller, aim: op, connection, .. } = *self.requests.at(slot);
+        let patience = self.clients.lanes.patience(caller, op);
         if patience.is_clients {
-            future.schedule_in_lane(patience.lane, Event::RequestDeadline(self.requests.life(slot)));
+            calendar.schedule_in_lane(patience.lane, Event::RequestDeadline(self.requests.life(slot)));
         }
         match self.connections.at(connection).state {
-            ConnectionState::Open { .. } => self.send(now, slot, future),
-            ConnectionState::Closed => self.dial(now, connection, future),
+            ConnectionState::Open { .. } => self.send(now, slot, calendar),
+            ConnectionState::Closed => self.dial(now, connection, calendar),
             ConnectionState::Resolving { .. } | ConnectionState::Dialing { .. } => {} // sent when it opens
         }
     }
 
     /// Handles a step of a request; one of an earlier life does nothing, and one that its server or its try has not
     /// survived neither. What etcd commits is committed, though nobody may wait for it any more.
-    pub(crate) fn api_request(&mut self, now: SimTime, request: RequestRef, step: RequestStep, future: &mut Future) {
+    pub(crate) fn api_request(
+        &mut self,
+        now: SimTime,
+        request: RequestRef,
+        step: RequestStep,
+        calendar: &mut Calendar,
+    ) {
         if !self.requests.lives(request) {
             return;
         }
         let slot = request.slot;
         match step {
-            RequestStep::Answered => return self.answer_arrives(now, slot, future),
-            RequestStep::Committed(of) => return self.request_committed(now, slot, of, future),
+            RequestStep::Answered => return self.answer_arrives(now, slot, calendar),
+            RequestStep::Committed(of) => return self.request_committed(now, slot, of, calendar),
             _ => {}
         }
         if !self.server_lives_on(slot) {
@@ -80,18 +86,18 @@ impl World {
         match step {
             RequestStep::Arrives => {
                 self.requests.at_mut(slot).arrived = now;
-                self.authenticate(now, slot, future);
+                self.authenticate(now, slot, calendar);
             }
-            RequestStep::Authenticated => self.authenticated(now, slot, future),
-            RequestStep::Refused => self.refused(now, slot, future),
-            RequestStep::Reviewed => self.reviewed(now, slot, future),
-            RequestStep::NotAdmitted => self.not_admitted(now, slot, future),
-            RequestStep::StreamOpens(node) => self.stream_opens(now, slot, node, future),
-            RequestStep::StreamFails => self.stream_fails(now, slot, future),
-            RequestStep::AtMember(of) if of == current => self.request_at_member(now, slot, future),
-            RequestStep::AtLeader(of) if of == current => self.request_at_leader(now, slot, future),
-            RequestStep::Read(of) if of == current => self.request_read(now, slot, future),
-            RequestStep::EtcdFailed(of) if of == current => self.etcd_failed(now, slot, future),
+            RequestStep::Authenticated => self.authenticated(now, slot, calendar),
+            RequestStep::Refused => self.refused(now, slot, calendar),
+            RequestStep::Reviewed => self.reviewed(now, slot, calendar),
+            RequestStep::NotAdmitted => self.not_admitted(now, slot, calendar),
+            RequestStep::StreamOpens(node) => self.stream_opens(now, slot, node, calendar),
+            RequestStep::StreamFails => self.stream_fails(now, slot, calendar),
+            RequestStep::AtMember(of) if of == current => self.request_at_member(now, slot, calendar),
+            RequestStep::AtLeader(of) if of == current => self.request_at_leader(now, slot, calendar),
+            RequestStep::Read(of) if of == current => self.request_read(now, slot, calendar),
+            RequestStep::EtcdFailed(of) if of == current => self.etcd_failed(now, slot, calendar),
             _ => {}
         }
     }
@@ -112,7 +118,7 @@ impl World {
     }
 
     /// Puts a request on its open connection. Where the path is silent it goes nowhere.
-    pub(crate) fn send(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    pub(crate) fn send(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let connection = self.connections.at(self.requests.at(slot).connection);
         let ConnectionState::Open { through, server, silent } = connection.state else {
             unreachable!("requests are sent on open connections");
@@ -126,20 +132,20 @@ impl World {
         }
         let caller = request.caller;
         if self.flow_is_forgotten(now, slot) {
-            return self.forgotten_flow_resets(now, slot, through, server, future);
+            return self.forgotten_flow_resets(now, slot, through, server, calendar);
         }
         let request = self.requests.at_mut(slot);
         (request.passage, request.standing) = (Passage::Sent, Standing::Arriving);
         request.server = server;
         request.server_life = self.api.servers[server.index()].life();
         let way = self.way(caller, origin, through, server, &mut self.draw_for(slot, WAY_THERE));
-        future.schedule(now + way, self.at_step(slot, RequestStep::Arrives));
+        calendar.schedule(now + way, self.at_step(slot, RequestStep::Arrives));
     }
 
     /// Whether the load balancer has forgotten the flow that a request goes out on, because it was silent for too long.
     fn flow_is_forgotten(&mut self, now: SimTime, slot: u32) -> bool {
         let connection = self.connections.at_mut(self.requests.at(slot).connection);
-        let parameters = &self.plan.parameters;
+        let parameters = &self.model.parameters;
         let silent = connection.silent_for(now, parameters.connection.read_idle);
         connection.last_sent = now;
         let ConnectionState::Open { through, .. } = connection.state else { return false };
@@ -155,16 +161,16 @@ impl World {
         slot: u32,
         through: Address,
         server: ApiServerId,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let (caller, connection) = (self.requests.at(slot).caller, self.requests.at(slot).connection);
         let origin = self.connections.at(connection).origin;
         let way = self.way(caller, origin, through, server, &mut self.draw_for(slot, WAY_THERE));
-        self.probes.timeline.record(now, Weight::Step, None, EventKind::NlbIdle, (), || {
+        self.metrics.timeline.record(now, Weight::Step, None, EventKind::NlbIdle, (), || {
             "the control plane's NLB resets a connection after its idle timeout".to_owned()
         });
         let life = self.connections.life(connection);
-        future.schedule(now + way * 2, Event::Connection(life, ConnectionStep::Reset));
+        calendar.schedule(now + way * 2, Event::Connection(life, ConnectionStep::Reset));
     }
 
     /// Delay of one message between a client and an API server, through an address or over a loopback.
@@ -177,7 +183,7 @@ impl World {
         draw: &mut Draw,
     ) -> SimDuration {
         if let Caller::Component(..) = caller {
-            return self.plan.parameters.network.loopback.duration(draw);
+            return self.model.parameters.network.loopback.duration(draw);
         }
         let legs = self.legs(origin, through, server);
         let way = self.over(&legs, through, draw);
@@ -202,14 +208,14 @@ impl World {
     }
 
     /// The answer goes out; nobody hears it if the client has given up or the path is silent.
-    pub(crate) fn respond(&mut self, now: SimTime, slot: u32, answer: Outcome, future: &mut Future) {
+    pub(crate) fn respond(&mut self, now: SimTime, slot: u32, answer: Outcome, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
         if request.standing == Standing::Arriving {
             request.standing = Standing::Outside; // refused at the door
         }
         request.next_try();
         request.answer = answer;
-        self.probes.slo.answered(now, request.arrived, request.aim);
+        self.metrics.slo.answered(now, request.arrived, request.aim);
         if !request.is_awaited() {
             return self.requests.free_if_over(slot);
         }
@@ -221,7 +227,7 @@ impl World {
         }
         request.passage = Passage::AnswerSent;
         let way = self.way(caller, connection.origin, through, server, &mut self.draw_for(slot, WAY_BACK));
-        future.schedule(now + way, self.at_step(slot, RequestStep::Answered));
+        calendar.schedule(now + way, self.at_step(slot, RequestStep::Answered));
     }
 
     /// How long the response to a request takes to its client; `None` unless that waits on an open connection.
@@ -246,16 +252,16 @@ impl World {
         slot: u32,
         origin: Origin,
         through: Address,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let request = self.requests.at_mut(slot);
         request.passage = Passage::AnswerSent;
         let (caller, server) = (request.caller, request.server);
         let way = self.way(caller, origin, through, server, &mut self.draw_for(slot, REPEATED));
-        future.schedule(at + way, self.at_step(slot, RequestStep::Answered));
+        calendar.schedule(at + way, self.at_step(slot, RequestStep::Answered));
     }
 
-    pub(crate) fn answer_arrives(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    pub(crate) fn answer_arrives(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
         let answer = request.answer;
         let connection = self.connections.at_mut(request.connection);
@@ -268,39 +274,39 @@ impl World {
         }
         connection.last_read = now;
         let (of, goes_away) = (request.connection, self.server_goes_away(slot));
-        self.finish(now, slot, answer, future);
+        self.finish(now, slot, answer, calendar);
         if goes_away {
-            self.goes_away(now, of, future);
+            self.goes_away(now, of, calendar);
         }
     }
 
     /// Whether the API server sends a GOAWAY with its response.
     pub(crate) fn server_goes_away(&self, slot: u32) -> bool {
-        let chance = self.plan.parameters.connection.goaway_chance;
+        let chance = self.model.parameters.connection.goaway_chance;
         chance > 0.0 && self.draw_for(slot, GOAWAY).chance(chance)
     }
 
     /// A client's patience with a request ends. The server, which was told of it, gives it up too.
-    pub(crate) fn request_deadline(&mut self, now: SimTime, request: RequestRef, future: &mut Future) {
+    pub(crate) fn request_deadline(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
         if self.requests.lives(request) && self.requests.at(request.slot).is_awaited() {
-            self.cancel(now, request.slot, future);
-            self.finish(now, request.slot, Outcome::TimedOut, future);
+            self.cancel(now, request.slot, calendar);
+            self.finish(now, request.slot, Outcome::TimedOut, calendar);
         }
     }
 
     /// The request ends for its client, which goes on from there.
-    pub(crate) fn finish(&mut self, now: SimTime, slot: u32, outcome: Outcome, future: &mut Future) {
+    pub(crate) fn finish(&mut self, now: SimTime, slot: u32, outcome: Outcome, calendar: &mut Calendar) {
         self.clients.retry_after = self.requests.at(slot).retry_after;
-        let (caller, aim, cause) = self.end_for_client(now, slot, outcome);
-        self.answered(now, caller, aim, outcome, cause, future);
+        let (caller, op, cause) = self.end_for_client(now, slot, outcome);
+        self.answered(now, caller, op, outcome, cause, calendar);
     }
 
     /// The request ends for its client: it leaves its connection and is counted.
-    pub(crate) fn end_for_client(&mut self, now: SimTime, slot: u32, outcome: Outcome) -> (Caller, Aim, Cause) {
+    pub(crate) fn end_for_client(&mut self, now: SimTime, slot: u32, outcome: Outcome) -> (Caller, ApiOp, Cause) {
         self.take_off_connection(slot);
         let request = self.requests.at_mut(slot);
         request.passage = Passage::Over;
-        let (caller, aim, begun, cause) = (request.caller, request.aim, request.begun, request.cause);
+        let (caller, op, begun, cause) = (request.caller, request.aim, request.begun, request.cause);
         let connection = request.connection;
         let of = self.connections.at(connection);
         let (trouble, place) = (request.trouble.or(of.cause).or(cause), of.origin.place);
@@ -315,21 +321,21 @@ impl World {
             self.connections.remove(connection); // the command's process ends, or a retired connection
         }
         if self.runs_away(caller) {
-            return (caller, aim, cause);
+            return (caller, op, cause);
         }
-        self.probes.requests.ends(now, begun, aim, outcome);
+        self.metrics.requests.ends(now, begun, op, outcome);
         if let (Caller::Kubelet(_), Place::Zone(zone), Outcome::Succeeded) = (caller, place, outcome) {
-            self.probes.struck_zone.succeeds(now, begun, zone);
+            self.metrics.struck_zone.succeeds(now, begun, zone);
         }
-        self.note_outage(now, begun, caller, aim, outcome);
+        self.note_outage(now, begun, caller, op, outcome);
         if outcome.is_error() {
-            let client = Involved::from(aim.class()).with_key(outcome as u64);
-            self.probes.timeline.record(now, Weight::Step, trouble, EventKind::RequestFailed, client, || {
-                let text = format!("API request from {} failed: {}", aim.class().name(), outcome.name());
+            let client = Involved::from(op.class()).with_key(outcome as u64);
+            self.metrics.timeline.record(now, Weight::Step, trouble, EventKind::RequestFailed, client, || {
+                let text = format!("API request from {} failed: {}", op.class().name(), outcome.name());
                 Message::from(text).with_reason(outcome.name())
             });
         }
-        (caller, aim, cause.or(trouble.filter(|_| outcome.is_error())))
+        (caller, op, cause.or(trouble.filter(|_| outcome.is_error())))
     }
 
     /// Whether the API server of a request has lived on since it was sent.

@@ -10,7 +10,7 @@
 //! write are the same code on both paths. `steady_state.rs` decides when the fast path is open, and `at_once.rs` has the
 //! requests that need no event at all.
 
-use crate::api_op::{Aim, Caller, Level, Resource, Work};
+use crate::api_op::{ApiOp, Caller, Level, Resource, Work};
 use crate::engine::api_server::fast_path::Resampled;
 use crate::engine::api_server::fast_path::samples::{EtcdRead, RequestSample, RequestSamples};
 use crate::engine::api_server::flow_control::{Seat, Width};
@@ -18,7 +18,7 @@ use crate::engine::api_server::requests::{Passage, Request};
 use crate::engine::clients::connections::ConnectionState;
 use crate::engine::clients::connections::NONE;
 use crate::engine::event::steps::RequestStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, RequestRef};
 use crate::objects::steady_state::{
@@ -32,20 +32,20 @@ pub(crate) const PICK: Purpose = Purpose::new("request/sample");
 impl World {
     /// Puts a new request on the fast path, if it may take that. Returns whether it did.
     #[inline]
-    pub(crate) fn resample(&mut self, now: SimTime, slot: u32, future: &mut Future) -> bool {
-        let Request { caller, aim, connection, entity, ordinal, .. } = *self.requests.at(slot);
-        if self.steady_state.is_closed(now) || !self.is_routine_request(caller, aim) || !self.is_steady(now) {
+    pub(crate) fn resample(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) -> bool {
+        let Request { caller, aim: op, connection, entity, ordinal, .. } = *self.requests.at(slot);
+        if self.steady_state.is_closed(now) || !self.is_routine_request(caller, op) || !self.is_steady(now) {
             return false;
         }
         let life = self.requests.life(slot);
         if let Caller::External(client) = caller {
-            if self.lacks_command_sample(now, client, aim) {
+            if self.lacks_command_sample(now, client, op) {
                 self.steady_state.mark_sampled(life);
             }
             return false;
         }
-        let Some(server) = self.connected_server(now, connection, self.level_of(caller, aim)) else { return false };
-        let Some(sample) = self.pick(now, server, aim, (entity, ordinal)) else {
+        let Some(server) = self.connected_server(now, connection, self.level_of(caller, op)) else { return false };
+        let Some(sample) = self.pick(now, server, op, (entity, ordinal)) else {
             self.steady_state.mark_sampled(life);
             return false;
         };
@@ -62,8 +62,8 @@ impl World {
         self.connections.at_mut(connection).last_sent = now;
         self.steady_state.set_resampled(slot, Resampled { sample, authentication });
         let served = arrives + authentication + sample.service;
-        let due = if has_prompt_watchers(aim) { served } else { served + sample.inbound };
-        future.schedule(due, Event::Resampled(life));
+        let due = if has_prompt_watchers(op) { served } else { served + sample.inbound };
+        calendar.schedule(due, Event::Resampled(life));
         true
     }
 
@@ -73,15 +73,15 @@ impl World {
         &mut self,
         now: SimTime,
         server: ApiServerId,
-        aim: Aim,
+        op: ApiOp,
         (entity, ordinal): (u64, u64),
     ) -> Option<RequestSample> {
         if self.is_sampled_time(now) {
             return None;
         }
         let samples = &self.steady_state.servers[server.index()].samples;
-        let least = if aim.work() == Work::Cached { CACHED_SAMPLES_MIN } else { SAMPLES_MIN };
-        samples.pick(aim.verb().0, least, &mut self.key.draw(PICK, entity, ordinal)).copied()
+        let least = if op.work() == Work::Cached { CACHED_SAMPLES_MIN } else { SAMPLES_MIN };
+        samples.pick(op.verb().0, least, &mut self.key.draw(PICK, entity, ordinal)).copied()
     }
 
     /// Whether all requests that begin at this time take the plain path, to become samples.
@@ -97,21 +97,21 @@ impl World {
 
     /// Whether a request is of a frequent kind, is about one small object or a few, and cannot be refused.
     #[inline]
-    pub(crate) fn is_routine_request(&self, caller: Caller, aim: Aim) -> bool {
-        let is_listed = match aim {
-            Aim::RenewLease(_) | Aim::RenewLeadership(..) | Aim::ReadLeadership(..) => true,
-            Aim::ReportStatus(_) | Aim::BeginWatches(_) | Aim::ReadMetrics(_) => true,
-            Aim::Get(_) | Aim::Apply(_) => !self.runs_away(caller),
-            Aim::List(_) => self.cluster.pod_objects() <= LISTED_PODS_MAX,
-            Aim::ReportReplicaSet(_) | Aim::ReportDeployment(_) | Aim::ReportDaemonSet(_) => true,
-            Aim::ReportPodStarted(_) | Aim::ReportPodReady(_) | Aim::ReportPodFinished(_) => true,
-            Aim::BindPod(..) | Aim::SubmitPod(_) | Aim::MarkPodNotReady(..) => true,
-            Aim::DeletePod(..) | Aim::DeleteReplica(..) | Aim::RemovePod(_) => true,
-            Aim::DeleteAnyPod(_) | Aim::DeleteFinishedPod(_) | Aim::ForceDeletePod(_) => true,
-            Aim::CreatePod(_) => self.plan.objects.resource_quotas.is_empty(),
+    pub(crate) fn is_routine_request(&self, caller: Caller, op: ApiOp) -> bool {
+        let is_listed = match op {
+            ApiOp::RenewLease(_) | ApiOp::RenewLeadership(..) | ApiOp::ReadLeadership(..) => true,
+            ApiOp::ReportStatus(_) | ApiOp::BeginWatches(_) | ApiOp::ReadMetrics(_) => true,
+            ApiOp::Get(_) | ApiOp::Apply(_) => !self.runs_away(caller),
+            ApiOp::List(_) => self.cluster.pod_objects() <= LISTED_PODS_MAX,
+            ApiOp::ReportReplicaSet(_) | ApiOp::ReportDeployment(_) | ApiOp::ReportDaemonSet(_) => true,
+            ApiOp::ReportPodStarted(_) | ApiOp::ReportPodReady(_) | ApiOp::ReportPodFinished(_) => true,
+            ApiOp::BindPod(..) | ApiOp::SubmitPod(_) | ApiOp::MarkPodNotReady(..) => true,
+            ApiOp::DeletePod(..) | ApiOp::DeleteReplica(..) | ApiOp::RemovePod(_) => true,
+            ApiOp::DeleteAnyPod(_) | ApiOp::DeleteFinishedPod(_) | ApiOp::ForceDeletePod(_) => true,
+            ApiOp::CreatePod(_) => self.model.objects.resource_quotas.is_empty(),
             _ => false,
         };
-        is_listed && (aim.work() != Work::Write || !self.etcd.database.is_nearly_full() && !self.has_webhook_for(aim))
+        is_listed && (op.work() != Work::Write || !self.etcd.database.is_nearly_full() && !self.has_webhook_for(op))
     }
 
     /// The API server of a long-lived connection, if a request on it would be served at once.
@@ -132,31 +132,31 @@ impl World {
     }
 
     /// A request on the fast path is done at its API server.
-    pub(crate) fn resampled_request_is_served(&mut self, now: SimTime, request: RequestRef, future: &mut Future) {
+    pub(crate) fn resampled_request_is_served(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
         if !self.requests.lives(request) {
             return; // it ended with its client or its connection
         }
         let slot = request.slot;
-        let Request { caller, aim, begun, cause, .. } = *self.requests.at(slot);
+        let Request { caller, aim: op, begun, cause, .. } = *self.requests.at(slot);
         if self.steady_state.has_changed_since(begun) && !self.could_still_succeed(now, slot) {
             self.requests.at_mut(slot).passage = Passage::Waits;
-            return self.take_plain_path(now, slot, future);
+            return self.take_plain_path(now, slot, calendar);
         }
         let resampled = self.steady_state.resampled(slot);
-        self.book_load(caller, aim, &resampled.sample);
-        self.count_served(begun, caller, aim, &resampled, 1);
-        if aim.work() == Work::Write {
+        self.book_load(caller, op, &resampled.sample);
+        self.count_served(begun, caller, op, &resampled, 1);
+        if op.work() == Work::Write {
             self.steady_state.unlogged_writes += 1;
             self.revision_written(now, slot);
-            self.committed(now, aim, begun, cause, future);
+            self.committed(now, op, begun, cause, calendar);
         }
         if !self.requests.lives(request) {
             return;
         }
         self.requests.at_mut(slot).passage = Passage::AnswerSent;
-        match has_prompt_watchers(aim) {
-            true => future.schedule(now + resampled.sample.inbound, self.at_step(slot, RequestStep::Answered)),
-            false => self.answer_arrives(now, slot, future),
+        match has_prompt_watchers(op) {
+            true => calendar.schedule(now + resampled.sample.inbound, self.at_step(slot, RequestStep::Answered)),
+            false => self.answer_arrives(now, slot, calendar),
         }
     }
 
@@ -170,17 +170,17 @@ impl World {
 
     /// Books the seats and the CPU time that the plain path would have taken.
     #[inline(always)]
-    pub(crate) fn book_load(&mut self, caller: Caller, aim: Aim, sample: &RequestSample) {
+    pub(crate) fn book_load(&mut self, caller: Caller, op: ApiOp, sample: &RequestSample) {
         self.steady_state.requests += 1;
-        let level = self.level_of(caller, aim);
+        let level = self.level_of(caller, op);
         let server = &mut self.api.servers[sample.server.index()];
         server.flow_control.book(level, sample.service * u64::from(sample.seats));
-        server.cores.wakes(self.plan.parameters.api_server.wake_up_cpu);
+        server.cores.wakes(self.model.parameters.api_server.wake_up_cpu);
         server.cores.book(sample.cpu);
         if let Some(cpu) = sample.handshake_cpu {
             server.cores.book(cpu);
         }
-        if aim.work() != Work::Cached {
+        if op.work() != Work::Cached {
             sample.etcd_cpu.into_iter().for_each(|(member, cpu)| self.etcd.machines.book(member, cpu));
         }
         if let Some(read) = sample.first_read {
@@ -190,18 +190,25 @@ impl World {
 
     /// Counts what the plain path counts between the arrival of a request and its response, for `count` such requests.
     #[inline(always)]
-    pub(crate) fn count_served(&mut self, begun: SimTime, caller: Caller, aim: Aim, resampled: &Resampled, count: u64) {
+    pub(crate) fn count_served(
+        &mut self,
+        begun: SimTime,
+        caller: Caller,
+        op: ApiOp,
+        resampled: &Resampled,
+        count: u64,
+    ) {
         let Resampled { sample, authentication } = resampled;
-        let (level, arrived) = (self.level_of(caller, aim), begun + sample.outbound);
-        self.probes.flow.seated_at_once(arrived, level, count);
-        self.probes.api_causes.add_cpu(arrived, self.kind_of(caller), aim.class(), sample.cpu * count);
+        let (level, arrived) = (self.level_of(caller, op), begun + sample.outbound);
+        self.metrics.flow.seated_at_once(arrived, level, count);
+        self.metrics.api_causes.add_cpu(arrived, self.kind_of(caller), op.class(), sample.cpu * count);
         let served = arrived + *authentication + sample.service;
-        self.probes.slo.answered_many(served, arrived, aim, count);
-        if aim.work() != Work::Cached {
-            self.probes.inner.etcd_answers_many(served, served - sample.in_etcd, aim.work() == Work::Write, count);
+        self.metrics.slo.answered_many(served, arrived, op, count);
+        if op.work() != Work::Cached {
+            self.metrics.inner.etcd_answers_many(served, served - sample.in_etcd, op.work() == Work::Write, count);
         }
         if let Some(read) = sample.first_read {
-            self.probes.inner.etcd_answers_many(arrived + read.in_etcd, arrived, false, count);
+            self.metrics.inner.etcd_answers_many(arrived + read.in_etcd, arrived, false, count);
         }
     }
 
@@ -217,16 +224,16 @@ impl World {
     /// A request that was marked as a sample has been served, and leaves its seat.
     #[cold]
     pub(crate) fn take_sample(&mut self, now: SimTime, slot: u32, seat: Seat) {
-        let Request { caller, aim, server, begun, arrived, at_member, member, leader, connection, .. } =
+        let Request { caller, aim: op, server, begun, arrived, at_member, member, leader, connection, .. } =
             *self.requests.at(slot);
         let service = now.saturating_since(seat.since);
         // A consistent LIST may also wait for its watch cache.
-        let is_list = aim.work() == Work::List;
+        let is_list = op.work() == Work::List;
         if service > SERVICE_MAX && !is_list || seat.waited > SimDuration::ZERO {
             return self.distrust_samples(now);
         }
         let Some(inbound) = self.way_back(slot).filter(|_| !self.steady_state.is_closed(now)) else { return };
-        let is_write = aim.work() == Work::Write;
+        let is_write = op.work() == Work::Write;
         let sample = RequestSample {
             server,
             outbound: arrived.saturating_since(begun),
@@ -242,8 +249,8 @@ impl World {
         self.steady_state.samples_taken += 1;
         let Some(samples) = self.samples_of(caller, server) else { return };
         match (is_list || seat.width == Width::ONE) && sample.latency() <= LATENCY_MAX {
-            true => samples.add(aim.verb().0, sample),
-            false => samples.forget(aim.verb().0),
+            true => samples.add(op.verb().0, sample),
+            false => samples.forget(op.verb().0),
         }
     }
 
@@ -266,6 +273,6 @@ impl World {
 
 /// Whether anything acts on a write as soon as it is committed. Other requests need only one event, at their response.
 #[inline]
-fn has_prompt_watchers(aim: Aim) -> bool {
-    aim.work() == Work::Write && aim.resource() != Resource::Leases
+fn has_prompt_watchers(op: ApiOp) -> bool {
+    op.work() == Work::Write && op.resource() != Resource::Leases
 }

@@ -5,7 +5,7 @@
 //! ```
 
 use crate::engine::api_server::fleet::{Kind, Reason, Role};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::settings::step_for;
 use crate::engine::world::World;
 use crate::quantity::Tier;
@@ -16,41 +16,41 @@ const PHASE: Purpose = Purpose::new("scaling/phase");
 
 impl World {
     /// The provider looks from time to time.
-    pub(crate) fn scaling_runs(&mut self, future: &mut Future) {
-        let scaling = &self.plan.parameters.scaling;
+    pub(crate) fn scaling_runs(&mut self, calendar: &mut Calendar) {
+        let scaling = &self.model.parameters.scaling;
         if scaling.enabled {
             let phase = self.key.draw(PHASE, 0, 0).uniform();
-            future.schedule(SimTime::ZERO + scaling.period.scaled(phase), Event::Scaling);
+            calendar.schedule(SimTime::ZERO + scaling.period.scaled(phase), Event::Scaling);
         }
     }
 
     /// The provider looks at the load, unless an update is under way or the tier is provisioned.
     #[cold]
-    pub(crate) fn scaling_looks(&mut self, now: SimTime, future: &mut Future) {
-        future.schedule(now + self.plan.parameters.scaling.period, Event::Scaling);
+    pub(crate) fn scaling_looks(&mut self, now: SimTime, calendar: &mut Calendar) {
+        calendar.schedule(now + self.model.parameters.scaling.period, Event::Scaling);
         let used = self.share_in_use();
         let kind = self.api.fleet.kind();
         if self.api.fleet.roll().is_some() || kind.tier != Tier::Standard {
             return;
         }
-        let demanded = step_for(&self.plan, self.cluster.node_objects());
-        let Some(step) = self.api.scaling.look(used, demanded, kind.step, &self.plan.parameters.scaling) else {
+        let demanded = step_for(&self.model, self.cluster.node_objects());
+        let Some(step) = self.api.scaling.look(used, demanded, kind.step, &self.model.parameters.scaling) else {
             return;
         };
         let (what, size) = if step > kind.step { ("up", "larger") } else { ("down", "smaller") };
         let subject = u64::from(self.api.fleet.rolls());
         let cause =
-            self.probes.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneScales, subject, || {
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneScales, subject, || {
                 format!(
                     "EKS scales the standard control plane {what} to match its load and launches {size} API servers"
                 )
             });
-        self.roll_begins(now, Reason::Scaling, Kind { step, ..kind }, cause, future);
+        self.roll_begins(now, Reason::Scaling, Kind { step, ..kind }, cause, calendar);
     }
 
     /// The larger share of the cores, since the last look, and of the seats that is in use.
     fn share_in_use(&mut self) -> f64 {
-        let period = self.plan.parameters.scaling.period.as_secs_f64();
+        let period = self.model.parameters.scaling.period.as_secs_f64();
         let serving: Vec<usize> = self.api.fleet.with(Role::Serving).map(|server| server.index()).collect();
         let (mut cpu, mut cores, mut inside, mut seats) = (0.0, 0.0, 0.0, 0.0);
         for server in serving {

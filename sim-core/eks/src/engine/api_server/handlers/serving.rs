@@ -6,12 +6,12 @@
 //!               '------- its client gives up, or the server's own deadline passes: it is cancelled
 //! ```
 
-use crate::api_op::{Aim, Call, Caller, Level, Outcome, Resource, Verb, Work};
+use crate::api_op::{ApiOp, Call, Caller, Level, Outcome, Resource, Verb, Work};
 use crate::engine::api_server::cores::Job;
 use crate::engine::api_server::flow_control::FlowControl;
 use crate::engine::api_server::flow_control::{Admission, Listed, Seat, Width};
 use crate::engine::api_server::requests::{Request, Standing};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, Component, NodeId, RequestRef};
 use crate::record::{EventKind, Weight};
@@ -22,66 +22,66 @@ const FLOW: Purpose = Purpose::new("flow-control/flow");
 
 impl World {
     /// A request whose caller is known asks for admission.
-    pub(crate) fn request_arrives(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    pub(crate) fn request_arrives(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         if !self.requests.at(slot).is_awaited() {
             return self.drop_from_server(slot); // its client has given it up on the way
         }
         let life = self.requests.life(slot);
-        let Request { caller, aim, server, .. } = *self.requests.at(slot);
-        let level = self.level_of(caller, aim);
+        let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
+        let level = self.level_of(caller, op);
         let (flow, width) = (self.flow_of(slot), self.width_of(slot, level));
-        let patience = self.clients.lanes.patience(caller, aim);
+        let patience = self.clients.lanes.patience(caller, op);
         if !patience.is_clients {
-            future.schedule_in_lane(patience.lane, Event::ServerDeadline(life));
+            calendar.schedule_in_lane(patience.lane, Event::ServerDeadline(life));
         }
         match self.api.servers[server.index()].flow_control.arrive(now, level, flow, life, width) {
-            Admission::Seated(seat) => self.seated(now, slot, seat, future),
+            Admission::Seated(seat) => self.seated(now, slot, seat, calendar),
             Admission::Queued(queue) => {
                 self.requests.at_mut(slot).standing = Standing::Queued(level, queue);
-                future.schedule_in_lane(patience.in_queue, Event::QueueDeadline(life));
+                calendar.schedule_in_lane(patience.in_queue, Event::QueueDeadline(life));
             }
-            Admission::Rejected => self.reject(now, slot, level, future),
+            Admission::Rejected => self.reject(now, slot, level, calendar),
         }
-        self.seats_change(now, server, future);
+        self.seats_change(now, server, calendar);
     }
 
     /// The priority level of a request.
     #[inline]
-    pub(crate) fn level_of(&self, caller: Caller, aim: Aim) -> Level {
-        match aim.flow_schema(caller).level() {
-            level if self.plan.parameters.flow_control.enabled || level == Level::Exempt => level,
-            _ if aim.work() == Work::Write => FlowControl::WRITES,
+    pub(crate) fn level_of(&self, caller: Caller, op: ApiOp) -> Level {
+        match op.flow_schema(caller).level() {
+            level if self.model.parameters.flow_control.enabled || level == Level::Exempt => level,
+            _ if op.work() == Work::Write => FlowControl::WRITES,
             _ => FlowControl::READS,
         }
     }
 
     /// The flow of a request: its flow schema, and who sends it or what namespace it is about.
     fn flow_of(&self, slot: u32) -> u64 {
-        let Request { caller, aim, .. } = *self.requests.at(slot);
-        let schema = aim.flow_schema(caller);
-        let distinguisher = if schema.is_by_namespace() { self.namespace_of(aim) } else { aim.user(caller).number() };
+        let Request { caller, aim: op, .. } = *self.requests.at(slot);
+        let schema = op.flow_schema(caller);
+        let distinguisher = if schema.is_by_namespace() { self.namespace_of(op) } else { op.user(caller).number() };
         self.key.draw(FLOW, schema as u64, distinguisher).next_u64()
     }
 
     fn width_of(&self, slot: u32, level: Level) -> Width {
-        let Request { caller, aim, server, .. } = *self.requests.at(slot);
-        let parameters = &self.plan.parameters;
+        let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
+        let parameters = &self.model.parameters;
         let most = self.api.servers[server.index()].flow_control.widest(level);
-        match aim.work() {
+        match op.work() {
             _ if !parameters.flow_control.enabled => Width::ONE,
             Work::QuorumRead | Work::Stream => Width::ONE,
-            Work::Cached if aim.verb_kind() != Verb::List => Width::ONE,
+            Work::Cached if op.verb_kind() != Verb::List => Width::ONE,
             Work::List | Work::Cached => {
                 let flow_control = &parameters.flow_control;
                 let by_bytes = flow_control.list_seats_by_bytes.holds(self.api.fleet.at(server).kind.minor, 34);
-                let objects = match aim {
-                    Aim::Workload(Call::List, _) => self.cluster.pod_objects(), // whatever it selects
-                    _ => self.answer_objects(caller, aim),
+                let objects = match op {
+                    ApiOp::Workload(Call::List, _) => self.cluster.pod_objects(), // whatever it selects
+                    _ => self.answer_objects(caller, op),
                 };
-                let bytes = objects * aim.object_bytes(parameters);
+                let bytes = objects * op.object_bytes(parameters);
                 Width::of_list(Listed { objects, bytes, streamed: true, by_bytes }, most, flow_control)
             }
-            Work::Write => Width::of_write(self.audience(aim.resource(), server), most, &parameters.flow_control),
+            Work::Write => Width::of_write(self.audience(op.resource(), server), most, &parameters.flow_control),
         }
     }
 
@@ -106,62 +106,62 @@ impl World {
     }
 
     /// The namespace that a controller's request is about, as a number.
-    fn namespace_of(&self, aim: Aim) -> u64 {
-        let deployment = match aim {
-            Aim::DeletePod(pod, _)
-            | Aim::EvictPod(pod)
-            | Aim::DeleteReplica(pod, _)
-            | Aim::DeleteStatefulPod(pod, _)
-            | Aim::ForceDeletePod(pod)
-            | Aim::NominatePod(pod)
-            | Aim::BindPod(pod, _)
-            | Aim::BindToMicroVm(pod, _) => self.cluster.pods[pod.index()].deployment,
-            Aim::CreatePod(set)
-            | Aim::CreateStatefulPod(set)
-            | Aim::ReportReplicaSet(set)
-            | Aim::ReportStatefulSet(set)
-            | Aim::ScaleReplicaSet(set, _) => self.cluster.replica_sets[set.index()].deployment,
-            Aim::CreateReplicaSet(deployment, _)
-            | Aim::ReportDeployment(deployment)
-            | Aim::CreateJobPod(deployment)
-            | Aim::ReportJob(deployment) => deployment,
+    fn namespace_of(&self, op: ApiOp) -> u64 {
+        let deployment = match op {
+            ApiOp::DeletePod(pod, _)
+            | ApiOp::EvictPod(pod)
+            | ApiOp::DeleteReplica(pod, _)
+            | ApiOp::DeleteStatefulPod(pod, _)
+            | ApiOp::ForceDeletePod(pod)
+            | ApiOp::NominatePod(pod)
+            | ApiOp::BindPod(pod, _)
+            | ApiOp::BindToMicroVm(pod, _) => self.cluster.pods[pod.index()].deployment,
+            ApiOp::CreatePod(set)
+            | ApiOp::CreateStatefulPod(set)
+            | ApiOp::ReportReplicaSet(set)
+            | ApiOp::ReportStatefulSet(set)
+            | ApiOp::ScaleReplicaSet(set, _) => self.cluster.replica_sets[set.index()].deployment,
+            ApiOp::CreateReplicaSet(deployment, _)
+            | ApiOp::ReportDeployment(deployment)
+            | ApiOp::CreateJobPod(deployment)
+            | ApiOp::ReportJob(deployment) => deployment,
             _ => return u64::MAX, // what has no namespace, and what no Deployment owns
         };
         self.api.namespaces.get(deployment.index()).map_or(u64::MAX, |first| u64::from(*first))
     }
 
     /// 429, and when to come again.
-    fn reject(&mut self, now: SimTime, slot: u32, level: Level, future: &mut Future) {
+    fn reject(&mut self, now: SimTime, slot: u32, level: Level, calendar: &mut Calendar) {
         let server = self.requests.at(slot).server;
         let seconds = self.api.servers[server.index()].flow_control.retry_after(now, level);
         self.requests.at_mut(slot).retry_after = SimDuration::from_secs_f64(seconds as f64);
-        self.probes.flow.rejected(now, level);
-        self.respond(now, slot, Outcome::TooManyRequests, future);
+        self.metrics.flow.rejected(now, level);
+        self.respond(now, slot, Outcome::TooManyRequests, calendar);
     }
 
     /// A request has waited in its queue for too long: 429.
-    pub(crate) fn queue_deadline(&mut self, now: SimTime, request: RequestRef, future: &mut Future) {
+    pub(crate) fn queue_deadline(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
         if !self.requests.lives(request) {
             return;
         }
         let Request { standing: Standing::Queued(level, _), server, .. } = *self.requests.at(request.slot) else {
             return;
         };
-        self.cancel(now, request.slot, future);
-        self.reject(now, request.slot, level, future);
-        self.seats_change(now, server, future);
+        self.cancel(now, request.slot, calendar);
+        self.reject(now, request.slot, level, calendar);
+        self.seats_change(now, server, calendar);
     }
 
     /// The server's own deadline for a request passes, queue and all: its client gets an error.
-    pub(crate) fn server_deadline(&mut self, now: SimTime, request: RequestRef, future: &mut Future) {
+    pub(crate) fn server_deadline(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
         if self.requests.lives(request) && self.requests.at(request.slot).standing != Standing::Outside {
-            self.cancel(now, request.slot, future);
-            self.respond(now, request.slot, Outcome::ServerError, future);
+            self.cancel(now, request.slot, calendar);
+            self.respond(now, request.slot, Outcome::ServerError, calendar);
         }
     }
 
     /// Nobody wants the answer of a request any more. What runs on a core runs on, and keeps its seats.
-    pub(crate) fn cancel(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    pub(crate) fn cancel(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let request = self.requests.life(slot);
         let Request { standing, server, server_life, .. } = *self.requests.at(slot);
         let station = &mut self.api.servers[server.index()];
@@ -177,102 +177,102 @@ impl World {
             Standing::OnCores(seat) => self.requests.at_mut(slot).standing = Standing::Cancelled(seat),
             Standing::InEtcd(seat) => {
                 self.requests.at_mut(slot).standing = Standing::Outside;
-                self.leave_seats(now, slot, seat, future);
+                self.leave_seats(now, slot, seat, calendar);
             }
         }
         self.requests.at_mut(slot).next_try();
-        self.seats_change(now, server, future);
+        self.seats_change(now, server, calendar);
     }
 
     /// The request has its seats: it wants CPU.
-    fn seated(&mut self, now: SimTime, slot: u32, seat: Seat, future: &mut Future) {
-        self.probes.flow.seated(seat.since, seat.level, seat.waited);
+    fn seated(&mut self, now: SimTime, slot: u32, seat: Seat, calendar: &mut Calendar) {
+        self.metrics.flow.seated(seat.since, seat.level, seat.waited);
         self.requests.at_mut(slot).standing = Standing::OnCores(seat);
         if self.awaits_watch_cache(slot) {
-            return self.refuse_seated(now, slot, future);
+            return self.refuse_seated(now, slot, calendar);
         }
-        self.takes_memory(now, slot, future);
-        let Request { caller, aim, server, .. } = *self.requests.at(slot);
+        self.takes_memory(now, slot, calendar);
+        let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
         let cpu = self.cpu_time(slot);
         if !self.runs_away(caller) {
-            self.probes.api_causes.add_cpu(now, self.kind_of(caller), aim.class(), cpu);
+            self.metrics.api_causes.add_cpu(now, self.kind_of(caller), op.class(), cpu);
         }
         let job = Job::Request(self.requests.life(slot));
-        self.api.servers[server.index()].cores.wakes(self.plan.parameters.api_server.wake_up_cpu);
-        self.run_job(now, server, job, cpu, future);
+        self.api.servers[server.index()].cores.wakes(self.model.parameters.api_server.wake_up_cpu);
+        self.run_job(now, server, job, cpu, calendar);
     }
 
     /// Whether a LIST or a watch needs a watch cache that its server has yet to fill. The pages of `kubectl get` do not:
     /// etcd answers them.
     fn awaits_watch_cache(&self, slot: u32) -> bool {
-        let Request { aim, server, .. } = *self.requests.at(slot);
-        let cached = matches!(aim.verb_kind(), Verb::List | Verb::Watch) && !matches!(aim, Aim::List(_));
+        let Request { aim: op, server, .. } = *self.requests.at(slot);
+        let cached = matches!(op.verb_kind(), Verb::List | Verb::Watch) && !matches!(op, ApiOp::List(_));
         let cache = &self.api.servers[server.index()].watch_cache;
-        let refuses = self.plan.parameters.watch_cache.refuses_until_filled;
+        let refuses = self.model.parameters.watch_cache.refuses_until_filled;
         cached && !cache.is_filled() && refuses.holds(self.api.fleet.at(server).kind.minor, 31)
     }
 
     /// A LIST takes memory for its answer. Beyond what the server has, its process is killed.
-    fn takes_memory(&mut self, now: SimTime, slot: u32, future: &mut Future) {
-        let Request { caller, aim, server, .. } = *self.requests.at(slot);
-        if aim.verb_kind() != Verb::List || self.is_streamed(aim, server) {
+    fn takes_memory(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let Request { caller, aim: op, server, .. } = *self.requests.at(slot);
+        if op.verb_kind() != Verb::List || self.is_streamed(op, server) {
             return;
         }
-        let parameters = &self.plan.parameters;
-        let answer = self.answer_objects(caller, aim) * aim.object_bytes(parameters);
+        let parameters = &self.model.parameters;
+        let answer = self.answer_objects(caller, op) * op.object_bytes(parameters);
         let bytes = (answer as f64 * parameters.api_server.list_memory_factor) as u64;
         let cache = self.cache_memory();
         self.requests.at_mut(slot).memory = bytes;
         if !self.api.servers[server.index()].memory.takes(bytes, cache) {
             let after_this_instant = now + SimDuration::from_nanos(1); // whatever else happens in it
-            future.schedule(after_this_instant, Event::OutOfMemory(server, self.api.servers[server.index()].life()));
+            calendar.schedule(after_this_instant, Event::OutOfMemory(server, self.api.servers[server.index()].life()));
         }
     }
 
     /// Whether an informer gets all objects as a stream, which its server sends one by one, in place of a LIST's answer.
-    fn is_streamed(&self, aim: Aim, server: ApiServerId) -> bool {
-        let client = match aim {
-            Aim::ListWatched(node) => {
+    fn is_streamed(&self, op: ApiOp, server: ApiServerId) -> bool {
+        let client = match op {
+            ApiOp::ListWatched(node) => {
                 let group = self.cluster.groups.get(self.cluster.nodes[node.index()].group.index());
                 group.map_or(self.api.fleet.at(server).kind.minor, |group| group.kubelet) // Fargate's are as new
             }
-            Aim::FillInformers(..) => self.api.fleet.at(server).kind.minor,
+            ApiOp::FillInformers(..) => self.api.fleet.at(server).kind.minor,
             _ => return false,
         };
-        self.plan.parameters.informer.streams.holds(client, 35)
+        self.model.parameters.informer.streams.holds(client, 35)
     }
 
     /// What the watch cache of an API server takes of its memory, bytes.
     pub(crate) fn cache_memory(&self) -> u64 {
-        (self.cached_bytes() as f64 * self.plan.parameters.api_server.cache_memory_factor) as u64
+        (self.cached_bytes() as f64 * self.model.parameters.api_server.cache_memory_factor) as u64
     }
 
     /// 429 to a request that has its seats. Whoever seated it goes on with those who get them.
-    fn refuse_seated(&mut self, now: SimTime, slot: u32, future: &mut Future) {
-        let wait = self.plan.parameters.watch_cache.retry_after;
+    fn refuse_seated(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let wait = self.model.parameters.watch_cache.retry_after;
         let request = self.requests.at_mut(slot);
         request.retry_after = wait;
         if let Standing::OnCores(seat) = std::mem::replace(&mut request.standing, Standing::Outside) {
-            self.leave_seats(now, slot, seat, future);
+            self.leave_seats(now, slot, seat, calendar);
         }
-        self.respond(now, slot, Outcome::TooManyRequests, future);
+        self.respond(now, slot, Outcome::TooManyRequests, calendar);
     }
 
     /// Bytes of all objects that a watch cache holds.
     fn cached_bytes(&self) -> u64 {
-        let (bytes, nodes) = (&self.plan.parameters.object_bytes, u64::from(self.cluster.node_count()));
+        let (bytes, nodes) = (&self.model.parameters.object_bytes, u64::from(self.cluster.node_count()));
         self.cluster.pod_objects() * bytes.pod + nodes * (bytes.node + bytes.lease)
     }
 
     /// The kernel kills an API server's process for its memory.
     #[cold]
-    pub(crate) fn out_of_memory(&mut self, now: SimTime, server: ApiServerId, life: u32, future: &mut Future) {
+    pub(crate) fn out_of_memory(&mut self, now: SimTime, server: ApiServerId, life: u32, calendar: &mut Calendar) {
         let station = &self.api.servers[server.index()];
         if station.life() != life || !station.is_up() {
             return;
         }
         let name = self.zone_name(station.zone);
-        let cause = self.probes.timeline.record(
+        let cause = self.metrics.timeline.record(
             now,
             Weight::Turn,
             None,
@@ -280,94 +280,94 @@ impl World {
             u64::from(server.0),
             || format!("API server in {name} is OOM-killed: LIST requests used up its memory"),
         );
-        self.server_crashes(now, server, cause, future);
+        self.server_crashes(now, server, cause, calendar);
     }
 
     /// A write has taken effect: every server decodes it for its watch cache, and encodes it for who watches.
-    pub(crate) fn fan_out(&mut self, now: SimTime, aim: Aim, future: &mut Future) {
-        let parameters = &self.plan.parameters;
-        let decoding = aim.caching_cpu(aim.object_bytes(parameters), parameters);
+    pub(crate) fn fan_out(&mut self, now: SimTime, op: ApiOp, calendar: &mut Calendar) {
+        let parameters = &self.model.parameters;
+        let decoding = op.caching_cpu(op.object_bytes(parameters), parameters);
         let parameters = &parameters.api_server;
         let (each, batch, wakes) = (parameters.watch_event_cpu, parameters.watch_batch_cpu, parameters.wake_up_cpu);
-        let tells_kubelet = self.tells_kubelet(aim);
+        let tells_kubelet = self.tells_kubelet(op);
         for server in self.server_ids() {
             if !self.api.servers[server.index()].is_up() {
                 continue;
             }
-            let watchers = self.audience(aim.resource(), server) + u64::from(tells_kubelet == Some(server));
+            let watchers = self.audience(op.resource(), server) + u64::from(tells_kubelet == Some(server));
             let station = &mut self.api.servers[server.index()];
-            station.watch_cache.changes(now, aim.resource());
+            station.watch_cache.changes(now, op.resource());
             let cpu = decoding + each * watchers;
             station.fan_out += cpu;
             station.cores.wakes(wakes);
             station.cores.collects(cpu);
             if station.fan_out >= batch {
                 let cpu = std::mem::take(&mut station.fan_out);
-                self.run_job(now, server, Job::FanOut, cpu, future);
+                self.run_job(now, server, Job::FanOut, cpu, calendar);
             }
         }
     }
 
     /// The CPU time of [`World::fan_out`] on one API server for the write of a lease.
     pub(crate) fn lease_fan_out(&self, server: ApiServerId) -> SimDuration {
-        let (parameters, any) = (&self.plan.parameters, Aim::RenewLease(NodeId(0)));
+        let (parameters, any) = (&self.model.parameters, ApiOp::RenewLease(NodeId(0)));
         let watchers = self.audience(Resource::Leases, server);
         any.caching_cpu(any.object_bytes(parameters), parameters) + parameters.api_server.watch_event_cpu * watchers
     }
 
     /// The API server that sends a change to the kubelet whose node or pod it is, besides those that flow control counts.
-    fn tells_kubelet(&self, aim: Aim) -> Option<ApiServerId> {
-        let node = match aim {
-            Aim::ReportPodStarted(pod)
-            | Aim::ReportPodReady(pod)
-            | Aim::ReportPodUnready(pod)
-            | Aim::ReportPodFinished(pod)
-            | Aim::MarkPodNotReady(pod, _)
-            | Aim::DeletePod(pod, _)
-            | Aim::DeleteReplica(pod, _)
-            | Aim::EvictPod(pod)
-            | Aim::DeleteAnyPod(pod)
-            | Aim::DeleteFinishedPod(pod)
-            | Aim::ForceDeletePod(pod)
-            | Aim::RemovePod(pod) => self.cluster.pods[pod.index()].node,
-            Aim::BindPod(_, node)
-            | Aim::BindToMicroVm(_, node)
-            | Aim::ReportStatus(node)
-            | Aim::MarkNotReady(node)
-            | Aim::RemoveTaints(node)
-            | Aim::TaintNoExecute(node)
-            | Aim::CordonNode(node)
-            | Aim::UncordonNode(node) => Some(node),
+    fn tells_kubelet(&self, op: ApiOp) -> Option<ApiServerId> {
+        let node = match op {
+            ApiOp::ReportPodStarted(pod)
+            | ApiOp::ReportPodReady(pod)
+            | ApiOp::ReportPodUnready(pod)
+            | ApiOp::ReportPodFinished(pod)
+            | ApiOp::MarkPodNotReady(pod, _)
+            | ApiOp::DeletePod(pod, _)
+            | ApiOp::DeleteReplica(pod, _)
+            | ApiOp::EvictPod(pod)
+            | ApiOp::DeleteAnyPod(pod)
+            | ApiOp::DeleteFinishedPod(pod)
+            | ApiOp::ForceDeletePod(pod)
+            | ApiOp::RemovePod(pod) => self.cluster.pods[pod.index()].node,
+            ApiOp::BindPod(_, node)
+            | ApiOp::BindToMicroVm(_, node)
+            | ApiOp::ReportStatus(node)
+            | ApiOp::MarkNotReady(node)
+            | ApiOp::RemoveTaints(node)
+            | ApiOp::TaintNoExecute(node)
+            | ApiOp::CordonNode(node)
+            | ApiOp::UncordonNode(node) => Some(node),
             _ => None,
         };
         self.clients.kubelets.get(node?.index())?.informer.server()
     }
 
     /// Seats have changed hands: whoever waited and has them now goes on.
-    fn seats_change(&mut self, now: SimTime, server: ApiServerId, future: &mut Future) {
+    fn seats_change(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         while let Some((request, seat)) = self.api.servers[server.index()].flow_control.next_seated() {
-            self.seated(now, request.slot, seat, future);
+            self.seated(now, request.slot, seat, calendar);
         }
         if let Some(at) = self.api.servers[server.index()].flow_control.alarm() {
-            future.schedule(at.max(now), Event::SeatsShared(server));
+            calendar.schedule(at.max(now), Event::SeatsShared(server));
         }
     }
 
     /// A server's levels share their seats out anew while requests wait.
-    pub(crate) fn seats_shared(&mut self, now: SimTime, server: ApiServerId, future: &mut Future) {
+    pub(crate) fn seats_shared(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         self.api.servers[server.index()].flow_control.period_ends(now);
-        self.seats_change(now, server, future);
+        self.seats_change(now, server, calendar);
     }
 
     /// A served request leaves its seats, save those for its watchers.
-    fn leave_seats(&mut self, now: SimTime, slot: u32, seat: Seat, future: &mut Future) {
+    fn leave_seats(&mut self, now: SimTime, slot: u32, seat: Seat, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
         let (server, memory) = (request.server, std::mem::take(&mut request.memory));
         let station = &mut self.api.servers[server.index()];
         station.memory.frees(memory);
         if let Some(after) = station.flow_control.leave(now, seat) {
             let event = Event::LastSeats(server, seat.level, seat.width.last, station.life());
-            future.schedule(now + after, event);
+            calendar.schedule(now + after, event);
         }
     }
 
@@ -380,11 +380,11 @@ impl World {
         level: Level,
         seats: u16,
         life: u32,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         if self.api.servers[server.index()].life() == life {
             self.api.servers[server.index()].flow_control.last_seats_free(now, level, seats.into());
-            self.seats_change(now, server, future);
+            self.seats_change(now, server, calendar);
         }
     }
 
@@ -395,73 +395,80 @@ impl World {
         server: ApiServerId,
         job: Job,
         cpu: SimDuration,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         self.api.servers[server.index()].cores.arrive(now, job, cpu);
-        self.await_cores(server, future);
+        self.await_cores(server, calendar);
     }
 
     /// A core of an API server is to be asked.
-    pub(crate) fn core(&mut self, now: SimTime, server: ApiServerId, core: u8, generation: u32, future: &mut Future) {
+    pub(crate) fn core(
+        &mut self,
+        now: SimTime,
+        server: ApiServerId,
+        core: u8,
+        generation: u32,
+        calendar: &mut Calendar,
+    ) {
         let done = self.api.servers[server.index()].cores.ask(now, core, generation);
-        self.await_cores(server, future);
+        self.await_cores(server, calendar);
         match done {
-            Some(Job::Request(request)) => self.request_processed(now, request, future),
-            Some(Job::Start) => self.first_lists_made(now, server, future),
-            Some(Job::Handshake(connection)) => self.established(now, connection, future),
+            Some(Job::Request(request)) => self.request_processed(now, request, calendar),
+            Some(Job::Start) => self.first_lists_made(now, server, calendar),
+            Some(Job::Handshake(connection)) => self.established(now, connection, calendar),
             Some(Job::FanOut) | None => {}
         }
     }
 
-    fn await_cores(&mut self, server: ApiServerId, future: &mut Future) {
+    fn await_cores(&mut self, server: ApiServerId, calendar: &mut Calendar) {
         while let Some(ring) = self.api.servers[server.index()].cores.next_ring() {
-            future.schedule(ring.at, Event::Core(server, ring.core, ring.generation));
+            calendar.schedule(ring.at, Event::Core(server, ring.core, ring.generation));
         }
     }
 
-    fn request_processed(&mut self, now: SimTime, request: RequestRef, future: &mut Future) {
+    fn request_processed(&mut self, now: SimTime, request: RequestRef, calendar: &mut Calendar) {
         if !self.requests.lives(request) {
             return;
         }
-        let Request { standing, server, aim, cause, .. } = *self.requests.at(request.slot);
+        let Request { standing, server, aim: op, cause, .. } = *self.requests.at(request.slot);
         match standing {
-            Standing::OnCores(_) if self.budget_refuses(aim) || self.quota_refuses(now, aim, cause) => {
-                self.leave_server(now, request.slot, Outcome::Withheld, future);
+            Standing::OnCores(_) if self.budget_refuses(op) || self.quota_refuses(now, op, cause) => {
+                self.leave_server(now, request.slot, Outcome::Withheld, calendar);
             }
             Standing::OnCores(seat) => {
                 self.requests.at_mut(request.slot).standing = Standing::InEtcd(seat);
-                if aim.work() == Work::Stream {
-                    return self.dial_kubelet(now, request.slot, future);
+                if op.work() == Work::Stream {
+                    return self.dial_kubelet(now, request.slot, calendar);
                 }
-                if aim.work() == Work::Cached {
-                    return self.leave_server(now, request.slot, Outcome::Succeeded, future);
+                if op.work() == Work::Cached {
+                    return self.leave_server(now, request.slot, Outcome::Succeeded, calendar);
                 }
-                self.goes_to_etcd(now, request.slot, future);
+                self.goes_to_etcd(now, request.slot, calendar);
             }
             Standing::Cancelled(seat) => {
                 self.requests.at_mut(request.slot).standing = Standing::Outside;
-                self.leave_seats(now, request.slot, seat, future);
+                self.leave_seats(now, request.slot, seat, calendar);
                 self.requests.free_if_over(request.slot);
-                self.seats_change(now, server, future);
+                self.seats_change(now, server, calendar);
             }
             _ => unreachable!("what runs on a core has seats"),
         }
     }
 
     pub(crate) fn cpu_time(&self, slot: u32) -> SimDuration {
-        let Request { aim, caller, server, .. } = *self.requests.at(slot);
-        let (objects, parameters) = (self.answer_objects(caller, aim), &self.plan.parameters);
-        let bytes = if self.runs_away(caller) { self.body_bytes(slot) } else { aim.object_bytes(parameters) };
+        let Request { aim: op, caller, server, .. } = *self.requests.at(slot);
+        let (objects, parameters) = (self.answer_objects(caller, op), &self.model.parameters);
+        let bytes = if self.runs_away(caller) { self.body_bytes(slot) } else { op.object_bytes(parameters) };
         let draw = &mut self.draw_for(slot, CPU);
-        if self.is_streamed(aim, server) {
-            return aim.cpu_uncompressed(caller, (objects, bytes), parameters, draw);
+        if self.is_streamed(op, server) {
+            return op.cpu_uncompressed(caller, (objects, bytes), parameters, draw);
         }
-        let mut cpu = aim.cpu(caller, (objects, bytes), parameters, draw);
+        let mut cpu = op.cpu(caller, (objects, bytes), parameters, draw);
         if let Some(bytes) = self.listed_by_etcd(slot) {
             cpu += SimDuration::from_secs_f64(bytes as f64 * 1e-6 / parameters.api_server.cache_mb_per_s);
         }
-        match aim {
-            Aim::Workload(Call::List, _) => {
+        match op {
+            ApiOp::Workload(Call::List, _) => {
                 cpu + parameters.api_server.list_skip_cpu * self.pods_listed(caller).skipped
             }
             _ => cpu,
@@ -470,20 +477,20 @@ impl World {
 
     /// Bytes that etcd reads for a consistent LIST, where the watch cache does not answer those.
     pub(crate) fn listed_by_etcd(&self, slot: u32) -> Option<u64> {
-        let Request { aim, caller, .. } = *self.requests.at(slot);
-        if self.plan.parameters.api_server.lists_from_cache || aim.work() != Work::List {
+        let Request { aim: op, caller, .. } = *self.requests.at(slot);
+        if self.model.parameters.api_server.lists_from_cache || op.work() != Work::List {
             return None;
         }
-        let objects = if matches!(aim, Aim::Workload(..)) {
+        let objects = if matches!(op, ApiOp::Workload(..)) {
             self.cluster.pod_objects()
         } else {
-            self.answer_objects(caller, aim)
+            self.answer_objects(caller, op)
         };
-        Some(objects * aim.object_bytes(&self.plan.parameters))
+        Some(objects * op.object_bytes(&self.model.parameters))
     }
 
     /// A seated request is done: whoever waits gets its seats, and the answer goes out.
-    pub(crate) fn leave_server(&mut self, now: SimTime, slot: u32, answer: Outcome, future: &mut Future) {
+    pub(crate) fn leave_server(&mut self, now: SimTime, slot: u32, answer: Outcome, calendar: &mut Calendar) {
         let request = self.requests.at_mut(slot);
         let server = request.server;
         let standing = std::mem::replace(&mut request.standing, Standing::Outside);
@@ -491,9 +498,9 @@ impl World {
             if answer == Outcome::Succeeded && self.steady_state.is_sampled(self.requests.life(slot)) {
                 self.take_sample(now, slot, seat);
             }
-            self.leave_seats(now, slot, seat, future);
-            self.seats_change(now, server, future);
+            self.leave_seats(now, slot, seat, calendar);
+            self.seats_change(now, server, calendar);
         }
-        self.respond(now, slot, answer, future);
+        self.respond(now, slot, answer, calendar);
     }
 }

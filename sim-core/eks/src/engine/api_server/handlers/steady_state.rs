@@ -8,7 +8,7 @@ use crate::collection::is_api_latency;
 use crate::engine::api_server::fast_path::EtcdLayout;
 use crate::engine::api_server::server::LinkState;
 use crate::engine::event::steps::{CandidateStep, EtcdStep, StorageStep, TargetStep};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::state::ActiveFault;
 use crate::engine::network::dns::Addresses;
 use crate::engine::network::zones::Origin;
@@ -28,11 +28,11 @@ impl World {
     /// times are to be checked by hand, with an objective that samples could meet falsely, and with parameters under which a
     /// request may fail by chance.
     pub(crate) fn steady_state_begins(&mut self) {
-        let parameters = &self.plan.parameters;
+        let parameters = &self.model.parameters;
         let has_fast_disks = self.etcd.raft.ids().all(|member| is_short(self.etcd.volumes.law(member)));
         let can_only_succeed = has_fast_disks && has_short_steps(parameters) && has_long_timeouts(parameters);
-        let is_judged = self.plan.objectives.iter().any(could_be_met_falsely);
-        let is_exact = self.plan.objects.exact || is_judged || parameters.network.jitter == 0.0;
+        let is_judged = self.model.objectives.iter().any(could_be_met_falsely);
+        let is_exact = self.model.objects.exact || is_judged || parameters.network.jitter == 0.0;
         match !is_exact && can_only_succeed && !self.has_journal() {
             true => self.steady_state.close(SimTime::ZERO),
             false => self.steady_state.close_forever(),
@@ -63,11 +63,11 @@ impl World {
 
     /// Follows every event. One that has changed nothing after all leaves no trace, so that it could as well be left out.
     #[inline]
-    pub(crate) fn after_event(&mut self, now: SimTime, may_have_changed: bool, future: &mut Future) {
+    pub(crate) fn after_event(&mut self, now: SimTime, may_have_changed: bool, calendar: &mut Calendar) {
         if self.steady_state.skips_tries
             && (self.steady_state.is_closed(now) || may_have_changed && !self.may_go_on_skipping(now))
         {
-            self.stop_skipping_tries(now, future);
+            self.stop_skipping_tries(now, calendar);
         }
     }
 

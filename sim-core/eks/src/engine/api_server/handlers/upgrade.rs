@@ -12,7 +12,7 @@ use crate::cause::Cause;
 use crate::control_plane_placement::CONTROL_PLANE_ZONES;
 use crate::engine::api_server::fleet::{Kind, Reason, Role, Roll};
 use crate::engine::ec2::auto_scaling_group::NodeGroup;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::settings::step_for;
 use crate::engine::world::World;
 use crate::ids::ApiServerId;
@@ -34,26 +34,26 @@ fn allowed_skew(kubelet: u32) -> u32 {
 impl World {
     /// The support of the plan's version may end in this run. A control plane that should have been upgraded before it
     /// is left as the user has it.
-    pub(crate) fn support_runs_out(&mut self, future: &mut Future) {
-        let (version, parameters) = (self.plan.cluster.version, &self.plan.parameters);
+    pub(crate) fn support_runs_out(&mut self, calendar: &mut Calendar) {
+        let (version, parameters) = (self.model.cluster.version, &self.model.parameters);
         let from = Support::forced_from(version, parameters.control_plane.extended_support);
         let Some(days) = from.map(|from| from.days_since(parameters.cost.date)) else { return };
         let at = i128::from(days) * 86_400_000_000_000 + i128::from(self.forced_upgrade_delay(0).as_nanos());
-        if let Some(at) = u64::try_from(at).ok().map(SimTime::from_nanos).filter(|at| *at < self.plan.end()) {
-            future.schedule(at, Event::SupportEnded(0));
+        if let Some(at) = u64::try_from(at).ok().map(SimTime::from_nanos).filter(|at| *at < self.model.end()) {
+            calendar.schedule(at, Event::SupportEnded(0));
         }
     }
 
     fn forced_upgrade_delay(&self, tries: u32) -> SimDuration {
-        let law = &self.plan.parameters.control_plane.forced_upgrade_delay;
+        let law = &self.model.parameters.control_plane.forced_upgrade_delay;
         law.duration(&mut self.key.draw(FORCED, u64::from(tries), 0))
     }
 
     /// EKS upgrades the control plane by force, unless somebody has upgraded it in time. If it cannot, it comes back.
     #[cold]
-    pub(crate) fn forced_upgrade(&mut self, now: SimTime, tries: u32, future: &mut Future) {
+    pub(crate) fn forced_upgrade(&mut self, now: SimTime, tries: u32, calendar: &mut Calendar) {
         let old = self.api.fleet.kind();
-        if old.minor != self.plan.cluster.version.minor {
+        if old.minor != self.model.cluster.version.minor {
             return;
         }
         let kind = Kind { minor: old.minor + 1, ..old };
@@ -61,39 +61,39 @@ impl World {
             "Kubernetes 1.{} has reached end of support: EKS upgrades the control plane to 1.{}",
             old.minor, kind.minor
         );
-        if !self.update_begins(now, Reason::Upgrade, kind, text, future) {
+        if !self.update_begins(now, Reason::Upgrade, kind, text, calendar) {
             let again = now + self.forced_upgrade_delay(tries + 1);
-            future.schedule(again, Event::SupportEnded(tries + 1));
+            calendar.schedule(again, Event::SupportEnded(tries + 1));
         }
     }
 
     /// Somebody upgrades the control plane to the next minor version.
-    pub(crate) fn upgrade_begins(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn upgrade_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
         let kind = Kind { minor: self.api.fleet.kind().minor + 1, ..self.api.fleet.kind() };
         if let Some((group, kubelet)) = self.too_old_for(kind.minor) {
-            let (subject, name) = (u64::from(self.api.fleet.rolls()) + 1, &self.plan.cluster.node_groups[group].name);
+            let (subject, name) = (u64::from(self.api.fleet.rolls()) + 1, &self.model.cluster.node_groups[group].name);
             let text = || {
                 format!(
                     "upgrade to 1.{} is rejected: node group {name} runs 1.{kubelet} and must be updated first",
                     kind.minor
                 )
             };
-            self.probes.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneRefused, subject, text);
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneRefused, subject, text);
             return;
         }
         let text = format!("control plane upgrade to 1.{} begins", kind.minor);
-        self.update_begins(now, Reason::Upgrade, kind, text, future);
+        self.update_begins(now, Reason::Upgrade, kind, text, calendar);
     }
 
     /// Somebody moves the control plane to another tier.
-    pub(crate) fn tier_change_begins(&mut self, now: SimTime, tier: Tier, future: &mut Future) {
+    pub(crate) fn tier_change_begins(&mut self, now: SimTime, tier: Tier, calendar: &mut Calendar) {
         if self.api.fleet.kind().tier == tier {
             self.update_is_refused(now, Some("the control plane is already on this tier"));
             return;
         }
         let (size, most) = (
             self.etcd.database.largest_file() as f64 / GIGABYTE,
-            self.plan.parameters.control_plane.standard_database_gb,
+            self.model.parameters.control_plane.standard_database_gb,
         );
         if tier == Tier::Standard && size > most {
             let text = || {
@@ -102,18 +102,18 @@ impl World {
                      of {most:.0} GB"
                 )
             };
-            self.probes.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneTooLarge, (), text);
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneTooLarge, (), text);
             return;
         }
-        let step = if tier == Tier::Standard { step_for(&self.plan, self.cluster.node_objects()) } else { 0 };
+        let step = if tier == Tier::Standard { step_for(&self.model, self.cluster.node_objects()) } else { 0 };
         let kind = Kind { tier, step, ..self.api.fleet.kind() };
         let text = format!("control plane tier change from {} to {tier} begins", self.api.fleet.kind().tier);
-        self.update_begins(now, Reason::Tier, kind, text, future);
+        self.update_begins(now, Reason::Tier, kind, text, calendar);
     }
 
     /// The managed node group, and its version, whose kubelets would be too old for API servers of a version.
     fn too_old_for(&self, minor: u32) -> Option<(usize, u32)> {
-        let groups = self.cluster.groups.iter().zip(&self.plan.cluster.node_groups);
+        let groups = self.cluster.groups.iter().zip(&self.model.cluster.node_groups);
         let is_too_old = |group: &NodeGroup| group.has() > 0 && group.kubelet + allowed_skew(group.kubelet) < minor;
         let at = { groups }.position(|(group, planned)| planned.managed && is_too_old(group))?;
         Some((at, self.cluster.groups[at].kubelet))
@@ -126,19 +126,26 @@ impl World {
     }
 
     /// An update begins, unless one is under way: EKS refuses parallel ones. Whether it does.
-    fn update_begins(&mut self, now: SimTime, reason: Reason, kind: Kind, text: String, future: &mut Future) -> bool {
+    fn update_begins(
+        &mut self,
+        now: SimTime,
+        reason: Reason,
+        kind: Kind,
+        text: String,
+        calendar: &mut Calendar,
+    ) -> bool {
         if self.update_is_refused(now, None) {
             return false;
         }
         let cause = self.note_update(now, text);
-        self.roll_begins(now, reason, kind, cause, future);
+        self.roll_begins(now, reason, kind, cause, calendar);
         true
     }
 
     /// Whether EKS refuses an update: nothing would change, another one is under way, or the subnets of the control plane lack addresses for the
     /// interfaces of new API servers.
     pub(crate) fn update_is_refused(&mut self, now: SimTime, no_change: Option<&str>) -> bool {
-        let (free, needed) = (self.free_control_plane_addresses(), self.plan.parameters.endpoint.addresses_for_update);
+        let (free, needed) = (self.free_control_plane_addresses(), self.model.parameters.endpoint.addresses_for_update);
         let is_rolling = self.api.fleet.roll().is_some();
         let why = match (is_rolling || self.vpc.update().is_some(), no_change) {
             (true, _) if self.vpc.update().is_none() => "another update is still replacing the API servers".to_owned(),
@@ -151,29 +158,36 @@ impl World {
         };
         let subject = u64::from(self.api.fleet.rolls()) + 1;
         let text = || format!("control plane update is rejected: {why}");
-        self.probes.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneRefused, subject, text);
+        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneRefused, subject, text);
         true
     }
 
     pub(crate) fn note_update(&mut self, now: SimTime, text: String) -> Cause {
         let subject = u64::from(self.api.fleet.rolls()) + 1;
-        self.probes.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneUpdate, subject, || text)
+        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ControlPlaneUpdate, subject, || text)
     }
 
     /// How long the next replacement takes by the provider's plan.
     pub(crate) fn roll_time(&self, reason: Reason) -> SimDuration {
-        let control_plane = &self.plan.parameters.control_plane;
+        let control_plane = &self.model.parameters.control_plane;
         let law = match reason {
             Reason::Upgrade => &control_plane.upgrade_time,
             Reason::Tier => &control_plane.tier_time,
-            Reason::Scaling => &self.plan.parameters.scaling.delay,
-            Reason::Access => &self.plan.parameters.endpoint.update_time,
+            Reason::Scaling => &self.model.parameters.scaling.delay,
+            Reason::Access => &self.model.parameters.endpoint.update_time,
         };
         law.duration(&mut self.key.draw(TIME, u64::from(self.api.fleet.rolls()), 0))
     }
 
     /// All new instances are launched; the old ones will go one by one.
-    pub(crate) fn roll_begins(&mut self, now: SimTime, reason: Reason, kind: Kind, cause: Cause, future: &mut Future) {
+    pub(crate) fn roll_begins(
+        &mut self,
+        now: SimTime,
+        reason: Reason,
+        kind: Kind,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) {
         let lasts = self.roll_time(reason);
         let old: Vec<ApiServerId> =
             self.api.fleet.with(Role::Serving).chain(self.api.fleet.with(Role::Launching)).collect();
@@ -183,7 +197,7 @@ impl World {
         };
         let zones = self.zones_like(&old, count);
         let new: Vec<ApiServerId> =
-            zones.into_iter().filter_map(|zone| self.launch_server(now, zone, kind, cause, future)).collect();
+            zones.into_iter().filter_map(|zone| self.launch_server(now, zone, kind, cause, calendar)).collect();
         if new.len() < count {
             let text = || {
                 "control plane update is canceled: a run can simulate at most 65,535 API server instances".to_owned()
@@ -194,15 +208,15 @@ impl World {
         self.set_rolling(
             Roll { reason, kind, began: now, lasts, old, new, removed: 0, returning: false, cause },
             count,
-            future,
+            calendar,
         );
     }
 
     /// A replacement is under way, after which `wanted` instances will be there.
-    fn set_rolling(&mut self, roll: Roll, wanted: usize, future: &mut Future) {
+    fn set_rolling(&mut self, roll: Roll, wanted: usize, calendar: &mut Calendar) {
         let next = roll.next_removal();
         let generation = self.api.fleet.begin_roll(roll, wanted);
-        future.schedule(next, Event::Roll(generation));
+        calendar.schedule(next, Event::Roll(generation));
     }
 
     /// Zones for `count` new instances: those of the old ones in turn, another one instead of a dark one.
@@ -222,7 +236,7 @@ impl World {
 
     /// The replacement under way looks whether the next old instance can go; one of an earlier replacement does nothing.
     #[cold]
-    pub(crate) fn roll_goes_on(&mut self, now: SimTime, generation: u32, future: &mut Future) {
+    pub(crate) fn roll_goes_on(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         if generation != self.api.fleet.rolls() {
             return;
         }
@@ -230,33 +244,33 @@ impl World {
         let healthy = roll.new.iter().all(|server| self.api.nlb.is_healthy_everywhere(*server));
         let next = roll.old.get(roll.removed).copied();
         let gone = roll.old.iter().all(|server| self.api.fleet.at(*server).role == Role::Gone);
-        let patience = self.plan.parameters.control_plane.roll_patience;
+        let patience = self.model.parameters.control_plane.roll_patience;
         let (late, cause) = (now >= roll.began + roll.lasts + patience, roll.cause);
-        let poll = now + self.plan.parameters.control_plane.roll_poll;
+        let poll = now + self.model.parameters.control_plane.roll_poll;
         match next {
-            Some(old) if healthy => self.remove_old(now, old, cause, generation, future),
-            Some(_) if late => self.roll_returns(now, future),
-            None if gone => self.roll_ends(now, future),
-            _ => future.schedule(poll, Event::Roll(generation)),
+            Some(old) if healthy => self.remove_old(now, old, cause, generation, calendar),
+            Some(_) if late => self.roll_returns(now, calendar),
+            None if gone => self.roll_ends(now, calendar),
+            _ => calendar.schedule(poll, Event::Roll(generation)),
         }
     }
 
-    fn remove_old(&mut self, now: SimTime, old: ApiServerId, cause: Cause, generation: u32, future: &mut Future) {
+    fn remove_old(&mut self, now: SimTime, old: ApiServerId, cause: Cause, generation: u32, calendar: &mut Calendar) {
         self.api.fleet.set_role(old, Role::Leaving);
         if self.api.servers[old.index()].listens() {
-            self.server_stops(now, old, cause, future);
+            self.server_stops(now, old, cause, calendar);
         } else {
-            self.deregister_target(now, old, future);
-            self.instance_goes(now, old, cause, future);
+            self.deregister_target(now, old, calendar);
+            self.instance_goes(now, old, cause, calendar);
         }
         let roll = self.api.fleet.roll_mut().expect("it goes on");
         roll.removed += 1;
         let planned = roll.next_removal();
-        let next = planned.max(now + self.plan.parameters.control_plane.restart_gap);
-        future.schedule(next, Event::Roll(generation));
+        let next = planned.max(now + self.model.parameters.control_plane.restart_gap);
+        calendar.schedule(next, Event::Roll(generation));
     }
 
-    fn roll_ends(&mut self, now: SimTime, future: &mut Future) {
+    fn roll_ends(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(roll) = self.api.fleet.end_roll() else { return };
         let took = now.saturating_since(roll.began);
         self.cluster.probe.control_plane_is_updated(took);
@@ -275,14 +289,14 @@ impl World {
             format!("{what} after {}", show_elapsed(took))
         });
         if roll.reason == Reason::Upgrade {
-            self.pools_follow_upgrade(now, cause, future);
+            self.pools_follow_upgrade(now, cause, calendar);
         }
         let behind = self.versions_behind();
         if roll.reason == Reason::Upgrade && behind > 0 {
             let note = || {
                 format!("nodes stay on Kubernetes 1.{} until their node groups are updated", roll.kind.minor - behind)
             };
-            self.probes.timeline.record(
+            self.metrics.timeline.record(
                 now,
                 Weight::Turn,
                 cause,
@@ -294,7 +308,7 @@ impl World {
     }
 
     /// The new instances do not come up: the provider returns to the old kind.
-    fn roll_returns(&mut self, now: SimTime, future: &mut Future) {
+    fn roll_returns(&mut self, now: SimTime, calendar: &mut Calendar) {
         self.api.fleet.roll_mut().expect("it goes on").returning = true;
         let Some(roll) = self.api.fleet.end_roll() else { return };
         let cause = self.note_roll(now, roll.cause, EventKind::ControlPlaneReturns, || {
@@ -303,17 +317,17 @@ impl World {
         let (serving, failed): (Vec<ApiServerId>, Vec<ApiServerId>) =
             roll.new.iter().partition(|server| self.api.fleet.at(**server).role == Role::Serving);
         for server in failed {
-            self.instance_goes(now, server, cause, future);
+            self.instance_goes(now, server, cause, calendar);
         }
         let zones = self.zones_like(&roll.old[..roll.removed], roll.removed);
         let kind = self.api.fleet.kind();
-        let new = zones.into_iter().filter_map(|zone| self.launch_server(now, zone, kind, cause, future)).collect();
+        let new = zones.into_iter().filter_map(|zone| self.launch_server(now, zone, kind, cause, calendar)).collect();
         let back = Roll { kind, began: now, old: serving, new, removed: 0, returning: false, cause, ..roll };
-        self.set_rolling(back, self.api.fleet.wanted(), future);
+        self.set_rolling(back, self.api.fleet.wanted(), calendar);
     }
 
     fn note_roll(&mut self, now: SimTime, cause: Cause, kind: EventKind, text: impl FnOnce() -> String) -> Cause {
         let subject = u64::from(self.api.fleet.rolls());
-        self.probes.timeline.record(now, Weight::Turn, cause, kind, subject, text).or(cause)
+        self.metrics.timeline.record(now, Weight::Turn, cause, kind, subject, text).or(cause)
     }
 }

@@ -7,10 +7,10 @@
 //!
 //! As the Kubernetes service levels count it, a deleted pod and the one in its place are a churn of two.
 
-use crate::api_op::{Aim, Caller};
+use crate::api_op::{ApiOp, Caller};
 use crate::engine::clients::connections::Owner;
 use crate::engine::cluster::pod::Object;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::PodId;
 use sim_kernel::{Purpose, SimDuration, SimTime};
@@ -23,25 +23,25 @@ const DRAWS: u32 = 1_000;
 
 impl World {
     /// The client waits for its first turn.
-    pub(crate) fn churn_begins(&mut self, future: &mut Future) {
-        if self.plan.churn > 0.0 {
-            if self.plan.pod_trace.is_none() {
+    pub(crate) fn churn_begins(&mut self, calendar: &mut Calendar) {
+        if self.model.churn > 0.0 {
+            if self.model.pod_trace.is_none() {
                 self.clients.submitter.connection =
-                    self.open_from_start(Owner::Submitter, self.origin_of_submitter(), future);
+                    self.open_from_start(Owner::Submitter, self.origin_of_submitter(), calendar);
             }
-            future.schedule(self.turn_of_churn(0), Event::Churn(0));
+            calendar.schedule(self.turn_of_churn(0), Event::Churn(0));
         }
     }
 
     /// When a turn comes: somewhere in its part of the time.
     fn turn_of_churn(&self, turn: u32) -> SimTime {
-        let part = SimDuration::from_secs_f64(2.0 / self.plan.churn);
+        let part = SimDuration::from_secs_f64(2.0 / self.model.churn);
         SimTime::ZERO + part * u64::from(turn) + part.scaled(self.key.draw(TURN, u64::from(turn), 0).uniform())
     }
 
     /// The client's turn has come: it deletes one of the pods that run.
-    pub(crate) fn churn(&mut self, now: SimTime, turn: u32, future: &mut Future) {
-        future.schedule(self.turn_of_churn(turn + 1).max(now), Event::Churn(turn + 1));
+    pub(crate) fn churn(&mut self, now: SimTime, turn: u32, calendar: &mut Calendar) {
+        calendar.schedule(self.turn_of_churn(turn + 1).max(now), Event::Churn(turn + 1));
         let pods = self.cluster.pods.len() as u64;
         let mut draw = self.key.draw(VICTIM, u64::from(turn), 0);
         let any = (0..DRAWS).map_while(|_| (pods > 0).then(|| PodId(draw.below(pods) as u32)));
@@ -50,7 +50,7 @@ impl World {
             state.object() == Object::Bound && state.is_served()
         };
         if let Some(pod) = { any }.find(runs) {
-            self.call(now, Caller::Churn(turn), Aim::DeleteAnyPod(pod), None, future);
+            self.call(now, Caller::Churn(turn), ApiOp::DeleteAnyPod(pod), None, calendar);
         }
     }
 }

@@ -14,7 +14,7 @@ use crate::engine::api_server::server::ApiServer;
 use crate::engine::clients::connections::NONE;
 use crate::engine::clients::connections::{ConnectionState, Far, Owner};
 use crate::engine::event::steps::ConnectionStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Message;
 use crate::engine::network::dns::{Address, Addressed, Addresses};
 use crate::engine::network::vpc::SiteId;
@@ -60,7 +60,7 @@ impl World {
 
     /// A connection that is open from the beginning of the run, as all long-lived ones are.
     /// One that has no way to the API is closed.
-    pub(crate) fn open_from_start(&mut self, owner: Owner, origin: Origin, future: &mut Future) -> u32 {
+    pub(crate) fn open_from_start(&mut self, owner: Owner, origin: Origin, calendar: &mut Calendar) -> u32 {
         let slot = self.connections.add(owner, origin);
         let mut draw = self.key.draw(FIRST, entity_of(owner), 0);
         let addresses = self.addresses_for(owner, origin);
@@ -70,7 +70,7 @@ impl World {
         };
         let Far::Answers(server) = self.behind(origin, through, &mut draw) else { return slot };
         let life = self.connections.open(slot, through, server, (0, 0));
-        self.watch_for_silence(SimTime::ZERO, life, future);
+        self.watch_for_silence(SimTime::ZERO, life, calendar);
         slot
     }
 
@@ -92,24 +92,24 @@ impl World {
     }
 
     /// The client begins to open the connection: it asks its resolver. A component needs none for its loopback.
-    pub(crate) fn dial(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    pub(crate) fn dial(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         if let Owner::Component(_, server) = self.connections.at(slot).owner {
-            return self.dial_loopback(now, slot, server, future);
+            return self.dial_loopback(now, slot, server, calendar);
         }
         let life = self.connections.turn(slot, ConnectionState::Resolving { since: now });
         self.connections.at_mut(slot).dials += 1;
         let lookup = self.lookup(now, slot);
-        future.schedule(now + lookup, Event::Connection(life, ConnectionStep::Resolved));
+        calendar.schedule(now + lookup, Event::Connection(life, ConnectionStep::Resolved));
     }
 
     /// Time of a look-up. Where a zone's resolver must ask beyond an impaired border, a lost question is repeated.
     fn lookup(&self, now: SimTime, slot: u32) -> SimDuration {
-        let dns = &self.plan.parameters.dns;
+        let dns = &self.model.parameters.dns;
         let mut draw = self.dial_draw(slot, 0);
         let time = dns.lookup_time.duration(&mut draw);
         let connection = self.connections.at(slot);
         if matches!(connection.owner, Owner::Workload(_)) {
-            return self.plan.parameters.network.loopback.duration(&mut draw); // the service's address is at hand
+            return self.model.parameters.network.loopback.duration(&mut draw); // the service's address is at hand
         }
         let Place::Zone(zone) = connection.origin.place else { return time };
         if !self.zones.is_impaired() || !self.network.dns.is_stale(zone.index(), now + time) {
@@ -126,7 +126,7 @@ impl World {
         now: SimTime,
         connection: ConnectionRef,
         step: ConnectionStep,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         if !self.connections.lives(connection) {
             return;
@@ -135,23 +135,23 @@ impl World {
         match step {
             ConnectionStep::Resolved => {
                 let addresses = self.resolve(now, slot);
-                self.try_next_address(now, slot, now, addresses, Outcome::DialFailed, future);
+                self.try_next_address(now, slot, now, addresses, Outcome::DialFailed, calendar);
             }
-            ConnectionStep::AddressSilent => self.address_silent(now, slot, future),
-            ConnectionStep::AddressRefused => self.address_refused(now, slot, future),
-            ConnectionStep::Opened => self.opened(now, slot, future),
-            ConnectionStep::HandshakeSilent => self.handshake_silent(now, slot, future),
-            ConnectionStep::ReadIdle => self.read_idle(now, slot, future),
+            ConnectionStep::AddressSilent => self.address_silent(now, slot, calendar),
+            ConnectionStep::AddressRefused => self.address_refused(now, slot, calendar),
+            ConnectionStep::Opened => self.opened(now, slot, calendar),
+            ConnectionStep::HandshakeSilent => self.handshake_silent(now, slot, calendar),
+            ConnectionStep::ReadIdle => self.read_idle(now, slot, calendar),
             ConnectionStep::GivenUp => self.broken(
                 now,
                 slot,
                 EventKind::ConnectionGivenUp,
                 "is closed after an HTTP/2 health check timeout",
-                future,
+                calendar,
             ),
-            ConnectionStep::Reset => self.broken(now, slot, EventKind::ConnectionReset, "is reset", future),
-            ConnectionStep::GoAway => self.goes_away(now, slot, future),
-            ConnectionStep::Resumed => self.resumed(now, slot, true, future),
+            ConnectionStep::Reset => self.broken(now, slot, EventKind::ConnectionReset, "is reset", calendar),
+            ConnectionStep::GoAway => self.goes_away(now, slot, calendar),
+            ConnectionStep::Resumed => self.resumed(now, slot, true, calendar),
         }
     }
 
@@ -186,7 +186,7 @@ impl World {
     pub(crate) fn resolver_of(&self, owner: Owner, place: Place) -> usize {
         match (owner, place) {
             (Owner::External(client), _) | (_, Place::Internet(client)) => {
-                self.plan.cluster.zones.len() + client as usize
+                self.model.cluster.zones.len() + client as usize
             }
             (_, Place::Zone(zone)) => zone.index(),
         }
@@ -200,22 +200,29 @@ impl World {
         since: SimTime,
         rest: Addresses,
         failed: Outcome,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let mut draw = self.dial_draw(slot, 1 + rest.len());
         let Some(address) = (!rest.is_empty()).then(|| rest.nth(draw.below(rest.len()))).flatten() else {
-            return self.dial_failed(now, slot, failed, future);
+            return self.dial_failed(now, slot, failed, calendar);
         };
         let origin = self.connections.at(slot).origin;
         let far = self.behind(origin, address, &mut self.key.draw(TARGET, draw.next_u64(), 0));
-        let ends = since + self.plan.parameters.connection.dial_timeout;
+        let ends = since + self.model.parameters.connection.dial_timeout;
         let until = now + ends.saturating_since(now) / rest.len();
         let state = ConnectionState::Dialing { since, address, rest: rest.without(address), far, tried: now, until };
-        self.address_tried(now, slot, state, &mut draw, future);
+        self.address_tried(now, slot, state, &mut draw, calendar);
     }
 
     /// An address is tried: it answers, refuses, or its share of the dial time will pass.
-    fn address_tried(&mut self, now: SimTime, slot: u32, state: ConnectionState, draw: &mut Draw, future: &mut Future) {
+    fn address_tried(
+        &mut self,
+        now: SimTime,
+        slot: u32,
+        state: ConnectionState,
+        draw: &mut Draw,
+        calendar: &mut Calendar,
+    ) {
         let ConnectionState::Dialing { address, far, until, .. } = state else { return };
         let life = self.connections.turn(slot, state);
         let origin = self.connections.at(slot).origin;
@@ -230,11 +237,11 @@ impl World {
             }
             Far::Silent => (until.max(now), ConnectionStep::AddressSilent),
         };
-        future.schedule(at, Event::Connection(life, step));
+        calendar.schedule(at, Event::Connection(life, step));
     }
 
     /// A component dials the API server of its instance.
-    fn dial_loopback(&mut self, now: SimTime, slot: u32, server: ApiServerId, future: &mut Future) {
+    fn dial_loopback(&mut self, now: SimTime, slot: u32, server: ApiServerId, calendar: &mut Calendar) {
         self.connections.at_mut(slot).dials += 1;
         let process = &self.api.servers[server.index()];
         let (address, up) = (Address::balancer(process.zone), process.listens());
@@ -242,19 +249,19 @@ impl World {
         let rest = Addresses::default();
         let state = ConnectionState::Dialing { since: now, address, rest, far, tried: now, until: now };
         let life = self.connections.turn(slot, state);
-        let parameters = &self.plan.parameters;
+        let parameters = &self.model.parameters;
         let mut draw = self.dial_draw(slot, 0);
         let round_trip = parameters.network.loopback.duration(&mut draw) * 2;
         let (time, step) = match up {
             true => (round_trip * (1 + parameters.connection.tls_round_trips), ConnectionStep::Opened),
             false => (round_trip, ConnectionStep::AddressRefused),
         };
-        future.schedule(now + time, Event::Connection(life, step));
+        calendar.schedule(now + time, Event::Connection(life, step));
     }
 
     /// Something answers again: the dials to its address hear of it when their SYN is repeated, if they still wait then.
-    pub(crate) fn dials_hear(&mut self, now: SimTime, future: &mut Future) {
-        self.streams_look(now, None, future);
+    pub(crate) fn dials_hear(&mut self, now: SimTime, calendar: &mut Calendar) {
+        self.streams_look(now, None, calendar);
         for slot in 0..self.connections.slots() {
             let ConnectionState::Dialing { since, address, rest, far: Far::Silent, tried, until } =
                 self.connections.at(slot).state
@@ -267,14 +274,14 @@ impl World {
             let repeated = self.next_syn(tried, now);
             if far != Far::Silent && repeated < until {
                 let state = ConnectionState::Dialing { since, address, rest, far, tried, until };
-                self.address_tried(repeated, slot, state, &mut draw, future);
+                self.address_tried(repeated, slot, state, &mut draw, calendar);
             }
         }
     }
 
     /// When a SYN that was first sent at `tried` is repeated next: its pause doubles each time.
     fn next_syn(&self, tried: SimTime, now: SimTime) -> SimTime {
-        let mut pause = self.plan.parameters.connection.syn_retry;
+        let mut pause = self.model.parameters.connection.syn_retry;
         let mut next = tried + pause;
         while next < now {
             pause = pause * 2;
@@ -304,7 +311,7 @@ impl World {
     fn target_of(&self, address: Address, draw: &mut Draw) -> Option<ApiServerId> {
         match address.of() {
             Addressed::Balancer(zone) => self.zones.has_power(zone).then(|| self.api.nlb.choose(zone, draw)).flatten(),
-            Addressed::Interface(_) if self.plan.parameters.endpoint.behind_balancer => {
+            Addressed::Interface(_) if self.model.parameters.endpoint.behind_balancer => {
                 let targets = self.api.nlb.choices_anywhere();
                 (!targets.is_empty()).then(|| targets[draw.below(targets.len() as u64) as usize])
             }
@@ -322,7 +329,7 @@ impl World {
     pub(crate) fn over(&self, legs: &[Leg], address: Address, draw: &mut Draw) -> SimDuration {
         let to_node = self.zones.clear_delay(legs[0], draw);
         let in_node = match address.of() {
-            Addressed::Balancer(_) => self.plan.parameters.nlb.added_latency.duration(draw),
+            Addressed::Balancer(_) => self.model.parameters.nlb.added_latency.duration(draw),
             Addressed::Interface(_) => SimDuration::ZERO,
         };
         legs[1..].iter().fold(to_node + in_node, |way, leg| way + self.zones.clear_delay(*leg, draw))
@@ -337,7 +344,7 @@ impl World {
 
     /// Time of TCP's and TLS's round trips over these legs, on which a message takes `one_way` if nothing is impaired.
     pub(crate) fn handshake_over(&self, legs: &[Leg], one_way: SimDuration, draw: &mut Draw) -> SimDuration {
-        let parameters = &self.plan.parameters.connection;
+        let parameters = &self.model.parameters.connection;
         let messages = 2 * parameters.tls_round_trips;
         if !self.zones.is_impaired() {
             return one_way * (2 + messages);
@@ -349,10 +356,10 @@ impl World {
     }
 
     #[cold]
-    fn address_silent(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    fn address_silent(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let ConnectionState::Dialing { since, address, rest, .. } = self.connections.at(slot).state else { return };
         let origin = self.connections.at(slot).origin;
-        self.probes.api_causes.silent_addresses.insert(origin.site, address);
+        self.metrics.api_causes.silent_addresses.insert(origin.site, address);
         let is_closed = !self.admits(origin.site, address);
         let cause = if is_closed { self.closing_story(origin.site) } else { self.cause_at(origin, address) };
         self.connections.at_mut(slot).cause = cause;
@@ -361,17 +368,17 @@ impl World {
             false => (EventKind::DialSilent, address.number()),
         };
         // Most are repeats, which need no text.
-        let mut timeline = std::mem::take(&mut self.probes.timeline);
+        let mut timeline = std::mem::take(&mut self.metrics.timeline);
         timeline.record(now, Weight::Step, cause, kind, subject, || {
             let text =
                 if is_closed { self.closed_text(origin.site, address) } else { self.silence_text(origin, address) };
             Message::from(text).with_nat_gateway(self.failed_nat_to(origin, address))
         });
-        self.probes.timeline = timeline;
-        self.try_next_address(now, slot, since, rest, Outcome::DialFailed, future);
+        self.metrics.timeline = timeline;
+        self.try_next_address(now, slot, since, rest, Outcome::DialFailed, calendar);
     }
 
-    fn address_refused(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    fn address_refused(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let ConnectionState::Dialing { since, rest, far: Far::Refuses(server), .. } = self.connections.at(slot).state
         else {
             return;
@@ -384,10 +391,10 @@ impl World {
             true => (EventKind::LoopbackRefused, "refuses connections from the controllers on its instance"),
             false => (EventKind::DialRefused, "refuses new connections"),
         };
-        self.probes
+        self.metrics
             .timeline
             .record(now, Weight::Step, cause, kind, u64::from(server.0), || format!("API server in {name} {what}"));
-        self.try_next_address(now, slot, since, rest, Outcome::Refused, future);
+        self.try_next_address(now, slot, since, rest, Outcome::Refused, calendar);
     }
 
     /// Why an address, or the API server behind it, does not answer a client.
@@ -414,7 +421,7 @@ impl World {
 
     /// All of the handshake is said; the server's cores have to follow. If it died meanwhile the address was silent after
     /// all, or refuses.
-    fn opened(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    fn opened(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let state = self.connections.at(slot).state;
         let ConnectionState::Dialing { since, address, rest, far: Far::Answers(server), tried, until } = state else {
             return;
@@ -424,22 +431,22 @@ impl World {
             let far = if whole { Far::Refuses(server) } else { Far::Silent };
             let state = ConnectionState::Dialing { since, address, rest, far, tried, until };
             let mut draw = self.dial_draw(slot, 0);
-            return self.address_tried(now, slot, state, &mut draw, future);
+            return self.address_tried(now, slot, state, &mut draw, calendar);
         }
         let life = self.connections.life(slot);
-        let parameters = &self.plan.parameters.connection;
+        let parameters = &self.model.parameters.connection;
         let cpu = self.handshake_cpu(slot);
-        future.schedule(now + parameters.tls_timeout, Event::Connection(life, ConnectionStep::HandshakeSilent));
-        self.run_job(now, server, Job::Handshake(life), cpu, future);
+        calendar.schedule(now + parameters.tls_timeout, Event::Connection(life, ConnectionStep::HandshakeSilent));
+        self.run_job(now, server, Job::Handshake(life), cpu, calendar);
     }
 
     /// The API server's CPU time for the TLS handshake of a connection's latest dial.
     pub(crate) fn handshake_cpu(&self, slot: u32) -> SimDuration {
-        self.plan.parameters.connection.tls_cpu.duration(&mut self.dial_draw(slot, HANDSHAKE_PART))
+        self.model.parameters.connection.tls_cpu.duration(&mut self.dial_draw(slot, HANDSHAKE_PART))
     }
 
     /// The server's cores are done with a handshake; one that its client has given up was in vain.
-    pub(crate) fn established(&mut self, now: SimTime, connection: ConnectionRef, future: &mut Future) {
+    pub(crate) fn established(&mut self, now: SimTime, connection: ConnectionRef, calendar: &mut Calendar) {
         let slot = connection.slot;
         if !self.connections.lives(connection) {
             return;
@@ -452,14 +459,14 @@ impl World {
         let connection = self.connections.at_mut(slot);
         connection.last_read = now;
         connection.cause = None;
-        self.watch_for_silence(now, life, future);
+        self.watch_for_silence(now, life, calendar);
         for request in self.requests_on(slot) {
-            self.send(now, request, future);
+            self.send(now, request, calendar);
         }
     }
 
     /// The server has not ended the handshake in time: the client gives up, though other addresses may be left.
-    fn handshake_silent(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    fn handshake_silent(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let ConnectionState::Dialing { far: Far::Answers(server), .. } = self.connections.at(slot).state else {
             return;
         };
@@ -467,36 +474,36 @@ impl World {
         let (zone, cause) = (process.zone, process.down_since().and_then(|(_, cause)| cause));
         self.connections.at_mut(slot).cause = cause;
         let name = self.zone_name(zone);
-        self.probes.timeline.record(now, Weight::Step, cause, EventKind::DialHandshake, u64::from(server.0), || {
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DialHandshake, u64::from(server.0), || {
             format!("TLS handshake with the API server in {name} timed out")
         });
-        self.dial_failed(now, slot, Outcome::DialFailed, future);
+        self.dial_failed(now, slot, Outcome::DialFailed, calendar);
     }
 
-    fn dial_failed(&mut self, now: SimTime, slot: u32, failed: Outcome, future: &mut Future) {
+    fn dial_failed(&mut self, now: SimTime, slot: u32, failed: Outcome, calendar: &mut Calendar) {
         self.connections.turn(slot, ConnectionState::Closed);
         for request in self.requests_on(slot) {
-            self.finish(now, request, failed, future);
+            self.finish(now, request, failed, calendar);
         }
     }
 
     /// The client knows that the connection is dead: its requests fail, and the next one opens another.
-    fn broken(&mut self, now: SimTime, slot: u32, kind: EventKind, how: &str, future: &mut Future) {
+    fn broken(&mut self, now: SimTime, slot: u32, kind: EventKind, how: &str, calendar: &mut Calendar) {
         let connection = self.connections.at_mut(slot);
         let ConnectionState::Open { silent, .. } = connection.state else { return };
         let cause = silent.and_then(|(_, cause)| cause).or(connection.cause);
         let owner = connection.owner;
         let class = class_name(owner);
-        self.probes
+        self.metrics
             .timeline
             .record(now, Weight::Step, cause, kind, class.1, || format!("API connection from {} {how}", class.0));
         self.connections.turn(slot, ConnectionState::Closed);
         self.connections.at_mut(slot).cause = cause;
         for request in self.requests_on(slot) {
-            self.finish(now, request, Outcome::ConnectionLost, future);
+            self.finish(now, request, Outcome::ConnectionLost, calendar);
         }
         let reset = kind == EventKind::ConnectionReset;
-        self.watches_break(now, owner, silent.map(|(since, _)| since), reset, future);
+        self.watches_break(now, owner, silent.map(|(since, _)| since), reset, calendar);
     }
 
     /// The present lives of what has an address, and of an API server.
@@ -505,8 +512,8 @@ impl World {
     }
 
     /// Every open connection whose way is no longer whole falls silent: its client will find out by its timers alone.
-    pub(crate) fn silence_broken(&mut self, now: SimTime, cause: Cause, future: &mut Future) {
-        self.streams_look(now, cause, future);
+    pub(crate) fn silence_broken(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
+        self.streams_look(now, cause, calendar);
         for slot in 0..self.connections.slots() {
             let connection = self.connections.at(slot);
             let ConnectionState::Open { through, server, silent: None } = connection.state else { continue };
@@ -516,10 +523,10 @@ impl World {
             let connection = self.connections.at_mut(slot);
             connection.state = ConnectionState::Open { through, server, silent: Some((now, cause)) };
             connection.cause = cause;
-            if !self.plan.modes.explicit_read_idle {
-                let timers = &self.plan.parameters.connection;
+            if !self.model.modes.explicit_read_idle {
+                let timers = &self.model.parameters.connection;
                 let at = connection.given_up_at(now, timers.read_idle, timers.ping_timeout);
-                future.schedule(at, Event::Connection(self.connections.life(slot), ConnectionStep::GivenUp));
+                calendar.schedule(at, Event::Connection(self.connections.life(slot), ConnectionStep::GivenUp));
             }
         }
     }
@@ -529,13 +536,13 @@ impl World {
         &mut self,
         now: SimTime,
         back: impl Fn(Address, ApiServerId) -> bool,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         for slot in 0..self.connections.slots() {
             let connection = self.connections.at(slot);
             let ConnectionState::Open { through, server, silent: Some(_) } = connection.state else { continue };
             if back(through, server) && self.is_whole(connection.origin, through, server) {
-                future.schedule(now, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
+                calendar.schedule(now, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
             }
         }
     }
@@ -547,23 +554,29 @@ impl World {
         node: ZoneId,
         target: ApiServerId,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
-        self.reset(now, cause, |through, server| through == Address::balancer(node) && server == target, future);
+        self.reset(now, cause, |through, server| through == Address::balancer(node) && server == target, calendar);
     }
 
     /// The kernel of an API server's machine resets the connections of its dead process, as far as it reaches them.
-    pub(crate) fn reset_by_the_machine(&mut self, now: SimTime, of: ApiServerId, cause: Cause, future: &mut Future) {
-        self.streams_look(now, cause, future);
+    pub(crate) fn reset_by_the_machine(
+        &mut self,
+        now: SimTime,
+        of: ApiServerId,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) {
+        self.streams_look(now, cause, calendar);
         let zone = self.api.servers[of.index()].zone;
         let reached = |node: ZoneId| self.zones.has_power(node) && self.zones.reaches(node, zone);
-        let nodes: Vec<bool> = (0..self.plan.cluster.zones.len() as u8).map(|node| reached(ZoneId(node))).collect();
+        let nodes: Vec<bool> = (0..self.model.cluster.zones.len() as u8).map(|node| reached(ZoneId(node))).collect();
         let places: Vec<ZoneId> = self.network.interfaces.all().map(|(_, interface)| interface.zone).collect();
         let zone_of = |address: Address| match address.of() {
             Addressed::Balancer(zone) => zone,
             Addressed::Interface(place) => places[place],
         };
-        self.reset(now, cause, |through, server| server == of && nodes[zone_of(through).index()], future);
+        self.reset(now, cause, |through, server| server == of && nodes[zone_of(through).index()], calendar);
         for slot in 0..self.connections.slots() {
             let ConnectionState::Dialing { since, address, rest, far, tried, until } = self.connections.at(slot).state
             else {
@@ -572,20 +585,26 @@ impl World {
             if far == Far::Answers(of) && nodes[zone_of(address).index()] {
                 let state = ConnectionState::Dialing { since, address, rest, far: Far::Refuses(of), tried, until };
                 let life = self.connections.turn(slot, state);
-                future.schedule(now, Event::Connection(life, ConnectionStep::AddressRefused));
+                calendar.schedule(now, Event::Connection(life, ConnectionStep::AddressRefused));
             }
         }
         for component in Component::ALL {
             let slot = self.api.loopbacks[component.index()][of.index()];
             if matches!(self.connections.at(slot).state, ConnectionState::Open { .. }) {
                 self.connections.at_mut(slot).cause = cause;
-                future.schedule(now, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
+                calendar.schedule(now, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
             }
         }
     }
 
     /// The resets of some connections are on their way to their clients, each as long as its own takes.
-    fn reset(&mut self, now: SimTime, cause: Cause, which: impl Fn(Address, ApiServerId) -> bool, future: &mut Future) {
+    fn reset(
+        &mut self,
+        now: SimTime,
+        cause: Cause,
+        which: impl Fn(Address, ApiServerId) -> bool,
+        calendar: &mut Calendar,
+    ) {
         for slot in 0..self.connections.slots() {
             let connection = self.connections.at(slot);
             let ConnectionState::Open { through, server, .. } = connection.state else { continue };
@@ -598,13 +617,13 @@ impl World {
             let connection = self.connections.at_mut(slot);
             (connection.cause, connection.is_forgotten) = (cause, true);
             if passes {
-                future.schedule(now + way, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
+                calendar.schedule(now + way, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
             }
         }
     }
 
     /// An API server that no longer listens says GOAWAY on the connections that it has.
-    pub(crate) fn say_goaway(&mut self, now: SimTime, of: ApiServerId, future: &mut Future) {
+    pub(crate) fn say_goaway(&mut self, now: SimTime, of: ApiServerId, calendar: &mut Calendar) {
         for slot in 0..self.connections.slots() {
             let connection = self.connections.at(slot);
             let ConnectionState::Open { through, server, silent: None } = connection.state else { continue };
@@ -612,12 +631,12 @@ impl World {
                 continue;
             }
             let way = self.one_way(connection.origin, through, server, &mut self.dial_draw(slot, GOAWAY_PART));
-            future.schedule(now + way, Event::Connection(self.connections.life(slot), ConnectionStep::GoAway));
+            calendar.schedule(now + way, Event::Connection(self.connections.life(slot), ConnectionStep::GoAway));
         }
     }
 
     /// A client opens another connection, at once as its watches end with this one; what runs on this one may end.
-    pub(crate) fn goes_away(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    pub(crate) fn goes_away(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let connection = self.connections.at(slot);
         let open = matches!(connection.state, ConnectionState::Open { .. });
         let (Owner::Kubelet(node), true, false) = (connection.owner, open, connection.retired) else { return };
@@ -628,33 +647,33 @@ impl World {
             self.clients.kubelets[node.index()].connection = next;
             next
         };
-        self.dial(now, next, future);
+        self.dial(now, next, calendar);
     }
 
     /// In runs that elide nothing, every open connection has a read-idle timer.
-    pub(crate) fn watch_for_silence(&mut self, now: SimTime, life: ConnectionRef, future: &mut Future) {
-        if self.plan.modes.explicit_read_idle {
-            future.schedule(
-                now + self.plan.parameters.connection.read_idle,
+    pub(crate) fn watch_for_silence(&mut self, now: SimTime, life: ConnectionRef, calendar: &mut Calendar) {
+        if self.model.modes.explicit_read_idle {
+            calendar.schedule(
+                now + self.model.parameters.connection.read_idle,
                 Event::Connection(life, ConnectionStep::ReadIdle),
             );
         }
     }
 
-    fn read_idle(&mut self, now: SimTime, slot: u32, future: &mut Future) {
-        let timers = &self.plan.parameters.connection;
+    fn read_idle(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
+        let timers = &self.model.parameters.connection;
         let life = self.connections.life(slot);
         let connection = self.connections.at_mut(slot);
         let ConnectionState::Open { silent, .. } = connection.state else { return };
         if now < connection.last_read + timers.read_idle {
             let next = connection.last_read + timers.read_idle;
-            return future.schedule(next, Event::Connection(life, ConnectionStep::ReadIdle));
+            return calendar.schedule(next, Event::Connection(life, ConnectionStep::ReadIdle));
         }
         if silent.is_some() {
-            return future.schedule(now + timers.ping_timeout, Event::Connection(life, ConnectionStep::GivenUp));
+            return calendar.schedule(now + timers.ping_timeout, Event::Connection(life, ConnectionStep::GivenUp));
         }
         connection.last_read = now; // the ping is answered
-        future.schedule(now + timers.read_idle, Event::Connection(life, ConnectionStep::ReadIdle));
+        calendar.schedule(now + timers.read_idle, Event::Connection(life, ConnectionStep::ReadIdle));
     }
 
     /// The open connections of a class of clients, by what they go through: the load balancer, or interfaces.

@@ -8,11 +8,11 @@
 //!              no pings -> the load balancer forgets the silent flow: Idle
 //! ```
 
-use crate::api_op::{Aim, Outcome};
+use crate::api_op::{ApiOp, Outcome};
 use crate::cause::Cause;
 use crate::engine::clients::connections::{ConnectionState, Owner};
 use crate::engine::event::steps::{RequestStep, StreamStep};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::network::dns::Addressed;
 use crate::engine::network::vpc::SiteId;
 use crate::engine::network::vpc::Target;
@@ -51,25 +51,25 @@ impl Disconnect {
 impl World {
     /// An API server opens a stream to the kubelet of the pod that a command is for.
     #[cold]
-    pub(crate) fn dial_kubelet(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    pub(crate) fn dial_kubelet(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let server = self.requests.at(slot).server;
         let Some(node) = self.node_to_enter(slot) else {
-            return self.leave_server(now, slot, Outcome::Succeeded, future); // the API says that there is no such pod
+            return self.leave_server(now, slot, Outcome::Succeeded, calendar); // the API says that there is no such pod
         };
-        let timeout = self.plan.parameters.exec.dial_timeout;
+        let timeout = self.model.parameters.exec.dial_timeout;
         if let Some(why) = self.kubelet_is_closed(server, node) {
             let (cause, site) =
                 (self.network.vpc_story.or(self.cluster.nodes[node.index()].story), self.origin_of(node).site);
-            self.probes.timeline.record(now, Weight::Step, cause, EventKind::ExecUnreached, u64::from(site.0), || {
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ExecUnreached, u64::from(site.0), || {
                 format!("kubectl exec fails because the API server cannot reach the kubelet: {why}")
             });
-            return future.schedule(now + timeout, self.at_step(slot, RequestStep::StreamFails));
+            return calendar.schedule(now + timeout, self.at_step(slot, RequestStep::StreamFails));
         }
         let legs = self.legs_to_kubelet(server, node);
         let mut draw = self.draw_for(slot, DIAL);
         let one_way = legs.iter().map(|leg| self.zones.clear_delay(*leg, &mut draw)).sum();
         let opens = self.handshake_over(&legs, one_way, &mut draw);
-        future.schedule(now + opens, self.at_step(slot, RequestStep::StreamOpens(node)));
+        calendar.schedule(now + opens, self.at_step(slot, RequestStep::StreamOpens(node)));
     }
 
     /// The node of the pod that a command is for: any one that the API knows and that has pods.
@@ -115,38 +115,38 @@ impl World {
     }
 
     /// The kubelet has answered: the stream is open, and the command that asked for it has what it wanted.
-    pub(crate) fn stream_opens(&mut self, now: SimTime, slot: u32, node: NodeId, future: &mut Future) {
+    pub(crate) fn stream_opens(&mut self, now: SimTime, slot: u32, node: NodeId, calendar: &mut Calendar) {
         let request = self.requests.at(slot);
-        let (aim, server) = (request.aim, request.server);
+        let (op, server) = (request.aim, request.server);
         let connection = self.connections.at(request.connection);
         let (ConnectionState::Open { through, .. }, Owner::External(client)) = (connection.state, connection.owner)
         else {
-            return self.leave_server(now, slot, Outcome::Succeeded, future);
+            return self.leave_server(now, slot, Outcome::Succeeded, calendar);
         };
         let origin = connection.origin;
         let lives = (self.api.servers[server.index()].life(), self.cluster.nodes[node.index()].life());
         let (place, generation) =
             self.clients.streams.open(client, origin, through, (server, lives.0), (node, lives.1));
-        let Aim::Exec(command) = aim else { unreachable!("only exec opens streams") };
-        let exec = &self.plan.parameters.exec;
+        let ApiOp::Exec(command) = op else { unreachable!("only exec opens streams") };
+        let exec = &self.model.parameters.exec;
         let lasts = exec.lasts.duration(&mut self.key.draw(LASTS, u64::from(client), u64::from(command)));
-        future.schedule(now + lasts, Event::Stream(place, generation, StreamStep::Ends));
-        let idle = self.plan.parameters.nlb.idle_timeout;
+        calendar.schedule(now + lasts, Event::Stream(place, generation, StreamStep::Ends));
+        let idle = self.model.parameters.nlb.idle_timeout;
         let is_balanced = matches!(through.of(), Addressed::Balancer(_));
         if is_balanced && (exec.ping_period == SimDuration::ZERO || exec.ping_period > idle) {
-            future.schedule(now + idle, Event::Stream(place, generation, StreamStep::Idle));
+            calendar.schedule(now + idle, Event::Stream(place, generation, StreamStep::Idle));
         }
-        self.leave_server(now, slot, Outcome::Succeeded, future);
+        self.leave_server(now, slot, Outcome::Succeeded, calendar);
     }
 
     /// The kubelet could not be reached: the command fails.
-    pub(crate) fn stream_fails(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    pub(crate) fn stream_fails(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         self.clients.streams.failed += 1;
-        self.leave_server(now, slot, Outcome::ServerError, future);
+        self.leave_server(now, slot, Outcome::ServerError, calendar);
     }
 
     /// Something has died or returned: streams over it fall silent, break, or come through again.
-    pub(crate) fn streams_look(&mut self, now: SimTime, cause: Cause, future: &mut Future) {
+    pub(crate) fn streams_look(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
         for (place, generation) in self.clients.streams.open_ones() {
             let Some(stream) = self.clients.streams.at(place, generation).copied() else { continue };
             let (server, life) = stream.server;
@@ -163,9 +163,9 @@ impl World {
                 (false, None) => {
                     self.clients.streams.set_silent(place, Some((now, cause)));
                     let share = self.key.draw(PING, u64::from(place), u64::from(generation)).uniform();
-                    let ping = self.plan.parameters.exec.ping_period.scaled(share);
-                    let gives_up = now + ping + self.plan.parameters.network.tcp_give_up;
-                    future.schedule(gives_up, Event::Stream(place, generation, StreamStep::GivenUp));
+                    let ping = self.model.parameters.exec.ping_period.scaled(share);
+                    let gives_up = now + ping + self.model.parameters.network.tcp_give_up;
+                    calendar.schedule(gives_up, Event::Stream(place, generation, StreamStep::GivenUp));
                 }
                 (true, Some(_)) => self.clients.streams.set_silent(place, None),
                 _ => {}
@@ -175,7 +175,7 @@ impl World {
 
     fn stream_breaks(&mut self, now: SimTime, place: u32, cause: Cause, how: Disconnect) {
         self.clients.streams.close(place, now, true);
-        self.probes.timeline.record(now, Weight::Step, cause, EventKind::ExecBroken, how as u64, || {
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::ExecBroken, how as u64, || {
             format!("kubectl exec session is disconnected: {}", how.reason())
         });
     }
@@ -189,7 +189,7 @@ impl World {
             StreamStep::Ends => {} // its user waits for an answer
             StreamStep::Idle => self.stream_breaks(now, place, None, Disconnect::IdleTimeout),
             StreamStep::GivenUp => {
-                let patience = self.plan.parameters.network.tcp_give_up;
+                let patience = self.model.parameters.network.tcp_give_up;
                 if let Some((_, cause)) = silent.filter(|(since, _)| now.saturating_since(*since) >= patience) {
                     self.stream_breaks(now, place, cause, Disconnect::TcpTimeout);
                 }
@@ -199,7 +199,7 @@ impl World {
 
     /// What those saw who ran `kubectl exec`; nothing where nobody did.
     pub(crate) fn exec_measures(&self) -> [Measure; 3] {
-        let anybody = self.plan.clients.iter().any(|client| client.class == ExternalClient::Exec);
+        let anybody = self.model.clients.iter().any(|client| client.class == ExternalClient::Exec);
         let told = |value: f64| anybody.then_some(value);
         let streams = &self.clients.streams;
         [

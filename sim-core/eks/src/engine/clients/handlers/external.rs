@@ -6,11 +6,11 @@
 //! CI system:     due -> apply -> failed -> pause -> apply ... -> succeeded, or failed for good
 //! ```
 
-use crate::api_op::{Aim, Caller, Outcome};
+use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
 use crate::engine::clients::connections::NONE;
 use crate::engine::clients::connections::Owner;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::network::vpc::SiteId;
 use crate::engine::network::zones::{Origin, Place};
 use crate::engine::world::World;
@@ -23,40 +23,40 @@ const COMMAND: Purpose = Purpose::new("external/command");
 
 impl World {
     /// Sets the time of a client's next command.
-    pub(crate) fn external_waits(&mut self, now: SimTime, client: u32, future: &mut Future) {
+    pub(crate) fn external_waits(&mut self, now: SimTime, client: u32, calendar: &mut Calendar) {
         if self.runs_away(Caller::External(client)) {
             return; // its fault sets its pace
         }
         let external = &mut self.clients.externals[client as usize];
         let command = external.next_command();
         let law = match external.class {
-            ExternalClient::Admin => &self.plan.parameters.admin.interval,
-            ExternalClient::Ci => &self.plan.parameters.ci.interval,
-            ExternalClient::Exec => &self.plan.parameters.exec.interval,
+            ExternalClient::Admin => &self.model.parameters.admin.interval,
+            ExternalClient::Ci => &self.model.parameters.ci.interval,
+            ExternalClient::Exec => &self.model.parameters.exec.interval,
         };
         let pause = law.duration(&mut self.key.draw(INTERVAL, u64::from(client), u64::from(command)));
-        future.schedule(now + pause, Event::External(client, command));
+        calendar.schedule(now + pause, Event::External(client, command));
     }
 
     /// A client's next command is due.
-    pub(crate) fn external(&mut self, now: SimTime, client: u32, command: u32, future: &mut Future) {
-        self.external_waits(now, client, future);
+    pub(crate) fn external(&mut self, now: SimTime, client: u32, command: u32, calendar: &mut Calendar) {
+        self.external_waits(now, client, calendar);
         if self.host_is_dead(client) {
             return self
-                .probes
+                .metrics
                 .clients
                 .cannot_begin(now, self.vpc.kind_of(self.clients.externals[client as usize].origin.site));
         }
-        let aim = match self.clients.externals[client as usize].class {
-            ExternalClient::Ci => Aim::Apply(command),
-            ExternalClient::Exec => Aim::Exec(command),
+        let op = match self.clients.externals[client as usize].class {
+            ExternalClient::Ci => ApiOp::Apply(command),
+            ExternalClient::Exec => ApiOp::Exec(command),
             ExternalClient::Admin => {
-                let lists = self.plan.parameters.admin.list_share;
+                let lists = self.model.parameters.admin.list_share;
                 let mut draw = self.key.draw(COMMAND, u64::from(client), u64::from(command));
-                if draw.chance(lists) { Aim::List(command) } else { Aim::Get(command) }
+                if draw.chance(lists) { ApiOp::List(command) } else { ApiOp::Get(command) }
             }
         };
-        self.run_command(now, client, aim, future);
+        self.run_command(now, client, op, calendar);
     }
 
     /// Whether the host of a client lies in a zone without power.
@@ -82,11 +82,11 @@ impl World {
     }
 
     /// A CI job tries again.
-    pub(crate) fn ci_retry(&mut self, now: SimTime, client: u32, job: u32, future: &mut Future) {
+    pub(crate) fn ci_retry(&mut self, now: SimTime, client: u32, job: u32, calendar: &mut Calendar) {
         if self.host_is_dead(client) {
             return;
         }
-        self.call(now, Caller::External(client), Aim::Apply(job), None, future);
+        self.call(now, Caller::External(client), ApiOp::Apply(job), None, calendar);
     }
 
     /// A command has ended. A CI job that failed is tried again a few times.
@@ -94,12 +94,12 @@ impl World {
         &mut self,
         now: SimTime,
         client: u32,
-        aim: Aim,
+        op: ApiOp,
         outcome: Outcome,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
-        let Aim::Apply(job) = aim else { return self.deletion_answered(now, client, aim, outcome, cause) };
+        let ApiOp::Apply(job) = op else { return self.deletion_answered(now, client, op, outcome, cause) };
         if self.runs_away(Caller::External(client)) {
             return; // it does not care
         }
@@ -107,11 +107,11 @@ impl World {
         if outcome == Outcome::Succeeded {
             return external.job_succeeded(job);
         }
-        match external.job_failed(job, &self.plan.parameters.ci) {
-            Some(pause) => future.schedule(now + pause, Event::CiRetry(client, job)),
+        match external.job_failed(job, &self.model.parameters.ci) {
+            Some(pause) => calendar.schedule(now + pause, Event::CiRetry(client, job)),
             None => {
                 let what = || "CI job failed on its last attempt".to_owned();
-                self.probes.timeline.record(now, Weight::Step, cause, EventKind::CiFailed, (), what);
+                self.metrics.timeline.record(now, Weight::Step, cause, EventKind::CiFailed, (), what);
             }
         }
     }

@@ -9,12 +9,12 @@
 //! One traveller stands for all informers of a node, its kube-proxy's too: its request costs the CPU time of all of them,
 //! on one seat after another. Upstream each informer has a seat, a pause and an end of its own.
 
-use crate::api_op::{Aim, Call, Caller, Outcome, Resource};
+use crate::api_op::{ApiOp, Call, Caller, Outcome, Resource};
 use crate::engine::clients::connections::{ConnectionState, Owner};
 use crate::engine::clients::informer::Next;
 use crate::engine::cluster::Watcher;
 use crate::engine::event::steps::WatchStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{Component, NodeId};
 use sim_kernel::{Purpose, SimDuration, SimTime};
@@ -32,7 +32,7 @@ const WATCHED: [Resource; 3] = [Resource::Pods, Resource::Nodes, Resource::Endpo
 
 impl World {
     /// The watches of a kubelet that has run for long when the run begins: each is somewhere in its time.
-    pub(crate) fn watches_run(&mut self, node: NodeId, future: &mut Future) {
+    pub(crate) fn watches_run(&mut self, node: NodeId, calendar: &mut Calendar) {
         let kubelet = &mut self.clients.kubelets[node.index()];
         let ConnectionState::Open { server, .. } = self.connections.at(kubelet.connection).state else { return };
         kubelet.informer.lists(SimTime::ZERO);
@@ -40,21 +40,25 @@ impl World {
         self.api.audiences[server.index()].kubelets += 1;
         let time = self.watch_time(u64::from(node.0), generation);
         let left = time.scaled(self.key.draw(PHASE, u64::from(node.0), 0).uniform());
-        future.schedule(SimTime::ZERO + left, Event::Watches(node, generation, WatchStep::Ended));
+        calendar.schedule(SimTime::ZERO + left, Event::Watches(node, generation, WatchStep::Ended));
     }
 
     /// How long a server lets a watch last, by its client and which of its watches it is.
     pub(crate) fn watch_time(&self, entity: u64, generation: u32) -> SimDuration {
-        self.plan.parameters.informer.watch_time.duration(&mut self.key.draw(WATCH_TIME, entity, u64::from(generation)))
+        self.model.parameters.informer.watch_time.duration(&mut self.key.draw(
+            WATCH_TIME,
+            entity,
+            u64::from(generation),
+        ))
     }
 
     /// A kubelet asks for what its informers need next.
-    pub(crate) fn kubelet_asks(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
-        let aim = match self.clients.kubelets[node.index()].informer.next() {
-            Next::List => Aim::ListWatched(node),
-            Next::Watch => Aim::BeginWatches(node),
+    pub(crate) fn kubelet_asks(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        let op = match self.clients.kubelets[node.index()].informer.next() {
+            Next::List => ApiOp::ListWatched(node),
+            Next::Watch => ApiOp::BeginWatches(node),
         };
-        self.call(now, Caller::Kubelet(node), aim, None, future);
+        self.call(now, Caller::Kubelet(node), op, None, calendar);
     }
 
     /// Something has happened to a kubelet's watches; what belongs to earlier ones does nothing.
@@ -64,7 +68,7 @@ impl World {
         node: NodeId,
         generation: u32,
         step: WatchStep,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let kubelet = &self.clients.kubelets[node.index()];
         if !kubelet.is_running() || kubelet.informer.generation() != generation {
@@ -72,7 +76,7 @@ impl World {
         }
         if step == WatchStep::Informed {
             if self.kubelet_hears(node) {
-                self.kubelet_listed(now, node, future);
+                self.kubelet_listed(now, node, calendar);
             }
             return;
         }
@@ -83,7 +87,7 @@ impl World {
             }
             self.kubelet_hears_no_more(node, Some(now));
         }
-        self.kubelet_asks(now, node, future);
+        self.kubelet_asks(now, node, calendar);
     }
 
     /// A kubelet's list or watch request has ended.
@@ -91,49 +95,49 @@ impl World {
         &mut self,
         now: SimTime,
         node: NodeId,
-        aim: Aim,
+        op: ApiOp,
         outcome: Outcome,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let kubelet = &mut self.clients.kubelets[node.index()];
-        match (outcome, aim) {
-            (Outcome::Succeeded, Aim::ListWatched(_)) => {
+        match (outcome, op) {
+            (Outcome::Succeeded, ApiOp::ListWatched(_)) => {
                 kubelet.informer.lists(now);
-                self.kubelet_listed(now, node, future);
-                self.kubelet_asks(now, node, future);
+                self.kubelet_listed(now, node, calendar);
+                self.kubelet_asks(now, node, calendar);
             }
-            (Outcome::Succeeded, _) => self.kubelet_watch_begins(now, node, future),
-            (Outcome::TooManyRequests, _) if kubelet.informer.may_retry(self.plan.parameters.informer.retries) => {
+            (Outcome::Succeeded, _) => self.kubelet_watch_begins(now, node, calendar),
+            (Outcome::TooManyRequests, _) if kubelet.informer.may_retry(self.model.parameters.informer.retries) => {
                 let generation = kubelet.informer.generation();
                 let again = now + self.clients.retry_after;
-                future.schedule(again, Event::Watches(node, generation, WatchStep::Again));
+                calendar.schedule(again, Event::Watches(node, generation, WatchStep::Again));
             }
-            _ => self.kubelet_pauses(now, node, future),
+            _ => self.kubelet_pauses(now, node, calendar),
         }
     }
 
-    fn kubelet_watch_begins(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn kubelet_watch_begins(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let kubelet = &mut self.clients.kubelets[node.index()];
         let ConnectionState::Open { server, .. } = self.connections.at(kubelet.connection).state else { return };
         let seen = kubelet.informer.seen().unwrap_or(SimTime::ZERO);
         let cache = &self.api.servers[server.index()].watch_cache;
         if !WATCHED.iter().all(|resource| cache.can_resume(*resource, seen)) {
             kubelet.informer.breaks(None); // too old
-            return self.kubelet_pauses(now, node, future);
+            return self.kubelet_pauses(now, node, calendar);
         }
         let generation = kubelet.informer.watches(server);
         self.api.audiences[server.index()].kubelets += 1;
         let ends = now + self.watch_time(u64::from(node.0), generation);
-        future.schedule(ends, Event::Watches(node, generation, WatchStep::Ended));
-        self.kubelet_listed(now, node, future);
+        calendar.schedule(ends, Event::Watches(node, generation, WatchStep::Ended));
+        self.kubelet_listed(now, node, calendar);
     }
 
-    fn kubelet_pauses(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn kubelet_pauses(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let informer = &mut self.clients.kubelets[node.index()].informer;
         let share = self.key.draw(PAUSE, u64::from(node.0), informer.backoff.failures()).uniform();
-        let pause = informer.backoff.failed(now, share, &self.plan.parameters.informer);
+        let pause = informer.backoff.failed(now, share, &self.model.parameters.informer);
         let generation = informer.generation();
-        future.schedule(now + pause, Event::Watches(node, generation, WatchStep::Again));
+        calendar.schedule(now + pause, Event::Watches(node, generation, WatchStep::Again));
     }
 
     /// Nothing comes to a kubelet any more; it has seen everything up to `seen`, or must list again.
@@ -151,7 +155,7 @@ impl World {
         owner: Owner,
         silent_since: Option<SimTime>,
         reset: bool,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         match owner {
             Owner::Kubelet(node) if self.clients.kubelets[node.index()].is_running() => {
@@ -161,12 +165,12 @@ impl World {
                 let seen = reset.then(|| self.last_seen(now, u64::from(node.0), silent_since));
                 self.kubelet_hears_no_more(node, seen);
                 if reset {
-                    self.kubelet_asks(now, node, future);
+                    self.kubelet_asks(now, node, calendar);
                 } else {
-                    self.kubelet_pauses(now, node, future);
+                    self.kubelet_pauses(now, node, calendar);
                 }
             }
-            Owner::Workload(process) => self.workload_watch_breaks(now, process, silent_since, reset, future),
+            Owner::Workload(process) => self.workload_watch_breaks(now, process, silent_since, reset, calendar),
             _ => {}
         }
     }
@@ -175,7 +179,7 @@ impl World {
     pub(crate) fn last_seen(&self, now: SimTime, entity: u64, silent_since: Option<SimTime>) -> SimTime {
         let until = silent_since.unwrap_or(now);
         let share = self.key.draw(BOOKMARK, entity, until.as_nanos()).uniform();
-        let behind = self.plan.parameters.informer.bookmark_period.scaled(share);
+        let behind = self.model.parameters.informer.bookmark_period.scaled(share);
         SimTime::ZERO + until.saturating_since(SimTime::ZERO + behind)
     }
 
@@ -193,10 +197,10 @@ impl World {
             }
         };
         let mut draw = self.key.draw(purpose, entity, ordinal);
-        let way = self.plan.parameters.api_server.watch_delay.duration(&mut draw);
+        let way = self.model.parameters.api_server.watch_delay.duration(&mut draw);
         let lag = way + self.wait_of_watcher(watcher, draw.uniform());
         if !matches!(watcher, Watcher::Heartbeat(_)) {
-            self.probes.inner.watcher_hears(lag);
+            self.metrics.inner.watcher_hears(lag);
         }
         lag
     }
@@ -216,25 +220,27 @@ impl World {
             }
         };
         server.map_or(SimDuration::ZERO, |server| {
-            let event = self.plan.parameters.api_server.watch_event_cpu;
+            let event = self.model.parameters.api_server.watch_event_cpu;
             let cores = &self.api.servers[server.index()].cores;
             cores.wait() + cores.turn(event, self.audience(resource, server), share)
         })
     }
 
     /// How many objects a list answers with, or how many watches begin together.
-    pub(crate) fn answer_objects(&self, caller: Caller, aim: Aim) -> u64 {
-        let services = self.plan.deployments.len() as u64;
-        let informer = &self.plan.parameters.informer;
-        match aim {
-            Aim::Workload(Call::List, _) => self.pods_listed(caller).answered,
-            Aim::BeginWatches(_) => informer.kubelet_watches,
-            Aim::Workload(Call::Watch, _) => 1,
-            Aim::ListWatched(node) => {
+    pub(crate) fn answer_objects(&self, caller: Caller, op: ApiOp) -> u64 {
+        let services = self.model.deployments.len() as u64;
+        let informer = &self.model.parameters.informer;
+        match op {
+            ApiOp::Workload(Call::List, _) => self.pods_listed(caller).answered,
+            ApiOp::BeginWatches(_) => informer.kubelet_watches,
+            ApiOp::Workload(Call::Watch, _) => 1,
+            ApiOp::ListWatched(node) => {
                 let pods = self.cluster.nodes[node.index()].pods().len() as u64;
                 pods + 2 * services + informer.kubelet_objects // services, and their EndpointSlices
             }
-            Aim::FillInformers(..) => self.cluster.pod_objects() + u64::from(self.cluster.node_count()) + 3 * services,
+            ApiOp::FillInformers(..) => {
+                self.cluster.pod_objects() + u64::from(self.cluster.node_count()) + 3 * services
+            }
             _ => self.cluster.pod_objects(),
         }
     }

@@ -6,15 +6,15 @@
 //! an informer: fills its store -> watches -> WatchEnded -> watches on; lost: fills its store again
 //! ```
 
-use crate::api_op::{Aim, Call, Caller, Outcome, Resource, User};
+use crate::api_op::{ApiOp, Call, Caller, Outcome, Resource, User};
 use crate::engine::clients::connections::{ConnectionState, Owner};
 use crate::engine::clients::informer::Next;
 use crate::engine::clients::workload::worker_entity;
 use crate::engine::clients::workload::{Process, Worker};
 use crate::engine::event::steps::WorkloadStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
-use crate::ids::{DeploymentId, NodeId};
+use crate::ids::{NodeId, WorkloadId};
 use crate::plan::{Change, WorkloadCall};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimTime};
@@ -34,8 +34,8 @@ const PAUSE: Purpose = Purpose::new("workload/pause");
 
 impl World {
     /// The workload clients that have run for long when the run begins: each worker somewhere in its rounds.
-    pub(crate) fn workloads_run(&mut self, future: &mut Future) {
-        let plan = self.plan.clone();
+    pub(crate) fn workloads_run(&mut self, calendar: &mut Calendar) {
+        let plan = self.model.clone();
         let nodes = self.cluster.node_count();
         for (client, workload) in (0..).zip(&plan.workloads) {
             for node in (0..workload.replicas.unwrap_or(nodes).min(nodes)).map(NodeId) {
@@ -49,18 +49,18 @@ impl World {
                         self.connections.add(Owner::Workload(process), origin);
                     continue;
                 }
-                let connection = self.open_from_start(Owner::Workload(process), origin, future);
+                let connection = self.open_from_start(Owner::Workload(process), origin, calendar);
                 self.clients.processes[process as usize].connection = connection;
                 self.clients.processes[process as usize].starts();
                 for worker in self.workers_of(process) {
-                    self.worker_runs(worker, future);
+                    self.worker_runs(worker, calendar);
                 }
             }
         }
     }
 
     fn add_process(&mut self, client: u32, node: NodeId) -> u32 {
-        let workload = &self.plan.workloads[client as usize];
+        let workload = &self.model.workloads[client as usize];
         let (process, worker) = (self.clients.processes.len() as u32, self.clients.workers.len() as u32);
         let limit = (workload.qps as f64, workload.burst);
         self.clients.processes.push(Process::new(client, node, 0, worker, limit));
@@ -74,17 +74,17 @@ impl World {
 
     fn workers_of(&self, process: u32) -> std::ops::Range<u32> {
         let of = &self.clients.processes[process as usize];
-        of.worker..of.worker + self.plan.workloads[of.client as usize].workers
+        of.worker..of.worker + self.model.workloads[of.client as usize].workers
     }
 
-    fn worker_runs(&mut self, worker: u32, future: &mut Future) {
+    fn worker_runs(&mut self, worker: u32, calendar: &mut Calendar) {
         let share = self.key.draw(PHASE, u64::from(worker), 0).uniform();
         let process = self.clients.workers[worker as usize].process;
         let of = &self.clients.processes[process as usize];
-        let workload = &self.plan.workloads[of.client as usize];
+        let workload = &self.model.workloads[of.client as usize];
         if workload.does != WorkloadCall::Watch {
             let first = SimTime::ZERO + workload.interval.scaled(share) + self.pace(worker);
-            return future.schedule(first, Event::Workload(worker, of.generation(), WorkloadStep::Due));
+            return calendar.schedule(first, Event::Workload(worker, of.generation(), WorkloadStep::Due));
         }
         let ConnectionState::Open { server, .. } = self.connections.at(of.connection).state else { return };
         let informer = &mut self.clients.workers[worker as usize].informer;
@@ -92,15 +92,15 @@ impl World {
         let generation = informer.watches(server);
         self.api.audiences[server.index()].workloads += 1;
         let ends = SimTime::ZERO + self.watch_time(worker_entity(worker), generation).scaled(share);
-        future.schedule(ends, Event::Workload(worker, generation, WorkloadStep::WatchEnded));
+        calendar.schedule(ends, Event::Workload(worker, generation, WorkloadStep::WatchEnded));
     }
 
     /// A node's network is ready: the agents that belong on it start, and what ran on it before.
-    pub(crate) fn workloads_start_on(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn workloads_start_on(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let known = self.clients.processes_on.get(node.index()).is_some_and(|processes| !processes.is_empty());
         if !known {
-            for client in 0..self.plan.workloads.len() as u32 {
-                if self.plan.workloads[client as usize].replicas.is_some() {
+            for client in 0..self.model.workloads.len() as u32 {
+                if self.model.workloads[client as usize].replicas.is_some() {
                     continue; // it runs where it ran
                 }
                 let process = self.add_process(client, node);
@@ -113,7 +113,7 @@ impl World {
             let process = self.clients.processes_on[node.index()][index];
             let of = &self.clients.processes[process as usize];
             if !of.is_running() && self.is_deployed(now, of.client) {
-                self.process_starts(now, process, future);
+                self.process_starts(now, process, calendar);
             }
         }
     }
@@ -128,42 +128,42 @@ impl World {
     /// Whether a workload client is there: one that a step of the plan starts is not before.
     fn is_deployed(&self, now: SimTime, client: u32) -> bool {
         let starts = |change: &Change| *change == Change::StartWorkload { workload: client as usize };
-        self.plan.steps.iter().all(|step| step.at <= now || !starts(&step.change))
+        self.model.steps.iter().all(|step| step.at <= now || !starts(&step.change))
     }
 
     /// A workload client is deployed, on every node that is up.
-    pub(crate) fn workload_is_deployed(&mut self, now: SimTime, index: u32, client: u32, future: &mut Future) {
-        let text = self.plan.describe(&Change::StartWorkload { workload: client as usize });
-        self.probes.timeline.record(now, Weight::Turn, None, EventKind::WorkloadStart, u64::from(index), || text);
+    pub(crate) fn workload_is_deployed(&mut self, now: SimTime, index: u32, client: u32, calendar: &mut Calendar) {
+        let text = self.model.describe(&Change::StartWorkload { workload: client as usize });
+        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::WorkloadStart, u64::from(index), || text);
         for process in 0..self.clients.processes.len() as u32 {
             let of = &self.clients.processes[process as usize];
             if of.client == client && !of.is_running() && self.cluster.nodes[of.node.index()].has_network() {
-                self.process_starts(now, process, future);
+                self.process_starts(now, process, calendar);
             }
         }
     }
 
     /// Every living process of a workload client is started anew.
-    pub(crate) fn workload_restarts(&mut self, now: SimTime, client: u32, future: &mut Future) {
-        let name = self.plan.workloads[client as usize].name.clone();
+    pub(crate) fn workload_restarts(&mut self, now: SimTime, client: u32, calendar: &mut Calendar) {
+        let name = self.model.workloads[client as usize].name.clone();
         let note = || format!("all {name} processes restart");
-        self.probes.timeline.record(now, Weight::Turn, None, EventKind::WorkloadRestart, u64::from(client), note);
+        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::WorkloadRestart, u64::from(client), note);
         for process in 0..self.clients.processes.len() as u32 {
             let of = &self.clients.processes[process as usize];
             if of.client == client && of.is_running() {
                 self.process_ends(now, process);
-                self.process_starts(now, process, future);
+                self.process_starts(now, process, calendar);
             }
         }
     }
 
-    fn process_starts(&mut self, now: SimTime, process: u32, future: &mut Future) {
+    fn process_starts(&mut self, now: SimTime, process: u32, calendar: &mut Calendar) {
         self.clients.processes[process as usize].starts();
         let generation = self.clients.processes[process as usize].generation();
         for worker in self.workers_of(process) {
             let mut draw = self.key.draw(START, u64::from(worker), u64::from(generation));
-            let starts = now + self.plan.parameters.workload.start_spread.duration(&mut draw) + self.pace(worker);
-            future.schedule(starts, Event::Workload(worker, generation, WorkloadStep::Due));
+            let starts = now + self.model.parameters.workload.start_spread.duration(&mut draw) + self.pace(worker);
+            calendar.schedule(starts, Event::Workload(worker, generation, WorkloadStep::Due));
         }
     }
 
@@ -185,7 +185,7 @@ impl World {
         worker: u32,
         generation: u32,
         step: WorkloadStep,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let process = self.clients.workers[worker as usize].process as usize;
         let current = match step {
@@ -199,24 +199,24 @@ impl World {
             WorkloadStep::Due => {
                 let turn = self.clients.processes[process].turn(now);
                 if turn <= now {
-                    return self.worker_calls(now, worker, future);
+                    return self.worker_calls(now, worker, calendar);
                 }
-                future.schedule(turn, Event::Workload(worker, generation, WorkloadStep::Turn));
+                calendar.schedule(turn, Event::Workload(worker, generation, WorkloadStep::Turn));
             }
-            WorkloadStep::Turn => self.worker_calls(now, worker, future),
+            WorkloadStep::Turn => self.worker_calls(now, worker, calendar),
             WorkloadStep::WatchEnded => {
                 let connection = self.connections.at(self.clients.processes[process].connection);
                 if matches!(connection.state, ConnectionState::Open { silent: None, .. }) {
                     self.worker_hears_no_more(worker, Some(now));
-                    self.worker_calls(now, worker, future);
+                    self.worker_calls(now, worker, calendar);
                 }
             }
         }
     }
 
-    fn worker_calls(&mut self, now: SimTime, worker: u32, future: &mut Future) {
+    fn worker_calls(&mut self, now: SimTime, worker: u32, calendar: &mut Calendar) {
         let process = self.clients.workers[worker as usize].process as usize;
-        let workload = &self.plan.workloads[self.clients.processes[process].client as usize];
+        let workload = &self.model.workloads[self.clients.processes[process].client as usize];
         let client = self.clients.processes[process].client;
         let account = if workload.system { User::KubeSystem(client) } else { User::ServiceAccount(client) };
         let call = match (workload.does, self.clients.workers[worker as usize].informer.next()) {
@@ -228,7 +228,7 @@ impl World {
             (WorkloadCall::Watch, Next::List) => Call::Fill,
             (WorkloadCall::Watch, Next::Watch) => Call::Watch,
         };
-        self.call(now, Caller::Workload(worker), Aim::Workload(call, account), None, future);
+        self.call(now, Caller::Workload(worker), ApiOp::Workload(call, account), None, calendar);
     }
 
     /// The pods that a worker's LIST goes through. The watch cache finds those of a node or of a namespace by an index;
@@ -236,10 +236,10 @@ impl World {
     pub(crate) fn pods_listed(&self, caller: Caller) -> Listed {
         let Caller::Workload(worker) = caller else { unreachable!("workers list by selection") };
         let process = &self.clients.processes[self.clients.workers[worker as usize].process as usize];
-        let selection = &self.plan.workloads[process.client as usize].selection;
+        let selection = &self.model.workloads[process.client as usize].selection;
         let mut listed = Listed { answered: 0, skipped: 0 };
-        let mut look = |workload: DeploymentId, pods: u64| {
-            let planned = self.plan.deployments.get(workload.index()); // DaemonSets are in kube-system, without labels
+        let mut look = |workload: WorkloadId, pods: u64| {
+            let planned = self.model.deployments.get(workload.index()); // DaemonSets are in kube-system, without labels
             let is_in_namespace = selection.is_in_namespace(planned.map_or("kube-system", |of| &of.namespace));
             let has_labels = planned.map_or(selection.labels.is_empty(), |of| selection.has_labels(&of.control.labels));
             if is_in_namespace && has_labels {
@@ -252,8 +252,8 @@ impl World {
             let pods = self.cluster.nodes[process.node.index()].pods().iter();
             pods.for_each(|pod| look(self.cluster.pods[pod.index()].deployment, 1));
         } else {
-            let workloads = self.plan.deployments.len() + self.cluster.daemon_sets.len();
-            (0..workloads as u32).map(DeploymentId).for_each(|id| look(id, self.cluster.pods.objects_of(id)));
+            let workloads = self.model.deployments.len() + self.cluster.daemon_sets.len();
+            (0..workloads as u32).map(WorkloadId).for_each(|id| look(id, self.cluster.pods.objects_of(id)));
         }
         listed
     }
@@ -263,30 +263,30 @@ impl World {
         &mut self,
         now: SimTime,
         worker: u32,
-        aim: Aim,
+        op: ApiOp,
         outcome: Outcome,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let informer = &mut self.clients.workers[worker as usize].informer;
-        match (outcome, aim) {
-            (Outcome::Succeeded, Aim::Workload(Call::Fill, _)) => {
+        match (outcome, op) {
+            (Outcome::Succeeded, ApiOp::Workload(Call::Fill, _)) => {
                 informer.lists(now);
-                self.worker_calls(now, worker, future);
+                self.worker_calls(now, worker, calendar);
             }
-            (Outcome::Succeeded, Aim::Workload(Call::Watch, _)) => self.worker_watches(now, worker, future),
+            (Outcome::Succeeded, ApiOp::Workload(Call::Watch, _)) => self.worker_watches(now, worker, calendar),
             (Outcome::Succeeded, _) => {
                 let process = self.clients.workers[worker as usize].process as usize;
-                let interval = self.plan.workloads[self.clients.processes[process].client as usize].interval;
-                self.worker_is_due(now + interval, worker, future);
+                let interval = self.model.workloads[self.clients.processes[process].client as usize].interval;
+                self.worker_is_due(now + interval, worker, calendar);
             }
-            (Outcome::TooManyRequests, _) if informer.may_retry(self.plan.parameters.informer.retries) => {
-                self.worker_is_due(now + self.clients.retry_after, worker, future);
+            (Outcome::TooManyRequests, _) if informer.may_retry(self.model.parameters.informer.retries) => {
+                self.worker_is_due(now + self.clients.retry_after, worker, calendar);
             }
-            _ => self.worker_fails(now, worker, future),
+            _ => self.worker_fails(now, worker, calendar),
         }
     }
 
-    fn worker_watches(&mut self, now: SimTime, worker: u32, future: &mut Future) {
+    fn worker_watches(&mut self, now: SimTime, worker: u32, calendar: &mut Calendar) {
         let process = self.clients.workers[worker as usize].process as usize;
         let connection = self.connections.at(self.clients.processes[process].connection);
         let ConnectionState::Open { server, .. } = connection.state else { return };
@@ -294,35 +294,35 @@ impl World {
         let seen = informer.seen().unwrap_or(SimTime::ZERO);
         if !self.api.servers[server.index()].watch_cache.can_resume(Resource::Pods, seen) {
             informer.breaks(None); // too old
-            return self.worker_fails(now, worker, future);
+            return self.worker_fails(now, worker, calendar);
         }
         let generation = informer.watches(server);
         self.api.audiences[server.index()].workloads += 1;
         let ends = now + self.watch_time(worker_entity(worker), generation);
-        future.schedule(ends, Event::Workload(worker, generation, WorkloadStep::WatchEnded));
+        calendar.schedule(ends, Event::Workload(worker, generation, WorkloadStep::WatchEnded));
     }
 
     /// A worker's request has failed: it pauses, or tries again at once.
-    fn worker_fails(&mut self, now: SimTime, worker: u32, future: &mut Future) {
+    fn worker_fails(&mut self, now: SimTime, worker: u32, calendar: &mut Calendar) {
         let process = self.clients.workers[worker as usize].process as usize;
-        if !self.plan.workloads[self.clients.processes[process].client as usize].back_off {
-            return self.worker_is_due(now, worker, future);
+        if !self.model.workloads[self.clients.processes[process].client as usize].back_off {
+            return self.worker_is_due(now, worker, calendar);
         }
         let backoff = &mut self.clients.workers[worker as usize].informer.backoff;
         let share = self.key.draw(PAUSE, u64::from(worker), backoff.failures()).uniform();
-        let pause = backoff.failed(now, share, &self.plan.parameters.informer);
-        self.worker_is_due(now + pause, worker, future);
+        let pause = backoff.failed(now, share, &self.model.parameters.informer);
+        self.worker_is_due(now + pause, worker, calendar);
     }
 
-    fn worker_is_due(&mut self, at: SimTime, worker: u32, future: &mut Future) {
+    fn worker_is_due(&mut self, at: SimTime, worker: u32, calendar: &mut Calendar) {
         let generation = self.clients.processes[self.clients.workers[worker as usize].process as usize].generation();
-        future.schedule(at + self.pace(worker), Event::Workload(worker, generation, WorkloadStep::Due));
+        calendar.schedule(at + self.pace(worker), Event::Workload(worker, generation, WorkloadStep::Due));
     }
 
     /// What a worker does between two requests.
     fn pace(&self, worker: u32) -> sim_kernel::SimDuration {
         let round = u64::from(self.clients.workers[worker as usize].requests);
-        self.plan.parameters.workload.pace.duration(&mut self.key.draw(PACE, u64::from(worker), round))
+        self.model.parameters.workload.pace.duration(&mut self.key.draw(PACE, u64::from(worker), round))
     }
 
     fn worker_hears_no_more(&mut self, worker: u32, seen: Option<SimTime>) {
@@ -338,13 +338,13 @@ impl World {
         process: u32,
         silent_since: Option<SimTime>,
         reset: bool,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         for worker in self.workers_of(process) {
             if self.clients.workers[worker as usize].informer.server().is_some() {
                 let seen = reset.then(|| self.last_seen(now, worker_entity(worker), silent_since));
                 self.worker_hears_no_more(worker, seen);
-                self.worker_fails(now, worker, future);
+                self.worker_fails(now, worker, calendar);
             }
         }
     }

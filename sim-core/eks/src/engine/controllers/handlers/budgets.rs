@@ -1,17 +1,17 @@
 //! What the PodDisruptionBudgets allow now. Drains, node group updates, Fargate patches, both autoscalers and preemption
 //! all ask here.
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::engine::controllers::budgets::{BudgetId, Refusal, Scale, WorkloadCounts};
 use crate::engine::metrics::timeline::Message;
 use crate::engine::world::World;
-use crate::ids::{DeploymentId, PodId};
+use crate::ids::{PodId, WorkloadId};
 use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
     /// The budgets that select a workload's pods.
-    pub(crate) fn budgets_of(&self, workload: DeploymentId) -> &[BudgetId] {
+    pub(crate) fn budgets_of(&self, workload: WorkloadId) -> &[BudgetId] {
         self.controllers.budgets.of(workload)
     }
 
@@ -31,12 +31,12 @@ impl World {
     }
 
     /// Whether a request is an eviction that the API server refuses.
-    pub(crate) fn budget_refuses(&self, aim: Aim) -> bool {
-        matches!(aim, Aim::EvictPod(pod) if self.eviction_refusal(pod).is_some())
+    pub(crate) fn budget_refuses(&self, op: ApiOp) -> bool {
+        matches!(op, ApiOp::EvictPod(pod) if self.eviction_refusal(pod).is_some())
     }
 
     /// Whether evictions of a workload's pods would be refused even with every replica Ready.
-    pub(crate) fn is_never_evictable(&self, workload: DeploymentId) -> bool {
+    pub(crate) fn is_never_evictable(&self, workload: WorkloadId) -> bool {
         let all_ready = |workload| match self.budget_counts(workload) {
             WorkloadCounts { scale: scale @ Scale::Replicas(replicas), .. } => {
                 WorkloadCounts { pods: replicas, healthy: replicas, scale }
@@ -46,7 +46,7 @@ impl World {
         self.controllers.budgets.refusal(workload, true, all_ready).is_some()
     }
 
-    fn budget_counts(&self, workload: DeploymentId) -> WorkloadCounts {
+    fn budget_counts(&self, workload: WorkloadId) -> WorkloadCounts {
         let cluster = &self.cluster;
         let pods = cluster.pods.objects_of(workload) as u32;
         let Some(deployment) = cluster.deployments.get(workload.index()) else {
@@ -57,7 +57,7 @@ impl World {
             let ready = cluster.jobs[job].active_pods().filter(|pod| cluster.pods[pod.index()].is_ready());
             return WorkloadCounts { pods, healthy: ready.count() as u32, scale: Scale::Unsupported };
         }
-        if self.plan.is_bare(workload.index()) {
+        if self.model.is_bare(workload.index()) {
             let ready = cluster.pods.iter().filter(|pod| pod.deployment == workload && pod.is_ready());
             return WorkloadCounts { pods, healthy: ready.count() as u32, scale: Scale::Unmanaged };
         }
@@ -74,7 +74,7 @@ impl World {
         let exhausted = self.budgets_of(state.deployment).first().copied().map(Refusal::Exhausted);
         let Some(refusal) = self.eviction_refusal(pod).or(exhausted) else { return };
         let cause = state.node.and_then(|node| self.cluster.nodes[node.index()].story);
-        let (name, budgets) = (self.plan.workload_name(state.deployment.index()), &self.controllers.budgets);
+        let (name, budgets) = (self.model.workload_name(state.deployment.index()), &self.controllers.budgets);
         let message = || {
             let reason = match refusal {
                 Refusal::Exhausted(budget) => {
@@ -94,6 +94,6 @@ impl World {
             };
             Message::from(format!("cannot evict {name} pod: {reason}")).with_reason(reason)
         };
-        self.probes.timeline.record(now, Weight::Step, cause, EventKind::PodRefused, state.deployment, message);
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodRefused, state.deployment, message);
     }
 }

@@ -4,11 +4,11 @@
 //! instance terminated, Node NotReady -> a look of the cloud controller manager -> DeleteNode -> pod GC
 //! ```
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::Clock;
 use crate::engine::cluster::node::{Instance, Ready};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{Component, NodeId};
 use crate::record::{EventKind, Weight};
@@ -18,33 +18,33 @@ const CLOUD: Component = Component::CloudControllerManager;
 
 impl World {
     /// The cloud controller manager begins, and finds every Node without its instance anew.
-    pub(crate) fn cloud_nodes_begin(&mut self, now: SimTime, generation: u32, future: &mut Future) {
+    pub(crate) fn cloud_nodes_begin(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         self.cluster.cloud_nodes.begins();
         for (index, node) in self.cluster.nodes.iter().enumerate() {
             if node.instance() == Instance::Terminated && node.ready().is_some_and(|ready| ready != Ready::True) {
                 self.cluster.cloud_nodes.notice(NodeId(index as u32));
             }
         }
-        let period = self.plan.parameters.controllers.cloud_node_period;
+        let period = self.model.parameters.controllers.cloud_node_period;
         let first = self.first_tick(now, period, generation, Clock::CloudNodes);
-        future.schedule(first, Event::CloudNodeTick(generation));
+        calendar.schedule(first, Event::CloudNodeTick(generation));
     }
 
     /// It looks at NotReady nodes.
     #[cold]
-    pub(crate) fn cloud_node_tick(&mut self, now: SimTime, generation: u32, future: &mut Future) {
+    pub(crate) fn cloud_node_tick(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         if !self.acts(CLOUD, generation) {
             return;
         }
-        future.schedule(now + self.plan.parameters.controllers.cloud_node_period, Event::CloudNodeTick(generation));
+        calendar.schedule(now + self.model.parameters.controllers.cloud_node_period, Event::CloudNodeTick(generation));
         for node in self.cluster.cloud_nodes.look() {
             let cause = self.cluster.nodes[node.index()].story;
-            self.order(now, Aim::DeleteNode(node), cause, future);
+            self.order(now, ApiOp::DeleteNode(node), cause, calendar);
         }
     }
 
     /// A Node is deleted: its pods are left to the pod garbage collector, without waiting for taint and toleration.
-    pub(crate) fn node_is_deleted(&mut self, now: SimTime, node: NodeId, cause: Cause, future: &mut Future) {
+    pub(crate) fn node_is_deleted(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let was = self.cluster.nodes[node.index()].ready();
         if !self.cluster.nodes[node.index()].object_goes() {
             return;
@@ -52,7 +52,7 @@ impl World {
         self.cluster.lifecycle.condition(node, None);
         self.cluster.placement.exists(node, false);
         self.cluster.placement.set_open(node, false);
-        self.topology_changes(now, future);
+        self.topology_changes(now, calendar);
         self.cluster.probe.node_is_deleted(now, was);
         self.observe_pods_on(now, node);
         let zone = self.cluster.zone_of(node);
@@ -65,14 +65,14 @@ impl World {
             false => (EventKind::NodeDeletedEarly, "its instance was terminated before the node was tainted"),
         };
         let story = self
-            .probes
+            .metrics
             .timeline
             .record(now, Weight::Step, cause, kind, zone, || format!("Node object in {name} is deleted: {how}"));
         self.cluster.nodes[node.index()].story = story.or(cause);
         self.cluster.pod_gc.is_deleted(node);
-        self.volumes_of_node_change(now, node, future);
-        self.daemons_lose_their_node(now, node, future);
+        self.volumes_of_node_change(now, node, calendar);
+        self.daemons_lose_their_node(now, node, calendar);
         // A zone without Nodes no longer counts for a strict spread.
-        self.room_appears(now, future);
+        self.room_appears(now, calendar);
     }
 }

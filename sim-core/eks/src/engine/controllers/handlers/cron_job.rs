@@ -7,25 +7,25 @@
 //! ```
 
 use crate::engine::controllers::job::Phase;
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::world::World;
-use crate::ids::{Component, DeploymentId};
+use crate::ids::{Component, WorkloadId};
 use crate::objects::ConcurrencyPolicy;
 use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
     /// The planned time of a Job has come. A CronJob decides whether to create it.
-    pub(crate) fn job_is_due(&mut self, now: SimTime, job: DeploymentId, future: &mut Future) {
+    pub(crate) fn job_is_due(&mut self, now: SimTime, job: WorkloadId, calendar: &mut Calendar) {
         let Some(owner) = self.controllers.cron_jobs.owner_of(job) else {
-            return self.job_is_created(now, job, future);
+            return self.job_is_created(now, job, calendar);
         };
         self.controllers.cron_jobs.all[owner].due = Some(job);
-        self.sync_cron_job(now, owner, future);
+        self.sync_cron_job(now, owner, calendar);
     }
 
     /// Creates the Job of a CronJob's latest scheduled time, if its policy allows.
-    pub(crate) fn sync_cron_job(&mut self, now: SimTime, index: usize, future: &mut Future) {
+    pub(crate) fn sync_cron_job(&mut self, now: SimTime, index: usize, calendar: &mut Calendar) {
         let state = &self.controllers.cron_jobs.all[index];
         let (policy, deadline, latest) = (state.spec.concurrency_policy, state.spec.starting_deadline, state.latest);
         let Some(due) = state.due.filter(|_| self.leader(Component::ControllerManager).is_some()) else { return };
@@ -37,23 +37,23 @@ impl World {
         let active = latest.filter(|job| self.job(*job).is_some_and(|job| job.phase() == Phase::Running));
         match (active, policy) {
             (Some(active), ConcurrencyPolicy::Forbid) => return self.record_job_held(now, due, active),
-            (Some(active), ConcurrencyPolicy::Replace) => self.replace_job(now, active, future),
+            (Some(active), ConcurrencyPolicy::Replace) => self.replace_job(now, active, calendar),
             _ => {}
         }
         let state = &mut self.controllers.cron_jobs.all[index];
         (state.latest, state.due) = (Some(due), None);
-        self.job_is_created(now, due, future);
+        self.job_is_created(now, due, calendar);
     }
 
-    fn replace_job(&mut self, now: SimTime, job: DeploymentId, future: &mut Future) {
-        let text = || format!("Job {} is deleted (concurrencyPolicy Replace)", self.plan.workload_name(job.index()));
-        let cause = self.probes.timeline.record(now, Weight::Step, None, EventKind::JobReplaced, job, text);
-        self.job_is_deleted(now, job, cause, future);
+    fn replace_job(&mut self, now: SimTime, job: WorkloadId, calendar: &mut Calendar) {
+        let text = || format!("Job {} is deleted (concurrencyPolicy Replace)", self.model.workload_name(job.index()));
+        let cause = self.metrics.timeline.record(now, Weight::Step, None, EventKind::JobReplaced, job, text);
+        self.job_is_deleted(now, job, cause, calendar);
     }
 
-    fn record_job_held(&mut self, now: SimTime, due: DeploymentId, active: DeploymentId) {
-        let [due_name, active_name] = [due, active].map(|job| self.plan.workload_name(job.index()));
+    fn record_job_held(&mut self, now: SimTime, due: WorkloadId, active: WorkloadId) {
+        let [due_name, active_name] = [due, active].map(|job| self.model.workload_name(job.index()));
         let text = || format!("Job {due_name} is not created while {active_name} is active (concurrencyPolicy Forbid)");
-        self.probes.timeline.record(now, Weight::Step, None, EventKind::JobHeld, active, text);
+        self.metrics.timeline.record(now, Weight::Step, None, EventKind::JobHeld, active, text);
     }
 }

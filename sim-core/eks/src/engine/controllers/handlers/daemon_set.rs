@@ -7,15 +7,15 @@
 //!
 //! Its pods are for one node each and tolerate that this node is not Ready: nobody evicts them. They go with the Node.
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::engine::cluster::ClusterState;
 use crate::engine::cluster::node::{Node, Ready};
 use crate::engine::cluster::pod::{Object, Pod};
 use crate::engine::controllers::disruption_budget::scaled;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
-use crate::ids::{Controller, DeploymentId, NodeId, PodId};
+use crate::ids::{Controller, NodeId, PodId, WorkloadId};
 use crate::objects::UpdateStrategy;
 use crate::plan::DaemonSet as Planned;
 use crate::quantity::show_elapsed;
@@ -26,7 +26,7 @@ const DAEMON_SETS: Controller = Controller::DaemonSet;
 
 impl World {
     /// The controller begins: it looks at every node for every DaemonSet.
-    pub(crate) fn daemon_sets_begin(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn daemon_sets_begin(&mut self, now: SimTime, calendar: &mut Calendar) {
         for index in 0..self.cluster.daemon_sets.len() {
             let id = self.cluster.daemon_set_id(index);
             self.cluster.daemon_sets[index].begins();
@@ -34,66 +34,66 @@ impl World {
                 if self.daemon_is_wanted(id, node) {
                     self.cluster.daemon_sets[index].may_lack(node);
                 }
-                self.end_daemon_without_node(now, index, node, future);
+                self.end_daemon_without_node(now, index, node, calendar);
             }
             if self.cluster.daemon_sets[index].has_more() {
-                self.controller_hears(now, DAEMON_SETS, id.0, future);
+                self.controller_hears(now, DAEMON_SETS, id.0, calendar);
             }
         }
     }
 
     /// The DaemonSets that are created during the run wait for their time.
-    pub(crate) fn daemon_sets_wait(&mut self, future: &mut Future) {
-        for (index, planned) in self.plan.cluster.daemon_sets.iter().enumerate() {
+    pub(crate) fn daemon_sets_wait(&mut self, calendar: &mut Calendar) {
+        for (index, planned) in self.model.cluster.daemon_sets.iter().enumerate() {
             if let Some(at) = planned.created {
-                future.schedule(at, Event::DaemonSet(self.cluster.daemon_set_id(index)));
+                calendar.schedule(at, Event::DaemonSet(self.cluster.daemon_set_id(index)));
             }
         }
     }
 
     /// A DaemonSet is created.
     #[cold]
-    pub(crate) fn daemon_set_is_created(&mut self, now: SimTime, id: DeploymentId, future: &mut Future) {
+    pub(crate) fn daemon_set_is_created(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let index = self.cluster.daemon_set_index(id);
         self.cluster.daemon_sets[index].exists = true;
-        let name = self.plan.cluster.daemon_sets[index].name.clone();
+        let name = self.model.cluster.daemon_sets[index].name.clone();
         let note = || format!("DaemonSet {name} is created");
-        self.probes.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetCreated, id, note);
+        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetCreated, id, note);
         for node in (0..self.cluster.node_count()).map(NodeId) {
-            self.daemon_may_lack(now, id, node, future);
+            self.daemon_may_lack(now, id, node, calendar);
         }
     }
 
     /// A node has come, or has changed so that DaemonSets may run on it.
-    pub(crate) fn daemons_may_come(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn daemons_may_come(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         for index in 0..self.cluster.daemon_sets.len() {
-            self.daemon_may_lack(now, self.cluster.daemon_set_id(index), node, future);
+            self.daemon_may_lack(now, self.cluster.daemon_set_id(index), node, calendar);
         }
     }
 
-    pub(crate) fn daemon_may_lack(&mut self, now: SimTime, id: DeploymentId, node: NodeId, future: &mut Future) {
+    pub(crate) fn daemon_may_lack(&mut self, now: SimTime, id: WorkloadId, node: NodeId, calendar: &mut Calendar) {
         if self.daemon_is_wanted(id, node) {
             let index = self.cluster.daemon_set_index(id);
             self.cluster.daemon_sets[index].may_lack(node);
-            self.controller_hears(now, DAEMON_SETS, id.0, future);
+            self.controller_hears(now, DAEMON_SETS, id.0, calendar);
         }
     }
 
     /// Whether a DaemonSet wants a pod on a node and has none.
-    fn daemon_is_wanted(&self, id: DeploymentId, node: NodeId) -> bool {
+    fn daemon_is_wanted(&self, id: WorkloadId, node: NodeId) -> bool {
         let set = &self.cluster.daemon_sets[self.cluster.daemon_set_index(id)];
         set.exists && set.pod_on(node).is_none() && self.daemon_may_run(id, node)
     }
 
     /// Whether the pods of a DaemonSet may run on a node: it exists, its group is one of theirs, and they tolerate its
     /// taints. That of a cordoned node they tolerate in any case.
-    pub(crate) fn daemon_may_run(&self, id: DeploymentId, node: NodeId) -> bool {
+    pub(crate) fn daemon_may_run(&self, id: WorkloadId, node: NodeId) -> bool {
         let state = &self.cluster.nodes[node.index()];
         is_open_to(self.daemon_set_planned(id), state) && self.cluster.placement.is_possible(id, node)
     }
 
-    fn daemon_set_planned(&self, id: DeploymentId) -> &Planned {
-        &self.plan.cluster.daemon_sets[self.cluster.daemon_set_index(id)]
+    fn daemon_set_planned(&self, id: WorkloadId) -> &Planned {
+        &self.model.cluster.daemon_sets[self.cluster.daemon_set_index(id)]
     }
 
     /// Whether a pod brings its node's network.
@@ -108,33 +108,33 @@ impl World {
 
     /// Whether the network of a node comes with a pod; otherwise it comes by itself.
     pub(crate) fn network_comes_with_a_pod(&self, node: NodeId) -> bool {
-        let sets = self.plan.cluster.daemon_sets.iter().enumerate();
+        let sets = self.model.cluster.daemon_sets.iter().enumerate();
         let mut bringing = sets.filter(|(_, planned)| planned.brings_network);
         bringing.any(|(index, _)| self.cluster.placement.is_possible(self.cluster.daemon_set_id(index), node))
     }
 
     /// A worker looks at a DaemonSet. Whether it waits for answers.
-    pub(crate) fn sync_daemon_set(&mut self, now: SimTime, id: DeploymentId, future: &mut Future) -> bool {
-        let burst = self.plan.parameters.controllers.daemon_set_burst as u32;
+    pub(crate) fn sync_daemon_set(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
+        let burst = self.model.parameters.controllers.daemon_set_burst as u32;
         let index = self.cluster.daemon_set_index(id);
         self.cluster.daemon_sets[index].look(burst);
-        self.end_outdated(now, id, future);
-        self.create_daemons(now, id, future) || self.report_daemon_set(now, id, future)
+        self.end_outdated(now, id, calendar);
+        self.create_daemons(now, id, calendar) || self.report_daemon_set(now, id, calendar)
     }
 
     /// A DaemonSet gets another template: its pods are replaced, and no node has its new image yet.
-    pub(crate) fn update_daemon_set(&mut self, now: SimTime, step: u32, index: usize, future: &mut Future) {
-        let name = &self.plan.cluster.daemon_sets[index].name;
+    pub(crate) fn update_daemon_set(&mut self, now: SimTime, step: u32, index: usize, calendar: &mut Calendar) {
+        let name = &self.model.cluster.daemon_sets[index].name;
         let note = || format!("DaemonSet {name} is updated to a new image");
         let involved =
-            Involved::from(DeploymentId((self.plan.deployments.len() + index) as u32)).with_key(u64::from(step));
-        self.probes.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetUpdated, involved, note);
+            Involved::from(WorkloadId((self.model.deployments.len() + index) as u32)).with_key(u64::from(step));
+        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetUpdated, involved, note);
         self.cluster.daemon_sets[index].wants_another_template(now);
-        self.controller_hears(now, DAEMON_SETS, self.cluster.daemon_set_id(index).0, future);
+        self.controller_hears(now, DAEMON_SETS, self.cluster.daemon_set_id(index).0, calendar);
     }
 
     /// Deletes the next pods of an old template.
-    fn end_outdated(&mut self, now: SimTime, id: DeploymentId, future: &mut Future) {
+    fn end_outdated(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let index = self.cluster.daemon_set_index(id);
         let (set, rollout) = (&self.cluster.daemon_sets[index], self.controllers.rollout(id));
         if !set.has_outdated_pods() || rollout.strategy == UpdateStrategy::OnDelete {
@@ -143,67 +143,67 @@ impl World {
         // `UnavailableCount` rounds up, unlike a Deployment.
         let most = rollout.max_unavailable.map_or(1, |amount| scaled(amount, set.desired_pods(), f64::ceil).max(1));
         let own_pods = |world: &World| world.cluster.daemon_sets[index].pods().collect();
-        let most = most.saturating_sub(self.await_min_ready(now, id, (DAEMON_SETS, id.0), own_pods, future));
+        let most = most.saturating_sub(self.await_min_ready(now, id, (DAEMON_SETS, id.0), own_pods, calendar));
         let ClusterState { daemon_sets, pods, .. } = &mut self.cluster;
         let outdated = daemon_sets[index].next_outdated(most, |pod| pods[pod.index()].is_ready());
         for pod in outdated {
-            self.order_deletion(now, pod, DAEMON_SETS, None, future);
+            self.order_deletion(now, pod, DAEMON_SETS, None, calendar);
         }
     }
 
     /// Orders the next batch of pods. Whether there is one.
-    fn create_daemons(&mut self, now: SimTime, id: DeploymentId, future: &mut Future) -> bool {
+    fn create_daemons(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let index = self.cluster.daemon_set_index(id);
-        let planned = &self.plan.cluster.daemon_sets[index];
+        let planned = &self.model.cluster.daemon_sets[index];
         let ClusterState { daemon_sets, nodes, placement, .. } = &mut self.cluster;
         let wants = |node: NodeId| is_open_to(planned, &nodes[node.index()]) && placement.is_possible(id, node);
         let batch = daemon_sets[index].next_batch(wants);
         for &node in &batch {
             let cause = self.cluster.nodes[node.index()].story;
-            self.order(now, Aim::CreateDaemonPod(id, node), cause, future);
+            self.order(now, ApiOp::CreateDaemonPod(id, node), cause, calendar);
         }
         !batch.is_empty()
     }
 
     /// Orders the status of a DaemonSet, if it has changed. Whether it has.
-    fn report_daemon_set(&mut self, now: SimTime, id: DeploymentId, future: &mut Future) -> bool {
+    fn report_daemon_set(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let index = self.cluster.daemon_set_index(id);
         let must_tell = self.cluster.daemon_sets[index].must_tell();
         if must_tell {
-            self.order(now, Aim::ReportDaemonSet(id), None, future);
+            self.order(now, ApiOp::ReportDaemonSet(id), None, calendar);
         }
         must_tell
     }
 
     /// A request of a sync has ended: the next batch follows, then the status, then the worker is free.
-    pub(crate) fn daemon_set_answered(&mut self, now: SimTime, aim: Aim, succeeded: bool, future: &mut Future) {
-        let id = match aim {
-            Aim::CreateDaemonPod(id, node) => {
+    pub(crate) fn daemon_set_answered(&mut self, now: SimTime, op: ApiOp, succeeded: bool, calendar: &mut Calendar) {
+        let id = match op {
+            ApiOp::CreateDaemonPod(id, node) => {
                 if !succeeded && self.daemon_is_wanted(id, node) {
                     let index = self.cluster.daemon_set_index(id);
                     self.cluster.daemon_sets[index].may_lack(node);
                 }
                 id
             }
-            Aim::ReportDaemonSet(id) => id,
+            ApiOp::ReportDaemonSet(id) => id,
             _ => unreachable!("only orders of a sync come here"),
         };
         let index = self.cluster.daemon_set_index(id);
-        if !self.cluster.daemon_sets[index].ended(succeeded) || self.create_daemons(now, id, future) {
+        if !self.cluster.daemon_sets[index].ended(succeeded) || self.create_daemons(now, id, calendar) {
             return;
         }
         let succeeded = self.cluster.daemon_sets[index].has_succeeded();
-        if succeeded && self.report_daemon_set(now, id, future) {
+        if succeeded && self.report_daemon_set(now, id, calendar) {
             return;
         }
         if succeeded && self.cluster.daemon_sets[index].has_more() {
-            self.controller_hears(now, DAEMON_SETS, id.0, future); // beyond the burst
+            self.controller_hears(now, DAEMON_SETS, id.0, calendar); // beyond the burst
         }
-        self.sync_ends(now, DAEMON_SETS, id.0, succeeded, future);
+        self.sync_ends(now, DAEMON_SETS, id.0, succeeded, calendar);
     }
 
     /// A pod for a node is created, and the scheduler will hear of it. One that a former leader ordered beside it is not.
-    pub(crate) fn daemon_is_created(&mut self, now: SimTime, id: DeploymentId, node: NodeId, future: &mut Future) {
+    pub(crate) fn daemon_is_created(&mut self, now: SimTime, id: WorkloadId, node: NodeId, calendar: &mut Calendar) {
         let index = self.cluster.daemon_set_index(id);
         if self.cluster.daemon_sets[index].pod_on(node).is_some() {
             return;
@@ -217,52 +217,52 @@ impl World {
         new.revision = revision;
         self.cluster.pods.push(new);
         self.cluster.probe.daemon_is_created(now);
-        self.scheduler_hears(now, pod, future);
-        self.controller_hears(now, DAEMON_SETS, id.0, future);
-        self.end_daemon_without_node(now, index, node, future);
+        self.scheduler_hears(now, pod, calendar);
+        self.controller_hears(now, DAEMON_SETS, id.0, calendar);
+        self.end_daemon_without_node(now, index, node, calendar);
     }
 
     /// The status of a DaemonSet is in the API.
-    pub(crate) fn daemon_set_is_reported(&mut self, now: SimTime, id: DeploymentId) {
+    pub(crate) fn daemon_set_is_reported(&mut self, now: SimTime, id: WorkloadId) {
         let index = self.cluster.daemon_set_index(id);
         self.cluster.daemon_sets[index].tells();
         if let Some(since) = self.cluster.daemon_sets[index].rollout_ends() {
-            let (name, took) = (&self.plan.cluster.daemon_sets[index].name, show_elapsed(now.saturating_since(since)));
+            let (name, took) = (&self.model.cluster.daemon_sets[index].name, show_elapsed(now.saturating_since(since)));
             let note = || format!("rolling update of DaemonSet {name} completes after {took}");
-            self.probes.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetRolledOut, id, note);
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DaemonsetRolledOut, id, note);
         }
     }
 
     /// A pod of a DaemonSet became Ready, or ceased to be.
-    pub(crate) fn daemon_readiness_changes(&mut self, now: SimTime, pod: PodId, ready: bool, future: &mut Future) {
+    pub(crate) fn daemon_readiness_changes(&mut self, now: SimTime, pod: PodId, ready: bool, calendar: &mut Calendar) {
         let id = self.cluster.pods[pod.index()].deployment;
         let index = self.cluster.daemon_set_index(id);
         self.cluster.daemon_sets[index].readiness_changes(ready);
-        self.controller_hears(now, DAEMON_SETS, id.0, future);
+        self.controller_hears(now, DAEMON_SETS, id.0, calendar);
     }
 
     /// A pod of a DaemonSet is gone: its node lacks one, if there still is a node.
-    pub(crate) fn daemon_is_gone(&mut self, now: SimTime, pod: PodId, node: NodeId, future: &mut Future) {
+    pub(crate) fn daemon_is_gone(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         let id = self.cluster.pods[pod.index()].deployment;
         let index = self.cluster.daemon_set_index(id);
         self.cluster.daemon_sets[index].loses(node);
-        self.controller_hears(now, DAEMON_SETS, id.0, future);
-        self.daemon_may_lack(now, id, node, future);
+        self.controller_hears(now, DAEMON_SETS, id.0, calendar);
+        self.daemon_may_lack(now, id, node, calendar);
     }
 
     /// A Node is deleted: the pods that were created for it and never came to it are deleted.
-    pub(crate) fn daemons_lose_their_node(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn daemons_lose_their_node(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         for index in 0..self.cluster.daemon_sets.len() {
-            self.end_daemon_without_node(now, index, node, future);
+            self.end_daemon_without_node(now, index, node, calendar);
         }
     }
 
-    fn end_daemon_without_node(&mut self, now: SimTime, index: usize, node: NodeId, future: &mut Future) {
+    fn end_daemon_without_node(&mut self, now: SimTime, index: usize, node: NodeId, calendar: &mut Calendar) {
         let Some(pod) = self.cluster.daemon_sets[index].pod_on(node) else { return };
         let is_pending = self.cluster.pods[pod.index()].object() == Object::Pending;
         if is_pending && self.cluster.nodes[node.index()].is_deleted() {
             let cause = self.cluster.nodes[node.index()].story;
-            self.order_deletion(now, pod, DAEMON_SETS, cause, future);
+            self.order_deletion(now, pod, DAEMON_SETS, cause, calendar);
         }
     }
 }

@@ -5,15 +5,15 @@
 //! ```
 
 use super::rollout::NEW;
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::controllers::argo_rollout::Progress;
 use crate::engine::controllers::deployment::Part;
 use crate::engine::controllers::replica_set::{ReplicaSet, Status};
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
-use crate::ids::{Controller, DeploymentId, PodId, ReplicaSetId};
+use crate::ids::{Controller, PodId, ReplicaSetId, WorkloadId};
 use crate::objects::UpdateStrategy;
 use crate::quantity::{counted, show_elapsed};
 use crate::record::{EventKind, Weight};
@@ -26,45 +26,45 @@ impl World {
     pub(crate) fn scale_deployment(
         &mut self,
         now: SimTime,
-        deployment: DeploymentId,
+        deployment: WorkloadId,
         replicas: u32,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
-        let planned = &self.plan.deployments[deployment.index()];
+        let planned = &self.model.deployments[deployment.index()];
         let (name, before) = (planned.name.clone(), self.cluster.deployments[deployment.index()].wanted());
         let note = || format!("{name} is scaled from {before} to {}", counted(replicas as usize, "pod"));
         let subject = Involved::from(deployment).with_key(u64::from(before) << 32 | u64::from(replicas));
-        let cause = self.probes.timeline.record(now, Weight::Turn, None, EventKind::DeploymentScaled, subject, note);
-        self.deployment_wants(now, deployment, replicas, cause, future);
+        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DeploymentScaled, subject, note);
+        self.deployment_wants(now, deployment, replicas, cause, calendar);
     }
 
     /// An autoscaler's number of pods is in the API.
     pub(crate) fn deployment_is_scaled(
         &mut self,
         now: SimTime,
-        deployment: DeploymentId,
+        deployment: WorkloadId,
         replicas: u32,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
-        let name = &self.plan.deployments[deployment.index()].name;
+        let name = &self.model.deployments[deployment.index()].name;
         let before = self.cluster.deployments[deployment.index()].wanted();
         let note = || {
             format!("the HorizontalPodAutoscaler scales {name} from {before} to {}", counted(replicas as usize, "pod"))
         };
         let subject = Involved::from(deployment).with_key(u64::from(replicas)).scaling_in(replicas < before);
         let story =
-            self.probes.timeline.record(now, Weight::Step, cause, EventKind::DeploymentAutoscaled, subject, note);
-        self.deployment_wants(now, deployment, replicas, story.or(cause), future);
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DeploymentAutoscaled, subject, note);
+        self.deployment_wants(now, deployment, replicas, story.or(cause), calendar);
     }
 
     fn deployment_wants(
         &mut self,
         now: SimTime,
-        deployment: DeploymentId,
+        deployment: WorkloadId,
         replicas: u32,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let state = &mut self.cluster.deployments[deployment.index()];
         let before = state.wanted();
@@ -81,9 +81,9 @@ impl World {
         if state.is_stateful {
             state.want(replicas); // It is the object that was scaled.
             self.scale_stateful_set(deployment, replicas);
-            self.replica_set_hears(now, set, future);
+            self.replica_set_hears(now, set, calendar);
         } else {
-            self.controller_hears(now, DEPLOYMENTS, deployment.0, future);
+            self.controller_hears(now, DEPLOYMENTS, deployment.0, calendar);
         }
     }
 
@@ -92,10 +92,10 @@ impl World {
         &mut self,
         now: SimTime,
         index: u32,
-        deployment: DeploymentId,
-        future: &mut Future,
+        deployment: WorkloadId,
+        calendar: &mut Calendar,
     ) {
-        let name = &self.plan.deployments[deployment.index()].name;
+        let name = &self.model.deployments[deployment.index()].name;
         let rollout = self.controllers.rollout(deployment);
         let note = || match rollout.strategy {
             _ if rollout.paused => format!("{name} is updated to a new image, but its rollout is paused"),
@@ -105,10 +105,10 @@ impl World {
             _ => format!("{name} is updated to a new image"),
         };
         let involved = Involved::from(deployment).with_key(u64::from(index));
-        let cause = self.probes.timeline.record(now, Weight::Turn, None, EventKind::DeploymentUpdated, involved, note);
+        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::DeploymentUpdated, involved, note);
         let set = self.cluster.deployments[deployment.index()].set(0);
         if self.cluster.replica_sets[set.index()].is_stateful {
-            return self.update_stateful_set(now, deployment, cause, future);
+            return self.update_stateful_set(now, deployment, cause, calendar);
         }
         let state = &mut self.cluster.deployments[deployment.index()];
         state.wants_another_template(now);
@@ -116,16 +116,16 @@ impl World {
         if matches!(rollout.strategy, UpdateStrategy::Progressive(_)) {
             self.controllers.progress.insert(deployment, Progress::default());
         }
-        self.controller_hears(now, DEPLOYMENTS, deployment.0, future);
+        self.controller_hears(now, DEPLOYMENTS, deployment.0, calendar);
     }
 
     /// The ReplicaSet of a new template is in the API.
     pub(crate) fn replica_set_is_created(
         &mut self,
         now: SimTime,
-        deployment: DeploymentId,
+        deployment: WorkloadId,
         size: u32,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let set = ReplicaSetId(self.cluster.replica_sets.len() as u32);
         let state = &mut self.cluster.deployments[deployment.index()];
@@ -133,12 +133,12 @@ impl World {
             return; // Another try created it.
         }
         self.cluster.replica_sets.push(ReplicaSet::new(deployment, state.revision(), size));
-        self.replica_set_hears(now, set, future);
-        self.controller_hears(now, DEPLOYMENTS, deployment.0, future);
+        self.replica_set_hears(now, set, calendar);
+        self.controller_hears(now, DEPLOYMENTS, deployment.0, calendar);
     }
 
     /// The status of a Deployment is in the API. Its rolling update ends once the new ReplicaSet has all pods.
-    pub(crate) fn deployment_is_reported(&mut self, now: SimTime, deployment: DeploymentId) {
+    pub(crate) fn deployment_is_reported(&mut self, now: SimTime, deployment: WorkloadId) {
         let state = &mut self.cluster.deployments[deployment.index()];
         state.tells();
         let (&new, old) = state.sets().split_last().expect("a Deployment has a ReplicaSet");
@@ -155,35 +155,35 @@ impl World {
     }
 
     /// A rolling update has ended after this time.
-    pub(crate) fn note_rollout(&mut self, now: SimTime, deployment: DeploymentId, took: SimDuration) {
+    pub(crate) fn note_rollout(&mut self, now: SimTime, deployment: WorkloadId, took: SimDuration) {
         self.cluster.probe.rollout_ends(took);
         let (name, cause) =
-            (self.plan.workload_name(deployment.index()), self.cluster.deployments[deployment.index()].story);
+            (self.model.workload_name(deployment.index()), self.cluster.deployments[deployment.index()].story);
         let note = || format!("rolling update of {name} completes after {}", show_elapsed(took));
         let subject = Involved::from(deployment);
-        self.probes.timeline.record(now, Weight::Turn, cause, EventKind::DeploymentRolledOut, subject, note);
+        self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::DeploymentRolledOut, subject, note);
     }
 
     /// The controllers of Deployments and ReplicaSets begin: they list all of them, and look at each. What their
     /// predecessors had ordered and not carried out is forgotten.
-    pub(crate) fn deployments_begin(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn deployments_begin(&mut self, now: SimTime, calendar: &mut Calendar) {
         if now == SimTime::ZERO {
-            return self.retry_replicas_over_quota(now, future);
+            return self.retry_replicas_over_quota(now, calendar);
         }
         self.cluster.pods.iter_mut().for_each(|pod| pod.is_being_deleted = false);
         for key in 0..self.cluster.deployments.len() as u32 {
             let set = self.cluster.deployments[key as usize].set(0);
             if !self.cluster.replica_sets[set.index()].is_stateful {
-                self.controller_hears(now, DEPLOYMENTS, key, future);
+                self.controller_hears(now, DEPLOYMENTS, key, calendar);
             }
         }
         for key in 0..self.cluster.replica_sets.len() as u32 {
-            self.replica_set_hears(now, ReplicaSetId(key), future);
+            self.replica_set_hears(now, ReplicaSetId(key), calendar);
         }
     }
 
     /// A worker looks at a Deployment. Whether it waits for answers.
-    pub(crate) fn sync_deployment(&mut self, now: SimTime, deployment: DeploymentId, future: &mut Future) -> bool {
+    pub(crate) fn sync_deployment(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
         let mut parts: Vec<Part> = Vec::new();
         let mut sum = Status::default();
         for &set in self.cluster.deployments[deployment.index()].sets() {
@@ -193,25 +193,25 @@ impl World {
             parts.push(Part { set, wanted: state.wanted(), available: state.available() });
         }
         self.cluster.deployments[deployment.index()].look(sum);
-        let orders = self.resizes(now, deployment, parts, future);
+        let orders = self.resizes(now, deployment, parts, calendar);
         let state = &mut self.cluster.deployments[deployment.index()];
         state.sends(orders.len() as u32);
         let cause = state.story;
         for (set, size) in orders {
-            let create = Aim::CreateReplicaSet(deployment, size);
-            self.order(now, if set == NEW { create } else { Aim::ScaleReplicaSet(set, size) }, cause, future);
+            let create = ApiOp::CreateReplicaSet(deployment, size);
+            self.order(now, if set == NEW { create } else { ApiOp::ScaleReplicaSet(set, size) }, cause, calendar);
         }
-        self.cluster.deployments[deployment.index()].waits() || self.report_deployment(now, deployment, future)
+        self.cluster.deployments[deployment.index()].waits() || self.report_deployment(now, deployment, calendar)
     }
 
     /// Orders the status of a Deployment, if it has changed. Whether it has.
-    fn report_deployment(&mut self, now: SimTime, deployment: DeploymentId, future: &mut Future) -> bool {
+    fn report_deployment(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
         let state = &mut self.cluster.deployments[deployment.index()];
         let must_tell = state.must_tell();
         if must_tell {
             state.sends(1);
             let cause = state.story;
-            self.order(now, Aim::ReportDeployment(deployment), cause, future);
+            self.order(now, ApiOp::ReportDeployment(deployment), cause, calendar);
         }
         must_tell
     }
@@ -220,9 +220,9 @@ impl World {
     pub(crate) fn deployment_answered(
         &mut self,
         now: SimTime,
-        deployment: DeploymentId,
+        deployment: WorkloadId,
         succeeded: bool,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let state = &mut self.cluster.deployments[deployment.index()];
         state.ended(succeeded);
@@ -230,8 +230,8 @@ impl World {
             return;
         }
         let succeeded = state.has_succeeded();
-        if !succeeded || !self.report_deployment(now, deployment, future) {
-            self.sync_ends(now, DEPLOYMENTS, deployment.0, succeeded, future);
+        if !succeeded || !self.report_deployment(now, deployment, calendar) {
+            self.sync_ends(now, DEPLOYMENTS, deployment.0, succeeded, calendar);
         }
     }
 
@@ -242,9 +242,9 @@ impl World {
         pod: PodId,
         controller: Controller,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         self.cluster.pods[pod.index()].is_being_deleted = true;
-        self.order(now, Aim::DeletePod(pod, controller), cause, future);
+        self.order(now, ApiOp::DeletePod(pod, controller), cause, calendar);
     }
 }

@@ -7,10 +7,10 @@
 //!
 //! Who drains is nobody's controller: what it had to send outlives the controllers' leader.
 
-use crate::api_op::{Aim, Outcome};
+use crate::api_op::{ApiOp, Outcome};
 use crate::cause::Cause;
 use crate::engine::cluster::node::{Instance, Node};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
 use crate::ids::{GroupId, NodeId, PodId};
@@ -22,26 +22,33 @@ const RETRY: Purpose = Purpose::new("drain/retry");
 
 impl World {
     /// The first nodes of a group that are not cordoned yet are cordoned, and drained one after another.
-    pub(crate) fn drain_nodes(&mut self, now: SimTime, index: u32, group: GroupId, count: u32, future: &mut Future) {
+    pub(crate) fn drain_nodes(
+        &mut self,
+        now: SimTime,
+        index: u32,
+        group: GroupId,
+        count: u32,
+        calendar: &mut Calendar,
+    ) {
         let can = |node: &Node| node.group == group && node.instance() != Instance::Terminated && !node.is_cordoned();
         let all = (0..).map(NodeId).zip(&self.cluster.nodes);
         let nodes: Vec<NodeId> = all.filter(|(_, node)| can(node)).map(|(id, _)| id).take(count as usize).collect();
-        let name = &self.plan.cluster.node_groups[group.index()].name;
+        let name = &self.model.cluster.node_groups[group.index()].name;
         let note = || format!("kubectl drains {} in node group {name}", counted(nodes.len(), "node"));
         let involved = Involved::from(group).with_key(u64::from(index));
-        let cause = self.probes.timeline.record(now, Weight::Turn, None, EventKind::NodeDrain, involved, note);
+        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::NodeDrain, involved, note);
         for node in nodes {
             self.cluster.drain.add(node);
             self.cluster.nodes[node.index()].story = cause;
-            self.order(now, Aim::CordonNode(node), cause, future);
+            self.order(now, ApiOp::CordonNode(node), cause, calendar);
         }
-        self.drain_next(now, future);
+        self.drain_next(now, calendar);
     }
 
     /// Cordons a node that is to be terminated, which also takes it out of load balancers.
-    pub(crate) fn cordon_for_removal(&mut self, now: SimTime, node: NodeId, cause: Cause, future: &mut Future) {
+    pub(crate) fn cordon_for_removal(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         self.cluster.nodes[node.index()].mark_for_removal();
-        self.order(now, Aim::CordonNode(node), cause, future);
+        self.order(now, ApiOp::CordonNode(node), cause, calendar);
     }
 
     /// A node takes no new pods.
@@ -50,16 +57,16 @@ impl World {
         self.cluster.placement.set_open(node, false);
     }
 
-    fn drain_next(&mut self, now: SimTime, future: &mut Future) {
+    fn drain_next(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(node) = self.cluster.drain.begin_next() else { return };
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
-            self.evict(now, pod, future);
+            self.evict(now, pod, calendar);
         }
-        self.node_may_be_empty(now, node, future);
+        self.node_may_be_empty(now, node, calendar);
     }
 
     /// A pod of the node that is being emptied is to be evicted, or to be tried again.
-    pub(crate) fn evict(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    pub(crate) fn evict(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let Some(node) = state.node else { return };
         let is_drained = self.cluster.drain.current() == Some(node)
@@ -70,45 +77,45 @@ impl World {
             || self.cluster.patch.evicts(node);
         if state.is_active() && !state.is_daemon() && is_drained {
             let cause = self.cluster.nodes[node.index()].story;
-            self.order(now, Aim::EvictPod(pod), cause, future);
+            self.order(now, ApiOp::EvictPod(pod), cause, calendar);
         }
     }
 
     /// An eviction is in etcd, unless another took the last place in the budget meanwhile.
-    pub(crate) fn pod_is_evicted(&mut self, now: SimTime, pod: PodId, cause: Cause, future: &mut Future) {
-        if !self.budget_refuses(Aim::EvictPod(pod)) {
+    pub(crate) fn pod_is_evicted(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
+        if !self.budget_refuses(ApiOp::EvictPod(pod)) {
             if self.cluster.pods[pod.index()].is_active() {
                 self.cluster.pod_counts.on_drain_eviction();
             }
-            self.pod_is_deleted(now, pod, cause, future);
+            self.pod_is_deleted(now, pod, cause, calendar);
         }
     }
 
     /// The answer to an eviction: a pod that is still there is tried again later.
-    pub(crate) fn eviction_answered(&mut self, now: SimTime, pod: PodId, outcome: Outcome, future: &mut Future) {
+    pub(crate) fn eviction_answered(&mut self, now: SimTime, pod: PodId, outcome: Outcome, calendar: &mut Calendar) {
         if outcome == Outcome::Withheld {
             self.cluster.probe.eviction_is_refused();
             self.record_refused_eviction(now, pod);
         }
-        let scaler_retry = self.plan.parameters.cluster_autoscaler.eviction_retry;
+        let scaler_retry = self.model.parameters.cluster_autoscaler.eviction_retry;
         let state = &mut self.cluster.pods[pod.index()];
         if state.is_active() {
             // Drawn in part, so that pods that are refused together do not come again at one instant.
             let share = self.key.draw(RETRY, state.entity(), state.next_draw()).uniform();
-            let controllers = &self.plan.parameters.controllers;
+            let controllers = &self.model.parameters.controllers;
             let scaler = state.node.filter(|node| self.is_drained_by_autoscaler(*node));
             let pause = scaler.map_or(controllers.eviction_retry, |_| scaler_retry);
             let again = now + pause + controllers.wind_up.scaled(share);
-            future.schedule(again, Event::Evict(pod));
+            calendar.schedule(again, Event::Evict(pod));
         }
     }
 
     /// A node may have lost its last pod.
-    pub(crate) fn node_may_be_empty(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
-        self.unneeded_node_loses_pod(now, node, future);
-        self.updated_node_may_be_empty(now, node, future);
-        self.karpenter_node_may_be_empty(now, node, future);
-        self.retired_node_may_be_empty(now, node, future);
+    pub(crate) fn node_may_be_empty(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        self.unneeded_node_loses_pod(now, node, calendar);
+        self.updated_node_may_be_empty(now, node, calendar);
+        self.karpenter_node_may_be_empty(now, node, calendar);
+        self.retired_node_may_be_empty(now, node, calendar);
         let pods = self.cluster.nodes[node.index()].pods().iter();
         let is_empty = { pods }.all(|pod| self.cluster.pods[pod.index()].is_daemon());
         if !is_empty || !self.cluster.drain.is_empty_now(node) {
@@ -119,7 +126,7 @@ impl World {
         let name = self.zone_name(zone);
         let cause = self.cluster.nodes[node.index()].story;
         let note = || format!("node in {name} is drained");
-        self.probes.timeline.record(now, Weight::Step, cause, EventKind::NodeEmptied, zone, note);
-        self.drain_next(now, future);
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::NodeEmptied, zone, note);
+        self.drain_next(now, calendar);
     }
 }

@@ -5,13 +5,13 @@
 //!                                                            those that do not hear the API keep the rules that they have
 //! ```
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::engine::cluster::pod::ZoneSet;
 use crate::engine::event::steps::PodStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::network::zones::Place;
 use crate::engine::world::World;
-use crate::ids::{ApiServerId, Controller, DeploymentId, NodeId, PodId};
+use crate::ids::{ApiServerId, Controller, NodeId, PodId, WorkloadId};
 use crate::plan::ZoneId;
 use sim_kernel::{Purpose, SimTime};
 
@@ -23,32 +23,32 @@ const ASKED: u32 = 50;
 
 impl World {
     /// A pod's readiness has changed: the EndpointSlice controller will hear of it.
-    pub(crate) fn service_changes(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    pub(crate) fn service_changes(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let deployment = self.cluster.pods[pod.index()].deployment;
         self.cluster.services[deployment.index()].changes(pod);
-        self.controller_hears(now, ENDPOINT_SLICES, deployment.0, future);
+        self.controller_hears(now, ENDPOINT_SLICES, deployment.0, calendar);
     }
 
     /// The controller begins: what its predecessor had not written is still to be.
-    pub(crate) fn endpoint_slices_begin(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn endpoint_slices_begin(&mut self, now: SimTime, calendar: &mut Calendar) {
         for index in 0..self.cluster.services.len() {
             self.cluster.services[index].give_up();
             if self.cluster.services[index].is_behind() {
-                self.controller_hears(now, ENDPOINT_SLICES, index as u32, future);
+                self.controller_hears(now, ENDPOINT_SLICES, index as u32, calendar);
             }
         }
     }
 
     /// A worker writes the slices of a Service that are behind. Whether there is one.
-    pub(crate) fn sync_service(&mut self, now: SimTime, deployment: DeploymentId, future: &mut Future) -> bool {
-        let size = self.plan.parameters.controllers.endpoint_slice_size as u32;
+    pub(crate) fn sync_service(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
+        let size = self.model.parameters.controllers.endpoint_slice_size as u32;
         let slices = self.cluster.deployments[deployment.index()].wanted().div_ceil(size).max(1);
         let pods = &self.cluster.pods;
         let service = &mut self.cluster.services[deployment.index()];
         let writes = service.look(|pod| pods[pod.index()].number() % slices);
         let cause = self.cluster.deployments[deployment.index()].story;
         for &slice in &writes {
-            self.order(now, Aim::UpdateEndpointSlice(deployment, slice), cause, future);
+            self.order(now, ApiOp::UpdateEndpointSlice(deployment, slice), cause, calendar);
         }
         !writes.is_empty()
     }
@@ -57,9 +57,9 @@ impl World {
     pub(crate) fn endpoint_slice_is_written(
         &mut self,
         now: SimTime,
-        deployment: DeploymentId,
+        deployment: WorkloadId,
         slice: u32,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         for pod in self.cluster.services[deployment.index()].is_written(slice) {
             let is_left_out = self.is_left_out(pod) || self.is_of_inactive_revision(pod);
@@ -70,8 +70,8 @@ impl World {
             let (entity, ordinal, life) = (state.entity(), state.next_draw(), state.life());
             let (entity, ordinal) = shared_key.unwrap_or((entity, ordinal));
             let mut draw = self.key.draw(ENDPOINT, entity, ordinal);
-            let propagation = self.plan.parameters.pod.endpoint_propagation.duration(&mut draw);
-            future.schedule(now + propagation, Event::Pod(pod, life, step));
+            let propagation = self.model.parameters.pod.endpoint_propagation.duration(&mut draw);
+            calendar.schedule(now + propagation, Event::Pod(pod, life, step));
             self.traffic_follows_endpoint(now, pod);
         }
     }
@@ -80,14 +80,14 @@ impl World {
     pub(crate) fn endpoint_slice_answered(
         &mut self,
         now: SimTime,
-        deployment: DeploymentId,
+        deployment: WorkloadId,
         succeeded: bool,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let service = &mut self.cluster.services[deployment.index()];
         if service.ended(succeeded) {
             let succeeded = service.has_succeeded();
-            self.sync_ends(now, ENDPOINT_SLICES, deployment.0, succeeded, future);
+            self.sync_ends(now, ENDPOINT_SLICES, deployment.0, succeeded, calendar);
         }
     }
 
@@ -104,14 +104,14 @@ impl World {
     }
 
     /// A kube-proxy hears from the API again: the rules that its zone has not changed meanwhile follow.
-    pub(crate) fn rules_follow(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn rules_follow(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.unheard.is_empty() || !self.kubelet_hears(node) {
             return;
         }
         let (zone, mut turn) = (self.cluster.zone_of(node), now);
         for (_, pod) in self.cluster.unheard.extract_if(.., |(deaf, _)| deaf.contains(zone)) {
-            turn += self.plan.parameters.kubelet.pod_pace;
-            future.schedule(turn, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Withdrawn));
+            turn += self.model.parameters.kubelet.pod_pace;
+            calendar.schedule(turn, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Withdrawn));
         }
     }
 
@@ -135,7 +135,7 @@ impl World {
             return if nodes.any(|node| self.kube_proxy_hears(node)) { ZoneSet::default() } else { ZoneSet::ALL };
         }
         let (mut deaf, mut heard) = (ZoneSet::default(), ZoneSet::default());
-        let mut asked = vec![0; self.plan.cluster.zones.len()];
+        let mut asked = vec![0; self.model.cluster.zones.len()];
         for node in nodes {
             let zone = self.cluster.zone_of(node);
             let runs = self.kubelet_runs(node) || self.cluster.nodes[node.index()].has_network();
@@ -152,7 +152,7 @@ impl World {
     /// Other zones reach each other than before, and so do clients and the pods of services. A zone is cut off if users cannot
     /// reach it, or if it reaches fewer than half of the zones that they can.
     pub(crate) fn zones_part_or_meet(&mut self, now: SimTime) {
-        let zones: Vec<ZoneId> = (0..self.plan.cluster.zones.len() as u8).map(ZoneId).collect();
+        let zones: Vec<ZoneId> = (0..self.model.cluster.zones.len() as u8).map(ZoneId).collect();
         let is_open = |zone: &ZoneId| self.zones.passes((Place::Internet(0), *zone));
         let open: Vec<ZoneId> = zones.iter().copied().filter(is_open).collect();
         let reached = |zone: &ZoneId| open.iter().filter(|other| self.zones.reaches(*zone, **other)).count();

@@ -9,14 +9,14 @@
 //! A pod that has ended keeps its object and takes no room; it goes with its Job, or once there are too many of its kind
 //! (`journeys/pods/pod_gc.rs`). Pods that end within a second of each other are looked at together.
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::pod::{Object, Owner, Pod};
 use crate::engine::controllers::job::{Action, Backoff, Job, Phase};
 use crate::engine::event::steps::PodStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
-use crate::ids::{Controller, DeploymentId, PodId};
+use crate::ids::{Controller, PodId, WorkloadId};
 use crate::plan::Job as Planned;
 use crate::quantity::show_elapsed;
 use crate::record::{EventKind, Weight};
@@ -28,171 +28,171 @@ const FAILS: Purpose = Purpose::new("job/fails");
 
 impl World {
     /// The Jobs wait for their creation.
-    pub(crate) fn jobs_wait(&mut self, future: &mut Future) {
+    pub(crate) fn jobs_wait(&mut self, calendar: &mut Calendar) {
         for job in &self.cluster.jobs {
             if let Some(planned) = self.planned_job(job.deployment) {
-                future.schedule(planned.created, Event::Job(job.deployment));
+                calendar.schedule(planned.created, Event::Job(job.deployment));
             }
         }
     }
 
-    pub(crate) fn planned_job(&self, id: DeploymentId) -> Option<&Planned> {
-        self.plan.deployments.get(id.index()).and_then(|planned| planned.control.job.as_ref())
+    pub(crate) fn planned_job(&self, id: WorkloadId) -> Option<&Planned> {
+        self.model.deployments.get(id.index()).and_then(|planned| planned.control.job.as_ref())
     }
 
-    pub(crate) fn job(&mut self, id: DeploymentId) -> Option<&mut Job> {
+    pub(crate) fn job(&mut self, id: WorkloadId) -> Option<&mut Job> {
         let at = self.cluster.jobs.binary_search_by_key(&id, |job| job.deployment).ok()?;
         Some(&mut self.cluster.jobs[at])
     }
 
     /// A Job is created.
-    pub(crate) fn job_is_created(&mut self, now: SimTime, id: DeploymentId, future: &mut Future) {
-        let name = self.plan.workload_name(id.index());
+    pub(crate) fn job_is_created(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
+        let name = self.model.workload_name(id.index());
         let note = || format!("Job {name} is created");
-        let cause = self.probes.timeline.record(now, Weight::Turn, None, EventKind::JobCreated, id, note);
+        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::JobCreated, id, note);
         if let Some(job) = self.job(id) {
             (job.story, job.created) = (cause, now);
             job.begins();
         }
-        self.controller_hears(now, JOBS, id.0, future);
+        self.controller_hears(now, JOBS, id.0, calendar);
     }
 
     /// The controller begins: it looks at every Job.
-    pub(crate) fn jobs_begin(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn jobs_begin(&mut self, now: SimTime, calendar: &mut Calendar) {
         if now != SimTime::ZERO {
             for index in 0..self.cluster.jobs.len() {
-                self.controller_hears(now, JOBS, self.cluster.jobs[index].deployment.0, future);
+                self.controller_hears(now, JOBS, self.cluster.jobs[index].deployment.0, calendar);
             }
         }
         for cron_job in 0..self.controllers.cron_jobs.all.len() {
-            self.sync_cron_job(now, cron_job, future);
+            self.sync_cron_job(now, cron_job, calendar);
         }
     }
 
     /// A worker looks at a Job. Whether it waits for answers.
-    pub(crate) fn sync_job(&mut self, now: SimTime, id: DeploymentId, future: &mut Future) -> bool {
-        let parameters = &self.plan.parameters.jobs;
+    pub(crate) fn sync_job(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
+        let parameters = &self.model.parameters.jobs;
         let backoff = Backoff { base: parameters.backoff_base, max: parameters.backoff_max };
         let Some(job) = self.job(id) else { return false };
         let (action, cause) = (job.sync(now, backoff), job.story);
         match action {
-            Action::Create(_) => self.create_job_pods(now, id, future),
+            Action::Create(_) => self.create_job_pods(now, id, calendar),
             Action::Delete(pods) => {
                 for pod in pods {
                     if !self.cluster.pods[pod.index()].is_being_deleted {
-                        self.order_deletion(now, pod, JOBS, cause, future);
+                        self.order_deletion(now, pod, JOBS, cause, calendar);
                     }
                 }
-                self.report_job(now, id, future)
+                self.report_job(now, id, calendar)
             }
             Action::Wait(until) => {
-                self.sync_again_at(now, JOBS, id.0, until, future);
-                self.report_job(now, id, future)
+                self.sync_again_at(now, JOBS, id.0, until, calendar);
+                self.report_job(now, id, calendar)
             }
-            Action::Nothing => self.report_job(now, id, future) || self.delete_job_in_time(now, id, future),
+            Action::Nothing => self.report_job(now, id, calendar) || self.delete_job_in_time(now, id, calendar),
         }
     }
 
     /// Orders the next batch of pods. Whether there is one.
-    fn create_job_pods(&mut self, now: SimTime, id: DeploymentId, future: &mut Future) -> bool {
+    fn create_job_pods(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let Some(job) = self.job(id) else { return false };
         let (batch, cause) = (job.next_batch(), job.story);
         for _ in 0..batch {
-            self.order(now, Aim::CreateJobPod(id), cause, future);
+            self.order(now, ApiOp::CreateJobPod(id), cause, calendar);
         }
         batch > 0
     }
 
     /// Orders the status of a Job, if it has changed. Whether it has.
-    fn report_job(&mut self, now: SimTime, id: DeploymentId, future: &mut Future) -> bool {
+    fn report_job(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let Some(job) = self.job(id) else { return false };
         let (must_tell, cause) = (job.must_tell(), job.story);
         if must_tell {
-            self.order(now, Aim::ReportJob(id), cause, future);
+            self.order(now, ApiOp::ReportJob(id), cause, calendar);
         }
         must_tell
     }
 
     /// Orders the deletion of a Job that has ended, once it has lived as long after that as it is to. Whether it does.
-    fn delete_job_in_time(&mut self, now: SimTime, id: DeploymentId, future: &mut Future) -> bool {
+    fn delete_job_in_time(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) -> bool {
         let Some(ttl) = self.planned_job(id).and_then(|planned| planned.ttl) else { return false };
         let Some(job) = self.job(id) else { return false };
         let (Phase::Complete(since) | Phase::Failed(since)) = job.phase() else { return false };
         if now < since + ttl {
-            self.sync_again_at(now, JOBS, id.0, since + ttl, future);
+            self.sync_again_at(now, JOBS, id.0, since + ttl, calendar);
             return false;
         }
         job.sends(1);
         let cause = job.story;
-        self.order(now, Aim::DeleteJob(id), cause, future);
+        self.order(now, ApiOp::DeleteJob(id), cause, calendar);
         true
     }
 
     /// A request of a sync has ended: the next batch follows, then the status, then the worker is free.
-    pub(crate) fn job_answered(&mut self, now: SimTime, id: DeploymentId, succeeded: bool, future: &mut Future) {
+    pub(crate) fn job_answered(&mut self, now: SimTime, id: WorkloadId, succeeded: bool, calendar: &mut Calendar) {
         let Some(job) = self.job(id) else { return };
-        if !job.answered(succeeded) || self.create_job_pods(now, id, future) {
+        if !job.answered(succeeded) || self.create_job_pods(now, id, calendar) {
             return;
         }
         let succeeded = self.job(id).is_some_and(|job| job.has_succeeded());
-        if !succeeded || !self.report_job(now, id, future) {
-            self.sync_ends(now, JOBS, id.0, succeeded, future);
+        if !succeeded || !self.report_job(now, id, calendar) {
+            self.sync_ends(now, JOBS, id.0, succeeded, calendar);
         }
     }
 
     /// A pod of a Job is created, unless it has enough, and the scheduler will hear of it.
-    pub(crate) fn job_pod_is_created(&mut self, now: SimTime, id: DeploymentId, cause: Cause, future: &mut Future) {
+    pub(crate) fn job_pod_is_created(&mut self, now: SimTime, id: WorkloadId, cause: Cause, calendar: &mut Calendar) {
         let pod = PodId(self.cluster.pods.len() as u32);
         let Some(job) = self.job(id).filter(|job| job.lacks()) else { return };
         job.gains(pod);
         let number = self.cluster.deployments[id.index()].gains_a_pod();
         self.cluster.pods.push(Pod::of_job(id, number, cause).created_at(now));
-        self.gate_may_be_set(now, pod, future);
+        self.gate_may_be_set(now, pod, calendar);
         self.cluster.probe.pod_is_created(now);
-        self.scheduler_hears(now, pod, future);
+        self.scheduler_hears(now, pod, calendar);
     }
 
     /// The status of a Job is in the API; whether it has ended, its controller sees in its own next look.
-    pub(crate) fn job_is_reported(&mut self, now: SimTime, id: DeploymentId, future: &mut Future) {
+    pub(crate) fn job_is_reported(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         if let Some(job) = self.job(id) {
             job.tells();
         }
-        self.controller_hears(now, JOBS, id.0, future);
+        self.controller_hears(now, JOBS, id.0, calendar);
     }
 
     /// A Job is deleted: its pods follow.
-    pub(crate) fn job_is_deleted(&mut self, now: SimTime, id: DeploymentId, cause: Cause, future: &mut Future) {
+    pub(crate) fn job_is_deleted(&mut self, now: SimTime, id: WorkloadId, cause: Cause, calendar: &mut Calendar) {
         let pods = self.job(id).map(|job| job.is_deleted()).unwrap_or_default();
         for pod in pods {
             match self.cluster.pods[pod.index()].object() {
-                Object::Pending | Object::Bound => self.order_deletion(now, pod, JOBS, cause, future),
-                _ => self.order(now, Aim::ForceDeletePod(pod), cause, future),
+                Object::Pending | Object::Bound => self.order_deletion(now, pod, JOBS, cause, calendar),
+                _ => self.order(now, ApiOp::ForceDeletePod(pod), cause, calendar),
             }
         }
     }
 
     /// The containers of a Job's pod run: they end after their time.
-    pub(crate) fn job_work_begins(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    pub(crate) fn job_work_begins(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let Some(planned) = self.planned_job(state.deployment) else { return };
         let mut draw = self.key.draw(RUNS, state.entity(), u64::from(state.life()));
         let done = now + planned.run_time.duration(&mut draw);
-        future.schedule(done, Event::Pod(pod, state.life(), PodStep::Stopped));
+        calendar.schedule(done, Event::Pod(pod, state.life(), PodStep::Stopped));
     }
 
     /// The API knows that a Job's pod has ended.
-    pub(crate) fn job_pod_has_ended(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    pub(crate) fn job_pod_has_ended(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let (id, entity, was_evicted) = (state.deployment, state.entity(), state.has_failed);
         let failures = self.planned_job(id).map_or(0.0, |planned| planned.failures);
         let succeeded = !was_evicted && self.key.draw(FAILS, entity, 0).uniform() >= failures;
-        self.job_counts(now, pod, succeeded, future);
+        self.job_counts(now, pod, succeeded, calendar);
     }
 
     /// A Job's pod is deleted, or gone, before it has done its work: that counts as a failure.
-    pub(crate) fn job_pod_is_lost(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    pub(crate) fn job_pod_is_lost(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if self.cluster.pods[pod.index()].owner() == Owner::Job {
-            self.job_counts(now, pod, false, future);
+            self.job_counts(now, pod, false, calendar);
             if self.cluster.pods[pod.index()].object() == Object::Gone {
                 let id = self.cluster.pods[pod.index()].deployment;
                 self.job(id).into_iter().for_each(|job| job.forgets(pod));
@@ -200,7 +200,7 @@ impl World {
         }
     }
 
-    fn job_counts(&mut self, now: SimTime, pod: PodId, succeeded: bool, future: &mut Future) {
+    fn job_counts(&mut self, now: SimTime, pod: PodId, succeeded: bool, calendar: &mut Calendar) {
         let id = self.cluster.pods[pod.index()].deployment;
         let story = self.cluster.pods[pod.index()].story;
         let Some(job) = self.job(id) else { return };
@@ -212,25 +212,25 @@ impl World {
         if phase != was {
             self.note_job(now, id, phase, cause);
             if let Some(cron_job) = self.controllers.cron_jobs.owner_of(id) {
-                self.sync_cron_job(now, cron_job, future);
+                self.sync_cron_job(now, cron_job, calendar);
             }
         }
-        self.order(now, Aim::UntrackPod(pod), story, future);
-        self.job_hears_later(now, id, future);
+        self.order(now, ApiOp::UntrackPod(pod), story, calendar);
+        self.job_hears_later(now, id, calendar);
     }
 
     /// The controller gathers what happens to the pods of a Job for a while.
-    fn job_hears_later(&mut self, now: SimTime, id: DeploymentId, future: &mut Future) {
+    fn job_hears_later(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(JOBS.component()) else { return };
         if self.cluster.work[JOBS.index()].announce(id.0) {
             let heard = now + self.watch_delay(crate::engine::cluster::Watcher::Key(JOBS, id.0));
-            future.schedule(heard + self.plan.parameters.jobs.batch_period, Event::Work(JOBS, id.0, generation));
+            calendar.schedule(heard + self.model.parameters.jobs.batch_period, Event::Work(JOBS, id.0, generation));
         }
     }
 
-    fn note_job(&mut self, now: SimTime, id: DeploymentId, phase: Phase, cause: Cause) {
+    fn note_job(&mut self, now: SimTime, id: WorkloadId, phase: Phase, cause: Cause) {
         let created = self.job(id).map_or(SimTime::ZERO, |job| job.created);
-        let name = self.plan.workload_name(id.index());
+        let name = self.model.workload_name(id.index());
         let took = show_elapsed(now.saturating_since(created));
         let (kind, text) = match phase {
             Phase::Failed(_) => (
@@ -239,6 +239,6 @@ impl World {
             ),
             _ => (EventKind::JobComplete, format!("Job {name} completes after {took}")),
         };
-        self.probes.timeline.record(now, Weight::Turn, cause, kind, id, || text);
+        self.metrics.timeline.record(now, Weight::Turn, cause, kind, id, || text);
     }
 }

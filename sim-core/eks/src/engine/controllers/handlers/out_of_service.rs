@@ -8,15 +8,15 @@
 //!
 //! Pods that tolerate the taint stay, as those of aws-node and kube-proxy do.
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::node::{Node, Ready};
 use crate::engine::cluster::pod::Object;
 use crate::engine::controllers::taint_eviction::OUT_OF_SERVICE;
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
-use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::plan::ZoneId;
 use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
@@ -30,7 +30,7 @@ impl World {
         index: u32,
         zone: ZoneId,
         out: bool,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let is_meant = |node: &Node| match out {
             true => node.ready().is_some_and(|ready| ready != Ready::True) && !node.is_out_of_service(),
@@ -54,27 +54,34 @@ impl World {
         let what = if out { "adds the out-of-service taint to" } else { "removes the out-of-service taint from" };
         let note = || format!("an administrator {what} {} in {name}", counted(count, "node"));
         let subject = u64::from(index) << 1 | u64::from(out);
-        let cause = self.probes.timeline.record(now, Weight::Turn, None, EventKind::NodeOutOfService, subject, note);
+        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::NodeOutOfService, subject, note);
         for node in nodes {
-            self.order(now, Aim::SetOutOfService(node, out), cause, future);
+            self.order(now, ApiOp::SetOutOfService(node, out), cause, calendar);
         }
     }
 
     /// The taint of a node is in the API, or is no more.
-    pub(crate) fn node_is_put_out(&mut self, now: SimTime, node: NodeId, out: bool, cause: Cause, future: &mut Future) {
+    pub(crate) fn node_is_put_out(
+        &mut self,
+        now: SimTime,
+        node: NodeId,
+        out: bool,
+        cause: Cause,
+        calendar: &mut Calendar,
+    ) {
         self.cluster.nodes[node.index()].puts_out_of_service(out);
         self.controllers.taint_eviction.remove_built_in(node, OUT_OF_SERVICE);
         if !self.cluster.nodes[node.index()].is_out_of_service() {
             self.cluster.pod_gc.is_in_service(node);
-            self.evict_for_taints(now, node, future);
-            return self.node_may_open(now, node, future);
+            self.evict_for_taints(now, node, calendar);
+            return self.node_may_open(now, node, calendar);
         }
         self.cluster.nodes[node.index()].story = cause;
         self.cluster.placement.set_open(node, false);
         self.cluster.pod_gc.is_out_of_service(node);
         self.controllers.taint_eviction.add_built_in(node, OUT_OF_SERVICE);
-        self.evict_for_taints(now, node, future);
-        self.volumes_of_node_change(now, node, future);
+        self.evict_for_taints(now, node, calendar);
+        self.volumes_of_node_change(now, node, calendar);
     }
 
     /// The pods that the collector's look finds Terminating on nodes that are out of service and not Ready.
@@ -87,7 +94,7 @@ impl World {
     }
 
     /// Somebody deletes the pods of a workload by force that are Terminating.
-    pub(crate) fn force_delete(&mut self, now: SimTime, index: u32, workload: DeploymentId, future: &mut Future) {
+    pub(crate) fn force_delete(&mut self, now: SimTime, index: u32, workload: WorkloadId, calendar: &mut Calendar) {
         let pods = (0..self.cluster.pods.len() as u32).map(PodId);
         let is_meant = |pod: &PodId| {
             let state = &self.cluster.pods[pod.index()];
@@ -97,12 +104,12 @@ impl World {
         if pods.is_empty() {
             return self.no_target(now, index, "force deletion has no effect: no pod is Terminating");
         }
-        let (name, count) = (self.plan.workload_name(workload.index()), pods.len());
+        let (name, count) = (self.model.workload_name(workload.index()), pods.len());
         let note = || format!("an administrator force-deletes {}", counted(count, &format!("Terminating {name} pod")));
         let involved = Involved::from(workload).with_key(u64::from(index));
-        let cause = self.probes.timeline.record(now, Weight::Turn, None, EventKind::PodForceDeleted, involved, note);
+        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::PodForceDeleted, involved, note);
         for pod in pods {
-            self.order(now, Aim::DeletePodNow(pod), cause, future);
+            self.order(now, ApiOp::DeletePodNow(pod), cause, calendar);
         }
     }
 }

@@ -6,12 +6,12 @@
 
 mod readings;
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::engine::controllers::pod_autoscaler::{Autoscaler, Defaults, Readings};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
-use crate::ids::{Controller, DeploymentId};
+use crate::ids::{Controller, WorkloadId};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimTime};
 
@@ -20,23 +20,23 @@ const PHASE: Purpose = Purpose::new("autoscaler/phase");
 
 impl World {
     /// The controller begins: it looks at every autoscaler within its first period, and remembers nothing.
-    pub(crate) fn autoscalers_begin(&mut self, now: SimTime, generation: u32, future: &mut Future) {
-        let period = self.plan.parameters.hpa.sync_period;
-        for (index, spec) in self.plan.pod_autoscalers().into_iter().enumerate() {
+    pub(crate) fn autoscalers_begin(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
+        let period = self.model.parameters.hpa.sync_period;
+        for (index, spec) in self.model.pod_autoscalers().into_iter().enumerate() {
             let Some(spec) = spec else { continue };
-            let requests = spec.metrics.iter().map(|metric| self.plan.metric_request(index, metric).ok()).collect();
+            let requests = spec.metrics.iter().map(|metric| self.model.metric_request(index, metric).ok()).collect();
             self.cluster.autoscalers[index] = Autoscaler::new(spec, requests);
             let phase = self.key.draw(PHASE, index as u64, u64::from(generation)).uniform();
-            future.schedule(now + period.scaled(phase), Event::Work(AUTOSCALERS, index as u32, generation));
+            calendar.schedule(now + period.scaled(phase), Event::Work(AUTOSCALERS, index as u32, generation));
         }
     }
 
     /// The load on a workload changes.
-    pub(crate) fn load_changes(&mut self, now: SimTime, index: u32, deployment: DeploymentId, milli_cpu: u64) {
-        let name = &self.plan.deployments[deployment.index()].name;
+    pub(crate) fn load_changes(&mut self, now: SimTime, index: u32, deployment: WorkloadId, milli_cpu: u64) {
+        let name = &self.model.deployments[deployment.index()].name;
         let note = || format!("CPU load on {name} changes to {milli_cpu}m");
         let involved = Involved::from(deployment).with_key(u64::from(index));
-        let cause = self.probes.timeline.record(now, Weight::Turn, None, EventKind::WorkloadLoad, involved, note);
+        let cause = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::WorkloadLoad, involved, note);
         let load = &mut self.cluster.loads[deployment.index()];
         load.changes(now, milli_cpu);
         load.story = cause;
@@ -44,15 +44,15 @@ impl World {
     }
 
     /// A worker takes an autoscaler: it asks for metrics first. Returns whether it waits for an answer.
-    pub(crate) fn sync_autoscaler(&mut self, now: SimTime, deployment: DeploymentId, future: &mut Future) -> bool {
+    pub(crate) fn sync_autoscaler(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) -> bool {
         let Some(answered) = self.read_metrics_at_once(now, deployment) else {
             let cause = self.cluster.loads[deployment.index()].story;
-            self.order(now, Aim::ReadMetrics(deployment), cause, future);
+            self.order(now, ApiOp::ReadMetrics(deployment), cause, calendar);
             return true;
         };
-        let scales = self.scale_by_metrics(now, deployment, true, future);
+        let scales = self.scale_by_metrics(now, deployment, true, calendar);
         if !scales {
-            self.await_next_sync(answered, deployment, future);
+            self.await_next_sync(answered, deployment, calendar);
         }
         scales
     }
@@ -61,12 +61,12 @@ impl World {
     pub(crate) fn metrics_answered(
         &mut self,
         now: SimTime,
-        deployment: DeploymentId,
+        deployment: WorkloadId,
         succeeded: bool,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
-        if !self.scale_by_metrics(now, deployment, succeeded, future) {
-            self.autoscaler_answered(now, deployment, future);
+        if !self.scale_by_metrics(now, deployment, succeeded, calendar) {
+            self.autoscaler_answered(now, deployment, calendar);
         }
     }
 
@@ -74,9 +74,9 @@ impl World {
     fn scale_by_metrics(
         &mut self,
         now: SimTime,
-        deployment: DeploymentId,
+        deployment: WorkloadId,
         are_read: bool,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) -> bool {
         let current = self.cluster.deployments[deployment.index()].wanted();
         let readings = if are_read { self.autoscaler_readings(now, deployment) } else { Readings::default() };
@@ -84,13 +84,13 @@ impl World {
         let replicas = self.cluster.autoscalers[deployment.index()].sync(now, current, readings, defaults);
         if replicas != current {
             let cause = self.cluster.loads[deployment.index()].story;
-            self.order(now, Aim::ScaleDeployment(deployment, replicas), cause, future);
+            self.order(now, ApiOp::ScaleDeployment(deployment, replicas), cause, calendar);
         }
         replicas != current
     }
 
     fn autoscaler_defaults(&self) -> Defaults {
-        let hpa = &self.plan.parameters.hpa;
+        let hpa = &self.model.parameters.hpa;
         Defaults {
             tolerance: hpa.tolerance,
             scale_down_window: hpa.scale_down_stabilization,
@@ -99,17 +99,17 @@ impl World {
     }
 
     /// A worker is done with an autoscaler.
-    pub(crate) fn autoscaler_answered(&mut self, now: SimTime, deployment: DeploymentId, future: &mut Future) {
-        self.await_next_sync(now, deployment, future);
-        self.sync_ends(now, AUTOSCALERS, deployment.0, true, future);
+    pub(crate) fn autoscaler_answered(&mut self, now: SimTime, deployment: WorkloadId, calendar: &mut Calendar) {
+        self.await_next_sync(now, deployment, calendar);
+        self.sync_ends(now, AUTOSCALERS, deployment.0, true, calendar);
     }
 
     /// A sync ends at a time, and the next one comes a period later.
-    fn await_next_sync(&mut self, end: SimTime, deployment: DeploymentId, future: &mut Future) {
+    fn await_next_sync(&mut self, end: SimTime, deployment: WorkloadId, calendar: &mut Calendar) {
         let (replicas, defaults) = (self.cluster.deployments[deployment.index()].wanted(), self.autoscaler_defaults());
         self.cluster.autoscalers[deployment.index()].finish_sync(end, replicas, defaults);
         let Some((_, generation)) = self.leader(AUTOSCALERS.component()) else { return };
-        let again = end + self.plan.parameters.hpa.sync_period;
-        future.schedule(again, Event::Work(AUTOSCALERS, deployment.0, generation));
+        let again = end + self.model.parameters.hpa.sync_period;
+        calendar.schedule(again, Event::Work(AUTOSCALERS, deployment.0, generation));
     }
 }

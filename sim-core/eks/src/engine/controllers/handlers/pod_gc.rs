@@ -1,8 +1,8 @@
 //! The end of pods whose Node is deleted, or out of service: quarantine of the node -> a look of the collector -> ForceDeletePod.
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::engine::cluster::Clock;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::Component;
 use sim_kernel::SimTime;
@@ -11,29 +11,29 @@ const CONTROLLERS: Component = Component::ControllerManager;
 
 impl World {
     /// The collector begins; every quarantine starts again.
-    pub(crate) fn pod_gc_begins(&mut self, now: SimTime, generation: u32, future: &mut Future) {
+    pub(crate) fn pod_gc_begins(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         self.cluster.pod_gc.begins();
-        let period = self.plan.parameters.controllers.pod_gc_period;
+        let period = self.model.parameters.controllers.pod_gc_period;
         let first = self.first_tick(now, period, generation, Clock::PodGc);
-        future.schedule(first, Event::PodGcTick(generation));
+        calendar.schedule(first, Event::PodGcTick(generation));
     }
 
     /// It looks for pods that have ended beyond its threshold, for those of nodes that no longer exist, and for
     /// Terminating ones of nodes out of service.
     #[cold]
-    pub(crate) fn pod_gc_tick(&mut self, now: SimTime, generation: u32, future: &mut Future) {
+    pub(crate) fn pod_gc_tick(&mut self, now: SimTime, generation: u32, calendar: &mut Calendar) {
         if !self.acts(CONTROLLERS, generation) {
             return;
         }
-        future.schedule(now + self.plan.parameters.controllers.pod_gc_period, Event::PodGcTick(generation));
-        for pod in self.cluster.pod_gc.finished_beyond(self.plan.parameters.controllers.terminated_pod_threshold) {
+        calendar.schedule(now + self.model.parameters.controllers.pod_gc_period, Event::PodGcTick(generation));
+        for pod in self.cluster.pod_gc.finished_beyond(self.model.parameters.controllers.terminated_pod_threshold) {
             if self.cluster.pod_gc.must_delete(pod) {
-                self.order(now, Aim::ForceDeletePod(pod), None, future);
+                self.order(now, ApiOp::ForceDeletePod(pod), None, calendar);
             }
         }
         for (pod, cause) in self.terminating_out_of_service() {
             if self.cluster.pod_gc.must_delete(pod) {
-                self.order(now, Aim::ForceDeletePod(pod), cause, future);
+                self.order(now, ApiOp::ForceDeletePod(pod), cause, calendar);
             }
         }
         let nodes = &self.cluster.nodes;
@@ -42,7 +42,7 @@ impl World {
             let mut pods = self.cluster.nodes[node.index()].pods().to_vec();
             pods.retain(|pod| self.cluster.pod_gc.must_delete(*pod));
             for pod in pods {
-                self.order(now, Aim::ForceDeletePod(pod), cause, future);
+                self.order(now, ApiOp::ForceDeletePod(pod), cause, calendar);
             }
         }
     }

@@ -6,65 +6,65 @@
 //!
 //! No controller watches quotas, so after many refusals a workload notices free quota late, unless one of its own pods changes.
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::pod::PodChange;
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::metrics::timeline::Message;
 use crate::engine::world::World;
-use crate::ids::{Controller, DeploymentId, PodId, ReplicaSetId};
+use crate::ids::{Controller, PodId, ReplicaSetId, WorkloadId};
 use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
     /// Whether a request creates a pod that a quota refuses. A refusal is recorded in the timeline.
-    pub(crate) fn quota_refuses(&mut self, now: SimTime, aim: Aim, cause: Cause) -> bool {
-        let Some(workload) = self.creates_pod_of(aim) else { return false };
+    pub(crate) fn quota_refuses(&mut self, now: SimTime, op: ApiOp, cause: Cause) -> bool {
+        let Some(workload) = self.creates_pod_of(op) else { return false };
         let pods = &self.cluster.pods;
         let Some(refusal) = self.controllers.quotas.refusal(now, workload, |id| pods.objects_of(id)) else {
             return false;
         };
         let message = || {
-            let (name, reason) = (self.plan.workload_name(workload.index()), refusal.reason(&self.plan));
+            let (name, reason) = (self.model.workload_name(workload.index()), refusal.reason(&self.model));
             Message::from(format!("cannot create {name} pod: {reason}")).with_reason(reason)
         };
-        self.probes.timeline.record(now, Weight::Step, cause, EventKind::PodOverQuota, workload, message);
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodOverQuota, workload, message);
         true
     }
 
     /// Whether concurrent creations took the rest of a quota after this one was admitted. Its controller then tries again.
-    pub(crate) fn quota_was_taken(&mut self, now: SimTime, aim: Aim, cause: Cause, future: &mut Future) -> bool {
-        if !self.quota_refuses(now, aim, cause) {
+    pub(crate) fn quota_was_taken(&mut self, now: SimTime, op: ApiOp, cause: Cause, calendar: &mut Calendar) -> bool {
+        if !self.quota_refuses(now, op, cause) {
             return false;
         }
-        match aim {
-            Aim::CreatePod(set) | Aim::CreateStatefulPod(set) => self.replica_set_hears(now, set, future),
-            Aim::CreateJobPod(job) => self.controller_hears(now, Controller::Job, job.0, future),
-            Aim::CreateDaemonPod(set, node) => self.daemon_may_lack(now, set, node, future),
+        match op {
+            ApiOp::CreatePod(set) | ApiOp::CreateStatefulPod(set) => self.replica_set_hears(now, set, calendar),
+            ApiOp::CreateJobPod(job) => self.controller_hears(now, Controller::Job, job.0, calendar),
+            ApiOp::CreateDaemonPod(set, node) => self.daemon_may_lack(now, set, node, calendar),
             _ => unreachable!("no other request creates a pod of a workload"),
         }
         true
     }
 
     /// Lets the controllers retry the pods that quotas kept out of the initial state.
-    pub(crate) fn retry_replicas_over_quota(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn retry_replicas_over_quota(&mut self, now: SimTime, calendar: &mut Calendar) {
         for set in (0..self.cluster.replica_sets.len() as u32).map(ReplicaSetId) {
             let state = &self.cluster.replica_sets[set.index()];
             if state.has().replicas < state.wanted() && self.controllers.quotas.covers(state.deployment) {
-                self.replica_set_hears(now, set, future);
+                self.replica_set_hears(now, set, calendar);
             }
         }
     }
 
     /// Stops charging the pods that end.
     pub(crate) fn update_quota_usage(&mut self, now: SimTime, pod: PodId, change: PodChange) {
-        let workload: DeploymentId = self.cluster.pods[pod.index()].deployment;
+        let workload: WorkloadId = self.cluster.pods[pod.index()].deployment;
         let quotas = &mut self.controllers.quotas;
         match change {
             PodChange::Finished if quotas.covers(workload) => quotas.on_pod_finished(now, workload, pod),
             PodChange::Deleted if quotas.covers(workload) => {
-                let grace = self.plan.pod_start(workload).stop.grace;
-                let grace = grace.unwrap_or(self.plan.parameters.pod.termination_grace);
+                let grace = self.model.pod_start(workload).stop.grace;
+                let grace = grace.unwrap_or(self.model.parameters.pod.termination_grace);
                 quotas.on_pod_deleted(now + grace, workload, pod);
             }
             PodChange::Gone(_) => quotas.on_pod_gone(workload, pod),

@@ -5,11 +5,11 @@
 //!                            -> DeleteReplica, all that are too many                             ->
 //! ```
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::pod::{Object, Pod, PodChange};
 use crate::engine::controllers::replica_set::Reconciliation;
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::world::World;
 use crate::ids::{Controller, PodId, ReplicaSetId};
 use crate::objects::UpdateStrategy;
@@ -19,30 +19,30 @@ const REPLICA_SETS: Controller = Controller::ReplicaSet;
 
 impl World {
     /// The controller of a set, which a StatefulSet has of its own, will hear of a change of it or of one of its pods.
-    pub(crate) fn replica_set_hears(&mut self, now: SimTime, set: ReplicaSetId, future: &mut Future) {
+    pub(crate) fn replica_set_hears(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) {
         let is_stateful = self.cluster.replica_sets[set.index()].is_stateful;
-        self.controller_hears(now, if is_stateful { Controller::StatefulSet } else { REPLICA_SETS }, set.0, future);
+        self.controller_hears(now, if is_stateful { Controller::StatefulSet } else { REPLICA_SETS }, set.0, calendar);
     }
 
     /// A worker looks at a ReplicaSet. Whether it waits for answers.
-    pub(crate) fn sync_replica_set(&mut self, now: SimTime, set: ReplicaSetId, future: &mut Future) -> bool {
-        let burst = self.plan.parameters.controllers.replica_set_burst as u32;
+    pub(crate) fn sync_replica_set(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
+        let burst = self.model.parameters.controllers.replica_set_burst as u32;
         let pods = &self.cluster.pods;
         self.cluster.replica_sets[set.index()]
             .forgets(|pod| matches!(pods[pod.index()].object(), Object::Gone | Object::Finished));
         let deployment = self.cluster.replica_sets[set.index()].deployment;
         let own_pods = |world: &World| world.cluster.replica_sets[set.index()].pods().to_vec();
-        let waiting = self.await_min_ready(now, deployment, (REPLICA_SETS, set.0), own_pods, future);
+        let waiting = self.await_min_ready(now, deployment, (REPLICA_SETS, set.0), own_pods, calendar);
         self.cluster.replica_sets[set.index()].set_waiting_pods(waiting);
         match self.cluster.replica_sets[set.index()].look(burst) {
-            Reconciliation::Content => self.report_replica_set(now, set, future),
-            Reconciliation::Create => self.create_batch(now, set, future),
+            Reconciliation::Content => self.report_replica_set(now, set, calendar),
+            Reconciliation::Create => self.create_batch(now, set, calendar),
             Reconciliation::Delete(count) => {
                 let cause = self.story_of(set);
                 let pods = self.pods_to_delete(now, set, count);
                 self.cluster.replica_sets[set.index()].sends(pods.len() as u32);
                 for &pod in &pods {
-                    self.order(now, Aim::DeleteReplica(pod, set), cause, future);
+                    self.order(now, ApiOp::DeleteReplica(pod, set), cause, calendar);
                 }
                 !pods.is_empty()
             }
@@ -50,23 +50,23 @@ impl World {
     }
 
     /// Orders the next batch of pods. Whether there is one.
-    fn create_batch(&mut self, now: SimTime, set: ReplicaSetId, future: &mut Future) -> bool {
+    fn create_batch(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
         let cause = self.story_of(set);
         let state = &mut self.cluster.replica_sets[set.index()];
         let batch = state.next_batch();
         state.sends(batch);
         for _ in 0..batch {
-            self.order(now, Aim::CreatePod(set), cause, future);
+            self.order(now, ApiOp::CreatePod(set), cause, calendar);
         }
         batch > 0
     }
 
     /// Orders the status of a ReplicaSet, if it has changed. Whether it has.
-    fn report_replica_set(&mut self, now: SimTime, set: ReplicaSetId, future: &mut Future) -> bool {
+    fn report_replica_set(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
         let must_tell = self.cluster.replica_sets[set.index()].must_tell();
         if must_tell {
             let cause = self.story_of(set);
-            self.order(now, Aim::ReportReplicaSet(set), cause, future);
+            self.order(now, ApiOp::ReportReplicaSet(set), cause, calendar);
         }
         must_tell
     }
@@ -77,38 +77,44 @@ impl World {
         now: SimTime,
         set: ReplicaSetId,
         succeeded: bool,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let state = &mut self.cluster.replica_sets[set.index()];
-        if !state.ended(succeeded) || self.create_batch(now, set, future) {
+        if !state.ended(succeeded) || self.create_batch(now, set, calendar) {
             return;
         }
         let succeeded = self.cluster.replica_sets[set.index()].has_succeeded();
         // The status is written even if pods were refused, so that a rollout sees those that became available.
-        if !self.report_replica_set(now, set, future) {
-            self.sync_ends(now, REPLICA_SETS, set.0, succeeded, future);
+        if !self.report_replica_set(now, set, calendar) {
+            self.sync_ends(now, REPLICA_SETS, set.0, succeeded, calendar);
         }
     }
 
     /// The status of a ReplicaSet is in the API: its Deployment will hear of it.
-    pub(crate) fn replica_set_is_reported(&mut self, now: SimTime, set: ReplicaSetId, future: &mut Future) {
+    pub(crate) fn replica_set_is_reported(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) {
         let state = &mut self.cluster.replica_sets[set.index()];
         state.tells();
         let deployment = state.deployment;
-        self.controller_hears(now, Controller::Deployment, deployment.0, future);
+        self.controller_hears(now, Controller::Deployment, deployment.0, calendar);
     }
 
     /// The size of a ReplicaSet is in the API.
-    pub(crate) fn replica_set_is_scaled(&mut self, now: SimTime, set: ReplicaSetId, size: u32, future: &mut Future) {
+    pub(crate) fn replica_set_is_scaled(
+        &mut self,
+        now: SimTime,
+        set: ReplicaSetId,
+        size: u32,
+        calendar: &mut Calendar,
+    ) {
         let state = &mut self.cluster.replica_sets[set.index()];
         state.want(size);
         let deployment = state.deployment;
-        self.replica_set_hears(now, set, future);
-        self.controller_hears(now, Controller::Deployment, deployment.0, future);
+        self.replica_set_hears(now, set, calendar);
+        self.controller_hears(now, Controller::Deployment, deployment.0, calendar);
     }
 
     /// A pod is created, and the scheduler will hear of it.
-    pub(crate) fn pod_is_created(&mut self, now: SimTime, set: ReplicaSetId, cause: Cause, future: &mut Future) {
+    pub(crate) fn pod_is_created(&mut self, now: SimTime, set: ReplicaSetId, cause: Cause, calendar: &mut Calendar) {
         let pod = PodId(self.cluster.pods.len() as u32);
         let state = &mut self.cluster.replica_sets[set.index()];
         let (deployment, revision) = (state.deployment, state.revision);
@@ -118,10 +124,10 @@ impl World {
         new.revision = revision;
         self.cluster.pods.push(new);
         self.cluster.replica_sets[set.index()].keeps_in_mind(pod);
-        self.gate_may_be_set(now, pod, future);
+        self.gate_may_be_set(now, pod, calendar);
         self.cluster.probe.pod_is_created(now);
-        self.scheduler_hears(now, pod, future);
-        self.replica_set_hears(now, set, future);
+        self.scheduler_hears(now, pod, calendar);
+        self.replica_set_hears(now, set, calendar);
     }
 
     /// A pod of a ReplicaSet or a StatefulSet changes.
@@ -131,7 +137,7 @@ impl World {
         pod: PodId,
         change: PodChange,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         match change {
             PodChange::Runs if self.cluster.pods[pod.index()].is_ready() => {
@@ -140,14 +146,14 @@ impl World {
             PodChange::Readiness(ready) => {
                 let set = self.cluster.set_of(pod);
                 self.cluster.replica_sets[set.index()].readiness_changes(ready);
-                self.replica_set_hears(now, set, future);
+                self.replica_set_hears(now, set, calendar);
                 if ready {
                     self.stateful_pod_is_ready(now, pod);
                 }
             }
-            PodChange::Gone(Object::Terminating) => self.terminated_replica_is_gone(now, pod, cause, future),
+            PodChange::Gone(Object::Terminating) => self.terminated_replica_is_gone(now, pod, cause, calendar),
             PodChange::Deleted | PodChange::Finished | PodChange::Gone(Object::Pending | Object::Bound) => {
-                self.replica_is_lost(now, pod, cause, future);
+                self.replica_is_lost(now, pod, cause, calendar);
             }
             _ => {}
         }
@@ -157,7 +163,7 @@ impl World {
     }
 
     /// A set has one pod fewer, and will replace it.
-    fn replica_is_lost(&mut self, now: SimTime, pod: PodId, cause: Cause, future: &mut Future) {
+    fn replica_is_lost(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
         let (deployment, set) = (self.cluster.pods[pod.index()].deployment, self.cluster.set_of(pod));
         let state = &mut self.cluster.replica_sets[set.index()];
         if self.cluster.pods[pod.index()].object() == Object::Terminating {
@@ -166,19 +172,19 @@ impl World {
             state.loses_a_pod();
         }
         self.cluster.deployments[deployment.index()].story = cause;
-        self.replica_set_hears(now, set, future);
+        self.replica_set_hears(now, set, calendar);
     }
 
     /// A pod that its set no longer counted is gone: a StatefulSet, or a Recreate rollout, goes on only now.
-    fn terminated_replica_is_gone(&mut self, now: SimTime, pod: PodId, cause: Cause, future: &mut Future) {
+    fn terminated_replica_is_gone(&mut self, now: SimTime, pod: PodId, cause: Cause, calendar: &mut Calendar) {
         let (deployment, set) = (self.cluster.pods[pod.index()].deployment, self.cluster.set_of(pod));
         self.cluster.replica_sets[set.index()].is_rid_of_a_pod();
         if self.cluster.replica_sets[set.index()].is_stateful {
             let story = &mut self.cluster.deployments[deployment.index()].story;
             *story = cause.or(*story);
-            self.replica_set_hears(now, set, future);
+            self.replica_set_hears(now, set, calendar);
         } else if self.controllers.rollout(deployment).strategy == UpdateStrategy::Recreate {
-            self.controller_hears(now, Controller::Deployment, deployment.0, future);
+            self.controller_hears(now, Controller::Deployment, deployment.0, calendar);
         }
     }
 

@@ -2,10 +2,10 @@
 
 use crate::engine::controllers::argo_rollout::Spec;
 use crate::engine::controllers::deployment::{Part, Strategy, scale_proportionally};
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
-use crate::ids::{Controller, DeploymentId, PodId, ReplicaSetId};
+use crate::ids::{Controller, PodId, ReplicaSetId, WorkloadId};
 use crate::objects::{ProgressiveDelivery, UpdateStrategy};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{SimDuration, SimTime};
@@ -22,9 +22,9 @@ impl World {
     pub(crate) fn resizes(
         &mut self,
         now: SimTime,
-        id: DeploymentId,
+        id: WorkloadId,
         mut parts: Vec<Part>,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) -> Resizes {
         let rollouts = Arc::clone(&self.controllers.rollouts);
         let rollout = &rollouts[id.index()];
@@ -53,7 +53,7 @@ impl World {
                 return old.iter().filter(|part| part.wanted > 0).map(|part| (part.set, 0)).collect();
             }
             UpdateStrategy::Progressive(delivery) if !old.is_empty() && self.controllers.progress.contains_key(&id) => {
-                resizes = changes(&parts, |parts| self.sync_progressive(now, id, (delivery, bounds), parts, future));
+                resizes = changes(&parts, |parts| self.sync_progressive(now, id, (delivery, bounds), parts, calendar));
             }
             _ => self.cluster.deployments[id.index()].roll(&mut parts, bounds, |set, size| resizes.push((set, size))),
         }
@@ -66,10 +66,10 @@ impl World {
     fn sync_progressive(
         &mut self,
         now: SimTime,
-        id: DeploymentId,
+        id: WorkloadId,
         (delivery, bounds): (&ProgressiveDelivery, Strategy),
         parts: &mut [Part],
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let replicas = self.cluster.deployments[id.index()].wanted();
         let spec = Spec { delivery, replicas, bounds, stable: self.controllers.stable_revision(id) as usize };
@@ -78,39 +78,39 @@ impl World {
         progress.sync(now, spec, parts);
         let after = *progress;
         if let Some(until) = after.waits_until {
-            self.sync_again_at(now, Controller::Deployment, id.0, until, future);
+            self.sync_again_at(now, Controller::Deployment, id.0, until, calendar);
         }
         if (after.step, after.is_promoted) == (before.step, before.is_promoted) {
             return;
         }
         let state = &mut self.cluster.deployments[id.index()];
         state.invalidate_status();
-        let (name, cause, steps) = (self.plan.workload_name(id.index()), state.story, delivery.steps.len());
+        let (name, cause, steps) = (self.model.workload_name(id.index()), state.story, delivery.steps.len());
         let text = || match after.is_promoted {
             true => format!("Rollout {name} promotes its new pods"),
             false => format!("Rollout {name} has completed {} of {steps} steps", after.step),
         };
         let involved = Involved::from(id).with_key(after.step as u64 * 2 + u64::from(after.is_promoted));
-        self.probes.timeline.record(now, Weight::Step, cause, EventKind::DeploymentStep, involved, text);
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::DeploymentStep, involved, text);
         if after.is_promoted {
             self.controllers.stable_revisions.insert(id, parts.len() as u32 - 1);
             if delivery.switches_service {
-                self.switch_service(now, id, future);
+                self.switch_service(now, id, calendar);
             }
         }
     }
 
     /// The Service of a blue-green Rollout gets the selector of the promoted revision.
-    fn switch_service(&mut self, now: SimTime, id: DeploymentId, future: &mut Future) {
+    fn switch_service(&mut self, now: SimTime, id: WorkloadId, calendar: &mut Calendar) {
         let newest_first = self.cluster.deployments[id.index()].sets().iter().rev();
         let pods = newest_first.flat_map(|set| self.cluster.replica_sets[set.index()].pods()).copied();
         let ready: Vec<PodId> = pods.filter(|pod| self.cluster.pods[pod.index()].is_ready()).collect();
         for pod in ready {
-            self.service_changes(now, pod, future);
+            self.service_changes(now, pod, calendar);
         }
     }
 
-    fn is_blue_green(&self, id: DeploymentId) -> bool {
+    fn is_blue_green(&self, id: WorkloadId) -> bool {
         let strategy = self.controllers.rollouts.get(id.index()).map(|rollout| &rollout.strategy);
         matches!(strategy, Some(UpdateStrategy::Progressive(delivery)) if delivery.switches_service)
     }
@@ -122,7 +122,7 @@ impl World {
     }
 
     /// The key of one draw for all endpoints of a Service that has just switched: a kube-proxy applies them together.
-    pub(crate) fn service_switch_key(&self, id: DeploymentId) -> Option<(u64, u64)> {
+    pub(crate) fn service_switch_key(&self, id: WorkloadId) -> Option<(u64, u64)> {
         self.controllers.progress.get(&id).filter(|progress| progress.is_promoted && self.is_blue_green(id))?;
         Some((u64::from(id.0) << 32, u64::from(self.controllers.stable_revision(id))))
     }
@@ -138,10 +138,10 @@ impl World {
     pub(crate) fn await_min_ready(
         &mut self,
         now: SimTime,
-        workload: DeploymentId,
+        workload: WorkloadId,
         (controller, key): (Controller, u32),
         pods: impl FnOnce(&World) -> Vec<PodId>,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) -> u32 {
         if self.controllers.rollout(workload).min_ready == SimDuration::ZERO {
             return 0;
@@ -149,7 +149,7 @@ impl World {
         let times: Vec<SimTime> =
             pods(self).into_iter().filter_map(|pod| self.becomes_available_at(now, pod)).collect();
         if let Some(&next) = times.iter().min() {
-            self.sync_again_at(now, controller, key, next, future);
+            self.sync_again_at(now, controller, key, next, calendar);
         }
         times.len() as u32
     }

@@ -7,14 +7,14 @@
 //!
 //! Its pods have names that no two may have: none takes the place of another before that one's object is gone.
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::pod::{Object, Pod};
 use crate::engine::controllers::stateful_set::{Action, Member, StatefulSet};
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
-use crate::ids::{Controller, DeploymentId, PodId, ReplicaSetId};
+use crate::ids::{Controller, PodId, ReplicaSetId, WorkloadId};
 use crate::quantity::show_elapsed;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{SimDuration, SimTime};
@@ -28,30 +28,30 @@ impl World {
         Some(&mut self.cluster.stateful_sets[at])
     }
 
-    fn stateful_set(&mut self, deployment: DeploymentId) -> &mut StatefulSet {
+    fn stateful_set(&mut self, deployment: WorkloadId) -> &mut StatefulSet {
         let at = self.cluster.stateful_index(deployment).expect("each StatefulSet of the plan is in the table");
         &mut self.cluster.stateful_sets[at]
     }
 
     /// A worker looks at a StatefulSet. Whether it waits for answers.
-    pub(crate) fn sync_stateful_set(&mut self, now: SimTime, set: ReplicaSetId, future: &mut Future) -> bool {
+    pub(crate) fn sync_stateful_set(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
         let deployment = self.cluster.replica_sets[set.index()].deployment;
         let at = self.cluster.stateful_index(deployment).expect("each StatefulSet of the plan is in the table");
         let own_pods = |world: &World| world.cluster.stateful_sets[at].pods().collect();
-        let waiting = self.await_min_ready(now, deployment, (STATEFUL_SETS, set.0), own_pods, future);
+        let waiting = self.await_min_ready(now, deployment, (STATEFUL_SETS, set.0), own_pods, calendar);
         self.cluster.replica_sets[set.index()].set_waiting_pods(waiting);
         let (pods, min_ready) = (&self.cluster.pods, self.controllers.rollout(deployment).min_ready);
         let action = self.cluster.stateful_sets[at].sync(|pod| member(&pods[pod.index()], now, min_ready));
         let creates = if let Action::Create(count) = action { count } else { 0 };
         self.cluster.replica_sets[set.index()].begins(creates);
         match action {
-            Action::Nothing => self.report_stateful_set(now, set, future),
-            Action::Create(_) => self.create_stateful_pods(now, set, future),
+            Action::Nothing => self.report_stateful_set(now, set, calendar),
+            Action::Create(_) => self.create_stateful_pods(now, set, calendar),
             Action::Delete(pods) => {
                 let cause = self.cluster.deployments[deployment.index()].story;
                 self.cluster.replica_sets[set.index()].sends(pods.len() as u32);
                 for pod in pods {
-                    self.order(now, Aim::DeleteStatefulPod(pod, set), cause, future);
+                    self.order(now, ApiOp::DeleteStatefulPod(pod, set), cause, calendar);
                 }
                 true
             }
@@ -59,24 +59,24 @@ impl World {
     }
 
     /// Orders the next batch of pods. Whether there is one.
-    fn create_stateful_pods(&mut self, now: SimTime, set: ReplicaSetId, future: &mut Future) -> bool {
+    fn create_stateful_pods(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
         let state = &mut self.cluster.replica_sets[set.index()];
         let (batch, deployment) = (state.next_batch(), state.deployment);
         state.sends(batch);
         let cause = self.cluster.deployments[deployment.index()].story;
         for _ in 0..batch {
-            self.order(now, Aim::CreateStatefulPod(set), cause, future);
+            self.order(now, ApiOp::CreateStatefulPod(set), cause, calendar);
         }
         batch > 0
     }
 
     /// Orders the status of a StatefulSet, if it has changed. Whether it has.
-    fn report_stateful_set(&mut self, now: SimTime, set: ReplicaSetId, future: &mut Future) -> bool {
+    fn report_stateful_set(&mut self, now: SimTime, set: ReplicaSetId, calendar: &mut Calendar) -> bool {
         let state = &mut self.cluster.replica_sets[set.index()];
         let (must_tell, deployment) = (state.must_tell(), state.deployment);
         if must_tell {
             let cause = self.cluster.deployments[deployment.index()].story;
-            self.order(now, Aim::ReportStatefulSet(set), cause, future);
+            self.order(now, ApiOp::ReportStatefulSet(set), cause, calendar);
         }
         must_tell
     }
@@ -87,15 +87,15 @@ impl World {
         now: SimTime,
         set: ReplicaSetId,
         succeeded: bool,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let state = &mut self.cluster.replica_sets[set.index()];
-        if !state.ended(succeeded) || self.create_stateful_pods(now, set, future) {
+        if !state.ended(succeeded) || self.create_stateful_pods(now, set, calendar) {
             return;
         }
         let succeeded = self.cluster.replica_sets[set.index()].has_succeeded();
-        if !self.report_stateful_set(now, set, future) {
-            self.sync_ends(now, STATEFUL_SETS, set.0, succeeded, future);
+        if !self.report_stateful_set(now, set, calendar) {
+            self.sync_ends(now, STATEFUL_SETS, set.0, succeeded, calendar);
         }
     }
 
@@ -106,7 +106,7 @@ impl World {
         now: SimTime,
         set: ReplicaSetId,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let deployment = self.cluster.replica_sets[set.index()].deployment;
         let own = self.stateful_set(deployment);
@@ -122,14 +122,14 @@ impl World {
         let mut new = Pod::new(deployment, number, cause).created_at(now);
         new.revision = revision;
         self.cluster.pods.push(new);
-        self.gate_may_be_set(now, pod, future);
+        self.gate_may_be_set(now, pod, calendar);
         self.cluster.probe.pod_is_created(now);
-        self.scheduler_hears(now, pod, future);
-        self.replica_set_hears(now, set, future);
+        self.scheduler_hears(now, pod, calendar);
+        self.replica_set_hears(now, set, calendar);
     }
 
     /// A StatefulSet wants another number of pods.
-    pub(crate) fn scale_stateful_set(&mut self, deployment: DeploymentId, replicas: u32) {
+    pub(crate) fn scale_stateful_set(&mut self, deployment: WorkloadId, replicas: u32) {
         self.stateful_set(deployment).want(replicas);
     }
 
@@ -137,9 +137,9 @@ impl World {
     pub(crate) fn update_stateful_set(
         &mut self,
         now: SimTime,
-        deployment: DeploymentId,
+        deployment: WorkloadId,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let rollout = self.controllers.rollout(deployment).clone();
         self.stateful_set(deployment).set_strategy(&rollout);
@@ -148,7 +148,7 @@ impl World {
         let set = self.cluster.deployments[deployment.index()].set(0);
         // A partition may leave no pod to replace; the new status then ends the update.
         self.cluster.replica_sets[set.index()].invalidate_status();
-        self.replica_set_hears(now, set, future);
+        self.replica_set_hears(now, set, calendar);
     }
 
     /// The status of a StatefulSet is in the API. Its rolling update ends once all pods have the new template.
@@ -185,11 +185,11 @@ impl World {
         let volume = self.cluster.volumes.of(pod).and_then(|id| self.cluster.volumes.at(id).story);
         let cause = volume.max(state.story).or(loss.cause);
         let zone = state.node.map_or_else(String::new, |node| self.zone_name(self.cluster.zone_of(node)).to_string());
-        let name = self.plan.workload_name(state.deployment.index());
+        let name = self.model.workload_name(state.deployment.index());
         let missed = show_elapsed(now.saturating_since(loss.since));
         let text = || format!("{name}-{ordinal} is Ready again in {zone}, {missed} after it was lost");
         let subject = Involved::from(state.deployment).with_key(u64::from(ordinal));
-        self.probes.timeline.record(now, Weight::Turn, cause, EventKind::StatefulBack, subject, text);
+        self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::StatefulBack, subject, text);
     }
 
     /// A pod's object is gone: its ordinal is free.

@@ -10,7 +10,7 @@
 use crate::cause::Cause;
 use crate::engine::cluster::node::Ready;
 use crate::engine::controllers::taint_eviction::{NOT_READY, UNREACHABLE};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{Controller, NodeId, PodId};
 use crate::plan::{Taint, TaintEffect};
@@ -23,24 +23,24 @@ impl World {
         node: NodeId,
         taint: &Taint,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         self.cluster.placement.taint(node, taint.clone());
         self.controllers.taint_eviction.add(node, taint.clone(), cause);
-        self.start_tolerations(now, self.turn_of(now, node), node, future);
+        self.start_tolerations(now, self.turn_of(now, node), node, calendar);
     }
 
-    pub(crate) fn taint_is_removed(&mut self, now: SimTime, node: NodeId, taint: &Taint, future: &mut Future) {
+    pub(crate) fn taint_is_removed(&mut self, now: SimTime, node: NodeId, taint: &Taint, calendar: &mut Calendar) {
         self.cluster.placement.untaint(node, taint);
         self.controllers.taint_eviction.remove(node, taint);
-        self.evict_for_taints(now, node, future);
-        self.node_opens(now, future);
-        self.daemons_may_come(now, node, future);
+        self.evict_for_taints(now, node, calendar);
+        self.node_opens(now, calendar);
+        self.daemons_may_come(now, node, calendar);
     }
 
     /// Gives a node the NoExecute taint of its Ready condition, swaps it, or removes it, as the node lifecycle controller
     /// has decided (`SwapNodeControllerTaint`).
-    pub(crate) fn sync_condition_taint(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn sync_condition_taint(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (state, controller) = (&self.cluster.nodes[node.index()], &mut self.controllers.taint_eviction);
         for key in [NOT_READY, UNREACHABLE] {
             controller.remove_built_in(node, key);
@@ -49,32 +49,32 @@ impl World {
             let key = if state.ready() == Some(Ready::Unknown) { UNREACHABLE } else { NOT_READY };
             controller.add_built_in(node, key);
         }
-        self.evict_for_taints(now, node, future);
+        self.evict_for_taints(now, node, calendar);
     }
 
     /// A new leader remembers no timer, so every toleration starts again.
-    pub(crate) fn taint_eviction_begins(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn taint_eviction_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
         for node in (0..self.cluster.node_count()).map(NodeId) {
             self.controllers.taint_eviction.cancel_on(node);
             if !self.cluster.nodes[node.index()].is_deleted() {
-                self.start_tolerations(now, self.turn_of(now, node), node, future);
+                self.start_tolerations(now, self.turn_of(now, node), node, calendar);
             }
         }
     }
 
     /// The controller handles one node after another, so that no two tolerations end at one instant.
     fn turn_of(&self, now: SimTime, node: NodeId) -> SimTime {
-        now + self.plan.parameters.controllers.pace * u64::from(node.0)
+        now + self.model.parameters.controllers.pace * u64::from(node.0)
     }
 
     /// The taints or the pods of a node have changed.
-    pub(crate) fn evict_for_taints(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
-        self.start_tolerations(now, now, node, future);
+    pub(crate) fn evict_for_taints(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        self.start_tolerations(now, now, node, calendar);
     }
 
     /// Deletes the pods that do not tolerate the node's NoExecute taints, and times those that do for a while, counting
     /// from `start` (`processPodOnNode`).
-    fn start_tolerations(&mut self, now: SimTime, start: SimTime, node: NodeId, future: &mut Future) {
+    fn start_tolerations(&mut self, now: SimTime, start: SimTime, node: NodeId, calendar: &mut Calendar) {
         let taints = self.no_execute_taints(node);
         if taints.is_empty() || self.leader(Controller::TaintEviction.component()).is_none() {
             return self.controllers.taint_eviction.cancel_on(node);
@@ -84,7 +84,7 @@ impl World {
             let controller = &mut self.controllers.taint_eviction;
             match controller.tolerated_for(self.cluster.pods[pod.index()].deployment, &taints) {
                 None => controller.cancel(node, pod),
-                Some(duration) if duration == SimDuration::ZERO => self.delete_for_taints(now, node, pod, future),
+                Some(duration) if duration == SimDuration::ZERO => self.delete_for_taints(now, node, pod, calendar),
                 Some(duration) => {
                     deadlines.extend(controller.schedule(now, node, pod, start + duration).then_some(start + duration))
                 }
@@ -93,12 +93,12 @@ impl World {
         deadlines.sort_unstable();
         deadlines.dedup();
         for deadline in deadlines {
-            future.schedule(deadline, Event::TolerationEnds(node));
+            calendar.schedule(deadline, Event::TolerationEnds(node));
         }
     }
 
     fn no_execute_taints(&self, node: NodeId) -> Vec<Taint> {
-        let group = self.plan.cluster.node_groups.get(self.cluster.nodes[node.index()].group.index());
+        let group = self.model.cluster.node_groups.get(self.cluster.nodes[node.index()].group.index());
         let of_group = group.into_iter().flat_map(|group| &group.taints);
         let observed = self.observed_node(node).into_iter().flat_map(|observed| &observed.taints);
         let all = of_group.chain(observed).chain(self.controllers.taint_eviction.taints_of(node));
@@ -106,19 +106,19 @@ impl World {
     }
 
     /// Deletes the pods of a node whose tolerations have run out.
-    pub(crate) fn toleration_ends(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn toleration_ends(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let due = self.controllers.taint_eviction.take_due(now, node);
         if self.leader(Controller::TaintEviction.component()).is_some() {
-            due.into_iter().for_each(|pod| self.delete_for_taints(now, node, pod, future));
+            due.into_iter().for_each(|pod| self.delete_for_taints(now, node, pod, calendar));
         }
     }
 
-    fn delete_for_taints(&mut self, now: SimTime, node: NodeId, pod: PodId, future: &mut Future) {
+    fn delete_for_taints(&mut self, now: SimTime, node: NodeId, pod: PodId, calendar: &mut Calendar) {
         let cause = self.controllers.taint_eviction.cause_on(node).or(self.cluster.nodes[node.index()].story);
         let state = &mut self.cluster.pods[pod.index()];
         if state.is_active() && !state.is_being_deleted {
             state.is_evicted = true;
-            self.order_deletion(now, pod, Controller::TaintEviction, cause, future);
+            self.order_deletion(now, pod, Controller::TaintEviction, cause, calendar);
         }
     }
 }

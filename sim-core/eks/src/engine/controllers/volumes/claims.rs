@@ -1,7 +1,7 @@
 //! The volumes that the model's PersistentVolumeClaims stand for.
 
 use super::{Volume, Volumes};
-use crate::ids::{DeploymentId, VolumeId};
+use crate::ids::{VolumeId, WorkloadId};
 use crate::model::Model;
 use crate::objects::VolumeClaim;
 use crate::plan::ZoneId;
@@ -29,13 +29,13 @@ impl Volumes {
             let has_template =
                 |set: &usize| model.deployments.get(*set).is_some_and(|set| set.control.volume_gib.is_some());
             if let (Some(set), Some(zone)) = (index.find(name).filter(has_template), zone_of(claim)) {
-                let id = volumes.of_ordinal(DeploymentId(set as u32), *ordinal);
+                let id = volumes.of_ordinal(WorkloadId(set as u32), *ordinal);
                 (volumes.at_mut(id).zone, volumes.at_mut(id).exists) = (Some(zone), true);
             }
         }
         for bundle in bundles(model) {
             let claims = || bundle.claims.iter().map(|claim| &claims[*claim]);
-            let workloads = || bundle.workloads.iter().map(|workload| DeploymentId(*workload as u32));
+            let workloads = || bundle.workloads.iter().map(|workload| WorkloadId(*workload as u32));
             let zone = claims().find_map(zone_of);
             let shared_gib = Some(claims().map(|claim| claim.size_gib).fold(0, u64::saturating_add));
             let first = workloads().next().expect("a bundle has a workload");
@@ -47,18 +47,18 @@ impl Volumes {
     }
 
     /// Whether the pods of a workload share a volume.
-    pub(crate) fn is_shared_by(&self, workload: DeploymentId) -> bool {
+    pub(crate) fn is_shared_by(&self, workload: WorkloadId) -> bool {
         self.of_workloads.contains_key(&workload)
     }
 
     /// Whether a volume of a workload is in a zone already.
-    pub(crate) fn has_known_zone(&self, workload: DeploymentId) -> bool {
+    pub(crate) fn has_known_zone(&self, workload: WorkloadId) -> bool {
         let of_ordinals = self.of_claims.range((workload, 0)..=(workload, u32::MAX)).map(|(_, id)| id);
         of_ordinals.chain(self.of_workloads.get(&workload)).any(|id| self.at(*id).zone.is_some())
     }
 
     /// The zone of the volume that a workload's pod with this ordinal would claim.
-    pub(crate) fn known_zone(&self, workload: DeploymentId, ordinal: Option<u32>) -> Option<ZoneId> {
+    pub(crate) fn known_zone(&self, workload: WorkloadId, ordinal: Option<u32>) -> Option<ZoneId> {
         let own = ordinal.and_then(|ordinal| self.of_claims.get(&(workload, ordinal)));
         self.at(*own.or(self.of_workloads.get(&workload))?).zone
     }

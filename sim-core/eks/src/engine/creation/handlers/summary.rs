@@ -5,7 +5,7 @@ use crate::engine::cluster::node::Ready;
 use crate::engine::cluster::pod::{Containers, Object, Pod};
 use crate::engine::creation::tasks::State;
 use crate::engine::world::World;
-use crate::ids::{DeploymentId, NodeId};
+use crate::ids::{NodeId, WorkloadId};
 use crate::record::{CreationRecord, DaemonSetLine, Listing, NodeLine, PhaseRecord, PodLine, ServiceLine, TaskRecord};
 use sim_kernel::{Purpose, SimTime};
 use std::net::IpAddr;
@@ -22,7 +22,7 @@ const KUBE_DNS_HOST: u32 = 10;
 impl World {
     /// What the creation of the cluster came to, if it was created in the run.
     pub(crate) fn creation_record(&self) -> Option<CreationRecord> {
-        let (creation, plan) = (self.creation.as_ref()?, self.plan.creation.as_ref()?);
+        let (creation, plan) = (self.creation.as_ref()?, self.model.creation.as_ref()?);
         let task = |(index, task): (usize, &crate::plan::CreationTask)| {
             let (begun, ended) = creation.times(index);
             let phase = |phase: &crate::engine::creation::tasks::Phase| PhaseRecord {
@@ -31,7 +31,7 @@ impl World {
                 ended: phase.ended,
             };
             TaskRecord {
-                what: task.work.describe(&self.plan.cluster),
+                what: task.work.describe(&self.model.cluster),
                 state: state_name(creation.state(index)).to_owned(),
                 begun,
                 ended,
@@ -41,7 +41,7 @@ impl World {
         };
         let tasks: Vec<TaskRecord> = plan.tasks.iter().enumerate().map(task).collect();
         let failure = tasks.iter().find(|task| !task.why.is_empty()).map(|task| format!("{}: {}", task.what, task.why));
-        let at_end = self.probes.creation.at_end.clone();
+        let at_end = self.metrics.creation.at_end.clone();
         Some(CreationRecord {
             ended: at_end.as_ref().map(|(ended, _)| *ended),
             failure: failure.unwrap_or_default(),
@@ -55,10 +55,10 @@ impl World {
         let mut services = vec![ServiceLine {
             namespace: "default".to_owned(),
             name: "kubernetes".to_owned(),
-            address: self.plan.cluster.network.kubernetes_service().to_string(),
+            address: self.model.cluster.network.kubernetes_service().to_string(),
             ports: "443/TCP".to_owned(),
         }];
-        if self.plan.deployments.iter().any(|planned| planned.name == "coredns") {
+        if self.model.deployments.iter().any(|planned| planned.name == "coredns") {
             services.push(ServiceLine {
                 namespace: "kube-system".to_owned(),
                 name: "kube-dns".to_owned(),
@@ -75,7 +75,7 @@ impl World {
     }
 
     fn kube_dns(&self) -> IpAddr {
-        match self.plan.cluster.network.kubernetes_service() {
+        match self.model.cluster.network.kubernetes_service() {
             IpAddr::V4(first) => IpAddr::V4((u32::from(first) - 1 + KUBE_DNS_HOST).into()),
             IpAddr::V6(first) => IpAddr::V6((u128::from(first) - 1 + u128::from(KUBE_DNS_HOST)).into()),
         }
@@ -89,11 +89,11 @@ impl World {
                 Ready::False => "NotReady",
                 Ready::Unknown => "Unknown",
             };
-            let joined = self.probes.creation.joined.iter().find(|(known, _)| *known == id);
+            let joined = self.metrics.creation.joined.iter().find(|(known, _)| *known == id);
             Some(NodeLine {
                 name: self.node_name(id),
                 status: status.to_owned(),
-                group: self.plan.cluster.class_name(node.group.index()).to_owned(),
+                group: self.model.cluster.class_name(node.group.index()).to_owned(),
                 zone: self.zone_name(node.zone),
                 age_s: joined.map_or(0.0, |(_, at)| now.saturating_since(*at).as_secs_f64()),
             })
@@ -104,9 +104,9 @@ impl World {
     /// `ip-192-168-1-2.eu-west-1.compute.internal`.
     fn node_name(&self, node: NodeId) -> String {
         let state = &self.cluster.nodes[node.index()];
-        let (zones, subnets) = self.plan.cluster.places_of(state.group.index());
+        let (zones, subnets) = self.model.cluster.places_of(state.group.index());
         let nth = zones.iter().position(|zone| *zone == state.zone).expect("a node lies in a zone of its group");
-        let subnet = &self.plan.cluster.network.subnets[subnets[nth]];
+        let subnet = &self.model.cluster.network.subnets[subnets[nth]];
         let mut draw = self.key.draw(ADDRESS, subnets[nth] as u64, 0);
         // A step that shares no divisor with the size visits every address once.
         let (first, size) = (draw.below(u64::from(subnet.size().max(1))), u64::from(subnet.size().max(1)));
@@ -114,14 +114,14 @@ impl World {
         let address = subnet.address(((first + step * u64::from(node.0)) % size) as u32);
         let dashed = address.to_string().replace(['.', ':'], "-");
         let fargate = if self.is_micro_vm(node) { "fargate-" } else { "" };
-        match self.plan.cluster.region.as_str() {
+        match self.model.cluster.region.as_str() {
             "us-east-1" => format!("{fargate}ip-{dashed}.ec2.internal"),
             region => format!("{fargate}ip-{dashed}.{region}.compute.internal"),
         }
     }
 
     fn daemon_set_lines(&self) -> Vec<DaemonSetLine> {
-        let sets = self.plan.cluster.daemon_sets.iter().enumerate();
+        let sets = self.model.cluster.daemon_sets.iter().enumerate();
         let there = sets.filter(|(index, _)| self.cluster.daemon_sets[*index].exists);
         let line = |(index, planned): (usize, &crate::plan::DaemonSet)| {
             let id = self.cluster.daemon_set_id(index);
@@ -145,9 +145,9 @@ impl World {
 
     fn pod_line(&self, now: SimTime, pod: &Pod) -> PodLine {
         let of = pod.deployment;
-        let owner = self.plan.workload_name(of.index());
+        let owner = self.model.workload_name(of.index());
         let namespace =
-            self.plan.deployments.get(of.index()).map_or("kube-system", |planned| planned.namespace.as_str());
+            self.model.deployments.get(of.index()).map_or("kube-system", |planned| planned.namespace.as_str());
         let letters = self.letters(LETTERS, pod.entity(), 5);
         let name = match pod.is_daemon() {
             true => format!("{owner}-{letters}"),
@@ -164,7 +164,7 @@ impl World {
     }
 
     /// No two templates of a Deployment share one.
-    fn hash_of_set(&self, deployment: DeploymentId, revision: u32) -> String {
+    fn hash_of_set(&self, deployment: WorkloadId, revision: u32) -> String {
         self.letters(HASH, (u64::from(deployment.0) << 8) + u64::from(revision), 10)
     }
 

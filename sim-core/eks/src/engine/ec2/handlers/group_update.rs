@@ -14,7 +14,7 @@ use crate::cause::Cause;
 use crate::engine::cluster::node::{Instance, Node, Ready};
 use crate::engine::ec2::group_update::{GroupUpdate, Phase};
 use crate::engine::event::steps::UpdateStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
 use crate::ids::{Controller, GroupId, NodeId};
@@ -36,7 +36,7 @@ impl World {
         index: u32,
         group: GroupId,
         (max_unavailable, force): (u32, bool),
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let busy = |update: &GroupUpdate| update.group == group && update.phase() != Phase::Ended;
         if self.cluster.updates.iter().any(busy) {
@@ -46,16 +46,16 @@ impl World {
         let nodes = (0..).map(NodeId).zip(&self.cluster.nodes);
         let mut old: Vec<NodeId> = nodes.filter(|(_, node)| stays(node)).map(|(id, _)| id).collect();
         old.sort_by_key(|node| self.key.draw(LOT, u64::from(node.0), u64::from(index)).next_u64());
-        let name = &self.plan.cluster.node_groups[group.index()].name;
+        let name = &self.model.cluster.node_groups[group.index()].name;
         let note = || format!("update of node group {name} begins: {} to replace", counted(old.len(), "node"));
         let involved = Involved::from(group).with_key(u64::from(index));
-        let story = self.probes.timeline.record(now, Weight::Turn, None, EventKind::UpdateBegins, involved, note);
+        let story = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::UpdateBegins, involved, note);
         let before = self.cluster.groups[group.index()].wanted();
         self.cluster.updates.push(GroupUpdate::new(group, before, max_unavailable, force, old, story));
         let update = self.cluster.updates.len() as u16 - 1;
         self.cluster.probe.group_update_begins(now, update);
-        let law = self.plan.parameters.node_group.update_setup.clone();
-        self.update_later(now, update, &law, SETUP, UpdateStep::Looks, future);
+        let law = self.model.parameters.node_group.update_setup.clone();
+        self.update_later(now, update, &law, SETUP, UpdateStep::Looks, calendar);
     }
 
     fn update_later(
@@ -65,45 +65,45 @@ impl World {
         law: &Law,
         purpose: Purpose,
         step: UpdateStep,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let looks = self.cluster.updates[usize::from(update)].looks();
         let time = law.duration(&mut self.key.draw(purpose, u64::from(update), u64::from(looks)));
-        future.schedule(now + time, Event::GroupUpdate(update, step));
+        calendar.schedule(now + time, Event::GroupUpdate(update, step));
     }
 
-    fn update_looks_later(&mut self, now: SimTime, update: u16, future: &mut Future) {
-        let law = self.plan.parameters.node_group.update_look.clone();
-        self.update_later(now, update, &law, LOOK, UpdateStep::Looks, future);
+    fn update_looks_later(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
+        let law = self.model.parameters.node_group.update_look.clone();
+        self.update_later(now, update, &law, LOOK, UpdateStep::Looks, calendar);
     }
 
     /// Handles a step of an update; one that has ended does nothing.
     #[inline(never)]
-    pub(crate) fn group_update(&mut self, now: SimTime, update: u16, step: UpdateStep, future: &mut Future) {
+    pub(crate) fn group_update(&mut self, now: SimTime, update: u16, step: UpdateStep, calendar: &mut Calendar) {
         let state = &self.cluster.updates[usize::from(update)];
         match (step, state.phase()) {
             (_, Phase::Ended) => {}
-            (UpdateStep::Looks, Phase::SetUp) => self.update_scales_up(now, update, future),
-            (UpdateStep::Looks, Phase::ScaleUp) => self.update_looks_for_new_nodes(now, update, future),
-            (UpdateStep::Looks, Phase::Upgrade) => self.update_goes_on(now, update, future),
-            (UpdateStep::Looks, Phase::ScaleDown) => self.update_scales_down(now, update, future),
+            (UpdateStep::Looks, Phase::SetUp) => self.update_scales_up(now, update, calendar),
+            (UpdateStep::Looks, Phase::ScaleUp) => self.update_looks_for_new_nodes(now, update, calendar),
+            (UpdateStep::Looks, Phase::Upgrade) => self.update_goes_on(now, update, calendar),
+            (UpdateStep::Looks, Phase::ScaleDown) => self.update_scales_down(now, update, calendar),
             (UpdateStep::GivesUp, Phase::ScaleUp) => {
                 self.update_fails(now, update, "NodeCreationFailure: new nodes did not join the cluster in every zone");
             }
             (UpdateStep::DrainLimit(node), _) if state.drains(node) => {
-                self.drain_takes_too_long(now, update, node, future)
+                self.drain_takes_too_long(now, update, node, calendar)
             }
             (UpdateStep::Settled(node), _) => {
-                let law = self.plan.parameters.node_group.terminate_time.clone();
+                let law = self.model.parameters.node_group.terminate_time.clone();
                 let time = law.duration(&mut self.key.draw(TERMINATES, u64::from(node.0), u64::from(update)));
-                future.schedule(now + time, Event::GroupUpdate(update, UpdateStep::Terminated(node)));
+                calendar.schedule(now + time, Event::GroupUpdate(update, UpdateStep::Terminated(node)));
             }
             (UpdateStep::Terminated(node), _) => {
                 if self.cluster.nodes[node.index()].instance() != Instance::Terminated {
-                    self.terminate(now, node, future);
+                    self.terminate(now, node, calendar);
                 }
                 self.cluster.updates[usize::from(update)].is_gone(node);
-                self.update_looks_later(now, update, future);
+                self.update_looks_later(now, update, calendar);
             }
             (UpdateStep::GivesUp | UpdateStep::DrainLimit(_), _) => {}
         }
@@ -111,31 +111,31 @@ impl World {
 
     fn note_update_of_group(&mut self, now: SimTime, update: u16, kind: EventKind, what: &str) -> Cause {
         let state = &self.cluster.updates[usize::from(update)];
-        let (story, name) = (state.story, &self.plan.cluster.node_groups[state.group.index()].name);
+        let (story, name) = (state.story, &self.model.cluster.node_groups[state.group.index()].name);
         let note = || format!("update of node group {name} {what}");
         let involved = Involved::from(state.group).with_key(u64::from(update));
-        let noted = self.probes.timeline.record(now, Weight::Turn, story, kind, involved, note).or(story);
+        let noted = self.metrics.timeline.record(now, Weight::Turn, story, kind, involved, note).or(story);
         self.cluster.updates[usize::from(update)].story = noted;
         noted
     }
 
-    fn update_scales_up(&mut self, now: SimTime, update: u16, future: &mut Future) {
+    fn update_scales_up(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
         let state = &mut self.cluster.updates[usize::from(update)];
         let group = state.group;
-        let surge = state.surge(self.plan.cluster.node_groups[group.index()].zones.len() as u32);
+        let surge = state.surge(self.model.cluster.node_groups[group.index()].zones.len() as u32);
         state.surplus = surge;
         state.turns(Phase::ScaleUp);
         let what = format!("scales up by {}", counted(surge as usize, "instance"));
         let story = self.note_update_of_group(now, update, EventKind::UpdateScaleUp, &what);
         self.cluster.groups[group.index()].surges(surge, story);
-        self.node_group(now, group, future);
-        let limit = now + self.plan.parameters.creation.group_join_limit;
-        future.schedule(limit, Event::GroupUpdate(update, UpdateStep::GivesUp));
-        self.update_looks_later(now, update, future);
+        self.node_group(now, group, calendar);
+        let limit = now + self.model.parameters.creation.group_join_limit;
+        calendar.schedule(limit, Event::GroupUpdate(update, UpdateStep::GivesUp));
+        self.update_looks_later(now, update, calendar);
     }
 
     /// With new nodes in every zone that has old ones, and all of them Ready, the old ones are cordoned.
-    fn update_looks_for_new_nodes(&mut self, now: SimTime, update: u16, future: &mut Future) {
+    fn update_looks_for_new_nodes(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
         let state = &self.cluster.updates[usize::from(update)];
         let is_new = |(id, node): &(NodeId, &Node)| {
             let stays = !node.is_cordoned() && node.instance() != Instance::Terminated;
@@ -146,7 +146,7 @@ impl World {
         let all_ready = new().all(|node| node.ready() == Some(Ready::True));
         let stays = |node: &&NodeId| self.cluster.nodes[node.index()].instance() != Instance::Terminated;
         if !all_ready || !state.old().iter().filter(stays).all(|node| is_there(self.cluster.zone_of(*node))) {
-            return self.update_looks_later(now, update, future);
+            return self.update_looks_later(now, update, calendar);
         }
         let old = state.old().to_vec();
         self.cluster.updates[usize::from(update)].turns(Phase::Upgrade);
@@ -158,25 +158,25 @@ impl World {
         );
         for node in old {
             self.cluster.nodes[node.index()].story = story;
-            self.cordon_for_removal(now, node, story, future);
+            self.cordon_for_removal(now, node, story, calendar);
         }
-        let wait = now + self.plan.parameters.node_group.update_wait;
-        self.update_looks_later(wait, update, future);
+        let wait = now + self.model.parameters.node_group.update_wait;
+        self.update_looks_later(wait, update, calendar);
     }
 
     /// As many old nodes are drained as may be unavailable; when the last is gone, the group shrinks again.
-    fn update_goes_on(&mut self, now: SimTime, update: u16, future: &mut Future) {
+    fn update_goes_on(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
         while let Some(node) = self.cluster.updates[usize::from(update)].next_to_go() {
             if self.cluster.nodes[node.index()].instance() == Instance::Terminated {
                 self.cluster.updates[usize::from(update)].is_gone(node);
                 continue;
             }
-            let limit = now + self.plan.parameters.node_group.update_drain_limit;
-            future.schedule(limit, Event::GroupUpdate(update, UpdateStep::DrainLimit(node)));
+            let limit = now + self.model.parameters.node_group.update_drain_limit;
+            calendar.schedule(limit, Event::GroupUpdate(update, UpdateStep::DrainLimit(node)));
             for pod in self.cluster.nodes[node.index()].pods().to_vec() {
-                self.evict(now, pod, future);
+                self.evict(now, pod, calendar);
             }
-            self.updated_node_may_be_empty(now, node, future);
+            self.updated_node_may_be_empty(now, node, calendar);
         }
         if self.cluster.updates[usize::from(update)].has_replaced_all() {
             self.cluster.updates[usize::from(update)].turns(Phase::ScaleDown);
@@ -188,7 +188,7 @@ impl World {
                 EventKind::UpdateScaleDown,
                 "scales down: all old nodes are replaced",
             );
-            self.update_looks_later(now, update, future);
+            self.update_looks_later(now, update, calendar);
         }
     }
 
@@ -198,7 +198,7 @@ impl World {
     }
 
     /// A node that an update drains may have lost its last pod.
-    pub(crate) fn updated_node_may_be_empty(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn updated_node_may_be_empty(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let Some(update) = self.cluster.updates.iter().position(|update| update.drains(node)) else { return };
         let pods = self.cluster.nodes[node.index()].pods().iter();
         let is_empty = { pods }.all(|pod| self.cluster.pods[pod.index()].is_daemon());
@@ -209,13 +209,13 @@ impl World {
         let (zone, story) = (self.cluster.zone_of(node), self.cluster.updates[update].story);
         let name = self.zone_name(zone);
         let note = || format!("node in {name} is drained");
-        self.probes.timeline.record(now, Weight::Step, story, EventKind::NodeEmptied, zone, note);
-        let settled = now + self.plan.parameters.node_group.update_settle;
-        future.schedule(settled, Event::GroupUpdate(update as u16, UpdateStep::Settled(node)));
+        self.metrics.timeline.record(now, Weight::Step, story, EventKind::NodeEmptied, zone, note);
+        let settled = now + self.model.parameters.node_group.update_settle;
+        calendar.schedule(settled, Event::GroupUpdate(update as u16, UpdateStep::Settled(node)));
     }
 
     /// A node's pods have not left in time.
-    fn drain_takes_too_long(&mut self, now: SimTime, update: u16, node: NodeId, future: &mut Future) {
+    fn drain_takes_too_long(&mut self, now: SimTime, update: u16, node: NodeId, calendar: &mut Calendar) {
         if !self.cluster.updates[usize::from(update)].force {
             let why = "PodEvictionFailure: a PodDisruptionBudget kept pods on a node past the drain timeout";
             return self.update_fails(now, update, why);
@@ -229,7 +229,7 @@ impl World {
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
             let state = &self.cluster.pods[pod.index()];
             if state.is_active() && !state.is_being_deleted && !state.is_daemon() {
-                self.order_deletion(now, pod, Controller::Drain, story, future);
+                self.order_deletion(now, pod, Controller::Drain, story, calendar);
             }
         }
     }
@@ -241,13 +241,13 @@ impl World {
 
     /// One node after another is drained until there are as many as before. Nobody waits for the end of its instance: the
     /// group no longer counts it. If an autoscaler has the group grow meanwhile, EKS leaves it as it is.
-    fn update_scales_down(&mut self, now: SimTime, update: u16, future: &mut Future) {
+    fn update_scales_down(&mut self, now: SimTime, update: u16, calendar: &mut Calendar) {
         let state = &self.cluster.updates[usize::from(update)];
         let (group, before, surplus, left) = (state.group, state.before, state.surplus, state.left);
         let leaves =
             |node: &&Node| node.group == group && node.is_cordoned() && node.instance() != Instance::Terminated;
         if self.cluster.nodes.iter().filter(leaves).any(|node| !self.is_without_pods(node)) {
-            return self.update_looks_later(now, update, future);
+            return self.update_looks_later(now, update, calendar);
         }
         let grows = left.is_some_and(|left| self.cluster.groups[group.index()].wanted() > left);
         if surplus == 0 || grows {
@@ -264,7 +264,7 @@ impl World {
         self.cluster.groups[group.index()].gives_one_back(before, story);
         let state = &mut self.cluster.updates[usize::from(update)];
         (state.surplus, state.left) = (surplus - 1, Some(self.cluster.groups[group.index()].wanted()));
-        self.node_group(now, group, future);
-        self.update_looks_later(now, update, future);
+        self.node_group(now, group, calendar);
+        self.update_looks_later(now, update, calendar);
     }
 }

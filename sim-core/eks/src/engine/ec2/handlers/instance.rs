@@ -11,7 +11,7 @@ use crate::engine::cluster::node::{Arrival, Instance, Ready};
 use crate::engine::cluster::pod::Pod;
 use crate::engine::ec2::boot::boot_time;
 use crate::engine::event::steps::{InstanceStep, PodStep};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::fault::{Launches, Target};
 use crate::ids::{NodeId, PodId};
@@ -27,48 +27,55 @@ const POWER: Purpose = Purpose::new("instance/power");
 
 impl World {
     /// An instance has come a step further.
-    pub(crate) fn instance(&mut self, now: SimTime, node: NodeId, life: u32, step: InstanceStep, future: &mut Future) {
+    pub(crate) fn instance(
+        &mut self,
+        now: SimTime,
+        node: NodeId,
+        life: u32,
+        step: InstanceStep,
+        calendar: &mut Calendar,
+    ) {
         if self.cluster.nodes[node.index()].life() != life {
             return;
         }
         match step {
             InstanceStep::Launched => {
                 self.cluster.nodes[node.index()].launched = Some(now);
-                self.boot(now, node, future);
+                self.boot(now, node, calendar);
             }
             InstanceStep::KubeletStarts if self.bootstrap_fails(now, node, Arrival::Registered) => {}
-            InstanceStep::KubeletStarts => self.kubelet_begins(now, node, future),
-            InstanceStep::NetworkReady => self.network_is_ready(now, node, future),
-            InstanceStep::FoundImpaired => self.instance_is_found_impaired(now, node, future),
-            InstanceStep::PowerReturns if self.is_retiring(node) => self.retired_instance_ends(now, node, future),
+            InstanceStep::KubeletStarts => self.kubelet_begins(now, node, calendar),
+            InstanceStep::NetworkReady => self.network_is_ready(now, node, calendar),
+            InstanceStep::FoundImpaired => self.instance_is_found_impaired(now, node, calendar),
+            InstanceStep::PowerReturns if self.is_retiring(node) => self.retired_instance_ends(now, node, calendar),
             InstanceStep::PowerReturns => {
                 if self.may_boot(node) {
                     self.cluster.nodes[node.index()].wakes();
-                    self.boot(now, node, future);
+                    self.boot(now, node, calendar);
                 }
             }
-            InstanceStep::Reclaimed => self.retired_instance_ends(now, node, future),
-            InstanceStep::Drained if self.is_micro_vm(node) => self.micro_vm_ends(now, node, future),
-            InstanceStep::Drained => self.retired_instance_ends(now, node, future),
+            InstanceStep::Reclaimed => self.retired_instance_ends(now, node, calendar),
+            InstanceStep::Drained if self.is_micro_vm(node) => self.micro_vm_ends(now, node, calendar),
+            InstanceStep::Drained => self.retired_instance_ends(now, node, calendar),
         }
     }
 
-    fn boot(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn boot(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.instance_is_billed(now, node);
-        self.nat_follows(now, self.cluster.zone_of(node), future);
+        self.nat_follows(now, self.cluster.zone_of(node), calendar);
         self.cluster.nodes[node.index()].boots();
         self.note_on_the_way(now, node, EventKind::InstanceBoots, "instance boots");
         let state = &self.cluster.nodes[node.index()];
-        let (life, group) = (state.life(), self.plan.cluster.node_groups.get(state.group.index()));
+        let (life, group) = (state.life(), self.model.cluster.node_groups.get(state.group.index()));
         let has_windows =
             group.is_some_and(|group| group.labels.get("kubernetes.io/os").is_some_and(|os| os == "windows"));
         let ami =
             if has_windows { AmiFamily::Windows } else { group.map_or_else(AmiFamily::default, |group| group.ami) };
-        let family = self.plan.cluster.offering(state.offering).label("karpenter.k8s.aws/instance-family");
+        let family = self.model.cluster.offering(state.offering).label("karpenter.k8s.aws/instance-family");
         let mut draw = self.key.draw(BOOT, u64::from(node.0), u64::from(life));
-        let time = boot_time(&self.plan.parameters.node_group, ami, &family.unwrap_or_default(), &mut draw);
+        let time = boot_time(&self.model.parameters.node_group, ami, &family.unwrap_or_default(), &mut draw);
         let delay = self.faults.delay(Target::Launches(Launches::default()));
-        future.schedule(now + time + delay, Event::Instance(node, life, InstanceStep::KubeletStarts));
+        calendar.schedule(now + time + delay, Event::Instance(node, life, InstanceStep::KubeletStarts));
     }
 
     /// Schedules the next step of an instance after a time that is drawn for this life of it.
@@ -79,57 +86,57 @@ impl World {
         law: &Law,
         purpose: Purpose,
         step: InstanceStep,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let life = self.cluster.nodes[node.index()].life();
         let time = law.duration(&mut self.key.draw(purpose, u64::from(node.0), u64::from(life)));
-        future.schedule(now + time, Event::Instance(node, life, step));
+        calendar.schedule(now + time, Event::Instance(node, life, step));
     }
 
-    fn kubelet_begins(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn kubelet_begins(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let state = &mut self.cluster.nodes[node.index()];
         state.kubelet_runs();
         let (is_known, cause) = (state.ready().is_some(), state.story);
-        self.kubelet_starts(now, node, cause, future);
+        self.kubelet_starts(now, node, cause, calendar);
         if is_known {
-            self.network_may_follow(now, node, future);
+            self.network_may_follow(now, node, calendar);
         }
     }
 
     /// The network of a node follows by itself, unless the pod of a DaemonSet brings it; that of a micro-VM is there.
-    fn network_may_follow(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn network_may_follow(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.is_micro_vm(node) {
-            self.network_is_ready(now, node, future);
+            self.network_is_ready(now, node, calendar);
         } else if !self.network_comes_with_a_pod(node) {
-            let law = self.plan.parameters.node_group.cni_time.clone();
-            self.after(now, node, &law, CNI, InstanceStep::NetworkReady, future);
+            let law = self.model.parameters.node_group.cni_time.clone();
+            self.after(now, node, &law, CNI, InstanceStep::NetworkReady, calendar);
         }
     }
 
     /// The kubelet starts the pod that brings its node's network.
-    pub(crate) fn start_network(&mut self, now: SimTime, pod: PodId, node: NodeId, future: &mut Future) {
+    pub(crate) fn start_network(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         let life = self.cluster.nodes[node.index()].life();
         self.start_needs_no_more(pod);
         let state = &mut self.cluster.pods[pod.index()];
         state.starts();
         let image = (self.cluster.images.own(state.deployment), state.revision);
         self.cluster.nodes[node.index()].gains_image(image);
-        let time = &self.plan.parameters.node_group.cni_time;
+        let time = &self.model.parameters.node_group.cni_time;
         let started = now + time.duration(&mut self.key.draw(CNI, u64::from(node.0), u64::from(life)));
-        future.schedule(started, Event::Pod(pod, state.life(), PodStep::Ready));
+        calendar.schedule(started, Event::Pod(pod, state.life(), PodStep::Ready));
     }
 
     /// A pod runs: with it the network of its node may come.
-    pub(crate) fn network_may_come(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    pub(crate) fn network_may_come(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let Some(node) = state.node.filter(|_| self.brings_network(state)) else { return };
         if self.cluster.nodes[node.index()].lives() && !self.cluster.nodes[node.index()].has_network() {
-            self.network_is_ready(now, node, future);
+            self.network_is_ready(now, node, calendar);
         }
     }
 
     /// A Node object is created; the VPC CNI starts on it.
-    pub(crate) fn node_registers(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn node_registers(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let state = &mut self.cluster.nodes[node.index()];
         if state.ready().is_some() || state.is_deleted() {
             return;
@@ -142,15 +149,15 @@ impl World {
         self.cluster.placement.exists(node, true);
         self.note_on_the_way(now, node, EventKind::NodeJoined, "node joins the cluster");
         self.node_comes(now, node, Arrival::Registered);
-        self.node_falls_ill(now, node, future);
-        self.node_may_be_shifted(now, node, future);
+        self.node_falls_ill(now, node, calendar);
+        self.node_may_be_shifted(now, node, calendar);
         if lives {
-            self.network_may_follow(now, node, future);
+            self.network_may_follow(now, node, calendar);
         }
-        self.daemons_may_come(now, node, future);
+        self.daemons_may_come(now, node, calendar);
     }
 
-    fn network_is_ready(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn network_is_ready(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.bootstrap_fails(now, node, Arrival::Initialised) {
             return;
         }
@@ -159,18 +166,18 @@ impl World {
         let state = &mut self.cluster.nodes[node.index()];
         state.network_comes_up();
         let cause = state.story;
-        self.pool_begins(now, node, future);
-        self.kubelet_reports_ready(now, node, cause, future);
-        self.kubelet_listed(now, node, future);
+        self.pool_begins(now, node, calendar);
+        self.kubelet_reports_ready(now, node, cause, calendar);
+        self.kubelet_listed(now, node, calendar);
         if !self.is_micro_vm(node) {
-            self.workloads_start_on(now, node, future);
+            self.workloads_start_on(now, node, calendar);
         }
     }
 
     /// A kubelet's report of its node's status is in the API.
-    pub(crate) fn node_reports(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
-        self.memory_is_told(now, node, future);
-        self.disk_is_told(now, node, future);
+    pub(crate) fn node_reports(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        self.memory_is_told(now, node, calendar);
+        self.disk_is_told(now, node, calendar);
         let state = &mut self.cluster.nodes[node.index()];
         let (Some(was), Some(is)) = (state.reports(), state.ready()) else { return };
         if was == is {
@@ -180,13 +187,13 @@ impl World {
         self.cluster.probe.node_reports(now, was, is);
         if is == Ready::True {
             self.note_ready(now, node);
-            self.creation_hears(now, future);
-            self.node_at_risk_may_go(now, node, future);
+            self.creation_hears(now, calendar);
+            self.node_at_risk_may_go(now, node, calendar);
         }
         if is == Ready::True && self.is_micro_vm(node) {
-            self.micro_vm_is_ready(now, node, future);
+            self.micro_vm_is_ready(now, node, calendar);
         }
-        self.node_may_open(now, node, future);
+        self.node_may_open(now, node, calendar);
     }
 
     /// A node has come so far on its way from its launch to its first Ready status.
@@ -209,14 +216,14 @@ impl World {
         };
         let name = self.zone_name(zone);
         let note = || format!("{what} in {name} {is}");
-        let story = self.probes.timeline.record(now, Weight::Step, cause, kind, zone, note);
+        let story = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, note);
         self.cluster.nodes[node.index()].story = story.or(cause);
     }
 
     /// A zone's instances lose their power.
-    pub(crate) fn zone_power_lost(&mut self, now: SimTime, zone: ZoneId, cause: Cause, future: &mut Future) {
+    pub(crate) fn zone_power_lost(&mut self, now: SimTime, zone: ZoneId, cause: Cause, calendar: &mut Calendar) {
         let nodes: Vec<NodeId> = (0..self.cluster.node_count()).map(NodeId).collect();
-        self.instances_stop(now, zone, &nodes, cause, future);
+        self.instances_stop(now, zone, &nodes, cause, calendar);
     }
 
     /// Those of the instances that are in a zone stop silently.
@@ -226,26 +233,26 @@ impl World {
         zone: ZoneId,
         nodes: &[NodeId],
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let dead_before = self.cluster.probe.dead_endpoints();
         for &node in nodes {
             if self.cluster.zone_of(node) == zone {
-                self.instance_stops(now, node, cause, future);
+                self.instance_stops(now, node, cause, calendar);
             }
         }
         self.note_dead_endpoints(now, zone, dead_before, cause);
     }
 
     /// A zone's power returns: the instances that were not terminated meanwhile boot one after another.
-    pub(crate) fn zone_power_returned(&mut self, now: SimTime, zone: ZoneId, cause: Cause, future: &mut Future) {
+    pub(crate) fn zone_power_returned(&mut self, now: SimTime, zone: ZoneId, cause: Cause, calendar: &mut Calendar) {
         let nodes = (0..self.cluster.node_count()).map(NodeId).filter(|node| self.cluster.zone_of(*node) == zone);
-        self.instances_return(now, cause, nodes.collect(), future);
+        self.instances_return(now, cause, nodes.collect(), calendar);
     }
 
     /// Stopped instances boot one after another, unless they still lack power or a fault holds them down.
-    pub(crate) fn instances_return(&mut self, now: SimTime, cause: Cause, nodes: Vec<NodeId>, future: &mut Future) {
-        let law = self.plan.parameters.node_group.power_return_spread.clone();
+    pub(crate) fn instances_return(&mut self, now: SimTime, cause: Cause, nodes: Vec<NodeId>, calendar: &mut Calendar) {
+        let law = self.model.parameters.node_group.power_return_spread.clone();
         for node in nodes {
             // What a micro-VM was lies in memory only.
             if self.cluster.nodes[node.index()].instance() == Instance::Dark
@@ -253,7 +260,7 @@ impl World {
                 && self.may_boot(node)
             {
                 self.cluster.nodes[node.index()].returns_by = cause;
-                self.after(now, node, &law, POWER, InstanceStep::PowerReturns, future);
+                self.after(now, node, &law, POWER, InstanceStep::PowerReturns, calendar);
             }
         }
     }
@@ -263,22 +270,22 @@ impl World {
     }
 
     /// An instance stops silently, and with it its kubelet and containers.
-    pub(crate) fn instance_stops(&mut self, now: SimTime, node: NodeId, cause: Cause, future: &mut Future) {
+    pub(crate) fn instance_stops(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let lived = self.cluster.nodes[node.index()].lives();
         if !self.cluster.nodes[node.index()].goes_dark(cause) {
             return;
         }
         self.cluster.probe.node_stops(node);
         self.leave_no_life(now, node, lived);
-        self.streams_look(now, cause, future);
+        self.streams_look(now, cause, calendar);
         let is_of_pool = self.is_of_pool(self.cluster.nodes[node.index()].group);
         if is_of_pool {
             self.status_checks_will_fail(now, node);
         }
-        let is_watched = self.plan.parameters.node_group.replace_instances && !is_of_pool;
+        let is_watched = self.model.parameters.node_group.replace_instances && !is_of_pool;
         if is_watched || self.is_micro_vm(node) {
-            let law = self.plan.parameters.node_group.impaired_detection.clone();
-            self.after(now, node, &law, IMPAIRED, InstanceStep::FoundImpaired, future);
+            let law = self.model.parameters.node_group.impaired_detection.clone();
+            self.after(now, node, &law, IMPAIRED, InstanceStep::FoundImpaired, calendar);
         }
     }
 
@@ -302,7 +309,7 @@ impl World {
         let dead = self.cluster.probe.dead_endpoints() - dead_before;
         if dead > 0 {
             let name = self.zone_name(zone);
-            self.probes.timeline.record(now, Weight::Step, cause, EventKind::PodsDead, zone, || {
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodsDead, zone, || {
                 format!(
                     "Services keep routing to {} in {name} until the nodes are NotReady",
                     counted(dead as usize, "failed pod")

@@ -13,7 +13,7 @@ use crate::cause::Cause;
 use crate::engine::cluster::node::{Instance, Node};
 use crate::engine::ec2::auto_scaling_group::AtRisk;
 use crate::engine::event::steps::InstanceStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::state::ActiveFault;
 use crate::engine::world::World;
 use crate::ids::{GroupId, NodeId};
@@ -23,22 +23,22 @@ use sim_kernel::SimTime;
 
 impl World {
     /// EC2 takes back the Spot instances of a fault. If that has an end, EC2 only recommends to replace them until then.
-    pub(crate) fn spot_is_reclaimed(&mut self, now: SimTime, fault: &ActiveFault, future: &mut Future) {
+    pub(crate) fn spot_is_reclaimed(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         let nodes: Vec<NodeId> = fault.nodes.keys().copied().collect();
         let (step, count, all) = (fault.step, nodes.len(), self.candidate_node_count(fault));
         if fault.until.is_none() {
-            return self.spot_gets_notice(now, step, &nodes, all, future);
+            return self.spot_gets_notice(now, step, &nodes, all, calendar);
         }
         let note = || format!("EC2 sends a rebalance recommendation for {count} of {all} Spot Instances");
         let cause =
-            self.probes.timeline.record(now, Weight::Turn, None, EventKind::SpotRecommendation, u64::from(step), note);
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::SpotRecommendation, u64::from(step), note);
         for &node in &nodes {
             let group = self.cluster.nodes[node.index()].group;
-            let is_replaced = self.plan.cluster.node_groups[group.index()].managed;
+            let is_replaced = self.model.cluster.node_groups[group.index()].managed;
             self.cluster.spot_at_risk.push(AtRisk { step, node, is_replaced });
             if is_replaced {
                 self.cluster.groups[group.index()].surges(1, cause);
-                self.node_group(now, group, future);
+                self.node_group(now, group, calendar);
             }
         }
     }
@@ -48,7 +48,7 @@ impl World {
     }
 
     /// A new node of a managed group is Ready: one that EC2 recommends to replace is drained, without haste.
-    pub(crate) fn node_at_risk_may_go(&mut self, now: SimTime, new: NodeId, future: &mut Future) {
+    pub(crate) fn node_at_risk_may_go(&mut self, now: SimTime, new: NodeId, calendar: &mut Calendar) {
         let group = self.cluster.nodes[new.index()].group;
         let is_next = |at_risk: &AtRisk| {
             at_risk.is_replaced && at_risk.node != new && self.cluster.nodes[at_risk.node.index()].group == group
@@ -57,9 +57,9 @@ impl World {
         let AtRisk { node, .. } = self.cluster.spot_at_risk.remove(place);
         self.replacement_counts(group);
         if self.may_get_notice(&self.cluster.nodes[node.index()]) {
-            self.retire(now, node, self.plan.parameters.node_group.drain_limit, true, future);
+            self.retire(now, node, self.model.parameters.node_group.drain_limit, true, calendar);
         }
-        self.node_group(now, group, future);
+        self.node_group(now, group, calendar);
     }
 
     /// The instance that a group had beyond the wanted ones takes the place of another.
@@ -69,7 +69,7 @@ impl World {
     }
 
     /// The notice comes to those that EC2 has recommended to replace, and that are still there.
-    pub(crate) fn spot_recommendation_ends(&mut self, now: SimTime, step: u32, future: &mut Future) {
+    pub(crate) fn spot_recommendation_ends(&mut self, now: SimTime, step: u32, calendar: &mut Calendar) {
         let all = std::mem::take(&mut self.cluster.spot_at_risk);
         let (mut own, others): (Vec<AtRisk>, _) = all.into_iter().partition(|at_risk| at_risk.step == step);
         self.cluster.spot_at_risk = others;
@@ -81,42 +81,42 @@ impl World {
         let nodes: Vec<NodeId> = own.into_iter().map(|at_risk| at_risk.node).collect();
         if nodes.is_empty() {
             let note = || "all at-risk Spot Instances were replaced before the interruption".to_owned();
-            self.probes.timeline.record(now, Weight::Step, None, EventKind::SpotReplaced, u64::from(step), note);
+            self.metrics.timeline.record(now, Weight::Step, None, EventKind::SpotReplaced, u64::from(step), note);
             return;
         }
-        self.spot_gets_notice(now, step, &nodes, count, future);
+        self.spot_gets_notice(now, step, &nodes, count, calendar);
     }
 
-    fn spot_gets_notice(&mut self, now: SimTime, step: u32, nodes: &[NodeId], of: usize, future: &mut Future) {
-        let (count, notice) = (nodes.len(), show_duration(self.plan.parameters.node_group.spot_notice));
+    fn spot_gets_notice(&mut self, now: SimTime, step: u32, nodes: &[NodeId], of: usize, calendar: &mut Calendar) {
+        let (count, notice) = (nodes.len(), show_duration(self.model.parameters.node_group.spot_notice));
         let note = || format!("EC2 sends a {notice} interruption notice to {count} of {of} Spot Instances");
         let cause: Cause =
-            self.probes.timeline.record(now, Weight::Turn, None, EventKind::SpotNotice, u64::from(step), note);
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::SpotNotice, u64::from(step), note);
         for &node in nodes {
             let state = &mut self.cluster.nodes[node.index()];
             (state.story, state.is_taken_back) = (cause, true);
-            self.take_notice(now, node, future);
+            self.take_notice(now, node, calendar);
         }
     }
 
-    fn take_notice(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn take_notice(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.nodes[node.index()];
         let (group, life): (GroupId, u32) = (state.group, state.life());
-        let notice = self.plan.parameters.node_group.spot_notice;
-        if self.plan.cluster.node_groups[group.index()].managed {
+        let notice = self.model.parameters.node_group.spot_notice;
+        if self.model.cluster.node_groups[group.index()].managed {
             // EKS has the group launch another one at once.
             let cause = state.story;
             self.cluster.groups[group.index()].lost_one(cause);
-            self.retire(now, node, notice, true, future);
-            return self.node_group(now, group, future);
+            self.retire(now, node, notice, true, calendar);
+            return self.node_group(now, group, calendar);
         }
         // Instances that go together do so one after another.
-        let ends = now + notice + self.plan.parameters.controllers.pace * u64::from(node.0);
-        future.schedule(ends, Event::Instance(node, life, InstanceStep::Reclaimed));
+        let ends = now + notice + self.model.parameters.controllers.pace * u64::from(node.0);
+        calendar.schedule(ends, Event::Instance(node, life, InstanceStep::Reclaimed));
         if self.is_of_pool(group) && self.karpenter_handles_interruption(now) {
             let cause = self.cluster.nodes[node.index()].story;
-            self.karpenter_ends(now, node, (EventKind::KarpenterInterrupted, cause), future);
-            self.karpenter_hears(now, future);
+            self.karpenter_ends(now, node, (EventKind::KarpenterInterrupted, cause), calendar);
+            self.karpenter_hears(now, calendar);
         }
     }
 }

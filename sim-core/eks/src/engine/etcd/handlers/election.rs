@@ -12,7 +12,7 @@ use crate::engine::etcd::consensus::{Etcd, Leadership};
 use crate::engine::etcd::raft::{Effect, Ground, Turn};
 use crate::engine::etcd::volume::LogVolumes;
 use crate::engine::event::steps::{EtcdStep, LinkStep};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::network::zones::Zones;
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, MemberId};
@@ -60,7 +60,7 @@ macro_rules! surroundings {
             write: $write,
             bytes: sim_kernel::SimDuration::ZERO,
             overhead: sim_kernel::SimDuration::ZERO,
-            parameters: &$world.plan.parameters,
+            parameters: &$world.model.parameters,
             database: $world.etcd.database.used(),
         }
     };
@@ -124,15 +124,15 @@ fn first_lost(key: RunKey, (a, b): (MemberId, MemberId), cut: SimTime, interval:
 impl World {
     /// When two members close the connection between them that the present cut has silenced.
     pub(crate) fn stream_closes(&self, a: MemberId, b: MemberId) -> SimTime {
-        let etcd = &self.plan.parameters.etcd;
+        let etcd = &self.model.parameters.etcd;
         first_lost(self.key, (a, b), self.etcd.raft.cut_since(a, b), etcd.heartbeat_interval) + etcd.peer_timeout
     }
 
     /// Something that a member waited for happens.
-    pub(crate) fn etcd_step(&mut self, now: SimTime, step: EtcdStep, future: &mut Future) {
-        self.etcd_turn(now, None, future, |etcd, turn| etcd.step(turn, step));
+    pub(crate) fn etcd_step(&mut self, now: SimTime, step: EtcdStep, calendar: &mut Calendar) {
+        self.etcd_turn(now, None, calendar, |etcd, turn| etcd.step(turn, step));
         match step {
-            EtcdStep::Meet(a, b, _) if self.etcd.raft.is_linked(a, b) => self.writes_get_through(now, (a, b), future),
+            EtcdStep::Meet(a, b, _) if self.etcd.raft.is_linked(a, b) => self.writes_get_through(now, (a, b), calendar),
             EtcdStep::StreamClosed(a, b) if !self.etcd.raft.is_linked(a, b) && now >= self.stream_closes(a, b) => {
                 self.writes_lost_on_the_way(now, (a, b));
             }
@@ -145,7 +145,7 @@ impl World {
         &mut self,
         now: SimTime,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
         act: impl FnOnce(&mut Etcd, &mut Turn<'_, Surroundings<'_>>),
     ) {
         let mut effects = Vec::new();
@@ -156,20 +156,20 @@ impl World {
         let mut told = Vec::new();
         for effect in effects {
             match effect {
-                Effect::Message(at, place) => future.schedule(at, Event::Etcd(EtcdStep::Message(place))),
+                Effect::Message(at, place) => calendar.schedule(at, Event::Etcd(EtcdStep::Message(place))),
                 Effect::Patience(at, member, clock) => {
-                    future.schedule(at, Event::Etcd(EtcdStep::PatienceEnds(member, clock)));
+                    calendar.schedule(at, Event::Etcd(EtcdStep::PatienceEnds(member, clock)));
                 }
                 Effect::CheckQuorum(at, leader, check) => {
-                    future.schedule(at, Event::Etcd(EtcdStep::CheckQuorum(leader, check)));
+                    calendar.schedule(at, Event::Etcd(EtcdStep::CheckQuorum(leader, check)));
                 }
-                Effect::Beat(at, leader, term) => future.schedule(at, Event::Etcd(EtcdStep::Heartbeat(leader, term))),
+                Effect::Beat(at, leader, term) => calendar.schedule(at, Event::Etcd(EtcdStep::Heartbeat(leader, term))),
                 Effect::Hangs(until, leader) => {
                     cause = self.leader_hangs(now, leader, until);
-                    future.schedule(until, Event::Etcd(EtcdStep::Hangs(leader)));
+                    calendar.schedule(until, Event::Etcd(EtcdStep::Hangs(leader)));
                 }
-                Effect::Meet(at, a, b, turns) => future.schedule(at, Event::Etcd(EtcdStep::Meet(a, b, turns))),
-                Effect::Decides(at) => future.schedule(at, Event::Etcd(EtcdStep::Decided)),
+                Effect::Meet(at, a, b, turns) => calendar.schedule(at, Event::Etcd(EtcdStep::Meet(a, b, turns))),
+                Effect::Decides(at) => calendar.schedule(at, Event::Etcd(EtcdStep::Decided)),
                 Effect::Leads(member) | Effect::Follows(member) => told.push(member),
                 Effect::StepsDown(member, newer) => self.stepped_down(now, member, newer),
             }
@@ -178,18 +178,18 @@ impl World {
             return; // a heartbeat, or a message that came to nothing
         }
         self.leadership_changes(now, cause);
-        self.servers_may_hear(now, future);
+        self.servers_may_hear(now, calendar);
         for member in told {
-            self.leader_found(now, member, future);
+            self.leader_found(now, member, calendar);
         }
-        self.held_writes_ask(now, future);
+        self.held_writes_ask(now, calendar);
     }
 
     /// A leader's loop waits for its disk so long that the others notice.
     fn leader_hangs(&mut self, now: SimTime, leader: MemberId, until: SimTime) -> Cause {
         let (zone, trouble) = (self.zone_name(self.member_zone(leader)), self.etcd.volumes.trouble(leader));
         let blocked = show_elapsed(until.saturating_since(now));
-        self.probes.timeline.record(now, Weight::Step, trouble, EventKind::EtcdHangs, u64::from(leader.0), || {
+        self.metrics.timeline.record(now, Weight::Step, trouble, EventKind::EtcdHangs, u64::from(leader.0), || {
             format!("etcd leader in {zone} blocks on fsync for {blocked} and sends no heartbeats")
         })
     }
@@ -200,7 +200,7 @@ impl World {
         }
         let cause = self.etcd_trouble();
         let zone = self.zone_name(self.member_zone(member));
-        self.probes.timeline.record(
+        self.metrics.timeline.record(
             now,
             Weight::Turn,
             cause,
@@ -222,7 +222,7 @@ impl World {
         self.etcd.election_time = Some(self.etcd.election_time.map_or(took, |longest| longest.max(took)));
         let (zone, term) = (self.zone_name(self.member_zone(by)), self.etcd.raft.term(by));
         let took = show_elapsed(took);
-        self.probes.timeline.record(now, Weight::Turn, cause, EventKind::EtcdElected, u64::from(by.0), || {
+        self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::EtcdElected, u64::from(by.0), || {
             if again {
                 format!("etcd leader in {zone} regains its quorum after {took}, and writes resume")
             } else {
@@ -235,7 +235,7 @@ impl World {
     }
 
     /// A member dies silently.
-    pub(crate) fn member_dies(&mut self, now: SimTime, member: MemberId, cause: Cause, future: &mut Future) {
+    pub(crate) fn member_dies(&mut self, now: SimTime, member: MemberId, cause: Cause, calendar: &mut Calendar) {
         if !self.etcd.raft.is_up(member) {
             return;
         }
@@ -249,35 +249,37 @@ impl World {
         let weight = if led { Weight::Turn } else { Weight::Step };
         let kind = if led { EventKind::EtcdLeaderLost } else { EventKind::EtcdFollowerLost };
         let subject = u64::from(self.etcd.raft.life(member)) << 8 | u64::from(member.0);
-        let noted =
-            self.probes.timeline.record(now, weight, cause, kind, subject, || format!("etcd {what} in {zone} is down"));
+        let noted = self
+            .metrics
+            .timeline
+            .record(now, weight, cause, kind, subject, || format!("etcd {what} in {zone} is down"));
         let cause = noted.or(cause);
-        self.etcd_turn(now, cause, future, |etcd, turn| etcd.die(turn, member, cause));
-        self.member_will_be_found_dead(now, member, future);
+        self.etcd_turn(now, cause, calendar, |etcd, turn| etcd.die(turn, member, cause));
+        self.member_will_be_found_dead(now, member, calendar);
         for server in 0..self.api.servers.len() as u16 {
-            self.link_falls_silent(now, ApiServerId(server), member, future);
+            self.link_falls_silent(now, ApiServerId(server), member, calendar);
         }
     }
 
     /// A dead member takes part again, and the API servers reconnect to it.
-    pub(crate) fn member_starts(&mut self, now: SimTime, member: MemberId, future: &mut Future) {
+    pub(crate) fn member_starts(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let zone = self.zone_name(self.member_zone(member));
         let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
-        self.probes.timeline.record(now, Weight::Step, cause, EventKind::EtcdMemberBack, u64::from(member.0), || {
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::EtcdMemberBack, u64::from(member.0), || {
             format!("etcd member in {zone} is running again")
         });
-        self.etcd_turn(now, cause, future, |etcd, turn| etcd.start(turn, member));
-        self.etcd.machines.restart(member, &self.plan.parameters.etcd);
+        self.etcd_turn(now, cause, calendar, |etcd, turn| etcd.start(turn, member));
+        self.etcd.machines.restart(member, &self.model.parameters.etcd);
         if !self.etcd.raft.is_voter(member) {
-            return self.learner_starts(now, member, future);
+            return self.learner_starts(now, member, calendar);
         }
-        self.member_is_dialled(now, member, future);
+        self.member_is_dialled(now, member, calendar);
     }
 
     /// The API servers open connections to a member that takes requests again.
-    pub(crate) fn member_is_dialled(&mut self, now: SimTime, member: MemberId, future: &mut Future) {
+    pub(crate) fn member_is_dialled(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         for server in 0..self.api.servers.len() as u16 {
-            self.reconnect(now, ApiServerId(server), member, future);
+            self.reconnect(now, ApiServerId(server), member, calendar);
         }
     }
 
@@ -287,7 +289,7 @@ impl World {
     }
 
     /// Messages may pass between other members than before.
-    pub(crate) fn etcd_ways_change(&mut self, now: SimTime, cause: Cause, future: &mut Future) {
+    pub(crate) fn etcd_ways_change(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
         let cut_off =
             |member: &MemberId| self.faults.etcd_partitions().any(|fault| fault.members().any(|cut| cut == *member));
         let alone: Vec<MemberId> = self.etcd.raft.ids().filter(cut_off).collect();
@@ -297,8 +299,8 @@ impl World {
         let pairs = self.etcd.raft.ids().flat_map(|a| self.etcd.raft.ids().map(move |b| (a, b)));
         let cut: Vec<(MemberId, MemberId)> = pairs.filter(|(a, b)| apart(a, b)).collect();
         self.etcd.story = cause;
-        self.etcd_turn(now, cause, future, |etcd, turn| etcd.ways(turn, |a, b| !cut.contains(&(a, b))));
-        self.servers_may_hear(now, future);
+        self.etcd_turn(now, cause, calendar, |etcd, turn| etcd.ways(turn, |a, b| !cut.contains(&(a, b))));
+        self.servers_may_hear(now, calendar);
     }
 
     /// A connection to a dead member: with no call on it, the keepalive finds out.
@@ -307,27 +309,27 @@ impl World {
         now: SimTime,
         server: ApiServerId,
         member: MemberId,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
-        let etcd = &self.plan.parameters.etcd;
-        self.link_will_be_given_up(now + etcd.keepalive + etcd.member_give_up, server, member, future);
+        let etcd = &self.model.parameters.etcd;
+        self.link_will_be_given_up(now + etcd.keepalive + etcd.member_give_up, server, member, calendar);
     }
 
-    fn link_will_be_given_up(&mut self, at: SimTime, server: ApiServerId, member: MemberId, future: &mut Future) {
+    fn link_will_be_given_up(&mut self, at: SimTime, server: ApiServerId, member: MemberId, calendar: &mut Calendar) {
         let up = self.api.servers[server.index()].is_up() && self.has_link(server, member);
         let link = &mut self.api.servers[server.index()].links[member.index()];
         if up && link.state == LinkState::Ready {
             link.state = LinkState::Silent { given_up: at };
             link.generation += 1;
-            future.schedule(at, Event::EtcdLink(server, member, link.generation, LinkStep::GivenUp));
+            calendar.schedule(at, Event::EtcdLink(server, member, link.generation, LinkStep::GivenUp));
         }
     }
 
     /// A member stops in good order: its API servers hear of it at once.
-    pub(crate) fn member_closes_its_links(&mut self, now: SimTime, member: MemberId, future: &mut Future) {
+    pub(crate) fn member_closes_its_links(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         for server in 0..self.api.servers.len() as u16 {
             let way = self.zones.mean(self.member_zone(member), self.api.servers[usize::from(server)].zone);
-            self.link_will_be_given_up(now + way, ApiServerId(server), member, future);
+            self.link_will_be_given_up(now + way, ApiServerId(server), member, calendar);
         }
     }
 
@@ -337,16 +339,16 @@ impl World {
         now: SimTime,
         server: ApiServerId,
         member: MemberId,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) -> SimTime {
-        let soon = now + self.plan.parameters.etcd.member_give_up;
+        let soon = now + self.model.parameters.etcd.member_give_up;
         let link = &mut self.api.servers[server.index()].links[member.index()];
         match link.state {
             LinkState::Silent { given_up } if given_up <= soon => given_up,
             LinkState::Silent { .. } | LinkState::Ready => {
                 link.state = LinkState::Silent { given_up: soon };
                 link.generation += 1;
-                future.schedule(soon, Event::EtcdLink(server, member, link.generation, LinkStep::GivenUp));
+                calendar.schedule(soon, Event::EtcdLink(server, member, link.generation, LinkStep::GivenUp));
                 soon
             }
             LinkState::Broken => now,
@@ -361,7 +363,7 @@ impl World {
         member: MemberId,
         generation: u32,
         step: LinkStep,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let zone = self.zone_name(self.member_zone(member));
         let cause = self.etcd.raft.down_since(member).and_then(|(_, cause)| cause);
@@ -373,14 +375,21 @@ impl World {
         match step {
             LinkStep::GivenUp => {
                 link.state = LinkState::Broken;
-                self.probes.timeline.record(now, Weight::Step, cause, EventKind::EtcdLink, u64::from(member.0), || {
-                    format!(
-                        "API server closes its unresponsive connection to the etcd member in {zone}, \
+                self.metrics.timeline.record(
+                    now,
+                    Weight::Step,
+                    cause,
+                    EventKind::EtcdLink,
+                    u64::from(member.0),
+                    || {
+                        format!(
+                            "API server closes its unresponsive connection to the etcd member in {zone}, \
                         and requests in flight fail"
-                    )
-                });
+                        )
+                    },
+                );
                 if self.etcd_is_balanced() {
-                    self.dial_etcd(now, server, future);
+                    self.dial_etcd(now, server, calendar);
                 }
             }
             LinkStep::Reconnected => link.state = LinkState::Ready,
@@ -388,7 +397,7 @@ impl World {
     }
 
     /// An API server finds out, at its next try, that a member answers again.
-    pub(crate) fn reconnect(&mut self, now: SimTime, server: ApiServerId, member: MemberId, future: &mut Future) {
+    pub(crate) fn reconnect(&mut self, now: SimTime, server: ApiServerId, member: MemberId, calendar: &mut Calendar) {
         if self.etcd_is_balanced() {
             return; // it dials until it has a connection, to whichever member
         }
@@ -396,11 +405,11 @@ impl World {
         link.generation += 1;
         link.state = LinkState::Broken;
         let entity = u64::from(server.0) << 8 | u64::from(member.0);
-        let pause = self.plan.parameters.etcd.reconnect_time.duration(&mut self.key.draw(
+        let pause = self.model.parameters.etcd.reconnect_time.duration(&mut self.key.draw(
             RECONNECT,
             entity,
             u64::from(link.generation),
         ));
-        future.schedule(now + pause, Event::EtcdLink(server, member, link.generation, LinkStep::Reconnected));
+        calendar.schedule(now + pause, Event::EtcdLink(server, member, link.generation, LinkStep::Reconnected));
     }
 }

@@ -10,7 +10,7 @@
 
 use crate::api_op::Work;
 use crate::engine::api_server::requests::Entry;
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::world::World;
 use crate::quantity::Backend;
 use crate::record::{EventKind, Weight};
@@ -21,28 +21,28 @@ const JOURNAL: Purpose = Purpose::new("etcd/journal");
 impl World {
     /// Whether consensus lies in a journal.
     pub(crate) fn has_journal(&self) -> bool {
-        self.plan.parameters.etcd.backend == Backend::Journal
+        self.model.parameters.etcd.backend == Backend::Journal
     }
 
     /// A request reaches a living member that has no leader and needs none.
-    pub(crate) fn journal_request(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    pub(crate) fn journal_request(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let zones = self.etcd.raft.ids().map(|member| self.member_zone(member));
         if zones.filter(|zone| self.zones.has_power(*zone)).count() < 2 {
-            let trouble = self.probes.timeline.record(now, Weight::Turn, None, EventKind::EtcdNoJournal, (), || {
+            let trouble = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::EtcdNoJournal, (), || {
                 "etcd request times out: the journal is unavailable because two zones are down".to_owned()
             });
-            return self.member_times_out(now, slot, trouble, future);
+            return self.member_times_out(now, slot, trouble, calendar);
         }
         let request = self.requests.at(slot);
         let (member, write) = (request.member, request.aim.work() == Work::Write);
         let part = self.etcd.journal.part_of(request.entity);
         let mut draw = self.draw_for_try(slot, JOURNAL);
-        let latency = self.plan.parameters.etcd.journal_latency.duration(&mut draw);
+        let latency = self.model.parameters.etcd.journal_latency.duration(&mut draw);
         let pace = self.etcd_pace(slot);
         let (decided, answered) = if write {
             let ready = self.etcd.machines.prepare(member, now, pace);
             let durable = self.etcd.journal.append(part, ready, latency);
-            (durable, self.etcd.journal.apply(part, durable, self.plan.parameters.etcd.apply_cpu))
+            (durable, self.etcd.journal.apply(part, durable, self.model.parameters.etcd.apply_cpu))
         } else {
             let handled = self.etcd.machines.handle(member, now, pace);
             let known = self.etcd.machines.ask_for_end(member, handled, latency);
@@ -52,6 +52,6 @@ impl World {
         let request = self.requests.at_mut(slot);
         (request.leader, request.commit, request.breaks) = (member, decided, breaks);
         request.entry = if write { Entry::Proposed } else { Entry::Absent };
-        self.answer_reaches_server(slot, self.etcd.machines.answers(member, answered), future);
+        self.answer_reaches_server(slot, self.etcd.machines.answers(member, answered), calendar);
     }
 }

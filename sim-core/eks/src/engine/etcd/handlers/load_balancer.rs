@@ -8,7 +8,7 @@
 
 use crate::engine::api_server::server::LinkState;
 use crate::engine::event::steps::LinkStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::settings::ROUTE;
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, MemberId};
@@ -18,7 +18,7 @@ use sim_kernel::{Draw, SimTime};
 impl World {
     /// Whether API servers reach etcd through a balancer.
     pub(crate) fn etcd_is_balanced(&self) -> bool {
-        self.plan.parameters.etcd.access == Access::Balancer
+        self.model.parameters.etcd.access == Access::Balancer
     }
 
     /// The member that a call of an API server goes to; `None` while it has no connection.
@@ -37,8 +37,8 @@ impl World {
     }
 
     /// An API server without a connection dials through the balancer.
-    pub(crate) fn dial_etcd(&mut self, now: SimTime, server: ApiServerId, future: &mut Future) {
-        let etcd = &self.plan.parameters.etcd;
+    pub(crate) fn dial_etcd(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
+        let etcd = &self.model.parameters.etcd;
         let found_out = etcd.balancer_check_interval * etcd.balancer_threshold;
         let passes = |member: &MemberId| match self.etcd.raft.down_since(*member) {
             Some((since, _)) => now < since + found_out,
@@ -63,6 +63,6 @@ impl World {
         let link = &mut self.api.servers[server.index()].links[chosen.index()];
         link.generation += 1;
         link.state = LinkState::Broken;
-        future.schedule(ends, Event::EtcdLink(server, chosen, link.generation, step));
+        calendar.schedule(ends, Event::EtcdLink(server, chosen, link.generation, step));
     }
 }

@@ -8,12 +8,12 @@
 //!    -> the alarm is taken back
 //! ```
 
-use crate::api_op::{Aim, Call, Caller};
+use crate::api_op::{ApiOp, Call, Caller};
 use crate::cause::Cause;
 use crate::engine::etcd::storage::Database;
 use crate::engine::etcd::storage::defragmentation_time;
 use crate::engine::event::steps::{Part, StorageStep};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::fault::Effect;
 use crate::ids::MemberId;
@@ -30,8 +30,8 @@ const MEGABYTE: f64 = 1e6;
 
 impl World {
     /// The database as it stands when the run begins; its clocks begin.
-    pub(crate) fn etcd_storage_begins(&mut self, future: &mut Future) {
-        let etcd = &self.plan.parameters.etcd;
+    pub(crate) fn etcd_storage_begins(&mut self, calendar: &mut Calendar) {
+        let etcd = &self.model.parameters.etcd;
         let members = self.etcd.raft.ids().count() as u8;
         let quota_gb = if self.has_journal() { etcd.journal_quota_gb } else { etcd.quota_gb };
         self.etcd.database = Database::new(members, self.live_bytes(), (quota_gb * GIGABYTE) as u64);
@@ -39,36 +39,36 @@ impl World {
         // Somewhere in their rounds.
         let phase = |clock, interval: SimDuration| interval.scaled(self.key.draw(PHASE, clock, 0).uniform());
         let (compacts, polled) = (phase(0, etcd.compaction_interval), phase(1, etcd.database_poll));
-        future.schedule(SimTime::ZERO + compacts, Event::EtcdStorage(StorageStep::Compacts));
-        future.schedule(SimTime::ZERO + polled, Event::EtcdStorage(StorageStep::Polled));
+        calendar.schedule(SimTime::ZERO + compacts, Event::EtcdStorage(StorageStep::Compacts));
+        calendar.schedule(SimTime::ZERO + polled, Event::EtcdStorage(StorageStep::Polled));
     }
 
     /// Handles a step of the database.
     #[cold]
-    pub(crate) fn etcd_storage(&mut self, now: SimTime, step: StorageStep, future: &mut Future) {
+    pub(crate) fn etcd_storage(&mut self, now: SimTime, step: StorageStep, calendar: &mut Calendar) {
         match step {
             StorageStep::Polled => {
                 self.etcd.database_gauge.set(now, self.etcd.database.largest_file() as f64 / GIGABYTE);
-                future.schedule(now + self.plan.parameters.etcd.database_poll, Event::EtcdStorage(step));
+                calendar.schedule(now + self.model.parameters.etcd.database_poll, Event::EtcdStorage(step));
             }
-            StorageStep::Compacts => self.compaction_due(now, future),
-            StorageStep::Creates(runaway, number) => self.runaway_creates(now, runaway, number, future),
+            StorageStep::Compacts => self.compaction_due(now, calendar),
+            StorageStep::Creates(runaway, number) => self.runaway_creates(now, runaway, number, calendar),
             StorageStep::RepairBegins(alarm) => {
                 if self.etcd.database.alarm().is_some() && self.etcd.database.alarms() == alarm {
-                    self.repair_begins(now, future);
+                    self.repair_begins(now, calendar);
                 }
             }
-            StorageStep::Deleted => self.superfluous_deleted(now, future),
+            StorageStep::Deleted => self.superfluous_deleted(now, calendar),
             StorageStep::Defragmented(member) => {
                 self.etcd.database.defragment(MemberId(member));
-                self.defragment_next(now, future);
+                self.defragment_next(now, calendar);
             }
         }
     }
 
     /// A member's disk is as slow as the worst of its faults, or sound.
     pub(crate) fn disk_follows_faults(&mut self, member: MemberId) {
-        let etcd = &self.plan.parameters.etcd;
+        let etcd = &self.model.parameters.etcd;
         let (mut slow, mut stalled_until, mut latest) = (Vec::new(), SimTime::ZERO, None);
         for fault in self.faults.active().filter(|fault| fault.parts.contains(&Part::EtcdMember(member))) {
             match &fault.effect {
@@ -76,7 +76,7 @@ impl World {
                     let default = (*times <= 1).then_some(&etcd.slow_fsync);
                     slow.push((law.as_ref().or(default).cloned(), (*times).max(1)));
                 }
-                Effect::StallDisk => stalled_until = stalled_until.max(fault.until.unwrap_or(self.plan.end())),
+                Effect::StallDisk => stalled_until = stalled_until.max(fault.until.unwrap_or(self.model.end())),
                 _ => continue,
             }
             latest = fault.cause;
@@ -89,7 +89,7 @@ impl World {
 
     /// Bytes of the revision that a request writes; a deletion leaves only a mark.
     fn revision_bytes(&self, slot: u32) -> u64 {
-        self.plan.parameters.object_bytes.revision + self.body_bytes(slot)
+        self.model.parameters.object_bytes.revision + self.body_bytes(slot)
     }
 
     /// Bytes of the object that a request writes.
@@ -98,24 +98,24 @@ impl World {
     }
 
     /// Bytes of the object that a caller's request with this aim writes.
-    pub(crate) fn bytes_written(&self, caller: Caller, aim: Aim) -> u64 {
+    pub(crate) fn bytes_written(&self, caller: Caller, op: ApiOp) -> u64 {
         match self.runaway_of(caller) {
             Some(runaway) => self.etcd.runaways[runaway].bytes,
-            None if aim.deletes() => 0,
-            None => aim.object_bytes(&self.plan.parameters),
+            None if op.deletes() => 0,
+            None => op.object_bytes(&self.model.parameters),
         }
     }
 
     /// Whether a member refuses a request's put for its size: `etcdserver: request is too large`, which the API server
     /// answers with 500.
     pub(crate) fn is_too_large(&mut self, now: SimTime, slot: u32) -> bool {
-        let (bytes, most) = (self.body_bytes(slot), self.plan.parameters.etcd.request_limit);
+        let (bytes, most) = (self.body_bytes(slot), self.model.parameters.etcd.request_limit);
         if bytes <= most {
             return false;
         }
         let runaway = self.runaway_of(self.requests.at(slot).caller);
         let cause = runaway.and(self.etcd.fill_cause);
-        self.probes.timeline.record(now, Weight::Step, cause, EventKind::EtcdTooLarge, (), || {
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::EtcdTooLarge, (), || {
             let megabytes = bytes as f64 / MEGABYTE;
             format!("etcd rejects a {megabytes:.1} MB write (request is too large), and the client gets a 5xx")
         });
@@ -133,41 +133,41 @@ impl World {
     }
 
     /// Whether a member refuses a request's put because there is no room; the first one raises the alarm.
-    pub(crate) fn lacks_room(&mut self, now: SimTime, slot: u32, future: &mut Future) -> bool {
+    pub(crate) fn lacks_room(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) -> bool {
         let request = self.requests.at(slot);
         let member = request.member;
         if request.aim.deletes() || self.etcd.database.has_room(member, self.revision_bytes(slot)) {
             return false;
         }
         if self.etcd.database.raise(now) {
-            self.alarm_raised(now, member, future);
+            self.alarm_raised(now, member, calendar);
         }
         let cause = self.etcd.database.alarm().and_then(|(_, cause)| cause);
-        self.probes.timeline.record(now, Weight::Step, cause, EventKind::EtcdNoSpace, (), || {
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::EtcdNoSpace, (), || {
             "etcd rejects a write (database space exceeded), and the client gets a 5xx".to_owned()
         });
         true
     }
 
-    fn alarm_raised(&mut self, now: SimTime, member: MemberId, future: &mut Future) {
+    fn alarm_raised(&mut self, now: SimTime, member: MemberId, calendar: &mut Calendar) {
         let size = self.etcd.database.file(member) as f64 / GIGABYTE;
         let alarm = self.etcd.database.alarms();
         let cause = self.etcd.fill_cause;
         let noted =
-            self.probes.timeline.record(now, Weight::Turn, cause, EventKind::EtcdAlarm, u64::from(alarm), || {
+            self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::EtcdAlarm, u64::from(alarm), || {
                 format!("etcd raises the NOSPACE alarm at {size:.2} GB and rejects all writes except deletes")
             });
         self.etcd.database.blame(noted);
         let delay =
-            self.plan.parameters.etcd.repair_delay.duration(&mut self.key.draw(REPAIR_DELAY, 0, u64::from(alarm)));
-        future.schedule(now + delay, Event::EtcdStorage(StorageStep::RepairBegins(alarm)));
+            self.model.parameters.etcd.repair_delay.duration(&mut self.key.draw(REPAIR_DELAY, 0, u64::from(alarm)));
+        calendar.schedule(now + delay, Event::EtcdStorage(StorageStep::RepairBegins(alarm)));
     }
 
     /// A write is in etcd: the database has a revision more.
     pub(crate) fn revision_written(&mut self, now: SimTime, slot: u32) {
         self.etcd.revisions.write(now, self.requests.at(slot).aim.resource());
         self.etcd.database.write(self.revision_bytes(slot));
-        self.etcd.created += u64::from(matches!(self.requests.at(slot).aim, Aim::Workload(Call::Create, _)));
+        self.etcd.created += u64::from(matches!(self.requests.at(slot).aim, ApiOp::Workload(Call::Create, _)));
         if let Some(runaway) = self.runaway_of(self.requests.at(slot).caller) {
             self.etcd.runaways[runaway].objects += 1;
         }
@@ -175,7 +175,7 @@ impl World {
 
     /// Bytes of all objects that exist, each with what etcd keeps besides.
     pub(crate) fn live_bytes(&self) -> u64 {
-        let bytes = &self.plan.parameters.object_bytes;
+        let bytes = &self.model.parameters.object_bytes;
         let nodes = self.cluster.node_objects();
         let kinds = [
             (nodes, bytes.node),
@@ -188,9 +188,9 @@ impl World {
     }
 
     /// An API server compacts. It first writes a key of its own, so that with the alarm on it does not get so far.
-    fn compaction_due(&mut self, now: SimTime, future: &mut Future) {
-        let etcd = &self.plan.parameters.etcd;
-        future.schedule(now + etcd.compaction_interval, Event::EtcdStorage(StorageStep::Compacts));
+    fn compaction_due(&mut self, now: SimTime, calendar: &mut Calendar) {
+        let etcd = &self.model.parameters.etcd;
+        calendar.schedule(now + etcd.compaction_interval, Event::EtcdStorage(StorageStep::Compacts));
         let served = self.api.servers.iter().any(|server| server.is_up());
         if served && self.etcd.raft.leader().is_some() && self.etcd.database.alarm().is_none() {
             self.etcd.database.compact(self.live_bytes());
@@ -198,11 +198,11 @@ impl World {
     }
 
     /// The client of a step begins to fill the database.
-    pub(crate) fn runaway_begins(&mut self, now: SimTime, step: u32, cause: Cause, future: &mut Future) {
+    pub(crate) fn runaway_begins(&mut self, now: SimTime, step: u32, cause: Cause, calendar: &mut Calendar) {
         let Some(number) = self.etcd.runaways.iter().position(|runaway| runaway.step == step) else { return };
         self.etcd.fill_cause = cause;
         self.etcd.runaways[number].active = true;
-        self.runaway_creates(now, number as u32, 0, future);
+        self.runaway_creates(now, number as u32, 0, calendar);
     }
 
     pub(crate) fn runaway_ends(&mut self, step: u32) {
@@ -210,37 +210,37 @@ impl World {
     }
 
     /// A runaway client creates its next object, and goes on whatever the answer.
-    fn runaway_creates(&mut self, now: SimTime, number: u32, object: u32, future: &mut Future) {
+    fn runaway_creates(&mut self, now: SimTime, number: u32, object: u32, calendar: &mut Calendar) {
         let runaway = self.etcd.runaways[number as usize];
         let fault = self.faults.active().find(|fault| fault.step == runaway.step && runaway.active);
         let Some(Effect::CreateObjects { per_second }) = fault.map(|fault| &fault.effect) else { return };
         let mut draw = self.key.draw(FILL, u64::from(number), u64::from(object));
         // Between none and twice the mean, so that no two clients keep step.
         let pause = SimDuration::from_secs_f64(2.0 * draw.uniform() / f64::from(*per_second));
-        future.schedule(now + pause, Event::EtcdStorage(StorageStep::Creates(number, object + 1)));
-        self.call(now, Caller::External(runaway.client), Aim::Apply(object), self.etcd.fill_cause, future);
+        calendar.schedule(now + pause, Event::EtcdStorage(StorageStep::Creates(number, object + 1)));
+        self.call(now, Caller::External(runaway.client), ApiOp::Apply(object), self.etcd.fill_cause, calendar);
     }
 
     /// Somebody at the provider begins: first the superfluous objects are deleted, without grace.
-    pub(crate) fn repair_begins(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn repair_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
         if self.etcd.repairing.is_some() {
             return;
         }
         let cause = self.etcd.database.alarm().and_then(|(_, cause)| cause);
         let objects: u64 = self.etcd.runaways.iter().map(|runaway| runaway.objects).sum();
         let number = u64::from(self.etcd.database.alarms());
-        let noted = self.probes.timeline.record(now, Weight::Turn, cause, EventKind::EtcdRepair, number, || {
+        let noted = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::EtcdRepair, number, || {
             format!("EKS starts to free space in etcd by force-deleting {}", counted(objects as usize, "object"))
         });
         self.etcd.repairing = Some((noted, Vec::new()));
-        let took = objects as f64 / self.plan.parameters.etcd.repair_delete_rate;
-        future.schedule(now + SimDuration::from_secs_f64(took), Event::EtcdStorage(StorageStep::Deleted));
+        let took = objects as f64 / self.model.parameters.etcd.repair_delete_rate;
+        calendar.schedule(now + SimDuration::from_secs_f64(took), Event::EtcdStorage(StorageStep::Deleted));
     }
 
     /// The superfluous objects are deleted: compaction follows, then defragmentation, one member after another.
-    fn superfluous_deleted(&mut self, now: SimTime, future: &mut Future) {
+    fn superfluous_deleted(&mut self, now: SimTime, calendar: &mut Calendar) {
         for runaway in &mut self.etcd.runaways {
-            self.etcd.database.write(runaway.objects * self.plan.parameters.object_bytes.revision);
+            self.etcd.database.write(runaway.objects * self.model.parameters.object_bytes.revision);
             runaway.objects = 0;
         }
         self.etcd.database.compact_all(self.live_bytes());
@@ -250,21 +250,21 @@ impl World {
         let used = self.etcd.database.used() as f64 / GIGABYTE;
         let Some((cause, queue)) = &mut self.etcd.repairing else { return };
         *queue = members;
-        self.probes.timeline.record(now, Weight::Step, *cause, EventKind::EtcdCompacted, (), || {
+        self.metrics.timeline.record(now, Weight::Step, *cause, EventKind::EtcdCompacted, (), || {
             format!("etcd is compacted: {used:.2} GB are in use, but the database files have not shrunk")
         });
-        self.defragment_next(now, future);
+        self.defragment_next(now, calendar);
     }
 
-    fn defragment_next(&mut self, now: SimTime, future: &mut Future) {
+    fn defragment_next(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((cause, queue)) = &mut self.etcd.repairing else { return };
         let cause = *cause;
         let Some(member) = queue.pop() else { return self.repair_ends(now) };
-        let length = defragmentation_time(&self.plan.parameters.etcd, self.etcd.database.used());
+        let length = defragmentation_time(&self.model.parameters.etcd, self.etcd.database.used());
         let (until, blocked) = (now + length, show_elapsed(length));
         self.etcd.machines.block(member, until);
         let name = self.zone_name(self.member_zone(member));
-        self.probes.timeline.record(
+        self.metrics.timeline.record(
             now,
             Weight::Step,
             cause,
@@ -272,7 +272,7 @@ impl World {
             u64::from(member.0),
             || format!("etcd member in {name} is defragmented and does not respond for {blocked}"),
         );
-        future.schedule(until, Event::EtcdStorage(StorageStep::Defragmented(member.0)));
+        calendar.schedule(until, Event::EtcdStorage(StorageStep::Defragmented(member.0)));
     }
 
     fn repair_ends(&mut self, now: SimTime) {
@@ -282,7 +282,7 @@ impl World {
         let Some((since, _)) = self.etcd.database.alarm() else { return };
         self.etcd.database.disarm(now);
         let lasted = show_elapsed(now.saturating_since(since));
-        self.probes.timeline.record(
+        self.metrics.timeline.record(
             now,
             Weight::Turn,
             cause,

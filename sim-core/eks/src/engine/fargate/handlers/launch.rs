@@ -10,16 +10,16 @@
 //! The Fargate scheduler is the provider's, and acts where the cloud controller manager does. The kube-scheduler never sees
 //! these pods, and DaemonSets have none on these nodes.
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::Watcher;
 use crate::engine::cluster::node::{Instance, Launch, Node, Ready};
 use crate::engine::cluster::pod::Object;
 use crate::engine::event::steps::{FargateStep, InstanceStep};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::fargate::launcher::Turn;
 use crate::engine::world::World;
-use crate::ids::{Component, DeploymentId, GroupId, NodeId, PodId};
+use crate::ids::{Component, GroupId, NodeId, PodId, WorkloadId};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimTime};
 
@@ -47,15 +47,15 @@ impl World {
 
     /// A profile is there from now on: it counts for pods that are created.
     pub(crate) fn fargate_profile_is_active(&mut self, name: &str) {
-        let profiles = self.plan.cluster.fargate_profiles.iter();
+        let profiles = self.model.cluster.fargate_profiles.iter();
         if let Some(profile) = profiles.map(|profile| profile.name.as_str()).position(|known| known == name) {
             self.cluster.fargate.gets_profile(profile);
         }
     }
 
     /// The Fargate scheduler begins: it lists all pods without a node that are its own.
-    pub(crate) fn fargate_begins(&mut self, now: SimTime, future: &mut Future) {
-        if self.plan.cluster.fargate_profiles.is_empty() {
+    pub(crate) fn fargate_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
+        if self.model.cluster.fargate_profiles.is_empty() {
             return;
         }
         self.cluster.fargate.forgets();
@@ -66,38 +66,38 @@ impl World {
             }
             match state.node {
                 None => self.fargate_takes(now, pod),
-                Some(node) => self.bind_to_micro_vm(now, node, future),
+                Some(node) => self.bind_to_micro_vm(now, node, calendar),
             }
         }
-        self.launch_micro_vms(now, future);
+        self.launch_micro_vms(now, calendar);
     }
 
     /// A pod for Fargate is created: its scheduler will hear of it.
-    pub(crate) fn fargate_hears(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    pub(crate) fn fargate_hears(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if let Some((_, generation)) = self.leader(CLOUD) {
             let heard = now + self.watch_delay(Watcher::Pod(pod));
-            future.schedule(heard, Event::Fargate(generation, FargateStep::Hears(pod)));
+            calendar.schedule(heard, Event::Fargate(generation, FargateStep::Hears(pod)));
         }
     }
 
     /// The Fargate scheduler has come a step further.
-    pub(crate) fn fargate(&mut self, now: SimTime, generation: u32, step: FargateStep, future: &mut Future) {
+    pub(crate) fn fargate(&mut self, now: SimTime, generation: u32, step: FargateStep, calendar: &mut Calendar) {
         if !self.acts(CLOUD, generation) {
             return;
         }
         match step {
             FargateStep::Hears(pod) => self.fargate_takes(now, pod),
-            FargateStep::NodeReady(node) => return self.bind_to_micro_vm(now, node, future),
+            FargateStep::NodeReady(node) => return self.bind_to_micro_vm(now, node, calendar),
             FargateStep::Turn if self.cluster.fargate.alarm == Some(now) => self.cluster.fargate.alarm = None,
             FargateStep::Turn => return,
             FargateStep::TriesAgain => self.cluster.fargate.tries_again(now),
         }
-        self.launch_micro_vms(now, future);
+        self.launch_micro_vms(now, calendar);
     }
 
     /// Why Fargate can take no pod of a workload.
-    fn fargate_refuses(&self, deployment: DeploymentId) -> &'static str {
-        let control = self.plan.deployments.get(deployment.index()).map(|planned| &planned.control);
+    fn fargate_refuses(&self, deployment: WorkloadId) -> &'static str {
+        let control = self.model.deployments.get(deployment.index()).map(|planned| &planned.control);
         match control {
             Some(control) if control.placing.gpus > 0 => "it requests a GPU",
             _ if self.claims_volumes(deployment) || self.cluster.volumes.is_shared_by(deployment) => {
@@ -117,22 +117,22 @@ impl World {
         let (deployment, cause) = (state.deployment, state.story);
         self.cluster.fargate.waiting += u64::from(is_new);
         if self.cluster.fargate.size_of(deployment).is_none() {
-            let name = self.plan.workload_name(deployment.index());
+            let name = self.model.workload_name(deployment.index());
             let why = self.fargate_refuses(deployment);
             let note = || format!("{name} pod is Pending and cannot run on Fargate: {why}");
-            self.probes.timeline.record(now, Weight::Step, cause, EventKind::FargateNoSize, deployment, note);
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::FargateNoSize, deployment, note);
         } else if self.cluster.fargate.asks(now, pod) {
-            let fargate = &self.plan.parameters.fargate;
+            let fargate = &self.model.parameters.fargate;
             let note = || {
                 let (burst, rate) = (fargate.launch_burst, fargate.launch_rate);
                 format!("Fargate throttles pod launches (burst {burst}, then {rate} per second)")
             };
-            self.probes.timeline.record(now, Weight::Step, cause, EventKind::FargateThrottled, (), note);
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::FargateThrottled, (), note);
         }
     }
 
     /// Those whose turn it is are launched.
-    fn launch_micro_vms(&mut self, now: SimTime, future: &mut Future) {
+    fn launch_micro_vms(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(CLOUD) else { return };
         loop {
             let pods = &self.cluster.pods;
@@ -141,11 +141,11 @@ impl World {
                 state.object() == Object::Pending && state.node.is_none()
             };
             match self.cluster.fargate.next(now, is_wanted) {
-                Turn::Launch(pod, _) => self.launch_micro_vm(now, pod, generation, future),
+                Turn::Launch(pod, _) => self.launch_micro_vm(now, pod, generation, calendar),
                 Turn::At(at) => {
                     if self.cluster.fargate.alarm != Some(at) {
                         self.cluster.fargate.alarm = Some(at);
-                        future.schedule(at, Event::Fargate(generation, FargateStep::Turn));
+                        calendar.schedule(at, Event::Fargate(generation, FargateStep::Turn));
                     }
                     return;
                 }
@@ -154,42 +154,42 @@ impl World {
         }
     }
 
-    fn launch_micro_vm(&mut self, now: SimTime, pod: PodId, generation: u32, future: &mut Future) {
+    fn launch_micro_vm(&mut self, now: SimTime, pod: PodId, generation: u32, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let (deployment, cause) = (state.deployment, state.story);
         let fargate = &self.cluster.fargate;
         let Some((profile, size)) = state.fargate_profile.zip(fargate.size_of(deployment)) else { return };
         let profile = usize::from(profile);
-        let group = GroupId((self.plan.cluster.node_groups.len() + profile) as u16);
+        let group = GroupId((self.model.cluster.node_groups.len() + profile) as u16);
         let has_quota = fargate.has_quota(size);
         let lacks = |zone| !self.zones.has_power(zone) || !self.has_address_for_node(group.index(), zone);
         let Some(zone) = fargate.zone_for(profile, lacks).filter(|_| has_quota) else {
             self.note_refused_launch(now, profile, has_quota, cause);
             if self.cluster.fargate.refuses(pod) {
-                let again = now + self.plan.parameters.fargate.launch_retry;
-                future.schedule(again, Event::Fargate(generation, FargateStep::TriesAgain));
+                let again = now + self.model.parameters.fargate.launch_retry;
+                calendar.schedule(again, Event::Fargate(generation, FargateStep::TriesAgain));
             }
             return;
         };
         let name = self.zone_name(zone);
         let note = || format!("Fargate launches a micro-VM for a pod in {name}");
-        let story = self.probes.timeline.record(now, Weight::Step, cause, EventKind::FargateLaunched, zone, note);
+        let story = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::FargateLaunched, zone, note);
         self.cluster.probe.instance_is_launched(false);
-        let launch = Launch { group, offering: self.plan.cluster.first_offering(group.index()), zone };
+        let launch = Launch { group, offering: self.model.cluster.first_offering(group.index()), zone };
         let node = self.cluster.add_micro_vm(Node::ordered(launch, story.or(cause), false), pod, deployment);
         self.cluster.nodes[node.index()].boots();
         self.node_takes_address(node);
         self.take_room(now, pod, node);
         self.cluster.pods[pod.index()].node = Some(node);
-        let parameters = &self.plan.parameters.fargate;
+        let parameters = &self.model.parameters.fargate;
         let mut draw = self.key.draw(BOOT, u64::from(node.0), 0);
         let boots = parameters.placement_time.duration(&mut draw) + parameters.boot_time.duration(&mut draw);
         let life = self.cluster.nodes[node.index()].life();
-        future.schedule(now + boots, Event::Instance(node, life, InstanceStep::KubeletStarts));
+        calendar.schedule(now + boots, Event::Instance(node, life, InstanceStep::KubeletStarts));
     }
 
     fn note_refused_launch(&mut self, now: SimTime, profile: usize, has_quota: bool, cause: Cause) {
-        let planned = &self.plan.cluster.fargate_profiles[profile];
+        let planned = &self.model.cluster.fargate_profiles[profile];
         let dark = planned.zones.iter().find_map(|zone| self.zones.dark_since(*zone)).and_then(|(_, cause)| cause);
         let (kind, why) = match has_quota {
             false => (
@@ -203,69 +203,69 @@ impl World {
         };
         let cause = if has_quota { dark.or(cause) } else { cause };
         let note = || format!("Fargate launch fails and will be retried: {why}");
-        self.probes.timeline.record(now, Weight::Step, cause, kind, profile as u64, note);
+        self.metrics.timeline.record(now, Weight::Step, cause, kind, profile as u64, note);
     }
 
     /// The API calls a micro-VM's Node Ready: the Fargate scheduler will hear of it.
-    pub(crate) fn micro_vm_is_ready(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn micro_vm_is_ready(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(CLOUD) else { return };
         if let Some(pod) = self.cluster.fargate.pod_of(node) {
             let heard = now + self.watch_delay(Watcher::Pod(pod));
-            future.schedule(heard, Event::Fargate(generation, FargateStep::NodeReady(node)));
+            calendar.schedule(heard, Event::Fargate(generation, FargateStep::NodeReady(node)));
         }
     }
 
     /// The Fargate scheduler binds a pod to its micro-VM, once that is a Node that is Ready.
-    fn bind_to_micro_vm(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn bind_to_micro_vm(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let Some(pod) = self.cluster.fargate.pod_of(node) else { return };
         let state = &self.cluster.pods[pod.index()];
         let waits = state.object() == Object::Pending && state.node == Some(node);
         if waits && self.cluster.nodes[node.index()].ready() == Some(Ready::True) {
-            self.order(now, Aim::BindToMicroVm(pod, node), state.story, future);
+            self.order(now, ApiOp::BindToMicroVm(pod, node), state.story, calendar);
         }
     }
 
     /// A pod is bound to a micro-VM. One that was launched for it since, in the place of this one, is of no use.
-    pub(crate) fn pod_is_bound_to_micro_vm(&mut self, now: SimTime, pod: PodId, node: NodeId, future: &mut Future) {
+    pub(crate) fn pod_is_bound_to_micro_vm(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let other = state.node.filter(|other| *other != node && state.object() == Object::Pending);
         if state.object() == Object::Pending {
             self.cluster.fargate.places(now.saturating_since(state.created));
         }
-        self.pod_is_bound(now, pod, node, future);
+        self.pod_is_bound(now, pod, node, calendar);
         if let Some(other) = other {
-            self.micro_vm_ends(now, other, future);
+            self.micro_vm_ends(now, other, calendar);
         }
     }
 
     /// A pod goes: the micro-VM that it has, if it has one, ends when Fargate hears of it.
-    pub(crate) fn micro_vm_may_lose(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    pub(crate) fn micro_vm_may_lose(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let Some(node) = self.cluster.pods[pod.index()].node.filter(|node| self.is_micro_vm(*node)) else { return };
         let heard = now + self.watch_delay(Watcher::Pod(pod));
         let life = self.cluster.nodes[node.index()].life();
-        future.schedule(heard, Event::Instance(node, life, InstanceStep::Drained));
+        calendar.schedule(heard, Event::Instance(node, life, InstanceStep::Drained));
     }
 
     /// A micro-VM ends, and its Node with it.
-    pub(crate) fn micro_vm_ends(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn micro_vm_ends(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.nodes[node.index()].instance() != Instance::Terminated {
-            self.terminate(now, node, future);
+            self.terminate(now, node, calendar);
         }
         if self.cluster.node_object_exists(node) {
             let cause = self.cluster.nodes[node.index()].story;
-            self.order(now, Aim::DeleteNode(node), cause, future);
+            self.order(now, ApiOp::DeleteNode(node), cause, calendar);
         }
     }
 
     /// A micro-VM is gone. A pod that had not been bound to it yet comes into the line again.
-    pub(crate) fn micro_vm_is_gone(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
-        self.patch_may_go_on(now, node, future);
+    pub(crate) fn micro_vm_is_gone(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        self.patch_may_go_on(now, node, calendar);
         let Some(pod) = self.cluster.fargate.ends(node) else { return };
         let state = &self.cluster.pods[pod.index()];
         if state.object() == Object::Pending && state.node == Some(node) {
             self.give_up_node(now, pod);
             self.fargate_takes(now, pod);
-            self.launch_micro_vms(now, future);
+            self.launch_micro_vms(now, calendar);
         }
     }
 
@@ -276,7 +276,7 @@ impl World {
             return;
         }
         let (took, cause) = (now.saturating_since(state.created), state.story);
-        let counts = state.created >= SimTime::ZERO + self.plan.warm_up;
+        let counts = state.created >= SimTime::ZERO + self.model.warm_up;
         let fargate = &mut self.cluster.fargate;
         fargate.waiting -= 1;
         if is_ready && counts {
@@ -284,12 +284,12 @@ impl World {
         }
         if fargate.waiting == 0 {
             let note = || "all pods that waited for Fargate are Ready or deleted".to_owned();
-            self.probes.timeline.record(now, Weight::Outcome, cause, EventKind::FargatePlaced, (), note);
+            self.metrics.timeline.record(now, Weight::Outcome, cause, EventKind::FargatePlaced, (), note);
         }
     }
 
     /// What a workload's pods get on Fargate goes on its bill from the start of their image's pull.
-    pub(crate) fn micro_vm_is_billed(&mut self, now: SimTime, workload: DeploymentId, node: NodeId) {
+    pub(crate) fn micro_vm_is_billed(&mut self, now: SimTime, workload: WorkloadId, node: NodeId) {
         let Some(size) = self.cluster.fargate.size_of(workload).filter(|_| self.is_micro_vm(node)) else { return };
         let state = &self.cluster.nodes[node.index()];
         self.bill.rents(now, node, state.offering, state.zone, false);

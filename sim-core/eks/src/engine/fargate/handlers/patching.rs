@@ -10,7 +10,7 @@
 
 use crate::engine::cluster::node::Instance;
 use crate::engine::event::steps::PatchStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{Controller, NodeId};
 use crate::quantity::{counted, show_duration};
@@ -23,7 +23,7 @@ const PAUSE: Purpose = Purpose::new("fargate/patch-pause");
 impl World {
     /// A patch of all micro-VMs begins.
     #[inline(never)]
-    pub(crate) fn patch_fargate(&mut self, now: SimTime, index: u32, future: &mut Future) {
+    pub(crate) fn patch_fargate(&mut self, now: SimTime, index: u32, calendar: &mut Calendar) {
         if self.cluster.patch.is_under_way() {
             return self.no_target(now, index, "Fargate OS patching is already in progress");
         }
@@ -34,9 +34,9 @@ impl World {
         let pods: usize = zones.values().map(Vec::len).sum();
         let note = || format!("Fargate OS patching begins: EKS evicts {}, one zone at a time", counted(pods, "pod"));
         let story =
-            self.probes.timeline.record(now, Weight::Turn, None, EventKind::FargatePatch, u64::from(index), note);
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::FargatePatch, u64::from(index), note);
         self.cluster.patch.begins(zones.into_values().collect(), story);
-        self.patch_next_zone(now, future);
+        self.patch_next_zone(now, calendar);
     }
 
     fn micro_vm_runs(&self, node: NodeId) -> bool {
@@ -45,69 +45,69 @@ impl World {
 
     /// Handles a step of a patch.
     #[inline(never)]
-    pub(crate) fn fargate_patch(&mut self, now: SimTime, step: PatchStep, future: &mut Future) {
+    pub(crate) fn fargate_patch(&mut self, now: SimTime, step: PatchStep, calendar: &mut Calendar) {
         match step {
-            PatchStep::NextZone => self.patch_next_zone(now, future),
-            PatchStep::GivesUp(turn) => self.patch_gives_up(now, turn, future),
-            PatchStep::Deletes(node) => self.patch_deletes(now, node, future),
+            PatchStep::NextZone => self.patch_next_zone(now, calendar),
+            PatchStep::GivesUp(turn) => self.patch_gives_up(now, turn, calendar),
+            PatchStep::Deletes(node) => self.patch_deletes(now, node, calendar),
         }
     }
 
-    fn patch_next_zone(&mut self, now: SimTime, future: &mut Future) {
+    fn patch_next_zone(&mut self, now: SimTime, calendar: &mut Calendar) {
         let story = self.cluster.patch.story;
         let Some((turn, nodes)) = self.cluster.patch.next_zone() else {
             let note = || "Fargate OS patching has covered all zones".to_owned();
-            self.probes.timeline.record(now, Weight::Turn, story, EventKind::FargatePatched, (), note);
+            self.metrics.timeline.record(now, Weight::Turn, story, EventKind::FargatePatched, (), note);
             return;
         };
         for &node in &nodes {
             self.cluster.nodes[node.index()].story = story;
             if let Some(pod) = self.cluster.fargate.pod_of(node) {
-                self.evict(now, pod, future);
+                self.evict(now, pod, calendar);
             }
         }
-        let limit = now + self.plan.parameters.fargate.patch_patience;
-        future.schedule(limit, Event::FargatePatch(PatchStep::GivesUp(turn)));
+        let limit = now + self.model.parameters.fargate.patch_patience;
+        calendar.schedule(limit, Event::FargatePatch(PatchStep::GivesUp(turn)));
     }
 
     /// A micro-VM has ended; with the last one of a zone, the next zone has its turn after a pause.
-    pub(crate) fn patch_may_go_on(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn patch_may_go_on(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.patch.is_gone(node) {
-            self.patch_pauses(now, node, future);
+            self.patch_pauses(now, node, calendar);
         }
     }
 
-    fn patch_pauses(&mut self, now: SimTime, last: NodeId, future: &mut Future) {
-        let law = &self.plan.parameters.fargate.patch_pause;
+    fn patch_pauses(&mut self, now: SimTime, last: NodeId, calendar: &mut Calendar) {
+        let law = &self.model.parameters.fargate.patch_pause;
         let pause = law.duration(&mut self.key.draw(PAUSE, u64::from(last.0), 0));
-        future.schedule(now + pause, Event::FargatePatch(PatchStep::NextZone));
+        calendar.schedule(now + pause, Event::FargatePatch(PatchStep::NextZone));
     }
 
     /// Pods that could not be evicted are told when they are deleted.
-    fn patch_gives_up(&mut self, now: SimTime, turn: u32, future: &mut Future) {
+    fn patch_gives_up(&mut self, now: SimTime, turn: u32, calendar: &mut Calendar) {
         let left = self.cluster.patch.gives_up(turn);
         let Some(&last) = left.last() else { return };
-        let (notice, story) = (self.plan.parameters.fargate.patch_notice, self.cluster.patch.story);
+        let (notice, story) = (self.model.parameters.fargate.patch_notice, self.cluster.patch.story);
         let count = counted(left.len(), "pod");
         let note =
             || format!("EKS cannot evict {count} on Fargate and schedules deletion in {}", show_duration(notice));
-        self.probes.timeline.record(now, Weight::Turn, story, EventKind::FargateToBeDeleted, u64::from(turn), note);
+        self.metrics.timeline.record(now, Weight::Turn, story, EventKind::FargateToBeDeleted, u64::from(turn), note);
         for node in left {
-            future.schedule(now + notice, Event::FargatePatch(PatchStep::Deletes(node)));
+            calendar.schedule(now + notice, Event::FargatePatch(PatchStep::Deletes(node)));
         }
-        self.patch_pauses(now, last, future);
+        self.patch_pauses(now, last, calendar);
     }
 
     /// The day of a pod that could not be evicted has come. Its budget is not asked any more.
-    fn patch_deletes(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn patch_deletes(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let Some(pod) = self.cluster.fargate.pod_of(node).filter(|_| self.micro_vm_runs(node)) else { return };
         let state = &self.cluster.pods[pod.index()];
         if state.is_active() && !state.is_being_deleted {
             let story = self.cluster.nodes[node.index()].story;
-            let name = self.plan.workload_name(state.deployment.index());
+            let name = self.model.workload_name(state.deployment.index());
             let note = || format!("Fargate OS patching deletes {name} pod regardless of its PodDisruptionBudget");
-            self.probes.timeline.record(now, Weight::Step, story, EventKind::FargateDeleted, state.deployment, note);
-            self.order_deletion(now, pod, Controller::Drain, story, future);
+            self.metrics.timeline.record(now, Weight::Step, story, EventKind::FargateDeleted, state.deployment, note);
+            self.order_deletion(now, pod, Controller::Drain, story, calendar);
         }
     }
 }

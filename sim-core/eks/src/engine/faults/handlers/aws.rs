@@ -57,7 +57,7 @@ impl World {
         let cause = self.faults.active().find(fails)?.cause;
         let (kind, purpose) = call.told();
         let text = || format!("AWS API call to {purpose} fails and will be retried");
-        Some(self.probes.timeline.record(now, Weight::Step, cause, kind, call as u64, text))
+        Some(self.metrics.timeline.record(now, Weight::Step, cause, kind, call as u64, text))
     }
 
     /// The quota that one more instance of an offering would exceed.
@@ -87,7 +87,7 @@ impl World {
     fn vcpus_in_use(&self, spot: bool) -> u64 {
         let all = (0..).map(NodeId).zip(&self.cluster.nodes);
         let instances = all.filter(|(id, node)| node.instance() != Instance::Terminated && !self.is_micro_vm(*id));
-        let offerings = instances.map(|(_, node)| self.plan.cluster.offering(node.offering));
+        let offerings = instances.map(|(_, node)| self.model.cluster.offering(node.offering));
         offerings.filter(|offering| offering.spot == spot).map(Offering::vcpu).sum()
     }
 }

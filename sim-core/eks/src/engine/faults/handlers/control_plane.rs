@@ -11,7 +11,7 @@ use crate::cause::Cause;
 use crate::engine::api_server::fleet::Role;
 use crate::engine::clients::connections::ConnectionState;
 use crate::engine::event::steps::{CandidateStep, Part};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::network::dns::Address;
 use crate::engine::world::World;
@@ -24,46 +24,46 @@ const START: Purpose = Purpose::new("power/start");
 const RESTART: Purpose = Purpose::new("power/restart");
 
 impl World {
-    pub(crate) fn zone_loses_power(&mut self, now: SimTime, zone: ZoneId, cause: Cause, future: &mut Future) {
+    pub(crate) fn zone_loses_power(&mut self, now: SimTime, zone: ZoneId, cause: Cause, calendar: &mut Calendar) {
         if !self.zones.lose_power(zone, now, cause) {
             return;
         }
         self.traffic_follows_surroundings(now);
-        self.zone_power_lost(now, zone, cause, future);
+        self.zone_power_lost(now, zone, cause, calendar);
         self.hosts_die(now, zone);
         if self.api.nlb.has_node(zone) {
-            self.address_dies(now, zone, future);
+            self.address_dies(now, zone, calendar);
         }
         for server in self.servers_in(zone) {
-            self.server_dies(now, server, cause, future);
+            self.server_dies(now, server, cause, calendar);
         }
         for member in self.members_in(zone) {
-            self.member_dies(now, member, cause, future);
+            self.member_dies(now, member, cause, calendar);
         }
-        self.silence_broken(now, cause, future);
-        self.interfaces_turn(now, cause, future);
-        self.nat_may_reroute(now, future);
+        self.silence_broken(now, cause, calendar);
+        self.interfaces_turn(now, cause, calendar);
+        self.nat_may_reroute(now, calendar);
     }
 
-    pub(crate) fn zone_regains_power(&mut self, now: SimTime, zone: ZoneId, cause: Cause, future: &mut Future) {
+    pub(crate) fn zone_regains_power(&mut self, now: SimTime, zone: ZoneId, cause: Cause, calendar: &mut Calendar) {
         self.zones.regain_power(zone);
-        self.zone_power_returned(now, zone, cause, future);
+        self.zone_power_returned(now, zone, cause, calendar);
         for server in self.servers_in(zone) {
             if self.api.fleet.at(server).role == Role::Serving {
-                self.start_later(now, Part::ApiServer(server), future);
+                self.start_later(now, Part::ApiServer(server), calendar);
             }
         }
         if self.api.nlb.has_node(zone) {
-            self.address_lives(now, zone, future);
+            self.address_lives(now, zone, calendar);
         }
         for member in self.members_in(zone) {
-            self.start_later(now, Part::EtcdMember(member), future);
+            self.start_later(now, Part::EtcdMember(member), calendar);
         }
         let up: Vec<bool> = self.api.servers.iter().map(|server| server.is_up()).collect();
-        self.reset_silent(now, |_, server| up[server.index()], future);
-        self.interfaces_turn(now, cause, future);
-        self.nat_may_reroute(now, future);
-        self.dials_hear(now, future);
+        self.reset_silent(now, |_, server| up[server.index()], calendar);
+        self.interfaces_turn(now, cause, calendar);
+        self.nat_may_reroute(now, calendar);
+        self.dials_hear(now, calendar);
     }
 
     /// Notes a turn of what happens to a zone, and keeps it as the zone's story.
@@ -77,7 +77,7 @@ impl World {
         text: impl FnOnce() -> String,
     ) -> Cause {
         let subject = Involved::from(zone).with_key(u64::from(index));
-        let noted = self.probes.timeline.record(now, Weight::Turn, cause, kind, subject, text);
+        let noted = self.metrics.timeline.record(now, Weight::Turn, cause, kind, subject, text);
         self.faults.stories[zone.index()] = noted;
         noted
     }
@@ -89,17 +89,17 @@ impl World {
         now: SimTime,
         server: ApiServerId,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         self.faults.terminated.insert(server);
         let had = self.api.servers[server.index()].crash(now, cause);
         self.drop_all_from_server(had);
-        self.reset_by_the_machine(now, server, cause, future);
-        self.server_dies(now, server, cause, future);
+        self.reset_by_the_machine(now, server, cause, calendar);
+        self.server_dies(now, server, cause, calendar);
     }
 
     /// The machine of an API server dies silently, with the components on it.
-    pub(crate) fn server_dies(&mut self, now: SimTime, server: ApiServerId, cause: Cause, future: &mut Future) {
+    pub(crate) fn server_dies(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
         if self.api.servers[server.index()].is_silent() {
             return;
         }
@@ -107,14 +107,14 @@ impl World {
         self.api.token_caches[server.index()].forgets_all();
         let had = self.api.servers[server.index()].die(now, cause);
         self.drop_all_from_server(had);
-        self.silence_broken(now, cause, future);
-        self.interfaces_turn(now, cause, future);
-        self.will_be_found_dead(now, server, future);
+        self.silence_broken(now, cause, calendar);
+        self.interfaces_turn(now, cause, calendar);
+        self.will_be_found_dead(now, server, calendar);
     }
 
     /// The process of an API server dies, while its machine and the components on it live on: the kernel resets its
     /// connections and refuses new ones until the process runs again.
-    pub(crate) fn server_crashes(&mut self, now: SimTime, server: ApiServerId, cause: Cause, future: &mut Future) {
+    pub(crate) fn server_crashes(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
         if !self.api.servers[server.index()].is_up() {
             return;
         }
@@ -126,17 +126,17 @@ impl World {
         self.api.token_caches[server.index()].forgets_all();
         let had = self.api.servers[server.index()].crash(now, cause);
         self.drop_all_from_server(had);
-        self.reset_by_the_machine(now, server, cause, future);
-        self.interfaces_turn(now, cause, future);
+        self.reset_by_the_machine(now, server, cause, calendar);
+        self.interfaces_turn(now, cause, calendar);
         let life = self.api.servers[server.index()].life();
         let draw = &mut self.key.draw(RESTART, u64::from(server.0), u64::from(life));
-        let time = self.plan.parameters.api_server.restart_time.duration(draw);
-        future.schedule(now + time, Event::Start(Part::ApiServer(server), life));
+        let time = self.model.parameters.api_server.restart_time.duration(draw);
+        calendar.schedule(now + time, Event::Start(Part::ApiServer(server), life));
     }
 
     /// Something starts once it has power and its time has passed.
-    pub(crate) fn start_later(&mut self, now: SimTime, part: Part, future: &mut Future) {
-        let parameters = &self.plan.parameters;
+    pub(crate) fn start_later(&mut self, now: SimTime, part: Part, calendar: &mut Calendar) {
+        let parameters = &self.model.parameters;
         let (law, entity, life) = match part {
             Part::ApiServer(server) => {
                 let life = self.api.servers[server.index()].life();
@@ -147,11 +147,11 @@ impl World {
             }
         };
         let time = law.duration(&mut self.key.draw(START, entity, u64::from(life)));
-        future.schedule(now + time, Event::Start(part, life));
+        calendar.schedule(now + time, Event::Start(part, life));
     }
 
     /// A part of the control plane starts, unless it has died again or has no power.
-    pub(crate) fn start(&mut self, now: SimTime, part: Part, life: u32, future: &mut Future) {
+    pub(crate) fn start(&mut self, now: SimTime, part: Part, life: u32, calendar: &mut Calendar) {
         if self.faults.hold_down(part) {
             return;
         }
@@ -161,21 +161,21 @@ impl World {
                 let gone = self.api.fleet.at(server).role == Role::Gone || process.life() != life || process.is_up();
                 match self.zones.has_power(process.zone) {
                     _ if gone => {}
-                    true => self.server_starts(now, server, future),
-                    false => self.will_be_found_dead(now, server, future),
+                    true => self.server_starts(now, server, calendar),
+                    false => self.will_be_found_dead(now, server, calendar),
                 }
             }
             Part::EtcdMember(member) => {
                 let has_power = self.zones.has_power(self.member_zone(member));
                 let is_replaced = self.etcd.replacements[member.index()].is_some();
                 if has_power && !is_replaced && self.etcd.raft.life(member) == life && !self.etcd.raft.is_up(member) {
-                    self.member_starts(now, member, future);
+                    self.member_starts(now, member, calendar);
                 }
             }
         }
     }
 
-    fn server_starts(&mut self, now: SimTime, server: ApiServerId, future: &mut Future) {
+    fn server_starts(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         let zone = self.api.servers[server.index()].zone;
         let cause = self.api.servers[server.index()].down_since().and_then(|(_, cause)| cause);
         let name = self.zone_name(zone);
@@ -189,18 +189,18 @@ impl World {
         self.api.servers[server.index()].start(answers);
         self.api.servers[server.index()].watch_cache.starts(now);
         if self.etcd_is_balanced() {
-            self.dial_etcd(now, server, future);
+            self.dial_etcd(now, server, calendar);
         }
-        self.reset_silent(now, |_, other| other == server, future);
-        self.dials_hear(now, future);
-        self.make_first_lists(now, server, future);
+        self.reset_silent(now, |_, other| other == server, calendar);
+        self.dials_hear(now, calendar);
+        self.make_first_lists(now, server, calendar);
         if !boots {
             return; // the components on the machine live on, and dial their loopbacks themselves
         }
         for component in Component::ALL {
             self.connect_loopback(self.api.loopbacks[component.index()][server.index()], server);
             let generation = self.api.leases[component.index()].generation(server);
-            future.schedule(now, Event::Candidate(component, server, generation, CandidateStep::Restarted));
+            calendar.schedule(now, Event::Candidate(component, server, generation, CandidateStep::Restarted));
         }
     }
 

@@ -6,7 +6,7 @@
 //! ```
 
 use crate::engine::clients::connections::Owner;
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::faults::state::ActiveFault;
 use crate::engine::network::pod_link::PodLink;
 use crate::engine::world::World;
@@ -27,8 +27,8 @@ impl World {
         let is_in_the_way = |fault: &&ActiveFault| fault.nodes.is_empty() && fault.effect != Effect::Partition;
         let link = self.faults_on(pod).filter(is_in_the_way).fold(PodLink::default(), impaired);
         let mut draw = self.key.draw(PROBE, self.cluster.pods[pod.index()].entity(), now.as_nanos());
-        let connect = link.round_trip(self.plan.parameters.connection.syn_retry, &mut draw)?;
-        Some(connect + link.round_trip(self.plan.parameters.network.rto_min, &mut draw)?)
+        let connect = link.round_trip(self.model.parameters.connection.syn_retry, &mut draw)?;
+        Some(connect + link.round_trip(self.model.parameters.network.rto_min, &mut draw)?)
     }
 
     /// Whether no packet leaves or reaches a node.
@@ -37,7 +37,7 @@ impl World {
     }
 
     /// The partition of some nodes has begun or ended: their connections fall silent, or carry on.
-    pub(super) fn nodes_part_or_rejoin(&mut self, now: SimTime, fault: &ActiveFault, future: &mut Future) {
+    pub(super) fn nodes_part_or_rejoin(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         for slot in 0..self.connections.slots() {
             let node = match self.connections.at(slot).owner {
                 Owner::Kubelet(node) => node,
@@ -46,11 +46,11 @@ impl World {
             };
             if fault.nodes.contains_key(&node) {
                 self.connections.at_mut(slot).origin = self.origin_of(node);
-                self.path_returns(now, slot, future);
+                self.path_returns(now, slot, calendar);
             }
         }
-        self.silence_broken(now, fault.cause, future);
-        self.dials_hear(now, future);
+        self.silence_broken(now, fault.cause, calendar);
+        self.dials_hear(now, calendar);
         fault.nodes.keys().for_each(|node| self.traffic_follows_node(now, *node));
     }
 

@@ -3,7 +3,7 @@
 use crate::api_op::Caller;
 use crate::cause::Cause;
 use crate::engine::cluster::node::{Arrival, Instance};
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::event::steps::InstanceStep;
 use crate::engine::faults::state::ActiveFault;
 use crate::engine::world::World;
@@ -16,11 +16,11 @@ use sim_kernel::{Purpose, SimTime};
 const EXPIRY: Purpose = Purpose::new("disturbance/expiry");
 
 impl World {
-    pub(super) fn strike_nodes(&mut self, now: SimTime, fault: &ActiveFault, future: &mut Future) {
+    pub(super) fn strike_nodes(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         let (nodes, cause): (Vec<NodeId>, _) = (fault.nodes.keys().copied().collect(), fault.cause);
         if let (Target::Nodes(_), Effect::Stop) = (&fault.target, &fault.effect) {
-            for zone in (0..self.plan.cluster.zones.len() as u8).map(ZoneId) {
-                self.instances_stop(now, zone, &nodes, cause, future);
+            for zone in (0..self.model.cluster.zones.len() as u8).map(ZoneId) {
+                self.instances_stop(now, zone, &nodes, cause, calendar);
             }
             return;
         }
@@ -32,49 +32,49 @@ impl World {
             }
             match &fault.effect {
                 Effect::Stop if self.kubelet_runs(node) => self.kubelet_dies(now, node),
-                Effect::Restart => self.instance_reboots(now, node, cause, future),
-                Effect::Terminate { .. } => self.instance_is_taken_away(now, node, cause, future),
-                Effect::Taint(taint) => self.kubectl_taints(now, node, taint, cause, future),
+                Effect::Restart => self.instance_reboots(now, node, cause, calendar),
+                Effect::Terminate { .. } => self.instance_is_taken_away(now, node, cause, calendar),
+                Effect::Taint(taint) => self.kubectl_taints(now, node, taint, cause, calendar),
                 _ => {}
             }
         }
     }
 
     /// A fault on nodes has ended, in the event `cause`.
-    pub(super) fn release_nodes(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, future: &mut Future) {
+    pub(super) fn release_nodes(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, calendar: &mut Calendar) {
         let nodes = fault.nodes.keys().copied();
         match (&fault.target, &fault.effect) {
-            (Target::Kubelets(_), _) => self.kubelets_resume(now, fault, cause, future),
-            (_, Effect::Stop) => self.instances_return(now, cause, nodes.collect(), future),
-            (_, Effect::Taint(taint)) => nodes.for_each(|node| self.taint_is_removed(now, node, taint, future)),
+            (Target::Kubelets(_), _) => self.kubelets_resume(now, fault, cause, calendar),
+            (_, Effect::Stop) => self.instances_return(now, cause, nodes.collect(), calendar),
+            (_, Effect::Taint(taint)) => nodes.for_each(|node| self.taint_is_removed(now, node, taint, calendar)),
             _ => {}
         }
     }
 
-    fn instance_is_taken_away(&mut self, now: SimTime, node: NodeId, cause: Cause, future: &mut Future) {
+    fn instance_is_taken_away(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let state = &mut self.cluster.nodes[node.index()];
         state.is_taken_back = true;
         let (group, is_leaving) = (state.group, state.is_cordoned());
         if !is_leaving && !self.is_of_pool(group) {
             self.cluster.groups[group.index()].lost_one(cause);
         }
-        if !self.shutdown_waits_for_pods(now, node, future) {
-            self.terminate(now, node, future);
+        if !self.shutdown_waits_for_pods(now, node, calendar) {
+            self.terminate(now, node, calendar);
         }
     }
 
-    fn instance_reboots(&mut self, now: SimTime, node: NodeId, cause: Cause, future: &mut Future) {
-        self.instance_stops(now, node, cause, future);
-        self.instance(now, node, self.cluster.nodes[node.index()].life(), InstanceStep::PowerReturns, future);
+    fn instance_reboots(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
+        self.instance_stops(now, node, cause, calendar);
+        self.instance(now, node, self.cluster.nodes[node.index()].life(), InstanceStep::PowerReturns, calendar);
     }
 
     /// Stopped kubelets start again, unless their instances have stopped since or another fault holds them down.
-    fn kubelets_resume(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, future: &mut Future) {
+    fn kubelets_resume(&mut self, now: SimTime, fault: &ActiveFault, cause: Cause, calendar: &mut Calendar) {
         for (&node, &life) in &fault.nodes {
             let state = &self.cluster.nodes[node.index()];
             if state.lives() && state.life() == life && !self.faults.hold_kubelet(node, life) {
-                self.kubelet_starts(now, node, cause, future);
-                self.workloads_start_on(now, node, future);
+                self.kubelet_starts(now, node, cause, calendar);
+                self.workloads_start_on(now, node, calendar);
             }
         }
     }
@@ -95,7 +95,7 @@ impl World {
         };
         if let Some((cause, kind, text)) = self.faults.active().find_map(strikes).filter(|_| !state.has_been_ready()) {
             self.cluster.nodes[node.index()].story =
-                self.probes.timeline.record(now, Weight::Step, cause, kind, (), || text.to_owned());
+                self.metrics.timeline.record(now, Weight::Step, cause, kind, (), || text.to_owned());
             self.faults.unborn.insert(node);
         }
         self.faults.unborn.contains(&node)

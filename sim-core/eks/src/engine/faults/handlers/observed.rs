@@ -1,6 +1,6 @@
 //! Pods that a dump shows in `CrashLoopBackOff`.
 
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::faults::state::ActiveFault;
 use crate::engine::world::World;
 use crate::fault::{Effect, Fault, Target};
@@ -15,8 +15,8 @@ const NO_STEP: u32 = u32::MAX;
 
 impl World {
     /// The pods that were observed crashing keep crashing. Their replacements are healthy.
-    pub(crate) fn observed_crash_loops_begin(&mut self, future: &mut Future) {
-        let model = self.plan.clone();
+    pub(crate) fn observed_crash_loops_begin(&mut self, calendar: &mut Calendar) {
+        let model = self.model.clone();
         let mut crashing = model.objects.pods.iter().filter(|pod| pod.is_crash_looping).peekable();
         if crashing.peek().is_none() {
             return;
@@ -37,14 +37,14 @@ impl World {
                 format!("{} pod is already in CrashLoopBackOff in the cluster snapshot", model.workload_name(workload))
             };
             let cause =
-                self.probes.timeline.record(now, Weight::Step, None, EventKind::PodCrashLoop, state.deployment, text);
+                self.metrics.timeline.record(now, Weight::Step, None, EventKind::PodCrashLoop, state.deployment, text);
             let choice = PodChoice { deployment: workload, zone: None, share: 1.0, count: Some(1) };
             let planned = Fault { target: Target::Pods(choice), effect: Effect::CrashLoop, duration: None };
             let mut fault = ActiveFault { cause, ..ActiveFault::new(NO_STEP, &planned, now, None) };
             fault.pods.insert(state.entity(), state.life());
             self.faults.activate(fault);
             self.cluster.pods[pod.index()].story = cause;
-            self.container_restarts(now, pod, future);
+            self.container_restarts(now, pod, calendar);
         }
     }
 }

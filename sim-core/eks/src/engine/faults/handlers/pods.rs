@@ -2,7 +2,7 @@
 
 use crate::engine::cluster::pod::Containers;
 use crate::engine::event::steps::PodStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::state::ActiveFault;
 use crate::engine::world::World;
 use crate::fault::Effect;
@@ -11,7 +11,7 @@ use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 
 impl World {
-    pub(super) fn strike_pods(&mut self, now: SimTime, fault: &ActiveFault, future: &mut Future) {
+    pub(super) fn strike_pods(&mut self, now: SimTime, fault: &ActiveFault, calendar: &mut Calendar) {
         for pod in self.pods_touched_by(fault) {
             let state = &mut self.cluster.pods[pod.index()];
             if state.containers() != Containers::Running {
@@ -21,9 +21,9 @@ impl World {
             match fault.effect {
                 Effect::Terminate { grace } => {
                     state.deletion_grace = grace;
-                    self.pod_is_deleted(now, pod, fault.cause, future);
+                    self.pod_is_deleted(now, pod, fault.cause, calendar);
                 }
-                Effect::Restart | Effect::CrashLoop => self.container_restarts(now, pod, future),
+                Effect::Restart | Effect::CrashLoop => self.container_restarts(now, pod, calendar),
                 Effect::Stress(uses) if uses.milli_cpu > 0 => {
                     self.cluster.loads[state.deployment.index()].story = fault.cause;
                 }
@@ -39,31 +39,31 @@ impl World {
 
     /// Whether a container that would now be ready hangs on its volume, or is out of its readiness probe's reach.
     /// If so, the probe is repeated.
-    pub(crate) fn start_is_held_up(&mut self, now: SimTime, pod: PodId, future: &mut Future) -> bool {
+    pub(crate) fn start_is_held_up(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
         if self.faults_on(pod).next().is_none() {
             return false;
         }
         let state = &self.cluster.pods[pod.index()];
-        let server = self.plan.traffic.servers.iter().find(|server| server.deployment == state.deployment.index());
+        let server = self.model.traffic.servers.iter().find(|server| server.deployment == state.deployment.index());
         let again = match server.and_then(|server| server.readiness_probe) {
-            _ if self.hangs(pod) => self.plan.parameters.volumes.stuck_retry,
+            _ if self.hangs(pod) => self.model.parameters.volumes.stuck_retry,
             Some(probe) if self.probe_delay(now, pod).is_none_or(|delay| delay > probe.timeout) => probe.period,
             _ => return false,
         };
-        future.schedule(now + again, Event::Pod(pod, state.life(), PodStep::Ready));
+        calendar.schedule(now + again, Event::Pod(pod, state.life(), PodStep::Ready));
         true
     }
 
     /// Whether a container that would now be ready crashes again. If so, its kubelet backs off and restarts it.
-    pub(crate) fn crashes_again(&mut self, now: SimTime, pod: PodId, future: &mut Future) -> bool {
+    pub(crate) fn crashes_again(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
         let state = &self.cluster.pods[pod.index()];
         let crashes = |fault: &&ActiveFault| fault.effect == Effect::CrashLoop;
         let Some(cause) = self.faults_on(pod).find(crashes).map(|fault| fault.cause) else {
             return false;
         };
-        let text = || format!("{} pod is in CrashLoopBackOff", self.plan.workload_name(state.deployment.index()));
-        self.probes.timeline.record(now, Weight::Step, cause, EventKind::PodCrashLoop, state.deployment, text);
-        self.container_restarts(now, pod, future);
+        let text = || format!("{} pod is in CrashLoopBackOff", self.model.workload_name(state.deployment.index()));
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodCrashLoop, state.deployment, text);
+        self.container_restarts(now, pod, calendar);
         true
     }
 }

@@ -5,51 +5,51 @@
 //! ```
 
 use crate::engine::api_server::server::ApiServer;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::fault::{Action, Step};
-use crate::ids::{ApiServerId, DeploymentId, GroupId};
+use crate::ids::{ApiServerId, GroupId, WorkloadId};
 use crate::plan::{Change, StorageChange};
 use crate::record::{EventKind, Weight};
 use sim_kernel::SimTime;
 use std::sync::Arc;
 
 impl World {
-    pub(crate) fn steps_begin(&mut self, future: &mut Future) {
-        self.cluster.probe.faults_change(&self.plan, &self.plan.objects);
+    pub(crate) fn steps_begin(&mut self, calendar: &mut Calendar) {
+        self.cluster.probe.faults_change(&self.model, &self.model.objects);
         for index in (0..).map_while(|position| self.faults.due_at_position(position)).collect::<Vec<_>>() {
             self.expect_step(self.faults.step(index).start, index);
         }
-        self.await_step(0, future);
+        self.await_step(0, calendar);
     }
 
     /// Each step schedules the next, so that those of one instant keep their order.
-    fn await_step(&mut self, position: u32, future: &mut Future) {
+    fn await_step(&mut self, position: u32, calendar: &mut Calendar) {
         if let Some(index) = self.faults.due_at_position(position) {
-            future.schedule(self.faults.step(index).start, Event::Step(position));
+            calendar.schedule(self.faults.step(index).start, Event::Step(position));
         }
     }
 
     /// At one instant, faults end before others begin.
     #[cold]
-    pub(crate) fn step_is_due(&mut self, now: SimTime, position: u32, future: &mut Future) {
+    pub(crate) fn step_is_due(&mut self, now: SimTime, position: u32, calendar: &mut Calendar) {
         let index = self.faults.due_at_position(position).expect("only steps that exist are scheduled");
-        self.await_step(position + 1, future);
-        self.end_faults(now, future);
-        self.try_step(now, index, future);
+        self.await_step(position + 1, calendar);
+        self.end_faults(now, calendar);
+        self.try_step(now, index, calendar);
     }
 
     /// Makes a change that the model does not have, as if it were planned for now.
-    pub(crate) fn make_change_now(&mut self, now: SimTime, change: &Change, future: &mut Future) {
-        let index = self.faults.add_step(Step::of_change(&self.plan, now, change));
+    pub(crate) fn make_change_now(&mut self, now: SimTime, change: &Change, calendar: &mut Calendar) {
+        let index = self.faults.add_step(Step::of_change(&self.model, now, change));
         self.steady_state.note_change(now);
-        self.stop_skipping_tries(now, future);
+        self.stop_skipping_tries(now, calendar);
         self.expect_step(now, index);
-        self.try_step(now, index, future);
+        self.try_step(now, index, calendar);
     }
 
     /// Carries a step out, unless it was called off or its time ran out while the API server rejected it.
-    pub(crate) fn try_step(&mut self, now: SimTime, index: u32, future: &mut Future) {
+    pub(crate) fn try_step(&mut self, now: SimTime, index: u32, calendar: &mut Calendar) {
         let step = self.faults.step(index).clone();
         let duration = if let Action::Fault(fault) = &step.action { fault.duration } else { None };
         let is_too_late = now > step.start && duration.is_some_and(|duration| now >= step.start + duration);
@@ -57,47 +57,49 @@ impl World {
             return;
         }
         if step.is_a_write && !self.api_takes_writes() {
-            return self.write_is_rejected(now, index, &step, future);
+            return self.write_is_rejected(now, index, &step, calendar);
         }
         self.bill_stands(now);
         self.faults.first = self.faults.first.or(step.is_fault.then_some(now));
-        let known = self.probes.timeline.count_of_facts();
+        let known = self.metrics.timeline.count_of_facts();
         match &step.action {
-            Action::Fault(fault) => self.begin_fault(now, index, fault, future),
-            Action::Change(change) => self.make_change(now, index, change, future),
+            Action::Fault(fault) => self.begin_fault(now, index, fault, calendar),
+            Action::Change(change) => self.make_change(now, index, change, calendar),
         }
-        self.faults.latest = self.probes.timeline.fact_at(known).or(self.faults.latest);
+        self.faults.latest = self.metrics.timeline.fact_at(known).or(self.faults.latest);
         self.traffic_follows_surroundings(now);
     }
 
-    fn write_is_rejected(&mut self, now: SimTime, index: u32, step: &Step, future: &mut Future) {
+    fn write_is_rejected(&mut self, now: SimTime, index: u32, step: &Step, calendar: &mut Calendar) {
         let text = || format!("{}: the API server rejects writes, and kubectl keeps retrying", step.description);
         let dead = self.api.servers.iter().find_map(ApiServer::down_since).and_then(|(_, cause)| cause);
         let cause = dead.or_else(|| self.etcd_trouble());
-        self.probes.timeline.record(now, Weight::Turn, cause, EventKind::ChangeRefused, u64::from(index), text);
-        future.schedule(now + self.plan.parameters.ci.retry_backoff, Event::StepAgain(index));
+        self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::ChangeRefused, u64::from(index), text);
+        calendar.schedule(now + self.model.parameters.ci.retry_backoff, Event::StepAgain(index));
     }
 
-    fn make_change(&mut self, now: SimTime, index: u32, change: &Change, future: &mut Future) {
-        let workload = |index: usize| DeploymentId(index as u32);
+    fn make_change(&mut self, now: SimTime, index: u32, change: &Change, calendar: &mut Calendar) {
+        let workload = |index: usize| WorkloadId(index as u32);
         let group = |index: usize| GroupId(index as u16);
         match *change {
-            Change::EndpointAccess { ref access } => self.access_changes(now, access, future),
+            Change::EndpointAccess { ref access } => self.access_changes(now, access, calendar),
             Change::SecurityRule { group, ref rule, allow } => {
-                self.rule_changes(now, index, (group, rule, allow), future)
+                self.rule_changes(now, index, (group, rule, allow), calendar)
             }
-            Change::DeleteCluster { client } => self.deletes_cluster(now, client, future),
-            Change::UpgradeControlPlane => self.upgrade_begins(now, future),
-            Change::ChangeTier { tier } => self.tier_change_begins(now, tier, future),
-            Change::RestartApiServers => self.restarts_begin(now, future),
-            Change::EtcdStorage { what: StorageChange::SpaceRepair, .. } => self.repair_begins(now, future),
+            Change::DeleteCluster { client } => self.deletes_cluster(now, client, calendar),
+            Change::UpgradeControlPlane => self.upgrade_begins(now, calendar),
+            Change::ChangeTier { tier } => self.tier_change_begins(now, tier, calendar),
+            Change::RestartApiServers => self.restarts_begin(now, calendar),
+            Change::EtcdStorage { what: StorageChange::SpaceRepair, .. } => self.repair_begins(now, calendar),
             Change::SetParameter { ref path, ref value } => self.parameter_changes(now, index, change, (path, value)),
 
             Change::ScaleDeployment { deployment, replicas } => {
-                self.scale_deployment(now, workload(deployment), replicas, future);
+                self.scale_deployment(now, workload(deployment), replicas, calendar);
             }
-            Change::UpdateDeployment { deployment } => self.update_deployment(now, index, workload(deployment), future),
-            Change::UpdateDaemonSet { daemon_set } => self.update_daemon_set(now, index, daemon_set, future),
+            Change::UpdateDeployment { deployment } => {
+                self.update_deployment(now, index, workload(deployment), calendar)
+            }
+            Change::UpdateDaemonSet { daemon_set } => self.update_daemon_set(now, index, daemon_set, calendar),
             Change::ChangeLoad { deployment, milli_cpu } => {
                 self.load_changes(now, index, workload(deployment), milli_cpu)
             }
@@ -105,26 +107,28 @@ impl World {
                 self.note_change(now, index, change);
                 self.priority_changes(now, workload(deployment), priority);
             }
-            Change::ForceDeletePods { deployment } => self.force_delete(now, index, workload(deployment), future),
-            Change::StartWorkload { workload } => self.workload_is_deployed(now, index, workload as u32, future),
-            Change::RestartWorkload { workload } => self.workload_restarts(now, workload as u32, future),
+            Change::ForceDeletePods { deployment } => self.force_delete(now, index, workload(deployment), calendar),
+            Change::StartWorkload { workload } => self.workload_is_deployed(now, index, workload as u32, calendar),
+            Change::RestartWorkload { workload } => self.workload_restarts(now, workload as u32, calendar),
 
             Change::ScaleNodeGroup { node_group, desired, min, max } => {
-                self.resize_node_group(now, index, group(node_group), (desired, min, max), future);
+                self.resize_node_group(now, index, group(node_group), (desired, min, max), calendar);
             }
             Change::UpdateNodeGroup { node_group, max_unavailable, force } => {
-                self.update_node_group(now, index, group(node_group), (max_unavailable, force), future);
+                self.update_node_group(now, index, group(node_group), (max_unavailable, force), calendar);
             }
-            Change::DrainNodes { node_group, nodes } => self.drain_nodes(now, index, group(node_group), nodes, future),
+            Change::DrainNodes { node_group, nodes } => {
+                self.drain_nodes(now, index, group(node_group), nodes, calendar)
+            }
             Change::NewAmi { node_pool } => self.ami_is_found(now, node_pool.map(group), None),
-            Change::PatchFargate => self.patch_fargate(now, index, future),
+            Change::PatchFargate => self.patch_fargate(now, index, calendar),
             _ => unreachable!("every other change is compiled into a fault"),
         }
     }
 
     /// This run goes on with a copy of the plan that has another value.
     fn parameter_changes(&mut self, now: SimTime, index: u32, change: &Change, (path, value): (&str, &str)) {
-        match Change::PARAMETERS.contains(&path) && Arc::make_mut(&mut self.plan).parameters.set(path, value).is_ok() {
+        match Change::PARAMETERS.contains(&path) && Arc::make_mut(&mut self.model).parameters.set(path, value).is_ok() {
             true => self.note_change(now, index, change),
             false => self.no_target(
                 now,
@@ -135,9 +139,9 @@ impl World {
     }
 
     fn note_change(&mut self, now: SimTime, index: u32, change: &Change) {
-        self.probes
+        self.metrics
             .timeline
-            .record(now, Weight::Turn, None, EventKind::ChangeMade, u64::from(index), || self.plan.describe(change));
+            .record(now, Weight::Turn, None, EventKind::ChangeMade, u64::from(index), || self.model.describe(change));
     }
 
     /// Whether the API takes writes: an API server lives, and etcd has its quorum.

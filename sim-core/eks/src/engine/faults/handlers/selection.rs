@@ -12,7 +12,7 @@ use crate::engine::faults::state::ActiveFault;
 use crate::engine::world::World;
 use crate::fault::Effect::*;
 use crate::fault::{Effect, Members, Target};
-use crate::ids::{ApiServerId, Component, DeploymentId, NodeId, PodId};
+use crate::ids::{ApiServerId, Component, NodeId, PodId, WorkloadId};
 use crate::plan::{NodeChoice, PodChoice, ZoneId};
 use sim_kernel::Purpose;
 
@@ -137,7 +137,7 @@ impl World {
         let runs = match (&fault.target, &fault.effect) {
             // These two act through the APIs of EC2 and Kubernetes, whether the instance runs or not.
             (_, Reclaim) => {
-                return (self.plan.cluster.offering(node.offering).spot && !node.is_cordoned()).then_some(State::Runs);
+                return (self.model.cluster.offering(node.offering).spot && !node.is_cordoned()).then_some(State::Runs);
             }
             (_, Taint(_)) => return node.ready().map(|_| State::Runs),
             // A kubelet starts with its instance, so stopping one that is down changes nothing.
@@ -201,16 +201,16 @@ impl World {
 
     /// Whether a fault acts on requests alone, and none come its way.
     pub(super) fn finds_no_requests(&self, fault: &ActiveFault) -> bool {
-        let (has_traffic, dns) = (self.plan.has_traffic(), self.network.coredns.deployment().map(DeploymentId::index));
-        let serves = |workload: usize| self.plan.traffic.servers.iter().any(|server| server.deployment == workload);
-        let is_webhook = |workload: usize| self.plan.webhooks.iter().any(|hook| hook.deployment == Some(workload));
+        let (has_traffic, dns) = (self.model.has_traffic(), self.network.coredns.deployment().map(WorkloadId::index));
+        let serves = |workload: usize| self.model.traffic.servers.iter().any(|server| server.deployment == workload);
+        let is_webhook = |workload: usize| self.model.webhooks.iter().any(|hook| hook.deployment == Some(workload));
         match (&fault.target, &fault.effect) {
             (Target::Pods(pods), Degrade { .. }) => !serves(pods.deployment),
             (Target::Workload(workload), Degrade { .. } | Limit(_)) => !serves(*workload),
             (Target::Pods(pods), Delay(_) | Loss(..1.0)) => {
                 !serves(pods.deployment) && !is_webhook(pods.deployment) && dns != Some(pods.deployment)
             }
-            (Target::Nodes(_), Delay(_) | Loss(_)) => !has_traffic && self.plan.webhooks.is_empty() && dns.is_none(),
+            (Target::Nodes(_), Delay(_) | Loss(_)) => !has_traffic && self.model.webhooks.is_empty() && dns.is_none(),
             (Target::ClusterDns, _) => !has_traffic && dns.is_none(),
             (Target::Nodes(_), StressNode { memory: 0.0, .. }) => !self.has_cpu_users(),
             (Target::Zone(_), Delay(_)) | (Target::LoadBalancerController | Target::HealthChecks, _) => !has_traffic,

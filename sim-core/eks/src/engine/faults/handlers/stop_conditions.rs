@@ -6,7 +6,7 @@
 //!
 //! Changes go on as planned, and what a fault has destroyed stays destroyed.
 
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::plan::{StopCondition, StopMetric};
 use crate::quantity::counted;
@@ -18,43 +18,43 @@ use std::sync::Arc;
 const PHASE: Purpose = Purpose::new("stop-condition/phase");
 
 impl World {
-    pub(crate) fn stop_conditions_begin(&mut self, future: &mut Future) {
-        for (index, condition) in (0..).zip(&self.plan.stop_conditions) {
+    pub(crate) fn stop_conditions_begin(&mut self, calendar: &mut Calendar) {
+        for (index, condition) in (0..).zip(&self.model.stop_conditions) {
             let phase = self.key.draw(PHASE, u64::from(index), 0).part_of(condition.period);
-            future.schedule(SimTime::ZERO + phase, Event::StopCondition(index));
+            calendar.schedule(SimTime::ZERO + phase, Event::StopCondition(index));
         }
     }
 
     /// Data points count from the first fault on.
     #[cold]
-    pub(crate) fn check_stop_condition(&mut self, now: SimTime, index: u32, future: &mut Future) {
-        let condition = self.plan.stop_conditions[index as usize];
+    pub(crate) fn check_stop_condition(&mut self, now: SimTime, index: u32, calendar: &mut Calendar) {
+        let condition = self.model.stop_conditions[index as usize];
         let value = match condition.metric {
             StopMetric::Requests => self.share_answered(now, index as usize),
             StopMetric::Replicas => self.cluster.probe.share_serving(),
         };
         match self.faults.alarms[index as usize].fires(self.faults.first.and(value), condition) {
-            true => self.faults_are_stopped(now, condition, future),
-            false => future.schedule(now + condition.period, Event::StopCondition(index)),
+            true => self.faults_are_stopped(now, condition, calendar),
+            false => calendar.schedule(now + condition.period, Event::StopCondition(index)),
         }
     }
 
     fn share_answered(&mut self, now: SimTime, alarm: usize) -> Option<f64> {
-        let flows = &self.serving.as_mut()?.stream.at(now).flows()[..self.plan.traffic.sources.len()];
+        let flows = &self.serving.as_mut()?.stream.at(now).flows()[..self.model.traffic.sources.len()];
         let windows = || flows.iter().flat_map(|flow| &flow.windows);
         let [answered, failed] = [Counts::answered, Counts::failed].map(|count| windows().map(count).sum());
         self.faults.alarms[alarm].share_answered(answered, failed)
     }
 
-    fn faults_are_stopped(&mut self, now: SimTime, condition: StopCondition, future: &mut Future) {
+    fn faults_are_stopped(&mut self, now: SimTime, condition: StopCondition, calendar: &mut Calendar) {
         self.faults.call_off(now);
         // Metrics take the times of faults from the model, so the run goes on with a copy in which all are over.
-        let stopped = Arc::make_mut(&mut self.plan).call_off_faults(now);
+        let stopped = Arc::make_mut(&mut self.model).call_off_faults(now);
         if stopped > 0 {
             let text = || format!("a stop condition ends {}: {}", counted(stopped, "fault"), condition.describe());
-            self.probes.timeline.record(now, Weight::Turn, self.faults.latest, EventKind::FaultStopped, (), text);
-            self.cluster.probe.faults_change(&self.plan, &self.plan.objects);
+            self.metrics.timeline.record(now, Weight::Turn, self.faults.latest, EventKind::FaultStopped, (), text);
+            self.cluster.probe.faults_change(&self.model, &self.model.objects);
         }
-        self.end_faults(now, future);
+        self.end_faults(now, calendar);
     }
 }

@@ -31,7 +31,7 @@ impl World {
 
     /// The MiB that stress takes of the allocatable memory of an EC2 node.
     pub(crate) fn memory_stress_on(&self, node: NodeId) -> u64 {
-        let all = self.plan.cluster.offering(self.cluster.nodes[node.index()].offering).allocatable.memory_mib;
+        let all = self.model.cluster.offering(self.cluster.nodes[node.index()].offering).allocatable.memory_mib;
         ((self.node_stress(node).1 * all as f64) as u64).min(all)
     }
 

@@ -35,7 +35,7 @@ impl World {
     /// Records that a step does nothing, and why.
     pub(crate) fn no_target(&mut self, now: SimTime, step: u32, text: &str) {
         let text = || text.to_owned();
-        self.probes.timeline.record(now, Weight::Turn, None, EventKind::FaultNoTarget, u64::from(step), text);
+        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::FaultNoTarget, u64::from(step), text);
     }
 
     /// The event also becomes the story of the zone or the VPC, which later failures there name as their cause.
@@ -50,7 +50,7 @@ impl World {
             (Target::NatGateways(_) | Target::Interfaces(_) | Target::VpcEndpoint(_), ..) => {
                 self.vpc_turns(now, cause, kind, u64::from(fault.step), text)
             }
-            _ => self.probes.timeline.record(now, Weight::Turn, cause, kind, u64::from(fault.step), || text),
+            _ => self.metrics.timeline.record(now, Weight::Turn, cause, kind, u64::from(fault.step), || text),
         }
     }
 
@@ -122,7 +122,7 @@ impl World {
         let what = if launches.only_spot { "Spot capacity" } else { "capacity" };
         let of = launches.instance_type.as_ref().map_or_else(String::new, |name| format!("{name} "));
         let place = launches.zone.map_or_else(|| "all zones".to_owned(), |zone| self.zone_name(zone));
-        let whose = launches.group.map_or("all node groups", |id| &self.plan.cluster.node_groups[id.index()].name);
+        let whose = launches.group.map_or("all node groups", |id| &self.model.cluster.node_groups[id.index()].name);
         format!("EC2 has insufficient {of}{what} in {place} for {whose}")
     }
 
@@ -153,7 +153,7 @@ impl World {
             }
             (Target::Sts, _) => (EventKind::StsWell, "STS is healthy again".to_owned()),
             (&Target::Webhook(webhook), Stop | Errors(_)) => {
-                (EventKind::WebhookWell, format!("webhook {} is healthy again", self.plan.webhooks[webhook].name))
+                (EventKind::WebhookWell, format!("webhook {} is healthy again", self.model.webhooks[webhook].name))
             }
             (Target::NatGateways(_), _) => (EventKind::VpcWell, "the NAT gateways are available again".to_owned()),
             (&Target::Interfaces(zone), _) => (

@@ -1,6 +1,6 @@
 //! What the pods of a workload have in common for the CPU.
 
-use crate::ids::DeploymentId;
+use crate::ids::WorkloadId;
 use crate::model::Model;
 use crate::objects::{Container, CpuUse, STARTUP_MILLI_CPU};
 use crate::plan::traffic::Probe;
@@ -67,7 +67,7 @@ impl Profile {
             sidecar_requests += container.milli_cpu.unwrap_or(0);
         }
         let usual = &model.parameters.server;
-        let readiness = model.pod_start(DeploymentId(workload as u32)).readiness;
+        let readiness = model.pod_start(WorkloadId(workload as u32)).readiness;
         let answers_after = readiness.map(|own| own.answers_after).filter(|time| *time > SimDuration::ZERO);
         // Without `startup_cpu`, `answers_after` is what was seen under the container's limit.
         let startup_rate = |takes: SimDuration| match uses.startup {

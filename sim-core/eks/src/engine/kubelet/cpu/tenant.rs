@@ -4,7 +4,7 @@ use super::profile::Profile;
 use super::sharing::fair_shares;
 use super::usage::PodUsage;
 use crate::engine::traffic::state::Prober;
-use crate::ids::{DeploymentId, PodId};
+use crate::ids::{PodId, WorkloadId};
 use crate::objects::CLEAR_BACKLOG;
 use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::PodCpu;
@@ -42,7 +42,7 @@ pub struct Sample {
 pub struct Tenant {
     pub pod: PodId,
     pub entity: u64,
-    pub workload: DeploymentId,
+    pub workload: WorkloadId,
     /// Whether it is ready, and so takes its part of the workload's `load`.
     pub takes_load: bool,
     pub load: f64,

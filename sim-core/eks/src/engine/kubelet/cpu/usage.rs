@@ -2,7 +2,7 @@
 
 use super::profile::Profile;
 use super::tenant::{Parts, Tenant};
-use crate::ids::{DeploymentId, NodeId};
+use crate::ids::{NodeId, WorkloadId};
 use sim_kernel::SimTime;
 use std::collections::BTreeMap;
 
@@ -75,7 +75,7 @@ pub struct NodeUsage {
     pub longest_saturation: f64,
     pub first_saturated: Option<SimTime>,
     /// The work of each workload, and as `None` of stress outside the pods: in all, and while the node was saturated.
-    pub users: BTreeMap<Option<DeploymentId>, [f64; 2]>,
+    pub users: BTreeMap<Option<WorkloadId>, [f64; 2]>,
 }
 
 impl NodeUsage {
@@ -104,7 +104,7 @@ impl NodeUsage {
         (WINDOW - 1e-6 - self.window.seconds).max(0.0)
     }
 
-    fn add_user(&mut self, interval: &Interval, user: Option<DeploymentId>, used: f64) {
+    fn add_user(&mut self, interval: &Interval, user: Option<WorkloadId>, used: f64) {
         if used > 0.0 {
             let [all, while_saturated] = self.users.entry(user).or_default();
             *all += used * interval.seconds;
@@ -148,7 +148,7 @@ impl NodeUsage {
 
 #[derive(Clone, Copy, Debug)]
 pub struct PodUsage {
-    pub workload: DeploymentId,
+    pub workload: WorkloadId,
     /// Which of the workload's pods it is.
     pub number: u32,
     pub node: NodeId,
@@ -166,7 +166,7 @@ pub struct PodUsage {
 }
 
 impl PodUsage {
-    pub fn new(workload: DeploymentId, number: u32, node: NodeId) -> PodUsage {
+    pub fn new(workload: WorkloadId, number: u32, node: NodeId) -> PodUsage {
         let [seconds, work, throttled, starved, limit_wait, node_wait, start_delay] = [0.0; 7];
         PodUsage {
             workload,

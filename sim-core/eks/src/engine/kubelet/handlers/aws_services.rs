@@ -7,7 +7,7 @@
 
 use crate::cause::Cause;
 use crate::engine::event::steps::PodStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Message;
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
@@ -33,12 +33,12 @@ impl World {
         pod: PodId,
         node: NodeId,
         service: AwsService,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         self.note_no_service(now, node, service);
         let life = self.cluster.pods[pod.index()].life();
         let pause = self.image_back_off(pod);
-        future.schedule(now + pause, Event::Pod(pod, life, PodStep::Seen));
+        calendar.schedule(now + pause, Event::Pod(pod, life, PodStep::Seen));
     }
 
     /// A pod of a node waits for a service of AWS.
@@ -48,10 +48,17 @@ impl World {
         let (nodes, name) = (self.vpc.site(site).name.clone(), service.name());
         let nat_gateway = self.failed_nat_to_service(site, service);
         let subject = u64::from(site.0) << 8 | service as u64;
-        self.probes.timeline.record(now, Weight::Step, self.network.vpc_story, EventKind::PodNoService, subject, || {
-            let reason = format!("AWS {name} is unreachable: {why}");
-            let text = format!("pod is stuck in ContainerCreating on {nodes}: {reason}");
-            Message::from(text).with_reason(reason).with_nat_gateway(nat_gateway)
-        })
+        self.metrics.timeline.record(
+            now,
+            Weight::Step,
+            self.network.vpc_story,
+            EventKind::PodNoService,
+            subject,
+            || {
+                let reason = format!("AWS {name} is unreachable: {why}");
+                let text = format!("pod is stuck in ContainerCreating on {nodes}: {reason}");
+                Message::from(text).with_reason(reason).with_nat_gateway(nat_gateway)
+            },
+        )
     }
 }

@@ -11,7 +11,7 @@
 mod probes;
 mod tenants;
 
-use crate::engine::event::{CpuStep, Event, Future};
+use crate::engine::event::{Calendar, CpuStep, Event};
 use crate::engine::kubelet::cpu::Cpu;
 use crate::engine::kubelet::cpu::node::{NodeCpu, Syncs};
 use crate::engine::kubelet::cpu::profile::Profile;
@@ -30,8 +30,8 @@ const SCRAPE_PHASE: Purpose = Purpose::new("autoscaler/scrape");
 
 impl World {
     /// Follows the start of the traffic.
-    pub(crate) fn cpu_begins(&mut self, future: &mut Future) {
-        let plan = &self.plan;
+    pub(crate) fn cpu_begins(&mut self, calendar: &mut Calendar) {
+        let plan = &self.model;
         if !plan.uses_cpu() {
             return;
         }
@@ -51,9 +51,9 @@ impl World {
         // With traffic, its own sync calls `cpu_syncs`.
         if !plan.has_traffic() {
             let first = self.key.draw(SYNC_PHASE, 0, 0).part_of(parameters.server.sync_period);
-            future.schedule(now + first, Event::Cpu(CpuStep::Sync));
+            calendar.schedule(now + first, Event::Cpu(CpuStep::Sync));
         }
-        future.schedule(now + self.scrape_phase(), Event::Cpu(CpuStep::Scrape));
+        calendar.schedule(now + self.scrape_phase(), Event::Cpu(CpuStep::Scrape));
         (0..self.cluster.node_count()).for_each(|node| self.update_tenants(now, NodeId(node)));
         self.take_cpu_samples(now);
     }
@@ -66,25 +66,25 @@ impl World {
 
     /// How long after the start of each of its periods metrics-server scrapes.
     pub(crate) fn scrape_phase(&self) -> SimDuration {
-        self.plan.parameters.hpa.metrics_period.scaled(self.key.draw(SCRAPE_PHASE, 0, 0).uniform())
+        self.model.parameters.hpa.metrics_period.scaled(self.key.draw(SCRAPE_PHASE, 0, 0).uniform())
     }
 
     #[cold]
-    pub(crate) fn cpu_is_due(&mut self, now: SimTime, step: CpuStep, future: &mut Future) {
+    pub(crate) fn cpu_is_due(&mut self, now: SimTime, step: CpuStep, calendar: &mut Calendar) {
         let period = match step {
             CpuStep::Sync => {
-                self.cpu_syncs(now, future);
-                self.plan.parameters.server.sync_period
+                self.cpu_syncs(now, calendar);
+                self.model.parameters.server.sync_period
             }
             CpuStep::Scrape => {
                 self.take_cpu_samples(now);
-                self.plan.parameters.hpa.metrics_period
+                self.model.parameters.hpa.metrics_period
             }
         };
-        future.schedule(now + period, Event::Cpu(step));
+        calendar.schedule(now + period, Event::Cpu(step));
     }
 
-    pub(crate) fn cpu_syncs(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn cpu_syncs(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
         let reader = self.serving.as_deref_mut().map(|serving| serving.stream.at(now));
         let (mut newly_saturated, mut all_rest) = (Vec::new(), cpu.are_loads_spread);
@@ -107,11 +107,11 @@ impl World {
                     requests.read(reading, (now - since).as_secs_f64());
                 }
             }
-            node.account(now, &cpu.profiles, since >= SimTime::ZERO + self.plan.warm_up);
+            node.account(now, &cpu.profiles, since >= SimTime::ZERO + self.model.warm_up);
             if was_saturated_for < WINDOW && node.usage.saturated_for >= WINDOW {
                 newly_saturated.push((*id, node.capacity < node.machine.cores));
             }
-            node.is_resting = !self.plan.objects.exact && node.is_steady();
+            node.is_resting = !self.model.objects.exact && node.is_steady();
             all_rest = false;
         }
         cpu.syncs.latest = now;
@@ -123,7 +123,7 @@ impl World {
             self.note_saturation(now, node, is_out_of_credits);
         }
         self.spread_loads(now);
-        self.kubelets_probe_loaded_pods(now, future);
+        self.kubelets_probe_loaded_pods(now, calendar);
     }
 
     fn note_saturation(&mut self, now: SimTime, node: NodeId, is_out_of_credits: bool) {
@@ -133,7 +133,7 @@ impl World {
         };
         let zone = self.cluster.zone_of(node);
         let text = format!("node in {} {text}", self.zone_name(zone));
-        self.probes.timeline.record(now, Weight::Step, self.faults.latest, kind, zone, || text);
+        self.metrics.timeline.record(now, Weight::Step, self.faults.latest, kind, zone, || text);
     }
 
     /// Divides each workload's `load` among its ready pods, and plans the nodes on which anything has changed.
@@ -160,7 +160,7 @@ impl World {
     fn take_cpu_samples(&mut self, now: SimTime) {
         self.spread_loads(now);
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
-        if std::mem::replace(&mut cpu.are_samples_current, true) && !self.plan.objects.exact {
+        if std::mem::replace(&mut cpu.are_samples_current, true) && !self.model.objects.exact {
             return cpu.samples.repeat(now);
         }
         let tenants = cpu.nodes.values_mut().flat_map(|node| &mut node.tenants);

@@ -10,7 +10,7 @@
 
 use crate::engine::cluster::pod::{Containers, Object, Pod};
 use crate::engine::event::steps::{InstanceStep, PodStep};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{NodeId, PodId};
 use crate::plan::{AmiFamily, SYSTEM_CLUSTER_CRITICAL};
@@ -22,7 +22,7 @@ const WAITS_SINCE: u32 = 34;
 
 impl World {
     /// An instance is told to end. Whether its kubelet makes that wait for its pods.
-    pub(crate) fn shutdown_waits_for_pods(&mut self, now: SimTime, node: NodeId, future: &mut Future) -> bool {
+    pub(crate) fn shutdown_waits_for_pods(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) -> bool {
         let pods = self.pods_to_stop(node);
         if pods.is_empty() || !self.shuts_down_gracefully(node) {
             return false;
@@ -30,19 +30,19 @@ impl World {
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster.nodes[node.index()].story);
         let name = self.zone_name(zone);
         let note = || format!("node in {name} begins a graceful shutdown");
-        let story = self.probes.timeline.record(now, Weight::Step, cause, EventKind::NodeShutsDown, zone, note);
+        let story = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::NodeShutsDown, zone, note);
         self.cluster.nodes[node.index()].shuts_down(story.or(cause));
-        self.kubelet_reports_ready(now, node, story.or(cause), future);
-        let parameters = &self.plan.parameters.node_group;
+        self.kubelet_reports_ready(now, node, story.or(cause), calendar);
+        let parameters = &self.model.parameters.node_group;
         let (all, last, end) = (parameters.shutdown_grace, parameters.shutdown_grace_critical, parameters.shutdown_end);
         let is_critical =
             |pod: &PodId| self.admitted_priority(&self.cluster.pods[pod.index()]) >= SYSTEM_CLUSTER_CRITICAL;
         let (critical, others): (Vec<PodId>, Vec<PodId>) = pods.into_iter().partition(is_critical);
         let first = SimDuration::from_nanos(all.as_nanos().saturating_sub(last.as_nanos()));
-        let stopped = self.pods_stop(now, SimDuration::ZERO, (node, &others), first, future);
-        let stopped = self.pods_stop(now, stopped, (node, &critical), last, future);
+        let stopped = self.pods_stop(now, SimDuration::ZERO, (node, &others), first, calendar);
+        let stopped = self.pods_stop(now, stopped, (node, &critical), last, calendar);
         let life = self.cluster.nodes[node.index()].life();
-        future.schedule(now + stopped + end, Event::Instance(node, life, InstanceStep::Drained));
+        calendar.schedule(now + stopped + end, Event::Instance(node, life, InstanceStep::Drained));
         true
     }
 
@@ -58,10 +58,10 @@ impl World {
 
     fn shuts_down_gracefully(&self, node: NodeId) -> bool {
         let state = &self.cluster.nodes[node.index()];
-        let Some(group) = self.plan.cluster.node_groups.get(state.group.index()) else { return false };
+        let Some(group) = self.model.cluster.node_groups.get(state.group.index()) else { return false };
         let kubelet = self.cluster.groups[state.group.index()].kubelet;
         let since = if group.ami == AmiFamily::AmazonLinux2023 { WAITS_SINCE } else { u32::MAX };
-        let waits = self.plan.parameters.node_group.graceful_shutdown.holds(kubelet, since);
+        let waits = self.model.parameters.node_group.graceful_shutdown.holds(kubelet, since);
         waits && state.lives() && self.kubelet_runs(node) && !state.is_shutting_down()
     }
 
@@ -73,19 +73,19 @@ impl World {
         pause: SimDuration,
         (node, pods): (NodeId, &[PodId]),
         grace: SimDuration,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) -> SimDuration {
         let (mut told, mut last) = (pause, pause);
         for &pod in pods {
-            told += self.plan.parameters.kubelet.pod_pace;
+            told += self.model.parameters.kubelet.pod_pace;
             self.stateful_pod_is_missed(now, pod, self.cluster.nodes[node.index()].story);
             let state = &mut self.cluster.pods[pod.index()];
             state.has_failed = true;
-            let stop = self.plan.pod_start(state.deployment).stop;
-            let stopped = told + stop.takes(self.plan.parameters.pod.termination_grace).min(grace);
+            let stop = self.model.pod_start(state.deployment).stop;
+            let stopped = told + stop.takes(self.model.parameters.pod.termination_grace).min(grace);
             self.change_pod(now, pod, Pod::stops);
-            self.pre_stop_begins(now + told, pod, future);
-            future.schedule(now + stopped, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Stopped));
+            self.pre_stop_begins(now + told, pod, calendar);
+            calendar.schedule(now + stopped, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Stopped));
             last = last.max(stopped);
         }
         last

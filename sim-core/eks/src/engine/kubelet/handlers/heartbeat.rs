@@ -5,12 +5,12 @@
 //!                     -> reports its status every 5 min, and when the API has another opinion of it
 //! ```
 
-use crate::api_op::{Aim, Caller, Outcome};
+use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
 use crate::engine::clients::connections::{ConnectionState, Owner};
 use crate::engine::etcd::raft::View;
 use crate::engine::event::steps::{KubeletClock, WatchStep};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::kubelet::client::{Kubelet, Retry};
 use crate::engine::world::World;
 use crate::ids::{ApiServerId, MemberId, NodeId};
@@ -24,50 +24,50 @@ const REPORT_PHASE: Purpose = Purpose::new("kubelet/report-phase");
 
 impl World {
     /// The kubelets of the nodes that exist when the run begins: each somewhere in its rounds.
-    pub(crate) fn kubelets_run(&mut self, future: &mut Future) {
-        let timing = self.plan.clone();
+    pub(crate) fn kubelets_run(&mut self, calendar: &mut Calendar) {
+        let timing = self.model.clone();
         let timing = &timing.parameters.kubelet;
         for id in 0..self.cluster.node_count() {
             let node = NodeId(id);
             if !self.cluster.node_object_exists(node) {
-                self.kubelet_starts(SimTime::ZERO, node, None, future);
+                self.kubelet_starts(SimTime::ZERO, node, None, calendar);
                 continue;
             }
             let origin = self.origin_of(node);
-            let connection = self.open_from_start(Owner::Kubelet(node), origin, future);
+            let connection = self.open_from_start(Owner::Kubelet(node), origin, calendar);
             self.clients.kubelets.push(Kubelet::new(connection));
             self.clients.kubelets[node.index()].runs_from_the_start();
-            self.watches_run(node, future);
+            self.watches_run(node, calendar);
             let phase =
                 |purpose, period: SimDuration| period.scaled(self.key.draw(purpose, u64::from(id), 0).uniform());
             let renews = SimTime::ZERO + phase(LEASE_PHASE, timing.lease_renew_interval);
             let reports = SimTime::ZERO + phase(REPORT_PHASE, timing.status_report_interval);
-            future.schedule(renews, Event::Kubelet(node, 0, KubeletClock::RenewLease));
-            future.schedule(reports, Event::Kubelet(node, 0, KubeletClock::ReportStatus));
+            calendar.schedule(renews, Event::Kubelet(node, 0, KubeletClock::RenewLease));
+            calendar.schedule(reports, Event::Kubelet(node, 0, KubeletClock::ReportStatus));
         }
     }
 
     /// The kubelet process begins: it registers if its Node does not exist, and renews its lease.
-    pub(crate) fn kubelet_starts(&mut self, now: SimTime, node: NodeId, cause: Cause, future: &mut Future) {
+    pub(crate) fn kubelet_starts(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let origin = self.origin_of(node);
         while self.clients.kubelets.len() <= node.index() {
             let owner = Owner::Kubelet(NodeId(self.clients.kubelets.len() as u32));
             let connection = self.connections.add(owner, origin);
             self.clients.kubelets.push(Kubelet::new(connection));
         }
-        let timing = &self.plan.parameters.kubelet;
+        let timing = &self.model.parameters.kubelet;
         let kubelet = &mut self.clients.kubelets[node.index()];
         let generation = kubelet.starts();
         self.connections.at_mut(kubelet.connection).origin = origin;
         let reports = now + timing.status_report_interval;
-        future.schedule(reports, Event::Kubelet(node, generation, KubeletClock::ReportStatus));
+        calendar.schedule(reports, Event::Kubelet(node, generation, KubeletClock::ReportStatus));
         if self.cluster.node_object_exists(node) {
-            self.call(now, Caller::Kubelet(node), Aim::RenewLease(node), cause, future);
-            self.call(now, Caller::Kubelet(node), Aim::ReportStatus(node), cause, future);
+            self.call(now, Caller::Kubelet(node), ApiOp::RenewLease(node), cause, calendar);
+            self.call(now, Caller::Kubelet(node), ApiOp::ReportStatus(node), cause, calendar);
         } else {
-            self.call(now, Caller::Kubelet(node), Aim::RegisterNode(node), cause, future);
+            self.call(now, Caller::Kubelet(node), ApiOp::RegisterNode(node), cause, calendar);
         }
-        self.kubelet_asks(now, node, future);
+        self.kubelet_asks(now, node, calendar);
     }
 
     /// The kubelet dies with its instance: its requests and its connection are gone.
@@ -97,11 +97,11 @@ impl World {
 
     /// Something has changed among the members of etcd, or on the ways to them. An API server that reaches none which hears
     /// the leader goes on serving its watches, but has nothing new to say. One that learns of changes again passes them on.
-    pub(crate) fn servers_may_hear(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn servers_may_hear(&mut self, now: SimTime, calendar: &mut Calendar) {
         let deaf = self.server_ids().filter(|server| !self.server_learns(*server)).collect();
         let before = std::mem::replace(&mut self.api.deaf_servers, deaf);
         for server in before.into_iter().filter(|server| !self.api.deaf_servers.contains(server)).collect::<Vec<_>>() {
-            self.watchers_are_informed(now, server, future);
+            self.watchers_are_informed(now, server, calendar);
         }
     }
 
@@ -122,37 +122,37 @@ impl World {
         self.etcd.raft.ids().any(|member| self.zones.reaches(zone, self.member_zone(member)) && hears(member))
     }
 
-    fn watchers_are_informed(&mut self, now: SimTime, server: ApiServerId, future: &mut Future) {
+    fn watchers_are_informed(&mut self, now: SimTime, server: ApiServerId, calendar: &mut Calendar) {
         for (node, kubelet) in (0..).map(NodeId).zip(&self.clients.kubelets) {
             if kubelet.informer.server() != Some(server) {
                 continue;
             }
             let generation = kubelet.informer.generation();
             let mut draw = self.key.draw(INFORMED, u64::from(node.0), now.as_nanos());
-            let heard = now + self.plan.parameters.api_server.watch_delay.duration(&mut draw);
-            future.schedule(heard, Event::Watches(node, generation, WatchStep::Informed));
+            let heard = now + self.model.parameters.api_server.watch_delay.duration(&mut draw);
+            calendar.schedule(heard, Event::Watches(node, generation, WatchStep::Informed));
         }
     }
 
     /// The kubelet has something new to report: its node is ready.
-    pub(crate) fn kubelet_reports_ready(&mut self, now: SimTime, node: NodeId, cause: Cause, future: &mut Future) {
-        self.call(now, Caller::Kubelet(node), Aim::ReportStatus(node), cause, future);
+    pub(crate) fn kubelet_reports_ready(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
+        self.call(now, Caller::Kubelet(node), ApiOp::ReportStatus(node), cause, calendar);
     }
 
     /// The API has another opinion of a living node's status: at its next status round the kubelet reports.
-    pub(crate) fn status_differs(&mut self, now: SimTime, node: NodeId, cause: Cause, future: &mut Future) {
+    pub(crate) fn status_differs(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let Some(kubelet) = self.clients.kubelets.get_mut(node.index()) else { return };
         if !kubelet.disagrees(cause) {
             return;
         }
         let next = self.next_status_round(now, node);
         let generation = self.clients.kubelets[node.index()].generation();
-        future.schedule(next, Event::Kubelet(node, generation, KubeletClock::CompareStatus));
+        calendar.schedule(next, Event::Kubelet(node, generation, KubeletClock::CompareStatus));
     }
 
     /// The kubelet's next status round after `now`, on its own grid.
     fn next_status_round(&self, now: SimTime, node: NodeId) -> SimTime {
-        let interval = self.plan.parameters.kubelet.status_update_interval;
+        let interval = self.model.parameters.kubelet.status_update_interval;
         let phase = interval.scaled(self.key.draw(STATUS_PHASE, u64::from(node.0), 0).uniform());
         let rounds = now.saturating_since(SimTime::ZERO + phase).as_nanos() / interval.as_nanos();
         SimTime::ZERO + phase + interval * (rounds + 1)
@@ -176,20 +176,20 @@ impl World {
         node: NodeId,
         generation: u32,
         clock: KubeletClock,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         if self.clients.kubelets[node.index()].generation() != generation {
             return;
         }
         let caller = Caller::Kubelet(node);
         match clock {
-            KubeletClock::RenewLease => self.renew_node_lease(now, node, future),
-            KubeletClock::Register => self.call(now, caller, Aim::RegisterNode(node), None, future),
+            KubeletClock::RenewLease => self.renew_node_lease(now, node, calendar),
+            KubeletClock::Register => self.call(now, caller, ApiOp::RegisterNode(node), None, calendar),
             KubeletClock::ReportStatus => {
-                let next = now + self.plan.parameters.kubelet.status_report_interval;
-                future.schedule(next, Event::Kubelet(node, generation, KubeletClock::ReportStatus));
+                let next = now + self.model.parameters.kubelet.status_report_interval;
+                calendar.schedule(next, Event::Kubelet(node, generation, KubeletClock::ReportStatus));
                 if self.cluster.node_object_exists(node) {
-                    self.call(now, caller, Aim::ReportStatus(node), None, future);
+                    self.call(now, caller, ApiOp::ReportStatus(node), None, calendar);
                 }
             }
             KubeletClock::CompareStatus => {
@@ -198,9 +198,9 @@ impl World {
                 }
                 let cause = self.clients.kubelets[node.index()].disagreement();
                 if self.kubelet_hears(node) {
-                    self.call(now, caller, Aim::ReportStatus(node), cause, future);
+                    self.call(now, caller, ApiOp::ReportStatus(node), cause, calendar);
                 } else {
-                    self.status_differs(now, node, cause, future);
+                    self.status_differs(now, node, cause, calendar);
                 }
             }
         }
@@ -211,44 +211,44 @@ impl World {
         &mut self,
         now: SimTime,
         node: NodeId,
-        aim: Aim,
+        op: ApiOp,
         outcome: Outcome,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let generation = self.clients.kubelets[node.index()].generation();
-        let timing = &self.plan.parameters.kubelet;
-        match (aim, outcome) {
-            (Aim::RenewLease(_), Outcome::Succeeded) => {
+        let timing = &self.model.parameters.kubelet;
+        match (op, outcome) {
+            (ApiOp::RenewLease(_), Outcome::Succeeded) => {
                 self.clients.kubelets[node.index()].renewed();
                 let next = now + timing.lease_renew_interval;
-                future.schedule(next, Event::Kubelet(node, generation, KubeletClock::RenewLease));
+                calendar.schedule(next, Event::Kubelet(node, generation, KubeletClock::RenewLease));
             }
-            (Aim::RenewLease(_), Outcome::TooManyRequests) => {
+            (ApiOp::RenewLease(_), Outcome::TooManyRequests) => {
                 let next = now + self.clients.retry_after;
-                future.schedule(next, Event::Kubelet(node, generation, KubeletClock::RenewLease));
+                calendar.schedule(next, Event::Kubelet(node, generation, KubeletClock::RenewLease));
             }
-            (Aim::RenewLease(_), _) => self.lease_not_renewed(now, node, cause, future),
-            (Aim::RegisterNode(_), Outcome::Succeeded) => {
-                future.schedule(now, Event::Kubelet(node, generation, KubeletClock::RenewLease));
+            (ApiOp::RenewLease(_), _) => self.lease_not_renewed(now, node, cause, calendar),
+            (ApiOp::RegisterNode(_), Outcome::Succeeded) => {
+                calendar.schedule(now, Event::Kubelet(node, generation, KubeletClock::RenewLease));
             }
-            (Aim::RegisterNode(_), _) => {
+            (ApiOp::RegisterNode(_), _) => {
                 let pause = timing.lease_retry_backoff_max;
-                future.schedule(now + pause, Event::Kubelet(node, generation, KubeletClock::Register));
+                calendar.schedule(now + pause, Event::Kubelet(node, generation, KubeletClock::Register));
             }
-            (Aim::ReportStatus(_), Outcome::Succeeded) => self.clients.kubelets[node.index()].agrees(),
-            _ => self.status_differs(now, node, cause, future),
+            (ApiOp::ReportStatus(_), Outcome::Succeeded) => self.clients.kubelets[node.index()].agrees(),
+            _ => self.status_differs(now, node, cause, calendar),
         }
     }
 
     /// A renewal failed: the kubelet tries again at once, and after a round of failures with growing pauses.
-    fn lease_not_renewed(&mut self, now: SimTime, node: NodeId, cause: Cause, future: &mut Future) {
+    fn lease_not_renewed(&mut self, now: SimTime, node: NodeId, cause: Cause, calendar: &mut Calendar) {
         let kubelet = &mut self.clients.kubelets[node.index()];
-        match kubelet.renewal_failed(&self.plan.parameters.kubelet) {
-            Retry::AtOnce => self.call(now, Caller::Kubelet(node), Aim::RenewLease(node), cause, future),
+        match kubelet.renewal_failed(&self.model.parameters.kubelet) {
+            Retry::AtOnce => self.call(now, Caller::Kubelet(node), ApiOp::RenewLease(node), cause, calendar),
             Retry::After(pause) => {
                 let generation = kubelet.generation();
-                future.schedule(now + pause, Event::Kubelet(node, generation, KubeletClock::RenewLease));
+                calendar.schedule(now + pause, Event::Kubelet(node, generation, KubeletClock::RenewLease));
             }
         }
     }

@@ -11,7 +11,7 @@
 
 use crate::cause::Cause;
 use crate::engine::event::steps::PodStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::handlers::AwsCall;
 use crate::engine::kubelet::image_store::{ImageKey, PullSize, Waiter};
 use crate::engine::kubelet::registry::{EcrCalls, Source};
@@ -58,7 +58,7 @@ impl World {
     /// Whether a pod has all that it needs on its node: its container starts as soon as it has its sandbox.
     pub(crate) fn has_all_images(&self, pod: PodId, node: NodeId) -> bool {
         let state = &self.cluster.pods[pod.index()];
-        let start = self.plan.pod_start(state.deployment);
+        let start = self.model.pod_start(state.deployment);
         let own = (self.cluster.images.own(state.deployment), state.revision);
         start.init_containers.is_empty() && !start.image.always && self.cluster.nodes[node.index()].has_image(own)
     }
@@ -74,36 +74,36 @@ impl World {
         let (images, workload) = (&self.cluster.images, state.deployment);
         let init = self.cluster.image_stores.progress_of(pod).inits as usize;
         let own = images.own(workload);
-        let inits = self.plan.pod_start(workload).init_containers.len();
+        let inits = self.model.pod_start(workload).init_containers.len();
         let id = if init < inits { images.of_init(workload, init) } else { own };
         let revision = if id == own { state.revision } else { 0 };
-        ((id, revision), self.plan.pod_start(workload).image.always)
+        ((id, revision), self.model.pod_start(workload).image.always)
     }
 
     /// A pod needs its next image: it is there, or a pull begins, or it waits for one.
-    pub(crate) fn pod_needs_image(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    pub(crate) fn pod_needs_image(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let (Some(node), life) = (state.node, state.life()) else { return };
         let (image, always) = self.next_image(pod);
         let is_there = self.cluster.nodes[node.index()].has_image(image);
         if is_there && !always {
-            return self.container_starts(now, pod, future);
+            return self.container_starts(now, pod, calendar);
         }
         let progress = self.cluster.image_stores.progress(pod);
         if progress.waits_since.is_none() {
             progress.waits_since = Some(now);
-            self.probes.images.pod_waits();
+            self.metrics.images.pod_waits();
         }
         let size = if is_there { PullSize::default() } else { self.pull_size(image.0, pod) };
         self.cluster.image_stores.of(node).wants(image, size, (pod, life));
-        self.pulls_go_on(now, node, future);
+        self.pulls_go_on(now, node, calendar);
     }
 
     /// What has to be moved for an image that a pod asks for. A pull that is slower than others has more to move.
     fn pull_size(&mut self, image: ImageId, pod: PodId) -> PullSize {
         let state = &mut self.cluster.pods[pod.index()];
         let mut draw = self.key.draw(SPEED, state.entity(), state.next_draw());
-        let parameters = &self.plan.parameters.image;
+        let parameters = &self.model.parameters.image;
         let mib = self.cluster.images.image(image).size_mib.unwrap_or(parameters.size_mib);
         let slower = slowdown(parameters.slowest_share, draw.normal());
         let (download, layers) = (mib as f64 * MIB * slower, parameters.layers as f64);
@@ -112,20 +112,20 @@ impl World {
     }
 
     /// The pulls whose turn has come on a node begin, and it is foreseen when the next thing happens.
-    fn pulls_go_on(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn pulls_go_on(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         while let Some((image, first)) = self.cluster.image_stores.of(node).next_turn() {
             match self.pull_begins(now, node, image, first) {
                 Ok(until) => self.cluster.image_stores.of(node).begins(now, image, until),
                 Err(refusal) => {
                     for waiter in self.cluster.image_stores.of(node).fails(image) {
-                        self.pull_fails(now, node, waiter, refusal, future);
+                        self.pull_fails(now, node, waiter, refusal, calendar);
                     }
                 }
             }
         }
         let life = self.cluster.nodes[node.index()].life();
         if let Some((at, generation)) = self.cluster.image_stores.of(node).foresees() {
-            future.schedule(at, Event::Images(node, life, generation));
+            calendar.schedule(at, Event::Images(node, life, generation));
         }
     }
 
@@ -138,7 +138,7 @@ impl World {
         (pod, _): Waiter,
     ) -> Result<SimTime, Refusal> {
         if !self.cluster.image_stores.of(node).may_begin(now) {
-            self.probes.images.kubelet_refuses();
+            self.metrics.images.kubelet_refuses();
             return Err(Refusal::Kubelet);
         }
         let registry = self.cluster.images.image(image.0).registry;
@@ -163,7 +163,7 @@ impl World {
         }
         let state = &mut self.cluster.pods[pod.index()];
         let (entity, ordinal) = (state.entity(), state.next_draw());
-        self.plan.parameters.image.request_time.duration(&mut self.key.draw(REQUESTS, entity, ordinal))
+        self.model.parameters.image.request_time.duration(&mut self.key.draw(REQUESTS, entity, ordinal))
     }
 
     fn ask_ecr(&mut self, now: SimTime, node: NodeId, is_there: bool) -> Result<(), Refusal> {
@@ -174,7 +174,7 @@ impl World {
         if let Some(error) = self.aws_call_fails(now, AwsCall::Image, u64::from(node.0)) {
             return Err(Refusal::Error(error));
         }
-        let parameters = &self.plan.parameters.image;
+        let parameters = &self.model.parameters.image;
         let store = self.cluster.image_stores.of(node);
         let calls = EcrCalls { token: store.token_until <= now, layers: if is_there { 0 } else { parameters.layers } };
         if !self.network.registries.ask_ecr(now, calls) {
@@ -204,13 +204,20 @@ impl World {
     }
 
     /// A pod's image does not come: its kubelet turns to the pod again and again, and asks again when its back-off is over.
-    fn pull_fails(&mut self, now: SimTime, node: NodeId, (pod, life): Waiter, refusal: Refusal, future: &mut Future) {
+    fn pull_fails(
+        &mut self,
+        now: SimTime,
+        node: NodeId,
+        (pod, life): Waiter,
+        refusal: Refusal,
+        calendar: &mut Calendar,
+    ) {
         if self.cluster.pods[pod.index()].life() != life {
             return;
         }
         self.note_refusal(now, pod, node, refusal);
         let pause = self.image_back_off(pod);
-        future.schedule(now + pause, Event::Pod(pod, life, PodStep::NeedsImage));
+        calendar.schedule(now + pause, Event::Pod(pod, life, PodStep::NeedsImage));
     }
 
     /// The pause of a pod whose start has failed: the rounds of its kubelet until its back-off, which doubles, is over.
@@ -219,9 +226,9 @@ impl World {
         let doublings = u32::from(progress.failures).min(20);
         progress.failures = progress.failures.saturating_add(1);
         if progress.failures == 1 {
-            self.probes.images.pod_backs_off();
+            self.metrics.images.pod_backs_off();
         }
-        let kubelet = &self.plan.parameters.kubelet;
+        let kubelet = &self.model.parameters.kubelet;
         let back_off = kubelet.image_backoff_base.scaled(f64::from(1u32 << doublings)).min(kubelet.image_backoff_max);
         let state = &mut self.cluster.pods[pod.index()];
         let (entity, ordinal) = (state.entity(), state.next_draw());
@@ -240,7 +247,7 @@ impl World {
         node: NodeId,
         life: u32,
         generation: u32,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         if self.cluster.nodes[node.index()].life() != life || !self.cluster.image_stores.of(node).is_current(generation)
         {
@@ -250,44 +257,44 @@ impl World {
             self.cluster.nodes[node.index()].gains_image(image);
             for (pod, life) in waiters {
                 if self.cluster.pods[pod.index()].life() == life {
-                    self.image_is_there(now, pod, future);
+                    self.image_is_there(now, pod, calendar);
                 }
             }
         }
-        self.pulls_go_on(now, node, future);
+        self.pulls_go_on(now, node, calendar);
     }
 
-    fn image_is_there(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    fn image_is_there(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let progress = self.cluster.image_stores.progress(pod);
         progress.failures = 0;
         let waited = progress.waits_since.take().map_or(SimDuration::ZERO, |since| now.saturating_since(since));
-        self.probes.images.pod_waits_no_more();
-        self.probes.images.pod_has_waited(now, waited);
+        self.metrics.images.pod_waits_no_more();
+        self.metrics.images.pod_has_waited(now, waited);
         self.cluster.pods[pod.index()].pulled += waited;
-        self.container_starts(now, pod, future);
+        self.container_starts(now, pod, calendar);
     }
 
     /// The container whose image is there starts: an init container, or the pod's own.
-    fn container_starts(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    fn container_starts(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let workload = self.cluster.pods[pod.index()].deployment;
         let done = self.cluster.image_stores.progress_of(pod).inits as usize;
-        let Some(init) = self.plan.pod_start(workload).init_containers.get(done) else {
+        let Some(init) = self.model.pod_start(workload).init_containers.get(done) else {
             self.start_needs_no_more(pod);
-            return self.own_container_starts(now, pod, future);
+            return self.own_container_starts(now, pod, calendar);
         };
         let state = &mut self.cluster.pods[pod.index()];
         let (entity, ordinal, life) = (state.entity(), state.next_draw(), state.life());
-        let start = self.plan.parameters.pod.start_time.duration(&mut self.key.draw(INIT, entity, ordinal));
+        let start = self.model.parameters.pod.start_time.duration(&mut self.key.draw(INIT, entity, ordinal));
         state.pulled += start + init.runs;
         self.cluster.image_stores.progress(pod).inits += 1;
-        future.schedule(now + start + init.runs, Event::Pod(pod, life, PodStep::NeedsImage));
+        calendar.schedule(now + start + init.runs, Event::Pod(pod, life, PodStep::NeedsImage));
     }
 
     /// A pod waits for no image any more: its own container starts, or it starts anew, or it is no more.
     pub(crate) fn start_needs_no_more(&mut self, pod: PodId) {
         let progress = self.cluster.image_stores.forget(pod);
         if progress.is_some_and(|progress| progress.waits_since.is_some()) {
-            self.probes.images.pod_waits_no_more();
+            self.metrics.images.pod_waits_no_more();
         }
     }
 
@@ -296,15 +303,15 @@ impl World {
         let of = self.cluster.images.image(image);
         let Some(size) = of.size_mib else { return };
         let state = &self.cluster.pods[pod.index()];
-        let name = of.name.clone().unwrap_or_else(|| self.plan.workload_name(state.deployment.index()).to_owned());
+        let name = of.name.clone().unwrap_or_else(|| self.model.workload_name(state.deployment.index()).to_owned());
         let note = || format!("node pulls image {name} ({size} MiB)");
-        self.probes.timeline.record(now, Weight::Step, state.story, EventKind::ImagePull, u64::from(image.0), note);
+        self.metrics.timeline.record(now, Weight::Step, state.story, EventKind::ImagePull, u64::from(image.0), note);
     }
 
     fn note_refusal(&mut self, now: SimTime, pod: PodId, node: NodeId, refusal: Refusal) {
         let outage = self.outage_of_registries().filter(|_| refusal == Refusal::NoInternet);
         let cause = outage.map_or(self.cluster.pods[pod.index()].story, |outage| outage.cause);
-        let parameters = &self.plan.parameters.image;
+        let parameters = &self.model.parameters.image;
         let (subject, text) = match refusal {
             Refusal::Unreached(service) => {
                 self.cluster.pods[pod.index()].way.kept_by = self.note_no_service(now, node, service);
@@ -331,7 +338,7 @@ impl World {
             }
         };
         let note = || Message::from(format!("pod is in ImagePullBackOff: {text}")).with_reason(&text);
-        let kept_by = self.probes.timeline.record(now, Weight::Step, cause, EventKind::PodNoImage, subject, note);
+        let kept_by = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodNoImage, subject, note);
         self.cluster.pods[pod.index()].way.kept_by = kept_by;
     }
 }

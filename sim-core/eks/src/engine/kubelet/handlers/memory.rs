@@ -13,11 +13,11 @@
 use crate::cause::Cause;
 use crate::engine::cluster::pod::{Containers, Object, Pod};
 use crate::engine::event::steps::PodStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::kubelet::memory::{Leak, Tenant, Usage, Watch, reach, reach_limit, to_evict, to_kill, used};
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
-use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::measures::count;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimTime};
@@ -33,10 +33,10 @@ const MIB: u64 = 1 << 20;
 
 impl World {
     /// What runs from the start and uses other than it requests is known; each kubelet has its first look.
-    pub(crate) fn memory_begins(&mut self, future: &mut Future) {
+    pub(crate) fn memory_begins(&mut self, calendar: &mut Calendar) {
         // Every run has the same measures, even one in which a stop condition cancels the fault.
-        self.cluster.memory.is_watched = self.plan.steps.iter().any(|step| step.change.takes_memory());
-        if self.plan.deployments.iter().all(|planned| planned.control.memory.used_mib.is_none()) {
+        self.cluster.memory.is_watched = self.model.steps.iter().any(|step| step.change.takes_memory());
+        if self.model.deployments.iter().all(|planned| planned.control.memory.used_mib.is_none()) {
             return;
         }
         self.cluster.memory.is_watched = true;
@@ -48,7 +48,7 @@ impl World {
         for node in (0..self.cluster.node_count()).map(NodeId) {
             let look = self.look_from(node, SimTime::ZERO);
             let turn = self.watch(node).awaits(Some(look));
-            future.schedule(look, Event::Memory(node, turn));
+            calendar.schedule(look, Event::Memory(node, turn));
         }
     }
 
@@ -57,14 +57,14 @@ impl World {
         &mut self,
         now: SimTime,
         index: u32,
-        workload: DeploymentId,
+        workload: WorkloadId,
         (per_minute_mib, up_to_mib): (u64, Option<u64>),
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
-        let name = &self.plan.deployments[workload.index()].name;
+        let name = &self.model.deployments[workload.index()].name;
         let note = || format!("each {name} pod starts leaking {per_minute_mib} MiB of memory per minute");
         let involved = Involved::from(workload).with_key(u64::from(index));
-        let story = self.probes.timeline.record(now, Weight::Turn, None, EventKind::MemoryLeak, involved, note);
+        let story = self.metrics.timeline.record(now, Weight::Turn, None, EventKind::MemoryLeak, involved, note);
         let pods = (0..).map(PodId).zip(self.cluster.pods.iter());
         let own: Vec<(PodId, &Pod)> = pods.filter(|(_, pod)| pod.deployment == workload).collect();
         let revision = own.iter().map(|(_, pod)| pod.revision).max().unwrap_or(0);
@@ -74,23 +74,23 @@ impl World {
         running.iter().for_each(|pod| self.usage_begins(now, *pod));
         let nodes = running.iter().filter_map(|pod| self.cluster.pods[pod.index()].node);
         for node in nodes.collect::<BTreeSet<NodeId>>() {
-            self.await_memory(now, node, future);
+            self.await_memory(now, node, calendar);
         }
     }
 
     /// A fault takes memory on some nodes, or has given it back.
-    pub(crate) fn memory_use_changes(&mut self, now: SimTime, nodes: &BTreeSet<NodeId>, future: &mut Future) {
+    pub(crate) fn memory_use_changes(&mut self, now: SimTime, nodes: &BTreeSet<NodeId>, calendar: &mut Calendar) {
         self.cluster.memory.is_watched = true;
         for &node in nodes {
             if self.cluster.nodes[node.index()].lives() {
-                self.await_memory(now, node, future);
+                self.await_memory(now, node, calendar);
             }
         }
     }
 
     /// The containers of a pod run.
     #[inline]
-    pub(crate) fn memory_is_taken(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    pub(crate) fn memory_is_taken(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if !self.cluster.memory.is_watched {
             return;
         }
@@ -101,7 +101,7 @@ impl World {
             self.usage_begins(now, pod);
         }
         if let Some(node) = node {
-            self.await_memory(now, node, future);
+            self.await_memory(now, node, calendar);
         }
     }
 
@@ -109,7 +109,7 @@ impl World {
     fn usage_begins(&mut self, now: SimTime, pod: PodId) {
         let state = &self.cluster.pods[pod.index()];
         let (workload, life) = (state.deployment, state.life());
-        let Some(planned) = self.plan.deployments.get(workload.index()) else { return };
+        let Some(planned) = self.model.deployments.get(workload.index()) else { return };
         let leak = self.cluster.memory.leak_of(workload).filter(|leak| state.revision <= leak.revision);
         let used = planned.control.memory.used_mib;
         if used.is_none() && leak.is_none() {
@@ -119,7 +119,7 @@ impl World {
         let usage = self.cluster.memory.usage_of(pod).unwrap_or(first);
         let usage = leak.map_or(usage, |leak| {
             let share = 2.0 * self.key.draw(GROWTH, state.entity(), u64::from(life)).uniform() - 1.0;
-            let pace = 1.0 + self.plan.parameters.eviction.growth_spread * share;
+            let pace = 1.0 + self.model.parameters.eviction.growth_spread * share;
             usage.grows(now, (leak.per_second as f64 * pace) as u64, leak.most)
         });
         self.cluster.memory.uses(pod, life, usage);
@@ -127,22 +127,22 @@ impl World {
 
     /// Something is due on a node: its memory is used up, or that of a container, or its kubelet looks.
     #[cold]
-    pub(crate) fn memory_is_due(&mut self, now: SimTime, node: NodeId, turn: u32, future: &mut Future) {
+    pub(crate) fn memory_is_due(&mut self, now: SimTime, node: NodeId, turn: u32, calendar: &mut Calendar) {
         let watch = *self.watch(node);
         if !watch.rings(turn) || !self.cluster.nodes[node.index()].lives() {
             return;
         }
         while let Some(pod) = self.pod_to_kill(now, node) {
-            self.container_is_killed(now, node, pod, future);
+            self.container_is_killed(now, node, pod, calendar);
         }
         if watch.look.is_some_and(|look| look <= now) {
-            self.kubelet_looks_at_memory(now, node, future);
+            self.kubelet_looks_at_memory(now, node, calendar);
         }
-        self.await_memory(now, node, future);
+        self.await_memory(now, node, calendar);
     }
 
     /// Sets the alarm for the next thing that can happen on a node for its memory, if something can.
-    fn await_memory(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn await_memory(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (tenants, [allocatable, all]) = (self.tenants(node), self.memory_of(node));
         let uses = used(&tenants, now);
         let kill = match self.pod_to_kill(now, node) {
@@ -155,17 +155,17 @@ impl World {
             false => reach(&tenants, now, allocatable.saturating_add(1)),
         };
         let watch = *self.watch(node);
-        let relief = watch.last_short.map(|last| last + self.plan.parameters.eviction.transition);
+        let relief = watch.last_short.map(|last| last + self.model.parameters.eviction.transition);
         let on_its_round = [short, relief].into_iter().flatten().min().map(|from| self.look_from(node, from));
         let look = watch.cleaned_up.or(on_its_round);
         let turn = self.watch(node).awaits(look);
         if let Some(at) = [kill, reach_limit(&tenants, now), look].into_iter().flatten().min() {
-            future.schedule(at, Event::Memory(node, turn));
+            calendar.schedule(at, Event::Memory(node, turn));
         }
     }
 
     /// The kernel kills the container of a pod; its kubelet starts it again.
-    fn container_is_killed(&mut self, now: SimTime, node: NodeId, pod: PodId, future: &mut Future) {
+    fn container_is_killed(&mut self, now: SimTime, node: NodeId, pod: PodId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         let workload = state.deployment;
         let limit = self.limit_of(workload).filter(|limit| self.usage_of(pod).at(now) > *limit);
@@ -174,7 +174,7 @@ impl World {
             Some(limit) => (EventKind::MemoryLimit, format!("it exceeded its memory limit of {} MiB", limit / MIB)),
             None => (EventKind::MemoryNoneLeft, "its node ran out of memory".to_owned()),
         };
-        self.container_is_oom_killed(now, pod, cause, (kind, &why), future);
+        self.container_is_oom_killed(now, pod, cause, (kind, &why), calendar);
     }
 
     /// Notes and counts an out-of-memory kill, and restarts the container.
@@ -184,34 +184,34 @@ impl World {
         pod: PodId,
         cause: Cause,
         (kind, why): (EventKind, &str),
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let workload = self.cluster.pods[pod.index()].deployment;
-        let name = self.plan.workload_name(workload.index());
+        let name = self.model.workload_name(workload.index());
         let note = || format!("{name} container is OOMKilled: {why}");
-        self.probes.timeline.record(now, Weight::Step, cause, kind, workload, note);
+        self.metrics.timeline.record(now, Weight::Step, cause, kind, workload, note);
         self.cluster.pods[pod.index()].story = cause; // so that further kills are counted with this one
         self.cluster.memory.killed += 1;
-        self.container_restarts(now, pod, future);
+        self.container_restarts(now, pod, calendar);
     }
 
     /// A pod's container is killed; its kubelet starts it again, after a pause that doubles each time.
-    pub(crate) fn container_restarts(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    pub(crate) fn container_restarts(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         self.cluster.pod_counts.on_restart(self.cluster.pods[pod.index()].entity());
         self.change_pod(now, pod, Pod::crashes);
-        let parameters = &self.plan.parameters.pod;
+        let parameters = &self.model.parameters.pod;
         let (base, max) = (parameters.restart_backoff_base, parameters.restart_backoff_max);
         let pause = self.cluster.memory.pause(now, pod, base, max);
-        self.own_container_starts(now + pause, pod, future);
-        self.kubelet_turns_to(now, pod, future);
+        self.own_container_starts(now + pause, pod, calendar);
+        self.kubelet_turns_to(now, pod, calendar);
     }
 
     /// A kubelet looks whether enough memory is free, and evicts one pod if not.
-    fn kubelet_looks_at_memory(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn kubelet_looks_at_memory(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (tenants, [allocatable, _]) = (self.tenants(node), self.memory_of(node));
         let is_short = used(&tenants, now) > allocatable;
         let victim = is_short.then(|| to_evict(&self.evictable(node), now)).flatten();
-        let transition = self.plan.parameters.eviction.transition;
+        let transition = self.model.parameters.eviction.transition;
         if let Some(is_short) = self.watch(node).looks(now, is_short, transition) {
             let (zone, watch) = (self.cluster.zone_of(node), *self.watch(node));
             let worst = to_kill(&tenants, now, is_short); // though another one may have to go
@@ -222,49 +222,55 @@ impl World {
             };
             let name = self.zone_name(zone);
             let note = || format!("node in {name} {what}");
-            let story = self.probes.timeline.record(now, Weight::Step, cause, kind, zone, note).or(cause);
+            let story = self.metrics.timeline.record(now, Weight::Step, cause, kind, zone, note).or(cause);
             self.watch(node).story = story;
-            self.status_differs(now, node, story, future);
+            self.status_differs(now, node, story, calendar);
         }
         if let Some(pod) = victim {
-            self.pod_is_evicted_for_memory(now, node, pod, future);
+            self.pod_is_evicted_for_memory(now, node, pod, calendar);
         }
     }
 
-    fn pod_is_evicted_for_memory(&mut self, now: SimTime, node: NodeId, pod: PodId, future: &mut Future) {
+    fn pod_is_evicted_for_memory(&mut self, now: SimTime, node: NodeId, pod: PodId, calendar: &mut Calendar) {
         let (workload, cause) = (self.cluster.pods[pod.index()].deployment, self.watch(node).story);
-        let name = self.plan.workload_name(workload.index());
+        let name = self.model.workload_name(workload.index());
         let note = || format!("kubelet evicts {name} pod: the node is low on memory");
         let subject = Involved::from(workload);
         let story =
-            self.probes.timeline.record(now, Weight::Step, cause, EventKind::MemoryEvicted, subject, note).or(cause);
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::MemoryEvicted, subject, note).or(cause);
         self.cluster.memory.evicted += 1;
-        self.watch(node).cleaned_up = Some(self.kubelet_evicts(now, pod, story, future));
+        self.watch(node).cleaned_up = Some(self.kubelet_evicts(now, pod, story, calendar));
     }
 
     /// A kubelet evicts a pod, which has next to no time to stop. Returns when it is cleaned up: the kubelet waits for that.
-    pub(crate) fn kubelet_evicts(&mut self, now: SimTime, pod: PodId, story: Cause, future: &mut Future) -> SimTime {
+    pub(crate) fn kubelet_evicts(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        story: Cause,
+        calendar: &mut Calendar,
+    ) -> SimTime {
         self.stateful_pod_is_missed(now, pod, story);
         self.change_pod(now, pod, Pod::stops);
         let state = &mut self.cluster.pods[pod.index()];
         (state.story, state.has_failed) = (story, true);
         let (life, entity) = (state.life(), state.entity());
-        let stopped = now + self.plan.parameters.eviction.grace;
-        future.schedule(stopped, Event::Pod(pod, life, PodStep::Stopped));
-        let cleanup = self.plan.parameters.eviction.cleanup_time.duration(&mut self.key.draw(CLEANUP, entity, 0));
+        let stopped = now + self.model.parameters.eviction.grace;
+        calendar.schedule(stopped, Event::Pod(pod, life, PodStep::Stopped));
+        let cleanup = self.model.parameters.eviction.cleanup_time.duration(&mut self.key.draw(CLEANUP, entity, 0));
         stopped + cleanup
     }
 
     /// The status of a node is in the API. While that says MemoryPressure, pods that request nothing are kept away by a taint.
     #[inline]
-    pub(crate) fn memory_is_told(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn memory_is_told(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if !self.cluster.memory.is_watched {
             return;
         }
         let Some(is_short) = self.watch(node).tells() else { return };
         self.cluster.placement.set_short_of_memory(node, is_short);
         if !is_short && self.cluster.placement.is_open(node) {
-            self.node_opens(now, future);
+            self.node_opens(now, calendar);
         }
     }
 
@@ -281,7 +287,7 @@ impl World {
 
     /// The first look of a kubelet from a moment on, on its own round.
     pub(crate) fn look_from(&self, node: NodeId, from: SimTime) -> SimTime {
-        let period = self.plan.parameters.eviction.period;
+        let period = self.model.parameters.eviction.period;
         let phase = period.scaled(self.key.draw(LOOK_PHASE, u64::from(node.0), 0).uniform());
         let first = SimTime::ZERO + phase;
         first + period * from.saturating_since(first).as_nanos().div_ceil(period.as_nanos())
@@ -294,13 +300,13 @@ impl World {
             let pod = self.cluster.nodes[node.index()].pods().first();
             let size = pod.and_then(|pod| self.cluster.fargate.size_of(self.cluster.pods[pod.index()].deployment));
             let usable =
-                size.map(|size| size.memory_mib.saturating_sub(self.plan.parameters.cost.fargate_overhead_mib));
+                size.map(|size| size.memory_mib.saturating_sub(self.model.parameters.cost.fargate_overhead_mib));
             // A pod may use all that it requests; the kill comes a byte later.
             return [u64::MAX, usable.map_or(u64::MAX, |mib| bytes(mib) + 1)];
         }
-        let allocatable = self.plan.cluster.offering(self.cluster.nodes[node.index()].offering).allocatable.memory_mib;
+        let allocatable = self.model.cluster.offering(self.cluster.nodes[node.index()].offering).allocatable.memory_mib;
         let left = allocatable - self.memory_stress_on(node);
-        [left, left + self.plan.parameters.eviction.memory_mib].map(bytes)
+        [left, left + self.model.parameters.eviction.memory_mib].map(bytes)
     }
 
     fn pod_to_kill(&self, now: SimTime, node: NodeId) -> Option<PodId> {
@@ -308,8 +314,8 @@ impl World {
         to_kill(&tenants, now, used(&tenants, now) >= self.memory_of(node)[1])
     }
 
-    fn limit_of(&self, workload: DeploymentId) -> Option<u64> {
-        self.plan.deployments.get(workload.index())?.control.memory.limit_mib.map(bytes)
+    fn limit_of(&self, workload: WorkloadId) -> Option<u64> {
+        self.model.deployments.get(workload.index())?.control.memory.limit_mib.map(bytes)
     }
 
     fn usage_of(&self, pod: PodId) -> Usage {

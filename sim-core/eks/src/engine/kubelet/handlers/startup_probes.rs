@@ -6,7 +6,7 @@
 //! ```
 
 use crate::engine::event::steps::PodStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::kubelet::startup_probes::{StartOutcome, start_outcome};
 use crate::engine::world::World;
 use crate::ids::PodId;
@@ -35,37 +35,37 @@ impl World {
 
     /// Whether a container that would now be ready or killed has been slowed by a lack of CPU. If so, it is looked at again
     /// at the earliest time at which that can happen.
-    pub(crate) fn start_lacks_cpu(&self, now: SimTime, pod: PodId, future: &mut Future) -> bool {
+    pub(crate) fn start_lacks_cpu(&self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
         let Some((began, delay)) = self.startup_delay(now, pod) else { return false };
         let Some(readiness) = self.delayed_readiness(pod, delay) else { return false };
         let due = began + self.time_until_ready_or_killed(pod, readiness.passes_after(), delay);
         if due > now {
-            future.schedule(due, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Ready));
+            calendar.schedule(due, Event::Pod(pod, self.cluster.pods[pod.index()].life(), PodStep::Ready));
         }
         due > now
     }
 
     fn delayed_readiness(&self, pod: PodId, delay: SimDuration) -> Option<Readiness> {
-        let own = self.plan.pod_start(self.cluster.pods[pod.index()].deployment).readiness?;
+        let own = self.model.pod_start(self.cluster.pods[pod.index()].deployment).readiness?;
         Some(Readiness { answers_after: own.answers_after + delay, ..own })
     }
 
     /// Restarts a container whose start has ended with a failed probe. Returns whether it has.
-    pub(crate) fn restart_if_probe_fails(&mut self, now: SimTime, pod: PodId, future: &mut Future) -> bool {
+    pub(crate) fn restart_if_probe_fails(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
         let state = &self.cluster.pods[pod.index()];
         let workload = state.deployment;
-        if !state.is_served() || self.plan.pod_start(workload).readiness.is_none() {
+        if !state.is_served() || self.model.pod_start(workload).readiness.is_none() {
             return false;
         }
         let delay = self.startup_delay(now, pod).map_or(SimDuration::ZERO, |(_, delay)| delay);
         let StartOutcome::Killed(_, probe) = self.start_outcome_of(pod, delay) else { return false };
-        let name = self.plan.workload_name(workload.index());
+        let name = self.model.workload_name(workload.index());
         let text =
             || format!("{name} pod is in CrashLoopBackOff: its {probe} probe fails before the application has started");
         let event =
-            self.probes.timeline.record(now, Weight::Step, state.story, EventKind::PodProbeFailed, workload, text);
+            self.metrics.timeline.record(now, Weight::Step, state.story, EventKind::PodProbeFailed, workload, text);
         self.cluster.pods[pod.index()].way.kept_by = event;
-        self.container_restarts(now, pod, future);
+        self.container_restarts(now, pod, calendar);
         true
     }
 
@@ -75,7 +75,7 @@ impl World {
         if state.life() == 0 {
             return SimDuration::ZERO; // it started long before the run
         }
-        let main = self.plan.containers_of(state.deployment.index()).iter().find(|container| container.is_main);
+        let main = self.model.containers_of(state.deployment.index()).iter().find(|container| container.is_main);
         let Some(probe) = main.and_then(|main| main.liveness_probe.as_ref()) else { return SimDuration::ZERO };
         let passed = self.time_until_ready_or_killed(pod, self.start_times(pod).probe, SimDuration::ZERO);
         SimDuration::from_nanos(probe.initial_delay.as_nanos().saturating_sub(passed.as_nanos()))
@@ -87,6 +87,6 @@ impl World {
         let readiness = self.delayed_readiness(pod, delay);
         let answers_after = readiness.map_or(SimDuration::ZERO, |readiness| readiness.answers_after);
         let phase = self.key.draw(PHASE, state.entity(), u64::from(state.life())).uniform();
-        start_outcome(self.plan.containers_of(state.deployment.index()), answers_after, phase)
+        start_outcome(self.model.containers_of(state.deployment.index()), answers_after, phase)
     }
 }

@@ -17,8 +17,8 @@ impl World {
     #[cold]
     pub(crate) fn count_api_failure(&mut self, now: SimTime, slot: u32, outcome: Outcome, event: Cause) {
         let request = self.requests.at(slot);
-        let (caller, aim, begun) = (request.caller, request.aim, request.begun);
-        if !self.probes.api_causes.counts(begun) || self.runs_away(caller) {
+        let (caller, op, begun) = (request.caller, request.aim, request.begun);
+        if !self.metrics.api_causes.counts(begun) || self.runs_away(caller) {
             return;
         }
         let origin = self.connections.at(request.connection).origin;
@@ -29,19 +29,19 @@ impl World {
         });
         let kind = FailureKind {
             client: self.kind_of(caller),
-            class: aim.class(),
-            level: aim.flow_schema(caller).level(),
+            class: op.class(),
+            level: op.flow_schema(caller).level(),
             outcome,
             event,
             blocked: address.map(|address| (origin.site, address.number())),
         };
         let blocked_by = match address {
-            _ if !may_be_blocked || self.probes.api_causes.knows(&kind) => None,
+            _ if !may_be_blocked || self.metrics.api_causes.knows(&kind) => None,
             Some(address) => self.blockage(origin, address),
             None => (self.vpc.view(origin.site) == DnsView::Nothing)
                 .then(|| Blockage::Setting(Closure::NoAddress { why: NO_NAMES.to_owned() })),
         };
-        self.probes.api_causes.add_failure(now, begun, kind, blocked_by);
+        self.metrics.api_causes.add_failure(now, begun, kind, blocked_by);
     }
 
     /// The address that a connection uses, or has just given up.
@@ -50,7 +50,7 @@ impl World {
         let site = connection.origin.site;
         match connection.state {
             ConnectionState::Open { through: address, .. } | ConnectionState::Dialing { address, .. } => Some(address),
-            _ if outcome == Outcome::DialFailed => self.probes.api_causes.silent_addresses.get(&site).copied(),
+            _ if outcome == Outcome::DialFailed => self.metrics.api_causes.silent_addresses.get(&site).copied(),
             _ => self.network.dns.published(self.vpc.view(site)).nth(0),
         }
     }

@@ -4,7 +4,7 @@
 use crate::engine::cluster::pod::Object;
 use crate::engine::scheduler::framework::PodKey;
 use crate::engine::world::World;
-use crate::ids::{DeploymentId, ImageId, NodeId, PodId};
+use crate::ids::{ImageId, NodeId, PodId, WorkloadId};
 use crate::plan::{AwsService, KubernetesVersion, Registry, Support};
 use sim_kernel::SimTime;
 
@@ -42,7 +42,7 @@ impl World {
     pub(crate) fn price_control_plane(&mut self, now: SimTime) {
         let kind = self.api.fleet.kind();
         let parameters = self.parameters_of(kind);
-        let version = KubernetesVersion { minor: kind.minor, ..self.plan.cluster.version };
+        let version = KubernetesVersion { minor: kind.minor, ..self.model.cluster.version };
         let is_extended = Support::of(version, parameters.cost.date).is_extended();
         let control_plane = &parameters.control_plane;
         let surcharge = if is_extended { control_plane.extended_support_usd_per_hour } else { 0.0 };
@@ -55,9 +55,9 @@ impl World {
     pub(crate) fn instance_is_billed(&mut self, now: SimTime, node: NodeId) {
         let state = &self.cluster.nodes[node.index()];
         let (group, offering, zone) = (state.group, state.offering, state.zone);
-        let planned = &self.plan.cluster.node_groups[group.index()];
+        let planned = &self.model.cluster.node_groups[group.index()];
         let place = planned.zones.iter().position(|own| *own == zone).and_then(|at| planned.subnets.get(at));
-        let is_public = place.is_some_and(|subnet| self.plan.cluster.network.subnets[*subnet].public);
+        let is_public = place.is_some_and(|subnet| self.model.cluster.network.subnets[*subnet].public);
         self.bill.rents(now, node, offering, zone, is_public);
         self.bill_way_out(now, node);
     }
@@ -69,7 +69,7 @@ impl World {
         let uses_endpoint = image.registry == Registry::Ecr && self.vpc.has_endpoint(AwsService::S3);
         if let Some(nat) = self.vpc.ways(self.origin_of(node).site).nat.filter(|_| !uses_endpoint) {
             let crosses_zones = self.vpc.zone_of_nat(nat) != self.cluster.zone_of(node);
-            self.bill.add_pull(now, image.size_mib.unwrap_or(self.plan.parameters.image.size_mib), crosses_zones);
+            self.bill.add_pull(now, image.size_mib.unwrap_or(self.model.parameters.image.size_mib), crosses_zones);
         }
     }
 
@@ -99,7 +99,7 @@ impl World {
         }
     }
 
-    fn requests_of(&self, workload: DeploymentId) -> (u64, u64) {
+    fn requests_of(&self, workload: WorkloadId) -> (u64, u64) {
         let [milli_cpu, memory_mib, ..] = self.cluster.placement.needs_of(workload);
         (milli_cpu.unsigned_abs(), memory_mib.unsigned_abs())
     }

@@ -4,7 +4,7 @@ use crate::engine::kubelet::cpu::Cpu;
 use crate::engine::kubelet::cpu::node::NodeCpu;
 use crate::engine::kubelet::cpu::usage::{PodUsage, WINDOW};
 use crate::engine::world::World;
-use crate::ids::{DeploymentId, NodeId};
+use crate::ids::{NodeId, WorkloadId};
 use crate::measures::measure;
 use crate::record::{CpuRecord, CpuUser, NodeLoad, PodLoad, WorkloadLoad};
 use sim_kernel::SimDuration;
@@ -32,9 +32,9 @@ impl World {
         workloads.sort_by(|one, other| other.cpu_seconds.total_cmp(&one.cpu_seconds));
         let mut measures = cluster_measures(&nodes, &workloads);
         let members = self.serving.as_ref().map_or(&[][..], |serving| &serving.backends);
-        for (index, server) in self.plan.traffic.addressed_servers() {
-            let workloads = members[index].iter().map(|member| self.plan.traffic.servers[*member].deployment);
-            let own = workloads.filter_map(|workload| pods.get(&DeploymentId(workload as u32))).flatten();
+        for (index, server) in self.model.traffic.addressed_servers() {
+            let workloads = members[index].iter().map(|member| self.model.traffic.servers[*member].deployment);
+            let own = workloads.filter_map(|workload| pods.get(&WorkloadId(workload as u32))).flatten();
             measures.push(measure(format!("service.{}.busiest_pod", server.name), busiest_share(own)));
         }
         let busy_nodes = nodes.len() as u32;
@@ -47,16 +47,16 @@ impl World {
         let (usage, machine, state) = (&node.usage, &node.machine, &self.cluster.nodes[id.index()]);
         let was_saturated = usage.longest_saturation >= WINDOW;
         let seconds = if was_saturated { usage.saturated } else { usage.all.seconds };
-        let user = |(workload, work): (&Option<DeploymentId>, &[f64; 2])| CpuUser {
-            workload: workload.map(|workload| self.plan.workload_name(workload.index()).to_owned()),
+        let user = |(workload, work): (&Option<WorkloadId>, &[f64; 2])| CpuUser {
+            workload: workload.map(|workload| self.model.workload_name(workload.index()).to_owned()),
             milli_cpu: work[usize::from(was_saturated)] / seconds,
         };
         let mut users: Vec<CpuUser> = usage.users.iter().map(user).filter(|user| user.milli_cpu > 0.0).collect();
         users.sort_by(|one, other| other.milli_cpu.total_cmp(&one.milli_cpu));
         users.truncate(USERS);
         // A node that the run launches or loses is charged for its part of the run.
-        let counted = self.plan.end().saturating_since(sim_kernel::SimTime::ZERO + self.plan.warm_up).as_secs_f64();
-        let month_hours = self.plan.parameters.cost.month.as_secs_f64() / 3600.0;
+        let counted = self.model.end().saturating_since(sim_kernel::SimTime::ZERO + self.model.warm_up).as_secs_f64();
+        let month_hours = self.model.parameters.cost.month.as_secs_f64() / 3600.0;
         let surplus_usd = machine.credits.as_ref().filter(|credits| credits.is_unlimited).map_or(0.0, |credits| {
             let above = (usage.all.work - credits.baseline * usage.all.seconds).max(0.0);
             above / 1000.0 / counted.max(usage.all.seconds) * month_hours * credits.surplus_price
@@ -65,7 +65,7 @@ impl World {
         NodeLoad {
             number: id.0,
             instance_type: (!machine.is_fargate)
-                .then(|| self.plan.cluster.offering(state.offering).instance_type.clone()),
+                .then(|| self.model.cluster.offering(state.offering).instance_type.clone()),
             zone: self.zone_name(state.zone),
             milli_cpu: machine.cores as u64,
             utilization: usage.all.utilization(),
@@ -82,7 +82,7 @@ impl World {
         }
     }
 
-    fn workload_load(&self, cpu: &Cpu, workload: DeploymentId, pods: &[PodUsage]) -> WorkloadLoad {
+    fn workload_load(&self, cpu: &Cpu, workload: WorkloadId, pods: &[PodUsage]) -> WorkloadLoad {
         let mut sum = PodUsage::new(workload, 0, NodeId(0));
         let mut held_back: BTreeMap<NodeId, (f64, f64)> = BTreeMap::new();
         for pod in pods {
@@ -108,7 +108,7 @@ impl World {
         };
         let profile = &cpu.profiles[workload.index()];
         WorkloadLoad {
-            workload: self.plan.workload_full_name(workload.index()),
+            workload: self.model.workload_full_name(workload.index()),
             request_milli: profile.request,
             limit_milli: profile.limit,
             cpu_seconds: sum.work / 1000.0,
@@ -129,12 +129,12 @@ impl World {
 }
 
 /// The totals of each pod that ran after the warm-up.
-pub(crate) fn pods_by_workload(cpu: &Cpu) -> BTreeMap<DeploymentId, Vec<PodUsage>> {
+pub(crate) fn pods_by_workload(cpu: &Cpu) -> BTreeMap<WorkloadId, Vec<PodUsage>> {
     let mut pods = cpu.ended.clone();
     for tenant in cpu.tenants().filter(|tenant| tenant.usage.seconds > 0.0) {
         pods.entry(tenant.entity).and_modify(|sum| sum.add(&tenant.usage)).or_insert(tenant.usage);
     }
-    let mut workloads: BTreeMap<DeploymentId, Vec<PodUsage>> = BTreeMap::new();
+    let mut workloads: BTreeMap<WorkloadId, Vec<PodUsage>> = BTreeMap::new();
     pods.into_values().for_each(|pod| workloads.entry(pod.workload).or_default().push(pod));
     workloads
 }

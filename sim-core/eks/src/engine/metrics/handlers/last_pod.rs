@@ -12,7 +12,7 @@ impl World {
     /// ends, the pod that has waited longest.
     pub(crate) fn last_pods(&self, end: SimTime) -> BTreeMap<String, LastPod> {
         let of_all = [("workload.recovery".to_owned(), Wait::Recovery), ("workload.growth".to_owned(), Wait::Growth)];
-        let own = told_workloads(&self.plan).into_iter().map(|(index, name)| {
+        let own = told_workloads(&self.model).into_iter().map(|(index, name)| {
             let [_, recovery, ..] = workload_measures_of(&name);
             (recovery, Wait::RecoveryOf(index))
         });
@@ -39,7 +39,7 @@ impl World {
             let (index, of) = workloads.find(|(index, of)| is_meant(*index) && of.serving < of.wanted())?;
             Some(LastPod {
                 missing: of.wanted() - of.serving,
-                ..LastPod::of(self.plan.workload_full_name(index), since)
+                ..LastPod::of(self.model.workload_full_name(index), since)
             })
         };
         first.map(|pod| LastPod { missing, ..self.way_of(pod, since) }).or_else(none)
@@ -56,7 +56,7 @@ impl World {
             images: pod.pulled,
             story: pod.story.map(|fact| fact.index()),
             kept_by: pod.way.kept_by.map(|fact| fact.index()),
-            ..LastPod::of(self.plan.workload_full_name(pod.deployment.index()), since)
+            ..LastPod::of(self.model.workload_full_name(pod.deployment.index()), since)
         }
     }
 }

@@ -44,7 +44,7 @@ impl World {
                 unstarted.extend(image_wait.is_none().then_some(pod.created + pod.pulled));
             }
         }
-        let ((bound, started), pulled) = (self.cluster.latency.samples(), self.probes.images.waits_ended());
+        let ((bound, started), pulled) = (self.cluster.latency.samples(), self.metrics.images.waits_ended());
         let metrics = [
             (["scheduler.latency.p50", "scheduler.latency.p90", "scheduler.latency.p99"], unbound, bound),
             (["pods.image.p50", "pods.image.p90", "pods.image.p99"], without_image, pulled),
@@ -62,7 +62,7 @@ impl World {
 
     /// The same for the launch of nodes and the wait for an autoscaler. A metric without a finished sample stays empty.
     fn open_node_waits(&self, end: SimTime) -> [(&'static str, Option<SimTime>); 6] {
-        let is_counted = |since: &SimTime| *since >= SimTime::ZERO + self.plan.warm_up;
+        let is_counted = |since: &SimTime| *since >= SimTime::ZERO + self.model.warm_up;
         let start = |so_far: Arrival, rank| {
             let is_short_of = |node: &&Node| match so_far {
                 Arrival::Registered => node.ready().is_none(),
@@ -102,7 +102,7 @@ impl World {
         let unbound = pods.filter(|(_, pod)| pod.object() == Object::Pending && !pod.is_daemon());
         let waiting = unbound.filter(|(id, pod)| match self.is_for_fargate(*id) {
             true => of_fargate,
-            false => !of_fargate && pod.is_unschedulable && self.plan.autoscaler.is_some(),
+            false => !of_fargate && pod.is_unschedulable && self.model.autoscaler.is_some(),
         });
         let mut since: Vec<SimTime> = waiting.map(|(_, pod)| pod.created).collect();
         since.sort_unstable();

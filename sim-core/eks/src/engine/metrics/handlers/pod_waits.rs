@@ -1,13 +1,13 @@
 //! Tells the probe of pods' waits what each pod is waiting for. Nothing here changes the course of a run.
 
-use crate::cause::{Cause, FactId};
+use crate::cause::{Cause, TimelineEventId};
 use crate::engine::cluster::node::Ready;
 use crate::engine::cluster::pod::{Containers, Object, Pod};
 use crate::engine::metrics::pod_waits::WaitingPod;
 use crate::engine::node_autoscaling::autoscaler::Scaler;
 use crate::engine::scheduler::framework::PodKey;
 use crate::engine::world::World;
-use crate::ids::{DeploymentId, GroupId, NodeId, PodId};
+use crate::ids::{GroupId, NodeId, PodId, WorkloadId};
 use crate::objects::UpdateStrategy;
 use crate::objects::wait_resolution::REJECTION_AGE;
 use crate::plan::ZoneId;
@@ -20,14 +20,14 @@ impl World {
         for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
             self.observe_pod(SimTime::ZERO, pod);
         }
-        for workload in (0..self.cluster.deployments.len() as u32).map(DeploymentId) {
+        for workload in (0..self.cluster.deployments.len() as u32).map(WorkloadId) {
             self.observe_wanted(SimTime::ZERO, workload, None);
         }
     }
 
-    pub(crate) fn observe_wanted(&mut self, now: SimTime, workload: DeploymentId, cause: Cause) {
+    pub(crate) fn observe_wanted(&mut self, now: SimTime, workload: WorkloadId, cause: Cause) {
         let wanted = self.cluster.deployments[workload.index()].wanted();
-        self.cluster.pod_waits.on_wanted(now, workload, wanted, cause.map(FactId::index));
+        self.cluster.pod_waits.on_wanted(now, workload, wanted, cause.map(TimelineEventId::index));
     }
 
     /// Reports the pods of a node whose condition or taints have changed.
@@ -47,7 +47,7 @@ impl World {
             let leaving = self.waiting_pod(pod, self.phase_of_vacancy(state));
             self.cluster.pod_waits.on_leaving(now, &leaving);
         } else if does_its_work(state) {
-            let (workload, held_up_by) = (state.deployment, state.way.kept_by.map(FactId::index));
+            let (workload, held_up_by) = (state.deployment, state.way.kept_by.map(TimelineEventId::index));
             self.cluster.pod_waits.on_serving(now, pod, workload, held_up_by);
         } else {
             let waiting = self.waiting_pod(pod, self.phase_of(pod));
@@ -90,10 +90,10 @@ impl World {
 
     /// The waits of all workloads, once the run is over; `None` if probes are off.
     pub(crate) fn finish_pod_waits(&mut self, end: SimTime) -> Option<Vec<WorkloadWaits>> {
-        if self.plan.modes.probes_off {
+        if self.model.modes.probes_off {
             return None;
         }
-        let mut pending = vec![0; self.plan.deployments.len()];
+        let mut pending = vec![0; self.model.deployments.len()];
         for pod in self.cluster.pod_waits.waiting_pods() {
             self.observe_pod(end, pod);
             let state = &self.cluster.pods[pod.index()];
@@ -105,7 +105,7 @@ impl World {
         let mut records = self.cluster.pod_waits.finish(end, |pod| pods[pod.index()].deployment);
         for record in &mut records {
             record.pending_at_end = pending[record.workload];
-            record.has_disruption_budget = !self.budgets_of(DeploymentId(record.workload as u32)).is_empty();
+            record.has_disruption_budget = !self.budgets_of(WorkloadId(record.workload as u32)).is_empty();
         }
         Some(records)
     }
@@ -120,7 +120,7 @@ impl World {
     pub(crate) fn latest_rejection(&self, now: SimTime, id: PodId) -> Option<&str> {
         let pod = self.waiting_pod(id, WaitPhase::Unschedulable);
         let probe = Some(&self.cluster.pod_waits).filter(|probe| probe.follows(pod.workload))?;
-        Some(&probe.recent_rejection(now, &pod, self.plan.end().since_start())?.message)
+        Some(&probe.recent_rejection(now, &pod, self.model.end().since_start())?.message)
     }
 
     fn waiting_pod(&self, id: PodId, phase: WaitPhase) -> WaitingPod {
@@ -134,8 +134,8 @@ impl World {
             node: node.zip(host.map(|host| host.zone)),
             node_launched: host.and_then(|host| host.launched),
             volume_zone: self.cluster.volumes.zone_of(id),
-            event: state.story.max(host.and_then(|host| host.story)).map(FactId::index),
-            held_up_by: state.way.kept_by.map(FactId::index),
+            event: state.story.max(host.and_then(|host| host.story)).map(TimelineEventId::index),
+            held_up_by: state.way.kept_by.map(TimelineEventId::index),
         }
     }
 
@@ -197,8 +197,8 @@ impl World {
         groups
     }
 
-    fn fitting_groups(&self, workload: DeploymentId) -> Vec<(usize, ZoneId)> {
-        let (cluster, placement) = (&self.plan.cluster, &self.cluster.placement);
+    fn fitting_groups(&self, workload: WorkloadId) -> Vec<(usize, ZoneId)> {
+        let (cluster, placement) = (&self.model.cluster, &self.cluster.placement);
         let mut fitting = Vec::new();
         for (index, group) in cluster.node_groups.iter().enumerate() {
             for &zone in &group.zones {
@@ -222,8 +222,8 @@ impl World {
         match self.pool(id) {
             Some(pool) => {
                 let others =
-                    self.plan.pool_settings(id).map(|it| it.memory_limit_mib.or(it.node_limit).or(it.gpu_limit));
-                pool.cpu_limit.or(others.flatten()).is_some() || self.plan.static_size(id).is_some()
+                    self.model.pool_settings(id).map(|it| it.memory_limit_mib.or(it.node_limit).or(it.gpu_limit));
+                pool.cpu_limit.or(others.flatten()).is_some() || self.model.static_size(id).is_some()
             }
             None => self.cluster.groups[group].has() >= self.cluster.groups[group].max(),
         }

@@ -11,8 +11,8 @@ use sim_traffic::{Endpoint, GroupId, Process};
 impl World {
     /// Records the state of every server. `controller_works` is about the AWS Load Balancer Controller.
     pub(crate) fn observe_servers(&mut self, now: SimTime, controller_works: bool) {
-        let Some(serving) = self.serving.as_deref().filter(|_| !self.plan.modes.probes_off) else { return };
-        let traffic = &self.plan.traffic;
+        let Some(serving) = self.serving.as_deref().filter(|_| !self.model.modes.probes_off) else { return };
+        let traffic = &self.model.traffic;
         let mut own = vec![(0, 0); traffic.servers.len()];
         for (pod, known) in serving.pods.iter().filter(|(_, known)| known.endpoint == Endpoint::Ready) {
             own[known.server].0 += 1;
@@ -38,7 +38,7 @@ impl World {
             }
         }
         for (server, state) in states.into_iter().enumerate() {
-            self.probes.servers.observe(now, server, &serving.backends[server], state);
+            self.metrics.servers.observe(now, server, &serving.backends[server], state);
         }
     }
 

@@ -40,7 +40,7 @@ impl World {
         for (workload, counts) in self.requests_by_workload(now) {
             usage.insert(workload, self.usage_of_requests(&counts));
         }
-        let seconds = now.saturating_since(SimTime::ZERO + self.plan.warm_up).as_secs_f64();
+        let seconds = now.saturating_since(SimTime::ZERO + self.model.warm_up).as_secs_f64();
         self.cpu.iter_mut().for_each(|cpu| cpu.wake_all());
         for (workload, pods) in self.cpu.as_deref().map(pods_by_workload).unwrap_or_default() {
             let own = usage.entry(workload.index()).or_default();
@@ -53,19 +53,19 @@ impl World {
                 own.starved += pod.starved / pod_seconds;
             }
         }
-        usage.into_iter().map(|(workload, usage)| (self.plan.workload_full_name(workload), usage)).collect()
+        usage.into_iter().map(|(workload, usage)| (self.model.workload_full_name(workload), usage)).collect()
     }
 
     /// The requests to the Services that select each workload. The workloads of a shared Service each get all of them.
     fn requests_by_workload(&mut self, now: SimTime) -> BTreeMap<usize, Counts> {
         let mut by_workload: BTreeMap<usize, Counts> = BTreeMap::new();
         let Some(serving) = self.serving.as_deref_mut() else { return by_workload };
-        let first = windows_of(&self.plan, SimTime::ZERO + self.plan.warm_up, now).start;
+        let first = windows_of(&self.model, SimTime::ZERO + self.model.warm_up, now).start;
         for flow in serving.stream.drained_flows(now) {
             let counts: Counts = flow.windows.iter().skip(first).sum();
             // A dependency has no workload.
             let members = serving.backends.get(flow.service.index()).into_iter().flatten();
-            for server in members.filter_map(|member| self.plan.traffic.servers.get(*member)) {
+            for server in members.filter_map(|member| self.model.traffic.servers.get(*member)) {
                 by_workload.entry(server.deployment).or_default().merge(&counts);
             }
         }

@@ -51,7 +51,7 @@ impl World {
 
     /// The parameters of CoreDNS. Without its upstream every packet to the resolver is lost, and its cache soon holds no outside name.
     fn coredns_now(&self) -> CorednsParameters {
-        let usual = self.plan.parameters.coredns.clone();
+        let usual = self.model.parameters.coredns.clone();
         match self.faults.find(Target::UpstreamDns, Effect::Stop) {
             Some(_) => CorednsParameters { resolver_packets: 0, cache_hits: 0.0, ..usual },
             None => usual,
@@ -91,7 +91,7 @@ impl World {
 
     fn with_dns_faults(&self, link: PodLink) -> PodLink {
         let link = self.faults.on(Target::ClusterDns).fold(link, impaired);
-        if link.delay > self.plan.parameters.coredns.client_timeout { PodLink::default().losing(1.0) } else { link }
+        if link.delay > self.model.parameters.coredns.client_timeout { PodLink::default().losing(1.0) } else { link }
     }
 
     /// The share of look-ups that get an error for an answer.
@@ -118,14 +118,14 @@ impl World {
         };
         let all: u32 = self.cluster.deployments.iter().map(|of| of.serving).sum();
         let askers = all - self.cluster.deployments[coredns.index()].serving;
-        let names = f64::from(askers) * self.plan.parameters.coredns.names_per_second;
+        let names = f64::from(askers) * self.model.parameters.coredns.names_per_second;
         self.dns_serves(names.max(1.0)).1
     }
 
     /// Once in a window: what CoreDNS made of the queries since the last look.
     pub(crate) fn look_at_dns(&mut self, now: SimTime) {
         let Some(coredns) = self.network.coredns.deployment() else { return };
-        let window = self.plan.window().as_nanos(); // its grid: when its first event is depends on what is elided
+        let window = self.model.window().as_nanos(); // its grid: when its first event is depends on what is elided
         let now = SimTime::from_nanos(now.as_nanos() / window * window);
         let parameters = &self.coredns_now();
         let all: u32 = self.cluster.deployments.iter().map(|of| of.serving).sum();
@@ -137,12 +137,12 @@ impl World {
         let (replicas, served) = self.dns_serves(names);
         let names = names_by_answer(names, parameters);
         let (late, errors) = (self.link_to_dns().delay, self.dns_errors());
-        let Some(loses) = self.probes.coredns.look(now, names, served, late, errors) else { return };
+        let Some(loses) = self.metrics.coredns.look(now, names, served, late, errors) else { return };
         let living = replicas.iter().filter(|replica| replica.answers).count();
         let upstream = self.faults.find(Target::UpstreamDns, Effect::Stop).map(|fault| fault.cause);
         let on_the_way = self.dns_fault().map(|fault| fault.cause);
         let cause = upstream.or(on_the_way).unwrap_or(self.cluster.deployments[coredns.index()].story);
-        self.probes.timeline.record(now, Weight::Turn, cause, EventKind::DnsLoses, u64::from(loses), || match loses {
+        self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::DnsLoses, u64::from(loses), || match loses {
             true if replicas.is_empty() => "DNS queries fail: CoreDNS has no endpoints".to_owned(),
             true if on_the_way.is_some() => "DNS lookups time out".to_owned(),
             true if living < replicas.len() => {

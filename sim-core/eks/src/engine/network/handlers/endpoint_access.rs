@@ -15,7 +15,7 @@
 use crate::cause::Cause;
 use crate::engine::api_server::fleet::Reason;
 use crate::engine::event::steps::AccessStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::network::vpc::SiteId;
 use crate::engine::world::World;
 use crate::plan::EndpointAccess;
@@ -27,7 +27,7 @@ const NAMED: Purpose = Purpose::new("endpoint/named");
 
 impl World {
     /// Somebody changes how the endpoint may be reached.
-    pub(crate) fn access_changes(&mut self, now: SimTime, wanted: &EndpointAccess, future: &mut Future) {
+    pub(crate) fn access_changes(&mut self, now: SimTime, wanted: &EndpointAccess, calendar: &mut Calendar) {
         let before = self.vpc.network().access.clone();
         if self.update_is_refused(
             now,
@@ -39,17 +39,17 @@ impl World {
         let cause = self.note_update(now, text);
         let lasts = self.roll_time(Reason::Access);
         let share = self.key.draw(NAMED, u64::from(self.api.fleet.rolls()), 0).uniform();
-        if self.plan.parameters.endpoint.update_replaces_servers {
-            self.roll_begins(now, Reason::Access, self.api.fleet.kind(), cause, future);
+        if self.model.parameters.endpoint.update_replaces_servers {
+            self.roll_begins(now, Reason::Access, self.api.fleet.kind(), cause, calendar);
         }
         // The name moves, and the old ways close, before the first API server goes: whoever it leaves must find the new ones.
         let first = self.api.fleet.roll().map_or(lasts, |roll| roll.next_removal().saturating_since(now));
         let update = self.vpc.begin_update(wanted.clone(), now, cause);
-        self.dials_hear(now, future);
-        future.schedule(now + first.scaled(share), Event::Access(update, AccessStep::Named));
+        self.dials_hear(now, calendar);
+        calendar.schedule(now + first.scaled(share), Event::Access(update, AccessStep::Named));
         self.steady_state.expect_change(now + first);
-        future.schedule(now + first, Event::Access(update, AccessStep::Closed));
-        future.schedule(now + lasts, Event::Access(update, AccessStep::Ended));
+        calendar.schedule(now + first, Event::Access(update, AccessStep::Closed));
+        calendar.schedule(now + lasts, Event::Access(update, AccessStep::Ended));
     }
 
     /// Handles a step of an update of the access.
@@ -73,7 +73,7 @@ impl World {
             AccessStep::Ended => {
                 self.vpc.ends_update();
                 let took = show_elapsed(now.saturating_since(began));
-                self.probes.timeline.record(
+                self.metrics.timeline.record(
                     now,
                     Weight::Turn,
                     cause,
@@ -90,7 +90,7 @@ impl World {
         let sites = self.vpc.sites().map(|(site, _)| site).skip(1);
         let ways: Vec<_> = sites.map(|site| (site, self.path_to_endpoint(site))).collect();
         for (site, path) in ways.into_iter().filter(|(_, path)| !path.open) {
-            let noted = self.probes.timeline.record(
+            let noted = self.metrics.timeline.record(
                 now,
                 Weight::Turn,
                 self.network.vpc_story,

@@ -9,7 +9,7 @@
 
 use crate::engine::clients::connections::ConnectionState;
 use crate::engine::event::steps::{ConnectionStep, NatStep};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::network::dns::Addressed;
 use crate::engine::world::World;
 use crate::ids::NodeId;
@@ -23,7 +23,7 @@ const REROUTE: Purpose = Purpose::new("nat/reroute");
 impl World {
     /// From the start a regional gateway works in every zone that has network interfaces: those of nodes, and those of EKS.
     pub(crate) fn nat_gateways_begin(&mut self) {
-        if !self.plan.cluster.network.regional_nat {
+        if !self.model.cluster.network.regional_nat {
             return;
         }
         let of_nodes = (0..self.cluster.node_count()).map(|node| self.cluster.zone_of(NodeId(node)));
@@ -38,13 +38,13 @@ impl World {
     }
 
     /// An instance comes to a zone: a regional gateway that is not there sets out for it.
-    pub(crate) fn nat_follows(&mut self, now: SimTime, zone: ZoneId, future: &mut Future) {
+    pub(crate) fn nat_follows(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
         let Some(nat) = self.vpc.nat_sets_out(zone) else { return };
-        let time = self.plan.parameters.nat.expansion_time.duration(&mut self.key.draw(EXPANSION, u64::from(nat), 0));
+        let time = self.model.parameters.nat.expansion_time.duration(&mut self.key.draw(EXPANSION, u64::from(nat), 0));
         self.steady_state.expect_change(now + time);
-        future.schedule(now + time, Event::Nat(nat, NatStep::Arrives));
+        calendar.schedule(now + time, Event::Nat(nat, NatStep::Arrives));
         let (here, there) = (self.zone_name(zone), self.zone_name(self.vpc.zone_of_nat(self.vpc.serving_nat(nat))));
-        self.probes.timeline.record(now, Weight::Turn, None, EventKind::NatSetsOut, u64::from(nat), || {
+        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::NatSetsOut, u64::from(nat), || {
             format!(
                 "the regional NAT gateway starts expanding to {here} for its first instance, and routes \
                 through {there} until then"
@@ -53,22 +53,22 @@ impl World {
     }
 
     /// Something has happened to NAT gateways: a regional one serves a zone from another, or from its own again.
-    pub(crate) fn nat_may_reroute(&mut self, now: SimTime, future: &mut Future) {
-        if !self.plan.cluster.network.regional_nat {
+    pub(crate) fn nat_may_reroute(&mut self, now: SimTime, calendar: &mut Calendar) {
+        if !self.model.cluster.network.regional_nat {
             return;
         }
         for nat in 0..self.vpc.network().nat_gateways.len() as u8 {
             if self.wanted_nat(nat) != self.vpc.serving_nat(nat) {
                 let mut draw = self.key.draw(REROUTE, u64::from(nat), now.as_nanos());
-                let time = self.plan.parameters.nat.reroute_time.duration(&mut draw);
+                let time = self.model.parameters.nat.reroute_time.duration(&mut draw);
                 self.steady_state.expect_change(now + time);
-                future.schedule(now + time, Event::Nat(nat, NatStep::Reroutes));
+                calendar.schedule(now + time, Event::Nat(nat, NatStep::Reroutes));
             }
         }
     }
 
     /// A regional NAT gateway has come a step further in a zone.
-    pub(crate) fn nat_gateway(&mut self, now: SimTime, nat: u8, step: NatStep, future: &mut Future) {
+    pub(crate) fn nat_gateway(&mut self, now: SimTime, nat: u8, step: NatStep, calendar: &mut Calendar) {
         if step == NatStep::Arrives {
             self.vpc.nat_arrives(nat);
             self.bill.gateways.add(now, 1);
@@ -84,10 +84,10 @@ impl World {
         let text = format!("the regional NAT gateway routes traffic from {} through {there}", self.zone_name(zone));
         let cause = self.vpc_turns(now, None, EventKind::NatReroutes, u64::from(nat), text);
         if was_lost {
-            self.reset_behind_nat(now, zone, future);
+            self.reset_behind_nat(now, zone, calendar);
         }
-        self.silence_broken(now, cause, future);
-        self.dials_hear(now, future);
+        self.silence_broken(now, cause, calendar);
+        self.dials_hear(now, calendar);
     }
 
     /// Which gateway should serve a zone. Where that is dark nobody asks.
@@ -99,13 +99,13 @@ impl World {
     }
 
     /// Another gateway knows nothing of the connections of the one that was lost: what is sent on them is answered by a reset.
-    fn reset_behind_nat(&mut self, now: SimTime, zone: ZoneId, future: &mut Future) {
+    fn reset_behind_nat(&mut self, now: SimTime, zone: ZoneId, calendar: &mut Calendar) {
         for slot in 0..self.connections.slots() {
             let connection = self.connections.at(slot);
             let ConnectionState::Open { through, .. } = connection.state else { continue };
             let is_public = matches!(through.of(), Addressed::Balancer(_));
             if is_public && self.vpc.zone_of(connection.origin.site) == Some(zone) {
-                future.schedule(now, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
+                calendar.schedule(now, Event::Connection(self.connections.life(slot), ConnectionStep::Reset));
             }
         }
     }

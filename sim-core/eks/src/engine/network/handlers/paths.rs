@@ -155,7 +155,9 @@ impl World {
     pub(crate) fn targets_of(&self, address: Address) -> Vec<ApiServerId> {
         match address.of() {
             Addressed::Balancer(zone) => self.api.nlb.choices(zone).collect(),
-            Addressed::Interface(_) if self.plan.parameters.endpoint.behind_balancer => self.api.nlb.choices_anywhere(),
+            Addressed::Interface(_) if self.model.parameters.endpoint.behind_balancer => {
+                self.api.nlb.choices_anywhere()
+            }
             Addressed::Interface(place) => vec![self.network.interfaces.at(place).server],
         }
     }
@@ -323,7 +325,7 @@ impl World {
     /// From the API servers to the nodes that hold pods of admission webhooks.
     fn paths_to_webhooks(&self) -> Vec<Path> {
         let mut paths = Vec::new();
-        for (index, webhook) in self.plan.webhooks.iter().enumerate() {
+        for (index, webhook) in self.model.webhooks.iter().enumerate() {
             let nodes = self.api.webhooks.pods(index).iter().filter_map(|pod| self.cluster.pods[pod.index()].node);
             let sites: BTreeSet<SiteId> = nodes.map(|node| self.origin_of(node).site).collect();
             let what = format!("webhook {}", webhook.name);
@@ -403,7 +405,7 @@ impl World {
     /// The nodes that a site is, if it is one of nodes.
     pub(crate) fn nodes_at(&self, site: SiteId) -> Option<NodesAt> {
         let zone = self.vpc.zone_of(site).filter(|_| self.node_sites().any(|known| known == site))?;
-        Some(NodesAt { group: self.vpc.group_of(&self.plan, site)?.to_owned(), zone })
+        Some(NodesAt { group: self.vpc.group_of(&self.model, site)?.to_owned(), zone })
     }
 
     fn path(&self, flow: Flow, from: SiteId, to: &str, trace: Trace, time: Option<f64>) -> Path {
@@ -428,7 +430,7 @@ impl World {
         let server = *self.targets_of(address).first()?;
         let way: SimDuration = self.legs(origin, address, server).iter().map(|leg| self.zones.mean_of(*leg)).sum();
         let balancer = match address.of() {
-            Addressed::Balancer(_) => self.plan.parameters.nlb.added_latency.mean(),
+            Addressed::Balancer(_) => self.model.parameters.nlb.added_latency.mean(),
             Addressed::Interface(_) => 0.0,
         };
         Some(2.0 * (way.as_secs_f64() + balancer))

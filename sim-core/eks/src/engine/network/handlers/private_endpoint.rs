@@ -16,7 +16,7 @@
 use crate::cause::Cause;
 use crate::control_plane_placement::CONTROL_PLANE_ZONES;
 use crate::engine::event::steps::InterfaceStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::network::dns::{Address, Addressed};
 use crate::engine::network::vpc::{DnsView, SiteId};
 use crate::engine::network::zones::{Origin, Place};
@@ -35,7 +35,7 @@ impl World {
     /// A new API server gets an interface, if a subnet of the control plane has an address left.
     pub(crate) fn interface_comes(&mut self, now: SimTime, server: ApiServerId, zone: ZoneId, cause: Cause) {
         if self.network.interfaces.attach(self.vpc.network(), server, zone).is_none() {
-            self.probes.timeline.record(
+            self.metrics.timeline.record(
                 now,
                 Weight::Turn,
                 cause,
@@ -65,7 +65,7 @@ impl World {
         subject: u64,
         text: String,
     ) -> Cause {
-        let noted = self.probes.timeline.record(now, Weight::Turn, cause, kind, subject, || text).or(cause);
+        let noted = self.metrics.timeline.record(now, Weight::Turn, cause, kind, subject, || text).or(cause);
         self.network.vpc_story = noted;
         noted
     }
@@ -77,17 +77,17 @@ impl World {
         zone: ZoneId,
         fails: bool,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         self.network.interfaces.strike(zone, fails, now, cause);
-        self.interfaces_turn(now, cause, future);
+        self.interfaces_turn(now, cause, calendar);
     }
 
     /// The interface of an API server that is terminated goes with it.
-    pub(crate) fn interface_goes(&mut self, now: SimTime, server: ApiServerId, cause: Cause, future: &mut Future) {
+    pub(crate) fn interface_goes(&mut self, now: SimTime, server: ApiServerId, cause: Cause, calendar: &mut Calendar) {
         self.network.interfaces.detach(server);
-        self.interfaces_turn(now, cause, future);
-        self.silence_broken(now, cause, future);
+        self.interfaces_turn(now, cause, calendar);
+        self.silence_broken(now, cause, calendar);
     }
 
     /// Whether an interface exists and lets messages through.
@@ -104,7 +104,7 @@ impl World {
     }
 
     /// Something has happened to servers or zones: names follow what an interface leads to, endpoints follow the servers.
-    pub(crate) fn interfaces_turn(&mut self, now: SimTime, cause: Cause, future: &mut Future) {
+    pub(crate) fn interfaces_turn(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
         for place in 0..self.network.interfaces.count() {
             let works = self.interface_works(place);
             let interface = self.network.interfaces.at(place);
@@ -112,45 +112,45 @@ impl World {
             if serves != interface.serves {
                 let interface = self.network.interfaces.at_mut(place);
                 (interface.serves, interface.leases) = (serves, interface.leases + 1);
-                self.endpoint_follows(now, place, serves, future);
+                self.endpoint_follows(now, place, serves, calendar);
             }
             if works != self.network.interfaces.at(place).works {
                 let interface = self.network.interfaces.at_mut(place);
                 (interface.works, interface.turns) = (works, interface.turns + 1);
                 interface.cause = if works { interface.cause } else { cause };
-                self.name_follows(now, place, works, future);
+                self.name_follows(now, place, works, calendar);
             }
         }
     }
 
     /// The provider takes an address out of the name soon where that is in order, and else when it has found out.
-    fn name_follows(&mut self, now: SimTime, place: usize, works: bool, future: &mut Future) {
+    fn name_follows(&mut self, now: SimTime, place: usize, works: bool, calendar: &mut Calendar) {
         let interface = self.network.interfaces.at(place);
         let is_orderly = self.interface_passes(place) && self.api.servers[interface.server.index()].listens();
         let (entity, turns) = (place as u64, u64::from(interface.turns));
-        let endpoint = &self.plan.parameters.endpoint;
+        let endpoint = &self.model.parameters.endpoint;
         let (law, purpose) = match works || is_orderly {
             true => (&endpoint.interface_naming, NAMING),
             false => (&endpoint.interface_reaction, REACTION),
         };
         let at = now + law.duration(&mut self.key.draw(purpose, entity, turns));
         let step = if works { InterfaceStep::Named } else { InterfaceStep::Unnamed };
-        future.schedule(at, Event::Interface(place as u8, interface.turns, step));
+        calendar.schedule(at, Event::Interface(place as u8, interface.turns, step));
     }
 
     /// A server that stops in order takes itself out of the endpoints; a dead one's lease must run out. One that lives keeps
     /// its lease in etcd, whatever has become of its interface.
-    fn endpoint_follows(&mut self, now: SimTime, place: usize, serves: bool, future: &mut Future) {
+    fn endpoint_follows(&mut self, now: SimTime, place: usize, serves: bool, calendar: &mut Calendar) {
         let interface = self.network.interfaces.at(place);
         let (entity, leases) = (place as u64, u64::from(interface.leases));
-        let (parameters, endpoint) = (&self.plan.parameters, &self.plan.parameters.endpoint);
+        let (parameters, endpoint) = (&self.model.parameters, &self.model.parameters.endpoint);
         let heard = parameters.pod.endpoint_propagation.duration(&mut self.key.draw(ENDPOINT, entity, leases));
         let renewed = endpoint.lease_renewal.scaled(self.key.draw(LEASE, entity, leases).uniform());
         let rest = endpoint.lease_ttl.as_nanos().saturating_sub(renewed.as_nanos());
         let at_once = serves || self.api.servers[interface.server.index()].listens();
         let lease = SimDuration::from_nanos(if at_once { 0 } else { rest });
         let step = if serves { InterfaceStep::Joins } else { InterfaceStep::Leaves };
-        future.schedule(now + lease + heard, Event::Interface(place as u8, interface.leases, step));
+        calendar.schedule(now + lease + heard, Event::Interface(place as u8, interface.leases, step));
     }
 
     /// Handles a step of an interface; one of an earlier turn does nothing.
@@ -188,7 +188,7 @@ impl World {
             "is added to the private endpoint's DNS record"
         };
         let kind = if back.is_empty() { EventKind::DnsPrivateWithdrawn } else { EventKind::DnsPrivateListed };
-        self.probes.timeline.record(now, Weight::Step, cause, kind, place as u64, || format!("{text} {what}"));
+        self.metrics.timeline.record(now, Weight::Step, cause, kind, place as u64, || format!("{text} {what}"));
     }
 
     /// The zone of what has an address.
@@ -225,7 +225,7 @@ impl World {
     /// Where a node is.
     pub(crate) fn origin_of(&self, node: NodeId) -> Origin {
         let of = &self.cluster.nodes[node.index()];
-        let (zones, _) = self.plan.cluster.places_of(of.group.index());
+        let (zones, _) = self.model.cluster.places_of(of.group.index());
         let nth = zones.iter().position(|zone| *zone == of.zone).expect("a node lies in a zone of its group");
         let site = self.vpc.nodes(of.group.index(), nth);
         Origin { place: Place::Zone(of.zone), site, is_isolated: self.is_isolated(node) }
@@ -234,7 +234,7 @@ impl World {
     /// Where the client is that submits pods. It is nobody's, so that no fault is meant for it: it sits at the control
     /// plane, in a zone that no step of the plan names.
     pub(crate) fn origin_of_submitter(&self) -> Origin {
-        let is_struck = |zone: &ZoneId| self.plan.steps.iter().any(|step| step.change.zone() == Some(*zone));
+        let is_struck = |zone: &ZoneId| self.model.steps.iter().any(|step| step.change.zone() == Some(*zone));
         let zone = (0..CONTROL_PLANE_ZONES).map(ZoneId).find(|zone| !is_struck(zone)).unwrap_or(ZoneId(0));
         Origin::new(Place::Zone(zone), SiteId::CONTROL_PLANE)
     }

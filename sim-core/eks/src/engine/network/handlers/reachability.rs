@@ -18,31 +18,31 @@ impl World {
 
     /// The run begins: how the network stands. `full` keeps whole moments.
     pub(crate) fn ways_begin(&mut self, full: bool) {
-        if self.probes.ways.off {
+        if self.metrics.ways.off {
             return;
         }
-        self.probes.ways.full = full;
-        self.probes.ways.first = self.ways_of_clients();
+        self.metrics.ways.full = full;
+        self.metrics.ways.first = self.ways_of_clients();
         self.look_at_ways(SimTime::ZERO);
         if full {
             let moment = self.network_moment(SimTime::ZERO, "at the start of the run");
-            self.probes.ways.moments = vec![moment];
-            self.probes.ways.worst = self.closed_sites();
+            self.metrics.ways.moments = vec![moment];
+            self.metrics.ways.worst = self.closed_sites();
         }
     }
 
     /// Once in a window: whose way to the endpoint is closed.
     #[cold]
     pub(crate) fn look_at_ways(&mut self, now: SimTime) {
-        if self.probes.ways.off {
+        if self.metrics.ways.off {
             return;
         }
         // The first event of a window tells how things stood when it began; when that event is depends on what is elided.
-        let window = self.plan.window().as_nanos();
+        let window = self.model.window().as_nanos();
         let now = SimTime::from_nanos(now.as_nanos() / window * window);
         let sites: Vec<SiteId> = self.vpc.sites().map(|(site, _)| site).skip(1).collect();
         let mut known = Vec::new();
-        self.probes.ways.sites.resize_with(sites.len(), SiteWay::default);
+        self.metrics.ways.sites.resize_with(sites.len(), SiteWay::default);
         for (at, site) in sites.into_iter().enumerate() {
             let alike = (self.typical(site).place, self.vpc.ways(site), self.vpc.view(site));
             let found = known.iter().find(|(other, _)| *other == alike).map(|(_, open)| *open);
@@ -53,20 +53,20 @@ impl World {
             self.way_seen(now, at, site, open);
         }
         let closed = self.closed_sites();
-        if self.probes.ways.full && closed > self.probes.ways.worst {
+        if self.metrics.ways.full && closed > self.metrics.ways.worst {
             let moment = self.network_moment(now, "when the most network paths were blocked");
-            self.probes.ways.worst = closed;
-            self.probes.ways.moments.truncate(1);
-            self.probes.ways.moments.push(moment);
+            self.metrics.ways.worst = closed;
+            self.metrics.ways.moments.truncate(1);
+            self.metrics.ways.moments.push(moment);
         }
     }
 
     fn closed_sites(&self) -> usize {
-        self.probes.ways.sites.iter().filter(|site| site.is_closed()).count()
+        self.metrics.ways.sites.iter().filter(|site| site.is_closed()).count()
     }
 
     fn way_seen(&mut self, now: SimTime, at: usize, site: SiteId, open: bool) {
-        let was_closed = self.probes.ways.sites[at].is_closed();
+        let was_closed = self.metrics.ways.sites[at].is_closed();
         if open != was_closed {
             return;
         }
@@ -78,7 +78,7 @@ impl World {
         };
         let address = self.network.dns.published(self.vpc.view(site)).nth(0);
         let nat_gateway = address.and_then(|address| self.failed_nat_to(self.typical(site), address));
-        let way = &mut self.probes.ways.sites[at];
+        let way = &mut self.metrics.ways.sites[at];
         if open {
             way.closed.last_mut().expect("a closed way has been closed").1 = Some(now);
         } else if way.closed.len() < SiteWay::MOST {
@@ -89,20 +89,20 @@ impl World {
     }
 
     fn ways_of_clients(&self) -> Vec<WayRecord> {
-        let kinds = 0..self.plan.clients.len();
+        let kinds = 0..self.model.clients.len();
         kinds.map(|kind| WayRecord::of(&self.paths_of_hosts(self.vpc.client(kind))[0])).collect()
     }
 
     /// What each kind of client saw, and by which way.
     pub(crate) fn placed_clients(&self) -> Vec<PlacedClient> {
         let last = self.ways_of_clients();
-        let first = if self.probes.ways.first.is_empty() { &last } else { &self.probes.ways.first };
-        let clients = self.plan.clients.iter().zip(first).zip(&last).enumerate();
+        let first = if self.metrics.ways.first.is_empty() { &last } else { &self.metrics.ways.first };
+        let clients = self.model.clients.iter().zip(first).zip(&last).enumerate();
         let of = |(kind, ((client, first), last)): (usize, ((&crate::plan::Client, &WayRecord), &WayRecord))| {
-            let count = self.probes.clients.of(kind);
+            let count = self.metrics.clients.of(kind);
             PlacedClient {
                 name: client.name.clone(),
-                place: self.plan.cluster.network.describe_place(&client.place),
+                place: self.model.cluster.network.describe_place(&client.place),
                 count: client.count,
                 way_at_start: first.clone(),
                 way_at_end: last.clone(),
@@ -117,7 +117,7 @@ impl World {
 
     /// Whose way was closed, and when; `end` is the end of the run.
     pub(crate) fn closed_ways(&self) -> Vec<ClosedWay> {
-        let sites = self.vpc.sites().skip(1).zip(&self.probes.ways.sites);
+        let sites = self.vpc.sites().skip(1).zip(&self.metrics.ways.sites);
         let closed = sites.filter(|(_, way)| !way.closed.is_empty());
         let of = |((site, named), way): ((SiteId, &crate::engine::network::vpc::Site), &SiteWay)| ClosedWay {
             from: named.name.clone(),
@@ -130,22 +130,22 @@ impl World {
 
     /// The zone of the failed NAT gateway that closed each of [`World::closed_ways`], by its index, where one did.
     pub(crate) fn closed_by_nat_gateway(&self) -> BTreeMap<usize, String> {
-        let closed = self.probes.ways.sites.iter().filter(|way| !way.closed.is_empty()).enumerate();
+        let closed = self.metrics.ways.sites.iter().filter(|way| !way.closed.is_empty()).enumerate();
         closed.filter_map(|(index, way)| Some((index, self.zone_name(way.nat_gateway?)))).collect()
     }
 
     /// The indices of the plan's clients that use the private endpoint.
     pub(crate) fn private_clients(&self) -> Vec<usize> {
-        (0..self.plan.clients.len()).filter(|kind| self.uses_private_endpoint(self.vpc.client(*kind))).collect()
+        (0..self.model.clients.len()).filter(|kind| self.uses_private_endpoint(self.vpc.client(*kind))).collect()
     }
 
     /// How the network stood: when the run began, when most ways were closed, and now if something is different.
     pub(crate) fn network_record(&mut self, now: SimTime) -> Option<NetworkRecord> {
-        if !self.probes.ways.full || self.probes.ways.off {
+        if !self.metrics.ways.full || self.metrics.ways.off {
             return None;
         }
         let last = self.network_moment(now, "at the end of the run");
-        let mut moments = std::mem::take(&mut self.probes.ways.moments);
+        let mut moments = std::mem::take(&mut self.metrics.ways.moments);
         if moments.last().is_none_or(|known| !known.is_like(&last)) {
             moments.push(last);
         }
@@ -154,7 +154,7 @@ impl World {
 
     fn network_moment(&self, at: SimTime, called: &str) -> NetworkMoment {
         let network = self.vpc.network();
-        let zones = (0..self.plan.cluster.zones.len() as u8).map(ZoneId);
+        let zones = (0..self.model.cluster.zones.len() as u8).map(ZoneId);
         let interfaces = self.network.interfaces.all().map(|(place, interface)| InterfaceRecord {
             subnet: usize::from(interface.subnet),
             zone: interface.zone,
@@ -193,7 +193,7 @@ impl World {
                 told.push((site, ways));
             }
         }
-        let clients = (0..self.plan.clients.len()).flat_map(|kind| self.paths_of_client(self.vpc.client(kind)));
+        let clients = (0..self.model.clients.len()).flat_map(|kind| self.paths_of_client(self.vpc.client(kind)));
         clients.chain(told.into_iter().flat_map(|(site, _)| self.paths_of_nodes(site))).collect()
     }
 

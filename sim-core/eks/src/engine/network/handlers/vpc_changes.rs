@@ -6,9 +6,9 @@
 //! NAT gone:     what goes through it falls silent -> timers find out; addresses of AWS services cannot be reached
 //! ```
 
-use crate::api_op::{Aim, Caller, Outcome};
+use crate::api_op::{ApiOp, Caller, Outcome};
 use crate::cause::Cause;
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::world::World;
 use crate::fault::Target;
 use crate::plan::{AwsService, Rule, ZoneId};
@@ -20,35 +20,35 @@ const DELETION: u32 = u32::MAX;
 
 impl World {
     /// A NAT gateway, the interfaces of EKS in a zone or a VPC endpoint stops.
-    pub(crate) fn vpc_part_fails(&mut self, now: SimTime, part: &Target, cause: Cause, future: &mut Future) {
-        self.count_vpc_fault(now, part, true, cause, future);
-        self.ways_in_vpc_change(now, cause, future);
+    pub(crate) fn vpc_part_fails(&mut self, now: SimTime, part: &Target, cause: Cause, calendar: &mut Calendar) {
+        self.count_vpc_fault(now, part, true, cause, calendar);
+        self.ways_in_vpc_change(now, cause, calendar);
     }
 
     /// One of the faults of such a part ends.
-    pub(crate) fn vpc_part_recovers(&mut self, now: SimTime, part: &Target, cause: Cause, future: &mut Future) {
-        self.count_vpc_fault(now, part, false, cause, future);
-        self.nat_may_reroute(now, future);
+    pub(crate) fn vpc_part_recovers(&mut self, now: SimTime, part: &Target, cause: Cause, calendar: &mut Calendar) {
+        self.count_vpc_fault(now, part, false, cause, calendar);
+        self.nat_may_reroute(now, calendar);
         for slot in 0..self.connections.slots() {
-            self.path_returns(now, slot, future);
+            self.path_returns(now, slot, calendar);
         }
-        self.dials_hear(now, future);
+        self.dials_hear(now, calendar);
     }
 
     /// Each part counts its faults, and works while it has none.
-    fn count_vpc_fault(&mut self, now: SimTime, part: &Target, fails: bool, cause: Cause, future: &mut Future) {
+    fn count_vpc_fault(&mut self, now: SimTime, part: &Target, fails: bool, cause: Cause, calendar: &mut Calendar) {
         match *part {
             Target::NatGateways(zone) => self.nat_gateways_turn(zone, fails),
-            Target::Interfaces(zone) => self.interfaces_of_zone_turn(now, zone, fails, cause, future),
+            Target::Interfaces(zone) => self.interfaces_of_zone_turn(now, zone, fails, cause, calendar),
             Target::VpcEndpoint(service) => self.vpc.endpoint_fails(service, fails),
             _ => unreachable!("no other target is a part of the VPC"),
         }
     }
 
-    fn ways_in_vpc_change(&mut self, now: SimTime, cause: Cause, future: &mut Future) {
-        self.nat_may_reroute(now, future);
-        self.silence_broken(now, cause, future);
-        self.dials_hear(now, future);
+    fn ways_in_vpc_change(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
+        self.nat_may_reroute(now, calendar);
+        self.silence_broken(now, cause, calendar);
+        self.dials_hear(now, calendar);
     }
 
     /// A group has each rule once: what is there already is not added, what is not there is not taken away.
@@ -57,7 +57,7 @@ impl World {
         now: SimTime,
         index: u32,
         (group, rule, allow): (usize, &Rule, bool),
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let text = self.faults.step(index).description.clone();
         let cause = self.vpc_turns(now, None, EventKind::VpcChange, u64::from(index), text);
@@ -65,7 +65,7 @@ impl World {
         if !changes {
             let what = if allow { "the rule already exists" } else { "the rule does not exist" };
             let name = self.vpc.network().security_groups[group].name.clone();
-            self.probes.timeline.record(
+            self.metrics.timeline.record(
                 now,
                 Weight::Turn,
                 self.network.vpc_story,
@@ -77,7 +77,7 @@ impl World {
         if !allow {
             self.note_locked_out(now);
         }
-        self.ways_in_vpc_change(now, cause, future);
+        self.ways_in_vpc_change(now, cause, calendar);
     }
 
     fn nat_gateways_turn(&mut self, zone: Option<ZoneId>, fails: bool) {
@@ -90,18 +90,18 @@ impl World {
     }
 
     /// A tool that needs the API of Kubernetes deletes the cluster: it drains the nodes first.
-    pub(crate) fn deletes_cluster(&mut self, now: SimTime, client: usize, future: &mut Future) {
-        let first: u32 = self.plan.clients[..client].iter().map(|before| before.count).sum();
-        let name = self.plan.clients[client].name.clone();
-        self.probes.timeline.record(now, Weight::Turn, None, EventKind::ClusterDelete, client as u64, || {
+    pub(crate) fn deletes_cluster(&mut self, now: SimTime, client: usize, calendar: &mut Calendar) {
+        let first: u32 = self.model.clients[..client].iter().map(|before| before.count).sum();
+        let name = self.model.clients[client].name.clone();
+        self.metrics.timeline.record(now, Weight::Turn, None, EventKind::ClusterDelete, client as u64, || {
             format!("{name} starts deleting the cluster, and first lists nodes and workloads through the API server")
         });
-        self.call(now, Caller::External(first), Aim::List(DELETION), None, future);
+        self.call(now, Caller::External(first), ApiOp::List(DELETION), None, calendar);
     }
 
     /// The first command of a tool that deletes the cluster has ended: it goes on, or gives up.
-    pub(crate) fn deletion_answered(&mut self, now: SimTime, client: u32, aim: Aim, outcome: Outcome, cause: Cause) {
-        if aim != Aim::List(DELETION) {
+    pub(crate) fn deletion_answered(&mut self, now: SimTime, client: u32, op: ApiOp, outcome: Outcome, cause: Cause) {
+        if op != ApiOp::List(DELETION) {
             return;
         }
         let site = self.clients.externals[client as usize].origin.site;
@@ -134,6 +134,6 @@ impl World {
                 ),
             ),
         };
-        self.probes.timeline.record(now, Weight::Turn, because, kind, u64::from(client), || text);
+        self.metrics.timeline.record(now, Weight::Turn, because, kind, u64::from(client), || text);
     }
 }

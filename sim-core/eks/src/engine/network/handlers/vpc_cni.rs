@@ -13,7 +13,7 @@
 use crate::engine::cluster::pod::{Containers, Object};
 use crate::engine::ec2::api::Ec2Action;
 use crate::engine::event::steps::PoolStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::handlers::AwsCall;
 use crate::engine::metrics::timeline::Message;
 use crate::engine::network::vpc::SiteId;
@@ -31,13 +31,13 @@ const SANDBOX: Purpose = Purpose::new("pod/sandbox-retry");
 
 impl World {
     /// Every node has the addresses that it has had for long, and the subnets have given them.
-    pub(crate) fn address_pools_begin(&mut self, future: &mut Future) {
+    pub(crate) fn address_pools_begin(&mut self, calendar: &mut Calendar) {
         for node in (0..self.cluster.node_count()).map(NodeId) {
             let subnet = self.subnet_of(node);
             self.network.interfaces.charge(subnet, 1);
             if self.cluster.nodes[node.index()].has_network() && self.has_pool(node) {
                 self.pool_is_settled(node, subnet);
-                self.look_at_pool(SimTime::ZERO, node, future);
+                self.look_at_pool(SimTime::ZERO, node, calendar);
             }
             self.subnet_is_used(subnet);
         }
@@ -82,16 +82,16 @@ impl World {
 
     fn subnet_of(&self, node: NodeId) -> usize {
         let of = &self.cluster.nodes[node.index()];
-        subnet_in(&self.plan.cluster, of.group.index(), of.zone)
+        subnet_in(&self.model.cluster, of.group.index(), of.zone)
     }
 
     fn subnet_is_used(&mut self, subnet: usize) {
-        self.probes.addresses.subnet_has(self.network.interfaces.free_in(subnet));
+        self.metrics.addresses.subnet_has(self.network.interfaces.free_in(subnet));
     }
 
     /// Whether the subnet of a node group, or of a Fargate profile counted after, in a zone has an address for another instance.
     pub(crate) fn has_address_for_node(&self, group: usize, zone: ZoneId) -> bool {
-        self.network.interfaces.free_in(subnet_in(&self.plan.cluster, group, zone)) > 0
+        self.network.interfaces.free_in(subnet_in(&self.model.cluster, group, zone)) > 0
     }
 
     /// An instance is launched: its primary interface has an address.
@@ -122,7 +122,7 @@ impl World {
     }
 
     /// The VPC CNI of a node begins: it has asked for its first addresses before it says that the network is up.
-    pub(crate) fn pool_begins(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn pool_begins(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if !self.has_pool(node) {
             return;
         }
@@ -133,11 +133,17 @@ impl World {
                 self.cluster.pools[node.index()].gains(now, granted, &settings);
             }
         }
-        self.look_at_pool(now, node, future);
+        self.look_at_pool(now, node, calendar);
     }
 
     /// A pod that starts takes an address of its node. Whether there is one, or it needs none.
-    pub(crate) fn pod_takes_address(&mut self, now: SimTime, pod: PodId, node: NodeId, future: &mut Future) -> bool {
+    pub(crate) fn pod_takes_address(
+        &mut self,
+        now: SimTime,
+        pod: PodId,
+        node: NodeId,
+        calendar: &mut Calendar,
+    ) -> bool {
         let state = &self.cluster.pods[pod.index()];
         if state.eni.is_some() || self.is_in_host_network(state) || !self.has_pool(node) {
             return true;
@@ -154,35 +160,35 @@ impl World {
             (false, false) => self.pod_lacks_address(now, pod, node),
             _ => {}
         }
-        self.look_at_pool(now, node, future);
+        self.look_at_pool(now, node, calendar);
         eni.is_some()
     }
 
     /// A pod finds no address on its node: its kubelet tries again and again.
     fn pod_lacks_address(&mut self, now: SimTime, pod: PodId, node: NodeId) {
         let subnet = self.subnet_of(node);
-        let name = &self.plan.cluster.network.subnets[subnet].name;
+        let name = &self.model.cluster.network.subnets[subnet].name;
         let cause = self.network.address_stories[subnet];
         let kept_by =
-            self.probes.timeline.record(now, Weight::Step, cause, EventKind::PodNoAddress, subnet as u64, || {
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodNoAddress, subnet as u64, || {
                 format!("pod is stuck in ContainerCreating: its node in subnet {name} has no free IP address yet")
             });
-        self.probes.addresses.pod_waits();
+        self.metrics.addresses.pod_waits();
         let state = &mut self.cluster.pods[pod.index()];
         state.lacks_address = true;
         state.way.kept_by = kept_by;
         let (entity, ordinal) = (state.entity(), state.next_draw());
-        let pause = self.plan.parameters.kubelet.sandbox_retry.duration(&mut self.key.draw(SANDBOX, entity, ordinal));
+        let pause = self.model.parameters.kubelet.sandbox_retry.duration(&mut self.key.draw(SANDBOX, entity, ordinal));
         self.cluster.pools[node.index()].waits(now, pod, pause);
     }
 
     fn pod_lacks_no_address(&mut self, pod: PodId) {
         self.cluster.pods[pod.index()].lacks_address = false;
-        self.probes.addresses.pod_waits_no_more();
+        self.metrics.addresses.pod_waits_no_more();
     }
 
     /// A pod's containers have stopped, or it is gone: its address rests.
-    pub(crate) fn pod_returns_address(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    pub(crate) fn pod_returns_address(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         let state = &mut self.cluster.pods[pod.index()];
         let is_over = state.object() == Object::Gone;
         let is_stopped = matches!(state.containers(), Containers::Absent | Containers::Stopped);
@@ -195,17 +201,17 @@ impl World {
         let Some(eni) = state.eni.take() else { return };
         let settings = self.pool_settings_of(node);
         self.cluster.pools[node.index()].unassign(now, eni, &settings);
-        self.look_at_pool(now, node, future);
+        self.look_at_pool(now, node, calendar);
     }
 
     /// A pool has changed: the next look that will find something to do is set, and the next try that will find an address.
-    fn look_at_pool(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
-        self.await_turn(now, node, future);
+    fn look_at_pool(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        self.await_turn(now, node, calendar);
         let state = &self.cluster.nodes[node.index()];
         let (life, has_network) = (state.life(), state.has_network());
         let settings = self.pool_settings_of(node);
         let pool = &mut self.cluster.pools[node.index()];
-        self.probes.addresses.node_holds(pool.addresses_of_subnet(&settings));
+        self.metrics.addresses.node_holds(pool.addresses_of_subnet(&settings));
         let Some(due) = pool.due(now, &settings).filter(|_| has_network) else { return };
         if pool.alarm.is_some_and(|alarm| alarm > now && alarm <= due) {
             return;
@@ -214,23 +220,23 @@ impl World {
         let pool = &mut self.cluster.pools[node.index()];
         if pool.alarm.is_none_or(|set| set <= now || set > alarm) {
             pool.alarm = Some(alarm);
-            future.schedule(alarm, Event::AddressPool(node, life, PoolStep::Looks));
+            calendar.schedule(alarm, Event::AddressPool(node, life, PoolStep::Looks));
         }
     }
 
-    fn await_turn(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn await_turn(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (life, settings) = (self.cluster.nodes[node.index()].life(), self.pool_settings_of(node));
         let pool = &mut self.cluster.pools[node.index()];
         let turn = pool.next_turn(now, &settings);
         if let Some((at, _)) = turn.filter(|_| turn != pool.turn) {
-            future.schedule(at, Event::AddressPool(node, life, PoolStep::Turn));
+            calendar.schedule(at, Event::AddressPool(node, life, PoolStep::Turn));
         }
         pool.turn = turn;
     }
 
     /// The first look of a node's VPC CNI after a time.
     fn round_after(&self, time: SimTime, node: NodeId) -> SimTime {
-        let period = self.plan.parameters.vpc_cni.pool_check;
+        let period = self.model.parameters.vpc_cni.pool_check;
         let phase = period.scaled(self.key.draw(PHASE, u64::from(node.0), 0).uniform()).as_nanos();
         let since = time.saturating_since(SimTime::ZERO).as_nanos();
         let rounds = (since + period.as_nanos() - phase) / period.as_nanos();
@@ -238,7 +244,14 @@ impl World {
     }
 
     /// The VPC CNI of a node looks at its pool, or has got what it asked for.
-    pub(crate) fn address_pool(&mut self, now: SimTime, node: NodeId, life: u32, step: PoolStep, future: &mut Future) {
+    pub(crate) fn address_pool(
+        &mut self,
+        now: SimTime,
+        node: NodeId,
+        life: u32,
+        step: PoolStep,
+        calendar: &mut Calendar,
+    ) {
         if self.cluster.nodes[node.index()].life() != life {
             return;
         }
@@ -252,18 +265,18 @@ impl World {
             }
             PoolStep::Turn => {
                 let Some(pod) = pool.takes_turn(now) else { return };
-                self.kubelet_turns_to(now, pod, future);
+                self.kubelet_turns_to(now, pod, calendar);
             }
             PoolStep::Looks if pool.alarm != Some(now) => return,
             PoolStep::Looks => {
                 pool.alarm = None;
                 if let Some(want) = pool.wants(now, &settings) {
                     let granted = self.pool_asks(now, node, want);
-                    self.pool_awaits(now, node, granted, future);
+                    self.pool_awaits(now, node, granted, calendar);
                 }
             }
         }
-        self.look_at_pool(now, node, future);
+        self.look_at_pool(now, node, calendar);
     }
 
     /// The VPC CNI of a node asks EC2 for what its pool wants: what it will get.
@@ -317,9 +330,9 @@ impl World {
         }
     }
 
-    fn pool_awaits(&mut self, now: SimTime, node: NodeId, granted: Option<Want>, future: &mut Future) {
+    fn pool_awaits(&mut self, now: SimTime, node: NodeId, granted: Option<Want>, calendar: &mut Calendar) {
         let Some(granted) = granted else { return };
-        let parameters = &self.plan.parameters.vpc_cni;
+        let parameters = &self.model.parameters.vpc_cni;
         let law = match granted {
             Want::Interface { .. } => &parameters.attach_time,
             _ => &parameters.assign_time,
@@ -329,12 +342,12 @@ impl World {
         pool.draws += 1;
         let took = law.duration(&mut self.key.draw(CALL, u64::from(node.0), u64::from(pool.draws)));
         pool.coming = Some(granted);
-        future.schedule(now + took, Event::AddressPool(node, life, PoolStep::Gains));
+        calendar.schedule(now + took, Event::AddressPool(node, life, PoolStep::Gains));
     }
 
     /// A call has failed: the next one follows after a pause that doubles.
     fn pool_tries_again(&mut self, now: SimTime, node: NodeId) {
-        let parameters = &self.plan.parameters.vpc_cni;
+        let parameters = &self.model.parameters.vpc_cni;
         let pool = &mut self.cluster.pools[node.index()];
         pool.draws += 1;
         let doublings = f64::from(1u32 << (pool.fails() - 1).min(20));
@@ -345,13 +358,13 @@ impl World {
 
     /// A subnet has too few addresses: the node asks for none for a while.
     fn subnet_refuses(&mut self, now: SimTime, node: NodeId, subnet: usize) {
-        let pause = self.plan.parameters.vpc_cni.subnet_pause;
+        let pause = self.model.parameters.vpc_cni.subnet_pause;
         self.cluster.pools[node.index()].waits_until(now + pause);
-        let (name, free) = (&self.plan.cluster.network.subnets[subnet].name, self.network.interfaces.free_in(subnet));
+        let (name, free) = (&self.model.cluster.network.subnets[subnet].name, self.network.interfaces.free_in(subnet));
         let what = if free == 0 { "no free IP addresses" } else { "too few free IP addresses for a network interface" };
         let cause = self.cluster.nodes[node.index()].story;
         let note = || format!("subnet {name} has {what}, and the VPC CNI retries after {pause}");
-        let story = self.probes.timeline.record(
+        let story = self.metrics.timeline.record(
             now,
             Weight::Turn,
             cause,
@@ -371,7 +384,7 @@ impl World {
                 format!("{nodes} cannot allocate more pod IP addresses because AWS {name} is unreachable: {why}");
             Message::from(text).with_nat_gateway(nat_gateway)
         };
-        let story = self.probes.timeline.record(
+        let story = self.metrics.timeline.record(
             now,
             Weight::Step,
             self.network.vpc_story,
@@ -385,7 +398,7 @@ impl World {
     fn note_throttled(&mut self, now: SimTime, subnet: usize) {
         let cause = self.network.address_stories[subnet];
         let note = || "EC2 throttles the VPC CNI's requests for IP addresses, and the nodes retry".to_owned();
-        self.probes.timeline.record(now, Weight::Step, cause, EventKind::Ec2Throttled, (), note);
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::Ec2Throttled, (), note);
     }
 }
 

@@ -15,7 +15,7 @@ use crate::engine::api_server::requests::{MemberCall, Passage};
 use crate::engine::api_server::server::LinkState;
 use crate::engine::clients::connections::{ConnectionState, Owner};
 use crate::engine::event::steps::{ConnectionStep, RequestStep};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::network::dns::{Address, Addressed};
 use crate::engine::network::path_failure::Breach;
 use crate::engine::network::zones::{Legs, Origin, Way};
@@ -32,18 +32,18 @@ impl World {
         zone: ZoneId,
         internet: bool,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         for way in self.ways_to_cut(zone, internet) {
             self.zones.cut(way);
         }
         self.zones_part_or_meet(now);
         if internet && self.api.nlb.has_node(zone) {
-            self.address_dies(now, zone, future);
+            self.address_dies(now, zone, calendar);
         }
-        self.silence_broken(now, cause, future);
-        self.links_over_cuts_fall_silent(now, future);
-        self.etcd_ways_change(now, cause, future);
+        self.silence_broken(now, cause, calendar);
+        self.links_over_cuts_fall_silent(now, calendar);
+        self.etcd_ways_change(now, cause, calendar);
     }
 
     fn ways_to_cut(&self, zone: ZoneId, internet: bool) -> Vec<Way> {
@@ -54,11 +54,11 @@ impl World {
         ways
     }
 
-    fn links_over_cuts_fall_silent(&mut self, now: SimTime, future: &mut Future) {
+    fn links_over_cuts_fall_silent(&mut self, now: SimTime, calendar: &mut Calendar) {
         for (server, member) in self.links() {
             let zone = self.api.servers[server.index()].zone;
             if !self.zones.reaches(zone, self.member_zone(member)) {
-                self.link_falls_silent(now, server, member, future);
+                self.link_falls_silent(now, server, member, calendar);
             }
         }
     }
@@ -75,26 +75,26 @@ impl World {
         zone: ZoneId,
         internet: bool,
         cause: Cause,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         for way in self.ways_to_cut(zone, internet) {
             self.zones.heal(way);
         }
         self.zones_part_or_meet(now);
         if internet && self.api.nlb.has_node(zone) {
-            self.address_lives(now, zone, future);
+            self.address_lives(now, zone, calendar);
         }
         for slot in 0..self.connections.slots() {
-            self.path_returns(now, slot, future);
+            self.path_returns(now, slot, calendar);
         }
-        self.dials_hear(now, future);
-        self.links_return(now, future);
-        self.etcd_ways_change(now, cause, future);
+        self.dials_hear(now, calendar);
+        self.links_return(now, calendar);
+        self.etcd_ways_change(now, cause, calendar);
     }
 
     /// The API servers' connections to etcd members that they reach again: those not yet given up carry on, the others
     /// are opened anew.
-    fn links_return(&mut self, now: SimTime, future: &mut Future) {
+    fn links_return(&mut self, now: SimTime, calendar: &mut Calendar) {
         for (server, member) in self.links() {
             let from = &self.api.servers[server.index()];
             let whole = self.zones.reaches(from.zone, self.member_zone(member)) && self.etcd.raft.serves(member);
@@ -103,19 +103,19 @@ impl World {
             }
             match from.links[member.index()].state {
                 LinkState::Ready => {}
-                LinkState::Broken => self.reconnect(now, server, member, future),
+                LinkState::Broken => self.reconnect(now, server, member, calendar),
                 LinkState::Silent { .. } => {
                     let link = &mut self.api.servers[server.index()].links[member.index()];
                     link.generation += 1;
                     link.state = LinkState::Ready;
-                    self.calls_carry_on(now, server, member, future);
+                    self.calls_carry_on(now, server, member, calendar);
                 }
             }
         }
     }
 
     /// The calls that stalled on a connection to a member get through at TCP's next repetition.
-    fn calls_carry_on(&mut self, now: SimTime, server: ApiServerId, member: MemberId, future: &mut Future) {
+    fn calls_carry_on(&mut self, now: SimTime, server: ApiServerId, member: MemberId, calendar: &mut Calendar) {
         let way = self.zones.mean(self.api.servers[server.index()].zone, self.member_zone(member));
         for slot in 0..self.requests.peak() as u32 {
             let request = self.requests.at_mut(slot);
@@ -125,19 +125,19 @@ impl World {
             }
             request.next_try(); // the time-out of the stalled one does nothing
             let at = self.zones.next_repeat(since, way, now) + way;
-            future.schedule(at, self.in_etcd(slot, RequestStep::AtMember));
+            calendar.schedule(at, self.in_etcd(slot, RequestStep::AtMember));
         }
     }
 
     /// The path of a silent connection may be whole again: it carries on when TCP next repeats what was sent into the
     /// silence, or at once where nothing was.
-    pub(crate) fn path_returns(&mut self, now: SimTime, slot: u32, future: &mut Future) {
+    pub(crate) fn path_returns(&mut self, now: SimTime, slot: u32, calendar: &mut Calendar) {
         let connection = self.connections.at(slot);
         let ConnectionState::Open { through, server, silent: Some((since, _)) } = connection.state else { return };
         if matches!(connection.owner, Owner::Component(..)) || !self.is_whole(connection.origin, through, server) {
             return;
         }
-        let timers = &self.plan.parameters.connection;
+        let timers = &self.model.parameters.connection;
         let given_up = connection.given_up_at(since, timers.read_idle, timers.ping_timeout);
         let ping = Some(given_up - timers.ping_timeout).filter(|ping| *ping <= now);
         let sent = connection.unanswered.into_iter().chain(ping).min();
@@ -148,11 +148,11 @@ impl World {
         }
         match (is_known, sent) {
             (false, _) => {
-                future.schedule(resumes, Event::Connection(self.connections.life(slot), ConnectionStep::Reset))
+                calendar.schedule(resumes, Event::Connection(self.connections.life(slot), ConnectionStep::Reset))
             }
-            (true, None) => self.resumed(now, slot, false, future),
+            (true, None) => self.resumed(now, slot, false, calendar),
             (true, Some(_)) => {
-                future.schedule(resumes, Event::Connection(self.connections.life(slot), ConnectionStep::Resumed));
+                calendar.schedule(resumes, Event::Connection(self.connections.life(slot), ConnectionStep::Resumed));
             }
         }
     }
@@ -206,7 +206,7 @@ impl World {
 
     /// What was sent into the silence gets through: the connection carries on. `is_answered` tells whether the client reads
     /// something by it.
-    pub(crate) fn resumed(&mut self, now: SimTime, slot: u32, is_answered: bool, future: &mut Future) {
+    pub(crate) fn resumed(&mut self, now: SimTime, slot: u32, is_answered: bool, calendar: &mut Calendar) {
         let connection = self.connections.at(slot);
         let ConnectionState::Open { through, server, silent: Some(_) } = connection.state else { return };
         if !self.is_whole(connection.origin, through, server) {
@@ -221,16 +221,16 @@ impl World {
             connection.last_read = now;
         }
         let last_read = connection.last_read;
-        self.watch_for_silence(last_read, life, future);
+        self.watch_for_silence(last_read, life, calendar);
         for request in self.requests_on(slot) {
             match self.requests.at(request).passage {
-                Passage::Waits => self.send(now, request, future),
-                Passage::AnswerHeld => self.answer_again(answers.unwrap_or(now), request, origin, through, future),
+                Passage::Waits => self.send(now, request, calendar),
+                Passage::AnswerHeld => self.answer_again(answers.unwrap_or(now), request, origin, through, calendar),
                 Passage::Sent | Passage::AnswerSent | Passage::Over => {}
             }
         }
         if let Owner::Kubelet(node) = owner {
-            self.kubelet_listed(now, node, future);
+            self.kubelet_listed(now, node, calendar);
         }
     }
 }

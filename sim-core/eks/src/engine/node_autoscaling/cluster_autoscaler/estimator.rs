@@ -200,11 +200,11 @@ impl ClusterAutoscaler {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::DeploymentId;
+    use crate::ids::WorkloadId;
     use sim_kernel::{Purpose, RunKey};
 
     fn demand(workload: u32, pods: u32, milli_cpu: i64) -> Demand {
-        Demand { workload: DeploymentId(workload), zone: None, pods, needs: [milli_cpu, 128, 0, 1] }
+        Demand { workload: WorkloadId(workload), zone: None, pods, needs: [milli_cpu, 128, 0, 1] }
     }
 
     fn offer(group: u16, milli_cpu: i64, growth: u32, demands: usize) -> Offer {

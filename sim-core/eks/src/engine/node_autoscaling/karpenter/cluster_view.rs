@@ -6,7 +6,7 @@ use crate::engine::node_autoscaling::autoscaler::{Bin, Demand, absorb};
 use crate::engine::node_autoscaling::karpenter::provisioner::{Candidate, Limited, NodeClaim, Pool, pack_within};
 use crate::engine::scheduler::framework::Admits;
 use crate::engine::scheduler::preemption::Amounts;
-use crate::ids::{DeploymentId, GroupId, NodeId, OfferingId};
+use crate::ids::{GroupId, NodeId, OfferingId, WorkloadId};
 use crate::model::Model;
 use crate::plan::{CapacityBuffer, NodeGroup, Offering, Plan, ZoneId, max_pods};
 
@@ -205,7 +205,7 @@ impl ClusterState {
     /// The capacity buffers follow the pods that their workloads are to have.
     pub(crate) fn size_buffers(&mut self, plan: &Plan) {
         let buffers = plan.capacity_buffers.iter();
-        let size = |buffer: &CapacityBuffer| match self.fargate.profile_of(DeploymentId(buffer.deployment as u32)) {
+        let size = |buffer: &CapacityBuffer| match self.fargate.profile_of(WorkloadId(buffer.deployment as u32)) {
             Some(_) => 0,
             None => {
                 buffer.pods(self.deployments[buffer.deployment].wanted(), plan.deployments[buffer.deployment].requests)
@@ -218,7 +218,7 @@ impl ClusterState {
     pub(crate) fn spare_demands(&self, plan: &Plan) -> Vec<Demand> {
         let buffers = plan.capacity_buffers.iter().zip(&self.karpenter.buffers).filter(|(_, pods)| **pods > 0);
         let demand = |(buffer, pods): (&CapacityBuffer, &u32)| {
-            let workload = DeploymentId(buffer.deployment as u32);
+            let workload = WorkloadId(buffer.deployment as u32);
             Demand { workload, zone: None, pods: *pods, needs: self.placement.needs_of(workload) }
         };
         buffers.map(demand).collect()

@@ -416,11 +416,11 @@ impl Karpenter {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::DeploymentId;
+    use crate::ids::WorkloadId;
     use crate::parameters::Parameters;
 
     fn demand(workload: u32, pods: u32, milli_cpu: i64) -> Demand {
-        Demand { workload: DeploymentId(workload), zone: None, pods, needs: [milli_cpu, 128, 0, 1] }
+        Demand { workload: WorkloadId(workload), zone: None, pods, needs: [milli_cpu, 128, 0, 1] }
     }
 
     /// Types of 2, 8 and 32 cores, whose price goes with their size.

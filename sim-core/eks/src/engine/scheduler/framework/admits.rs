@@ -3,7 +3,7 @@
 use super::filters::{Candidate, DomainCounts, Filters, SpreadState, global_minimum};
 use super::templates::{Term, Topology};
 use super::{Placement, SystemTaints};
-use crate::ids::{DeploymentId, NodeId, OfferingId};
+use crate::ids::{NodeId, OfferingId, WorkloadId};
 use crate::plan::ZoneId;
 
 /// How many more pods of a workload pass every filter but those of CPU, memory, GPUs and pod slots.
@@ -30,7 +30,7 @@ impl Admits {
 
 impl Placement {
     /// The pods of a workload that new nodes of an offering in a zone would take.
-    pub fn new_nodes_admit(&self, workload: DeploymentId, offering: OfferingId, zone: ZoneId) -> Admits {
+    pub fn new_nodes_admit(&self, workload: WorkloadId, offering: OfferingId, zone: ZoneId) -> Admits {
         let (template, class) = (self.template(self.newest_pod(workload)), self.classes.of_new_node(offering, zone));
         if !self.allows(template, class) {
             return Admits::NONE;
@@ -49,7 +49,7 @@ impl Placement {
     }
 
     /// The pods of a workload that a node would take once it is Ready.
-    pub fn node_admits(&self, workload: DeploymentId, node: NodeId) -> Admits {
+    pub fn node_admits(&self, workload: WorkloadId, node: NodeId) -> Admits {
         if !self.is_possible(workload, node) {
             return Admits::NONE;
         }
@@ -82,7 +82,7 @@ impl Placement {
 
     /// How `pods` more pods of a workload would be split over the zones if nodes can be added in those that are `open`.
     /// Pods that no zone may take are left out. `None` if no constraint of the workload is about zones.
-    pub fn by_zone(&self, workload: DeploymentId, pods: u32, open: &[bool]) -> Option<Vec<u32>> {
+    pub fn by_zone(&self, workload: WorkloadId, pods: u32, open: &[bool]) -> Option<Vec<u32>> {
         let template = self.template(self.newest_pod(workload));
         let filters = Filters::new(self, template, None);
         let anti_terms = template.anti_affinity.iter().chain(&template.repelled_by);

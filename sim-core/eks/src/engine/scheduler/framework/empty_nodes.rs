@@ -4,7 +4,7 @@ use super::filters::{Candidate, Filters, Rejection};
 use super::templates::{Template, Topology};
 use super::{Placement, SystemTaints, amounts};
 use crate::engine::scheduler::preemption::Amounts;
-use crate::ids::{DeploymentId, NodeId, OfferingId};
+use crate::ids::{NodeId, OfferingId, WorkloadId};
 use crate::plan::{Offering, ZoneId};
 
 /// What keeps a pod off the node that comes closest to taking it.
@@ -77,14 +77,14 @@ impl Placement {
     }
 
     /// Whether a pod fits any of the nodes, whatever other pods do.
-    pub(crate) fn fits_any(&self, workload: DeploymentId, nodes: &[EmptyNode]) -> bool {
+    pub(crate) fn fits_any(&self, workload: WorkloadId, nodes: &[EmptyNode]) -> bool {
         let template = self.without_pod_terms(workload);
         let filters = Filters::new(self, &template, None);
         nodes.iter().any(|node| filters.check(&node.candidate()).is_ok())
     }
 
     /// Whether required anti-affinity keeps the pods of a workload on separate nodes.
-    pub(crate) fn avoids_own_pods(&self, workload: DeploymentId) -> bool {
+    pub(crate) fn avoids_own_pods(&self, workload: WorkloadId) -> bool {
         let terms = &self.templates[workload.index()].anti_affinity;
         terms.iter().any(|term| term.matches_self && term.topology == Topology::Host)
     }
@@ -92,7 +92,7 @@ impl Placement {
     /// The scheduler's message for a pod that fits none of the nodes, and its main obstacle.
     pub(crate) fn explain_on_empty<'n>(
         &self,
-        workload: DeploymentId,
+        workload: WorkloadId,
         nodes: impl Iterator<Item = &'n EmptyNode> + Clone,
     ) -> (String, Obstacle) {
         let template = self.without_pod_terms(workload);
@@ -110,7 +110,7 @@ impl Placement {
         (filters.explain(counted), nodes.map(obstacle).max().unwrap_or(Obstacle::Other))
     }
 
-    fn without_pod_terms(&self, workload: DeploymentId) -> Template {
+    fn without_pod_terms(&self, workload: WorkloadId) -> Template {
         let Template { requests, extras, profile, .. } = &self.templates[workload.index()];
         Template { requests: *requests, extras: extras.clone(), profile: *profile, ..Template::default() }
     }

@@ -5,7 +5,7 @@ use super::pod_groups::PodGroup;
 use super::templates::{Spread, Template, Term, Topology};
 use super::{Placement, PodKey, SystemTaints};
 use crate::engine::scheduler::preemption::{Amounts, covers};
-use crate::ids::{DeploymentId, NodeId, OfferingId};
+use crate::ids::{NodeId, OfferingId, WorkloadId};
 use crate::plan::ZoneId;
 use std::collections::BTreeMap;
 
@@ -244,7 +244,7 @@ impl<'a> Filters<'a> {
 
 impl Placement {
     /// Whether a pod passes all filters on a node.
-    pub fn is_fit(&self, workload: DeploymentId, node: NodeId) -> bool {
+    pub fn is_fit(&self, workload: WorkloadId, node: NodeId) -> bool {
         self.passes(self.newest_pod(workload), None, node)
     }
 
@@ -260,13 +260,13 @@ impl Placement {
     }
 
     /// Whether a node's labels and taints allow a workload's pods, whatever the node's condition.
-    pub fn is_possible(&self, workload: DeploymentId, node: NodeId) -> bool {
+    pub fn is_possible(&self, workload: WorkloadId, node: NodeId) -> bool {
         let template = &self.templates[workload.index()];
         self.allows(template, self.nodes[node.index()].class) && !self.repels(template, node.index())
     }
 
     /// The same for new nodes of an offering in a zone.
-    pub fn is_possible_on_new(&self, workload: DeploymentId, offering: OfferingId, zone: ZoneId) -> bool {
+    pub fn is_possible_on_new(&self, workload: WorkloadId, offering: OfferingId, zone: ZoneId) -> bool {
         self.allows(&self.templates[workload.index()], self.classes.of_new_node(offering, zone))
     }
 
@@ -276,13 +276,13 @@ impl Placement {
     }
 
     /// The number of nodes whose labels and taints allow a workload's pods.
-    pub(crate) fn possible_nodes(&self, workload: DeploymentId) -> u32 {
+    pub(crate) fn possible_nodes(&self, workload: WorkloadId) -> u32 {
         let template = &self.templates[workload.index()];
         self.classes.slots.iter().filter(|slot| self.allows(template, slot.class as u32)).map(|slot| slot.nodes).sum()
     }
 
     /// Whether a workload's pods have required affinity to pods of others.
-    pub(crate) fn needs_other_pods(&self, workload: DeploymentId) -> bool {
+    pub(crate) fn needs_other_pods(&self, workload: WorkloadId) -> bool {
         self.templates[workload.index()].affinity.iter().any(|term| !term.matches_self)
     }
 

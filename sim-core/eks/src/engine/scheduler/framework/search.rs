@@ -5,7 +5,7 @@ use super::filters::{Filters, Rejection};
 use super::scores::{Scored, resource_score};
 use super::{Found, NodeInfo, Placement, PodKey, SystemTaints};
 use crate::engine::scheduler::preemption::Amounts;
-use crate::ids::{DeploymentId, NodeId};
+use crate::ids::{NodeId, WorkloadId};
 use crate::plan::ZoneId;
 use std::ops::Range;
 
@@ -136,17 +136,17 @@ impl Search {
 
 impl Placement {
     /// The best node for a pod of a workload; of several equally good ones, the first. Binds nothing.
-    pub fn search(&mut self, deployment: DeploymentId) -> Found {
+    pub fn search(&mut self, deployment: WorkloadId) -> Found {
         self.search_in(deployment, None)
     }
 
     /// The same for a pod whose volume may be in a zone.
-    pub fn search_in(&mut self, deployment: DeploymentId, pinned: Option<ZoneId>) -> Found {
+    pub fn search_in(&mut self, deployment: WorkloadId, pinned: Option<ZoneId>) -> Found {
         self.schedule(self.newest_pod(deployment), pinned, 0)
     }
 
     /// Filters the one node that a DaemonSet's pod may run on.
-    pub fn search_on(&self, workload: DeploymentId, node: NodeId) -> Found {
+    pub fn search_on(&self, workload: WorkloadId, node: NodeId) -> Found {
         let passes = self.passes(self.newest_pod(workload), None, node);
         Found { node: passes.then_some(node), filtered: 1, scored: 0 }
     }

@@ -3,7 +3,7 @@
 use super::templates::Template;
 use super::{Placement, is_tolerated};
 use crate::engine::cluster::node::{Node, Ready};
-use crate::ids::{DeploymentId, NodeId};
+use crate::ids::{NodeId, WorkloadId};
 use crate::plan::{Taint, TaintEffect, Toleration};
 
 const DISK_PRESSURE: &str = "node.kubernetes.io/disk-pressure";
@@ -122,7 +122,7 @@ impl Placement {
     }
 
     /// Whether a node has got a `NoExecute` taint that a workload's pods do not tolerate for ever.
-    pub fn expels(&self, workload: DeploymentId, node: NodeId) -> bool {
+    pub fn expels(&self, workload: WorkloadId, node: NodeId) -> bool {
         let template = &self.templates[workload.index()];
         let tolerations = &self.classes.profiles[template.profile].tolerations[..template.permanent_tolerations];
         self.untolerated(tolerations, node.index()).any(|effect| effect == TaintEffect::NoExecute)

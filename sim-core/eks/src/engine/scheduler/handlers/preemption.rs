@@ -11,18 +11,18 @@
 //! Dry runs use the scheduler's own filters. A nominated pod counts in all its topology domains; upstream counts it only
 //! while filtering the node that it is nominated for.
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::Nomination;
 use crate::engine::cluster::pod::Pod;
 use crate::engine::cluster::pod::{Object, Owner};
 use crate::engine::cluster::pod_table::Pods;
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::scheduler::framework::{Placement, PodKey};
 use crate::engine::scheduler::preemption::{Candidate, DryRun, Resident, Search, covers};
 use crate::engine::world::World;
-use crate::ids::{Controller, DeploymentId, NodeId, PodId};
+use crate::ids::{Controller, NodeId, PodId, WorkloadId};
 use crate::plan::ZoneId;
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimDuration, SimTime};
@@ -65,11 +65,11 @@ impl World {
     pub(crate) fn admitted_priority(&self, pod: &Pod) -> i32 {
         let changed =
             self.faults.priorities.iter().rfind(|(since, of, _)| *of == pod.deployment && *since < pod.created);
-        changed.map_or_else(|| self.plan.priority(pod.deployment.index()), |(.., priority)| *priority)
+        changed.map_or_else(|| self.model.priority(pod.deployment.index()), |(.., priority)| *priority)
     }
 
     /// The pods that a workload creates from now on have this priority.
-    pub(crate) fn priority_changes(&mut self, now: SimTime, workload: DeploymentId, priority: i32) {
+    pub(crate) fn priority_changes(&mut self, now: SimTime, workload: WorkloadId, priority: i32) {
         self.faults.priorities.push((now, workload, priority));
         self.cluster.lowest_priority = self.cluster.lowest_priority.min(priority);
     }
@@ -132,7 +132,7 @@ impl World {
             }
             self.dry_run(pod, deployment, node, &mut search, &mut residents);
         }
-        let scheduler = &self.plan.parameters.scheduler;
+        let scheduler = &self.model.parameters.scheduler;
         let time = scheduler.filter_time * u64::from(search.looks) / scheduler.parallelism;
         (search.best(), time)
     }
@@ -140,7 +140,7 @@ impl World {
     /// Whether pods of lower priority may be there, and no victim of the pod is still on its way.
     fn may_preempt(&self, pod: PodId) -> bool {
         let (priority, deployment) = (self.priority_of(pod), self.cluster.pods[pod.index()].deployment);
-        if self.cluster.lowest_priority >= priority || !self.plan.preempts(deployment.index()) {
+        if self.cluster.lowest_priority >= priority || !self.model.preempts(deployment.index()) {
             return false;
         }
         let nominated = self.nomination_of(pod).filter(|own| self.cluster.placement.is_open(own.node));
@@ -157,7 +157,7 @@ impl World {
     fn dry_run(
         &mut self,
         pod: PodId,
-        deployment: DeploymentId,
+        deployment: WorkloadId,
         node: NodeId,
         search: &mut Search,
         residents: &mut Vec<Resident>,
@@ -205,7 +205,7 @@ impl World {
     }
 
     /// The pod is nominated for a node, and its victims are deleted.
-    pub(crate) fn preempt(&mut self, now: SimTime, pod: PodId, candidate: &Candidate, future: &mut Future) {
+    pub(crate) fn preempt(&mut self, now: SimTime, pod: PodId, candidate: &Candidate, calendar: &mut Calendar) {
         self.denominate(pod);
         let (priority, node) = (self.priority_of(pod), candidate.node);
         self.cluster.nominations.retain(|other| {
@@ -218,12 +218,12 @@ impl World {
         self.cluster.nominations.push(Nomination { pod, priority, node });
         self.keep_room(1, |other| other.pod == pod);
         let cause = self.note_preemption(now, pod, candidate);
-        self.order(now, Aim::NominatePod(pod), cause, future);
+        self.order(now, ApiOp::NominatePod(pod), cause, calendar);
         for &victim in &candidate.victims {
             let state = &self.cluster.pods[victim.index()];
             if state.is_active() && !state.is_being_deleted {
                 self.cluster.probe.pod_is_preempted();
-                self.order_deletion(now, victim, Controller::Scheduler, cause, future);
+                self.order_deletion(now, victim, Controller::Scheduler, cause, calendar);
             }
         }
     }
@@ -232,10 +232,10 @@ impl World {
         let state = &self.cluster.pods[pod.index()];
         let (deployment, cause) = (state.deployment, state.story);
         let victim = candidate.victims.first().map(|victim| self.cluster.pods[victim.index()].deployment);
-        let name = |id: DeploymentId| self.plan.workload_name(id.index());
+        let name = |id: WorkloadId| self.model.workload_name(id.index());
         let note =
             || format!("{} pod is preempted by a higher-priority {} pod", victim.map_or("?", name), name(deployment));
         let subject = Involved::from(deployment).with_key(victim.map_or(0, |victim| u64::from(victim.0)));
-        self.probes.timeline.record(now, Weight::Step, cause, EventKind::PodPreempted, subject, note).or(cause)
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::PodPreempted, subject, note).or(cause)
     }
 }

@@ -8,16 +8,16 @@
 //! One pod is in its cycle at a time; bindings go on beside it, behind the client's rate limit. A cycle looks at the
 //! cluster as it is when it begins, and takes the time that its work takes.
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::engine::cluster::pod::{Object, Owner, PodChange};
 use crate::engine::cluster::{Clock, Watcher};
 use crate::engine::event::steps::{PodStep, SchedulerClock};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::{Involved, Message};
 use crate::engine::scheduler::framework::{Found, PodKey};
 use crate::engine::scheduler::queue::Reasons;
 use crate::engine::world::World;
-use crate::ids::{Component, DeploymentId, NodeId, PodId};
+use crate::ids::{Component, NodeId, PodId, WorkloadId};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimDuration, SimTime};
 
@@ -27,11 +27,11 @@ const TIE: Purpose = Purpose::new("scheduler/tie");
 
 impl World {
     /// The scheduler begins: it lists all pods without a node, and knows of no binding under way.
-    pub(crate) fn scheduler_begins(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn scheduler_begins(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((server, generation)) = self.leader(SCHEDULER) else { return };
-        let round = self.plan.parameters.scheduler.backoff_flush;
+        let round = self.model.parameters.scheduler.backoff_flush;
         let phase = self.first_tick(now, round, generation, Clock::SchedulerQueue);
-        let is_eager = self.plan.parameters.scheduler.pops_backoff.holds(self.api.fleet.at(server).kind.minor, 33);
+        let is_eager = self.model.parameters.scheduler.pops_backoff.holds(self.api.fleet.at(server).kind.minor, 33);
         self.cluster.scheduler.begins(phase, is_eager);
         for index in 0..self.cluster.pods.len() {
             let pod = PodId(index as u32);
@@ -40,26 +40,26 @@ impl World {
                 self.enqueue(now, pod);
             }
         }
-        self.serve_next(now, future);
+        self.serve_next(now, calendar);
     }
 
     /// A pod without a node is created: the scheduler will hear of it.
-    pub(crate) fn scheduler_hears(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    pub(crate) fn scheduler_hears(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         self.observe_pod(now, pod);
         if self.is_for_fargate(pod) {
-            return self.fargate_hears(now, pod, future);
+            return self.fargate_hears(now, pod, calendar);
         }
         if let Some((_, generation)) = self.leader(SCHEDULER) {
             let heard = now + self.watch_delay(Watcher::Pod(pod));
-            future.schedule(heard, Event::SchedulerHears(pod, generation));
+            calendar.schedule(heard, Event::SchedulerHears(pod, generation));
         }
     }
 
     /// The scheduler has heard of a pod; one that began since then has listed it.
-    pub(crate) fn scheduler_learns(&mut self, now: SimTime, pod: PodId, generation: u32, future: &mut Future) {
+    pub(crate) fn scheduler_learns(&mut self, now: SimTime, pod: PodId, generation: u32, calendar: &mut Calendar) {
         if self.acts(SCHEDULER, generation) && self.cluster.pods[pod.index()].object() == Object::Pending {
             self.enqueue(now, pod);
-            self.serve_next(now, future);
+            self.serve_next(now, calendar);
         }
     }
 
@@ -72,34 +72,34 @@ impl World {
     }
 
     /// A pod is created: it may be for Fargate, may claim a shared volume, and may bear a gate for a while, of which the scheduler hears with it.
-    pub(crate) fn gate_may_be_set(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    pub(crate) fn gate_may_be_set(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         self.fargate_may_take(pod);
         let state = &mut self.cluster.pods[pod.index()];
         self.cluster.volumes.claim_shared(state.deployment, pod);
-        let planned = self.plan.deployments.get(state.deployment.index());
+        let planned = self.model.deployments.get(state.deployment.index());
         let Some(time) = planned.and_then(|planned| planned.control.placing.gated_for) else { return };
         state.is_gated = true;
-        future.schedule(now + time, Event::Pod(pod, state.life(), PodStep::Ungated));
+        calendar.schedule(now + time, Event::Pod(pod, state.life(), PodStep::Ungated));
     }
 
     /// The gates of the pods that are there from the start are lifted later.
-    pub(crate) fn gates_at_start(&mut self, future: &mut Future) {
+    pub(crate) fn gates_at_start(&mut self, calendar: &mut Calendar) {
         let is_gated = |planned: &crate::plan::Deployment| planned.control.placing.gated_for.is_some();
-        if self.plan.deployments.iter().any(is_gated) {
+        if self.model.deployments.iter().any(is_gated) {
             for pod in (0..self.cluster.pods.len() as u32).map(PodId) {
                 if self.cluster.pods[pod.index()].object() == Object::Pending {
-                    self.gate_may_be_set(SimTime::ZERO, pod, future);
+                    self.gate_may_be_set(SimTime::ZERO, pod, calendar);
                 }
             }
         }
     }
 
     /// A pod's gate is gone: the scheduler will hear of it.
-    pub(crate) fn gate_is_lifted(&mut self, now: SimTime, pod: PodId, future: &mut Future) {
+    pub(crate) fn gate_is_lifted(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) {
         if self.cluster.pods[pod.index()].object() == Object::Pending {
             self.gated_pod_goes(pod);
             self.cluster.pods[pod.index()].is_gated = false;
-            self.scheduler_hears(now, pod, future);
+            self.scheduler_hears(now, pod, calendar);
         }
     }
 
@@ -111,50 +111,50 @@ impl World {
     }
 
     /// A pod has left a node: room has appeared for pods that had found none.
-    pub(crate) fn room_appears(&mut self, now: SimTime, future: &mut Future) {
-        self.scheduler_is_helped(now, Reasons::ROOM, future);
+    pub(crate) fn room_appears(&mut self, now: SimTime, calendar: &mut Calendar) {
+        self.scheduler_is_helped(now, Reasons::ROOM, calendar);
     }
 
     /// A node is open to pods.
-    pub(crate) fn node_opens(&mut self, now: SimTime, future: &mut Future) {
-        self.scheduler_is_helped(now, Reasons::ROOM.and(Reasons::NODE).and(Reasons::PODS), future);
+    pub(crate) fn node_opens(&mut self, now: SimTime, calendar: &mut Calendar) {
+        self.scheduler_is_helped(now, Reasons::ROOM.and(Reasons::NODE).and(Reasons::PODS), calendar);
     }
 
     /// A pod or a Node is gone, which can lift a topology spread constraint or an anti-affinity on other nodes.
-    pub(crate) fn topology_changes(&mut self, now: SimTime, future: &mut Future) {
-        self.scheduler_is_helped(now, Reasons::PODS, future);
+    pub(crate) fn topology_changes(&mut self, now: SimTime, calendar: &mut Calendar) {
+        self.scheduler_is_helped(now, Reasons::PODS, calendar);
     }
 
-    fn scheduler_is_helped(&mut self, now: SimTime, change: Reasons, future: &mut Future) {
+    fn scheduler_is_helped(&mut self, now: SimTime, change: Reasons, calendar: &mut Calendar) {
         if self.leader(SCHEDULER).is_some() {
             let alarm = self.cluster.scheduler.may_help(now, change);
-            self.await_queues(alarm, future);
-            self.serve_next(now, future);
+            self.await_queues(alarm, calendar);
+            self.serve_next(now, calendar);
         }
     }
 
-    fn await_queues(&self, alarm: Option<SimTime>, future: &mut Future) {
+    fn await_queues(&self, alarm: Option<SimTime>, calendar: &mut Calendar) {
         if let (Some(at), Some((_, generation))) = (alarm, self.leader(SCHEDULER)) {
-            future.schedule(at, Event::Scheduler(generation, SchedulerClock::Look));
+            calendar.schedule(at, Event::Scheduler(generation, SchedulerClock::Look));
         }
     }
 
     /// A clock of the scheduler.
-    pub(crate) fn scheduler(&mut self, now: SimTime, generation: u32, clock: SchedulerClock, future: &mut Future) {
+    pub(crate) fn scheduler(&mut self, now: SimTime, generation: u32, clock: SchedulerClock, calendar: &mut Calendar) {
         if !self.acts(SCHEDULER, generation) {
             return;
         }
         // A look that is due as a pod is done with comes before, whichever of the two is told first.
         let alarm = self.cluster.scheduler.rings(now);
-        self.await_queues(alarm, future);
+        self.await_queues(alarm, calendar);
         if clock == SchedulerClock::Next {
-            self.cycle_ends(now, future);
+            self.cycle_ends(now, calendar);
         }
-        self.serve_next(now, future);
+        self.serve_next(now, calendar);
     }
 
     /// The next pod's cycle begins, if none is under way.
-    fn serve_next(&mut self, now: SimTime, future: &mut Future) {
+    fn serve_next(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some((_, generation)) = self.leader(SCHEDULER) else { return };
         while let Some(waiting) = self.cluster.scheduler.serve(now) {
             let state = &self.cluster.pods[waiting.pod.index()];
@@ -171,7 +171,7 @@ impl World {
             self.cluster.candidate = candidate;
             let time = self.cycle_time(waiting.pod, found) + dry_runs;
             self.cluster.scheduler.takes(time);
-            future.schedule(now + time, Event::Scheduler(generation, SchedulerClock::Next));
+            calendar.schedule(now + time, Event::Scheduler(generation, SchedulerClock::Next));
         }
     }
 
@@ -198,7 +198,7 @@ impl World {
     fn cycle_time(&mut self, pod: PodId, found: Found) -> SimDuration {
         let state = &mut self.cluster.pods[pod.index()];
         let mut draw = self.key.draw(CYCLE, state.entity(), state.next_draw());
-        let scheduler = &self.plan.parameters.scheduler;
+        let scheduler = &self.model.parameters.scheduler;
         let (filtered, scored) = (u64::from(found.filtered), u64::from(found.scored));
         let rejected = filtered.saturating_sub(scored.max(u64::from(found.node.is_some())));
         let on_nodes =
@@ -206,7 +206,7 @@ impl World {
         scheduler.cycle_time.duration(&mut draw) + on_nodes / scheduler.parallelism
     }
 
-    fn cycle_ends(&mut self, now: SimTime, future: &mut Future) {
+    fn cycle_ends(&mut self, now: SimTime, calendar: &mut Calendar) {
         let waiting = self.cluster.scheduler.served().expect("the scheduler serves until it is done");
         let pod = waiting.pod;
         let state = &self.cluster.pods[pod.index()];
@@ -217,11 +217,11 @@ impl World {
         let Some(node) = self.cluster.found.node else {
             let reasons = self.cluster.placement.keeps_away(deployment);
             let alarm = self.cluster.scheduler.park(now, waiting, reasons);
-            self.await_queues(alarm, future);
-            self.note_no_room(now, pod, deployment, future);
+            self.await_queues(alarm, calendar);
+            self.note_no_room(now, pod, deployment, calendar);
             self.observe_rejection(now, pod);
             if let Some(candidate) = self.cluster.candidate.take() {
-                self.preempt(now, pod, &candidate, future);
+                self.preempt(now, pod, &candidate, calendar);
             }
             return;
         };
@@ -230,14 +230,14 @@ impl World {
         let state = &mut self.cluster.pods[pod.index()];
         state.node = Some(node);
         let cause = state.story;
-        if !self.creates_volume(now, pod, node, future) {
-            self.order(now, Aim::BindPod(pod, node), cause, future);
+        if !self.creates_volume(now, pod, node, calendar) {
+            self.order(now, ApiOp::BindPod(pod, node), cause, calendar);
         }
         let alarm = self.cluster.scheduler.may_help(now, Reasons::PODS);
-        self.await_queues(alarm, future);
+        self.await_queues(alarm, calendar);
     }
 
-    fn note_no_room(&mut self, now: SimTime, pod: PodId, deployment: DeploymentId, future: &mut Future) {
+    fn note_no_room(&mut self, now: SimTime, pod: PodId, deployment: WorkloadId, calendar: &mut Calendar) {
         let state = &mut self.cluster.pods[pod.index()];
         if std::mem::replace(&mut state.is_unschedulable, true) {
             return;
@@ -251,20 +251,20 @@ impl World {
                 _ => self.cluster.placement.explain(key, volume_zone),
             };
             let context = match volume_zone {
-                Some(zone) => format!(" (its volume is in {})", self.plan.cluster.zones[zone.index()].name),
-                None if self.plan.cluster.fargate_profiles.is_empty() => String::new(),
+                Some(zone) => format!(" (its volume is in {})", self.model.cluster.zones[zone.index()].name),
+                None if self.model.cluster.fargate_profiles.is_empty() => String::new(),
                 None => " (no Fargate profile selects it)".to_owned(),
             };
-            let name = self.plan.workload_name(deployment.index());
+            let name = self.model.workload_name(deployment.index());
             Message::from(format!("{name} pod is unschedulable{context}: {reason}")).with_reason(reason)
         };
         let involved = Involved::from(deployment).in_zone(volume_zone);
-        self.probes.timeline.record(now, Weight::Step, cause, kind, involved, message);
-        self.node_autoscaler_hears(now, pod, future);
+        self.metrics.timeline.record(now, Weight::Step, cause, kind, involved, message);
+        self.node_autoscaler_hears(now, pod, calendar);
     }
 
     /// A pod is bound; its kubelet hears of it if its connection lives, and lists it later otherwise.
-    pub(crate) fn pod_is_bound(&mut self, now: SimTime, pod: PodId, node: NodeId, future: &mut Future) {
+    pub(crate) fn pod_is_bound(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         if state.object() != Object::Pending {
             return; // Bound by the order of an earlier leader, or deleted meanwhile.
@@ -273,16 +273,16 @@ impl World {
             self.give_up_node(now, pod);
             self.take_room(now, pod, node);
         }
-        self.pod_changes(now, pod, PodChange::Bound(node), None, future);
+        self.pod_changes(now, pod, PodChange::Bound(node), None, calendar);
     }
 
     /// A binding failed: the scheduler forgets it and tries the pod again after its back-off.
-    pub(crate) fn binding_failed(&mut self, now: SimTime, pod: PodId, node: NodeId, future: &mut Future) {
+    pub(crate) fn binding_failed(&mut self, now: SimTime, pod: PodId, node: NodeId, calendar: &mut Calendar) {
         let state = &self.cluster.pods[pod.index()];
         if state.object() == Object::Pending && state.node == Some(node) && self.leader(SCHEDULER).is_some() {
             self.give_up_node(now, pod);
             let alarm = self.cluster.scheduler.back_off(now, pod, self.priority_of(pod));
-            self.await_queues(alarm, future);
+            self.await_queues(alarm, calendar);
         }
     }
 

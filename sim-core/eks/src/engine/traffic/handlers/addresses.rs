@@ -7,10 +7,10 @@ use sim_kernel::SimTime;
 impl World {
     /// Looks whether each zone has a subnet with room for a load balancer: a public one, if the VPC has any.
     pub(super) fn balancers_look_for_addresses(&mut self, now: SimTime) {
-        if !self.plan.traffic.load_balancers.iter().any(|each| each.capacity.is_some() && each.kind.grows_by_nodes()) {
+        if !self.model.traffic.load_balancers.iter().any(|each| each.capacity.is_some() && each.kind.grows_by_nodes()) {
             return;
         }
-        let (subnets, wanted) = (&self.vpc.network().subnets, self.plan.parameters.elb.free_addresses);
+        let (subnets, wanted) = (&self.vpc.network().subnets, self.model.parameters.elb.free_addresses);
         let public = subnets.iter().any(|subnet| subnet.public);
         let usable = || subnets.iter().enumerate().filter(|(_, subnet)| subnet.public == public);
         let has_room = |index| u64::from(self.network.interfaces.free_in(index)) >= wanted;
@@ -20,7 +20,7 @@ impl World {
             return;
         }
         let kind = if full.is_some() { EventKind::TrafficNoAddresses } else { EventKind::TrafficAddresses };
-        self.probes.timeline.record(now, Weight::Turn, self.faults.latest, kind, (), || match &full {
+        self.metrics.timeline.record(now, Weight::Turn, self.faults.latest, kind, (), || match &full {
             Some(subnet) => {
                 format!("load balancers cannot scale: subnet {subnet} has fewer than {wanted} free IP addresses")
             }

@@ -6,7 +6,7 @@
 //! ```
 
 use crate::engine::event::steps::PodStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::world::World;
 use crate::ids::PodId;
@@ -19,18 +19,18 @@ const STS: Purpose = Purpose::new("traffic/credentials");
 
 impl World {
     /// Whether a pod that could otherwise serve has to ask for credentials first. If so, it asks.
-    pub(crate) fn waits_for_credentials(&mut self, now: SimTime, pod: PodId, future: &mut Future) -> bool {
+    pub(crate) fn waits_for_credentials(&mut self, now: SimTime, pod: PodId, calendar: &mut Calendar) -> bool {
         let Some(serving) = &mut self.serving else { return false };
         let state = &self.cluster.pods[pod.index()];
         let (Some(server), Some(node)) = (serving.server_of(state.deployment), state.node) else { return false };
-        let (life, planned) = (state.life(), &self.plan.traffic.servers[server]);
+        let (life, planned) = (state.life(), &self.model.traffic.servers[server]);
         let service = match planned.credentials {
             Some(_) if serving.credentials.remove(&(pod, life)) => return false,
             Some(Credentials::Irsa) => AwsService::Sts,
             Some(Credentials::PodIdentity) => AwsService::Eks,
             None => return false,
         };
-        let (parameters, draw) = (&self.plan.parameters, &mut self.key.draw(STS, state.entity(), u64::from(life)));
+        let (parameters, draw) = (&self.model.parameters, &mut self.key.draw(STS, state.entity(), u64::from(life)));
         let (timeout, pause) = (parameters.server.credentials_timeout, parameters.server.credentials_retry);
         let verdict = self.api.sts.ask(parameters.authentication.sts_latency.duration(draw), timeout);
         let (takes, trouble) = match self.unreached(self.origin_of(node).site, &[service]) {
@@ -38,13 +38,13 @@ impl World {
             None if verdict.known => (verdict.after, None),
             None => (verdict.after + pause, Some((self.api.sts.cause(), "STS requests fail".to_owned()))),
         };
-        future.schedule(now + takes, Event::Pod(pod, life, PodStep::Ready));
+        calendar.schedule(now + takes, Event::Pod(pod, life, PodStep::Ready));
         match trouble {
             None => _ = self.serving().credentials.insert((pod, life)),
             Some((cause, why)) => {
                 let text = || format!("{} pod cannot get AWS credentials and stays unready: {why}", planned.name);
                 let subject = Involved::from(self.cluster.pods[pod.index()].deployment).with_key(server as u64);
-                let fact = self.probes.timeline.record(
+                let fact = self.metrics.timeline.record(
                     now,
                     Weight::Step,
                     cause,

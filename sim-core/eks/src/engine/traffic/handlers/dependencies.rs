@@ -13,13 +13,13 @@ use sim_traffic::{Change, Endpoint, NodeId, PodId, Process, ServiceId};
 
 impl World {
     pub(super) fn add_dependencies_to_traffic(&mut self, now: SimTime) {
-        let all_zones: Vec<ZoneId> = (0..self.plan.cluster.zones.len() as u8).map(ZoneId).collect();
+        let all_zones: Vec<ZoneId> = (0..self.model.cluster.zones.len() as u8).map(ZoneId).collect();
         let across_zones = self.zones.mean(ZoneId(0), ZoneId(1)) * 2;
         // The cluster numbers its pods from zero.
         let mut pod = PodId(u32::MAX);
         for index in 0..self.dependencies.len() {
             let Some(serving) = &mut self.serving else { return };
-            let service = ServiceId((self.plan.traffic.servers.len() + index) as u16);
+            let service = ServiceId((self.model.traffic.servers.len() + index) as u16);
             let tracked = &mut self.dependencies[index];
             for (instance, place) in tracked.state.instances.iter().map(|instance| &instance.zone).enumerate() {
                 let own_zone = place.as_ref().and_then(InstanceZone::planned);

@@ -6,7 +6,7 @@
 //! ```
 
 use crate::engine::cluster::pod::Containers;
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::network::handlers::coredns::dns_settings;
 use crate::engine::traffic::dns_lookups::DnsReplica;
 use crate::engine::world::World;
@@ -17,13 +17,13 @@ use sim_kernel::SimTime;
 impl World {
     /// The queries a second that reach CoreDNS for the connections of requests, before any is repeated.
     pub(crate) fn queries_of_traffic(&self) -> f64 {
-        let (Some(serving), coredns) = (&self.serving, &self.plan.parameters.coredns) else { return 0.0 };
+        let (Some(serving), coredns) = (&self.serving, &self.model.parameters.coredns) else { return 0.0 };
         let queries = (1 + coredns.call_search_queries) * (1 + u64::from(coredns.both_families));
         serving.look_ups.per_second * queries as f64 * (1.0 - coredns.node_cache_hits)
     }
 
-    pub(super) fn coredns_follows_traffic(&mut self, now: SimTime, future: &mut Future) {
-        let plan = self.plan.clone();
+    pub(super) fn coredns_follows_traffic(&mut self, now: SimTime, calendar: &mut Calendar) {
+        let plan = self.model.clone();
         let (coredns, period) = (&plan.parameters.coredns, plan.parameters.server.sync_period);
         let total = self.serving().stream.at(now).look_ups();
         let look_ups = &mut self.serving().look_ups;
@@ -36,29 +36,29 @@ impl World {
             let mut replica = before.get(&pod).copied().unwrap_or_default();
             replica.takes(if state.is_unresponsive { 0.0 } else { excess }, period, coredns.client_timeout);
             replica.cut_off = (!self.kubelet_hears(node)).then(|| replica.cut_off.unwrap_or(now));
-            self.keep_or_kill_replica(now, pod, replica, future);
+            self.keep_or_kill_replica(now, pod, replica, calendar);
         }
         self.records_expire(now);
     }
 
-    fn keep_or_kill_replica(&mut self, now: SimTime, pod: PodId, replica: DnsReplica, future: &mut Future) {
-        let coredns = &self.plan.parameters.coredns;
+    fn keep_or_kill_replica(&mut self, now: SimTime, pod: PodId, replica: DnsReplica, calendar: &mut Calendar) {
+        let coredns = &self.model.parameters.coredns;
         if coredns.base_memory_mib + replica.backlog * coredns.query_memory_kib / 1024.0 <= coredns.memory_limit_mib {
             self.serving().look_ups.replicas.insert(pod, replica);
             return;
         }
         let why = (EventKind::DnsOutOfMemory, "its backlog of queries exceeded its memory limit");
-        self.container_is_oom_killed(now, pod, self.faults.latest, why, future);
+        self.container_is_oom_killed(now, pod, self.faults.latest, why, calendar);
     }
 
     fn records_expire(&mut self, now: SimTime) {
-        let lifetime = self.plan.parameters.coredns.record_lifetime;
+        let lifetime = self.model.parameters.coredns.record_lifetime;
         let look_ups = &mut self.serving().look_ups;
         let sum: f64 = look_ups.replicas.values().map(|replica| replica.expired(now, lifetime)).sum();
         let before = std::mem::replace(&mut look_ups.expired, sum / look_ups.replicas.len().max(1) as f64);
         if before == 0.0 && sum > 0.0 {
             let text = || "DNS records start to expire: cluster DNS cannot reach the API server".to_owned();
-            self.probes.timeline.record(now, Weight::Turn, self.faults.latest, EventKind::DnsRecordsExpire, (), text);
+            self.metrics.timeline.record(now, Weight::Turn, self.faults.latest, EventKind::DnsRecordsExpire, (), text);
         }
     }
 }

@@ -40,8 +40,8 @@ impl World {
     }
 
     fn has_exclusion_label(&self, node: NodeId) -> bool {
-        let group = &self.plan.cluster.node_groups[self.cluster.nodes[node.index()].group.index()];
-        let observed = self.cluster.placement.observed_index(node).map(|index| &self.plan.objects.nodes[index]);
+        let group = &self.model.cluster.node_groups[self.cluster.nodes[node.index()].group.index()];
+        let observed = self.cluster.placement.observed_index(node).map(|index| &self.model.objects.nodes[index]);
         group.labels.contains_key(EXCLUSION_LABEL)
             || observed.is_some_and(|node| node.labels.contains_key(EXCLUSION_LABEL))
     }
@@ -52,13 +52,13 @@ impl World {
             return;
         }
         let mut states = Vec::new();
-        for zone in (0..self.plan.cluster.zones.len() as u8).map(ZoneId) {
+        for zone in (0..self.model.cluster.zones.len() as u8).map(ZoneId) {
             states.push(Change::Zone { zone: sim_traffic::ZoneId(zone.0), dark: !self.zones.has_power(zone) });
             states.push(self.link_for_traffic(None, zone));
             states.push(self.link_inside(zone));
             states.extend((0..zone.0).map(|other| self.link_for_traffic(Some(ZoneId(other)), zone)));
         }
-        let away = self.cluster.shift.away().filter(|_| self.plan.parameters.elb.zonal_shift);
+        let away = self.cluster.shift.away().filter(|_| self.model.parameters.elb.zonal_shift);
         states.push(Change::ZonalShift(away.map(|zone| sim_traffic::ZoneId(zone.0))));
         let time = self.zones.mean(ZoneId(0), ZoneId(1)) * 2 + self.link_to_dns().delay;
         states.push(Change::Dns { loss: self.dns_now().lost_by_replicas, time });
@@ -68,12 +68,12 @@ impl World {
             self.lb_controller_works(),
         );
         let lacks_addresses = self.serving().lacks_addresses;
-        for (balancer, planned) in (0..).map(BalancerId).zip(self.plan.traffic.distinct_load_balancers()) {
+        for (balancer, planned) in (0..).map(BalancerId).zip(self.model.traffic.distinct_load_balancers()) {
             states.push(Change::Controller { balancer, works: if planned.kind.is_in_tree() { in_tree } else { own } });
             states.push(Change::CanGrow(balancer, !(lacks_addresses && planned.kind.grows_by_nodes())));
             states.push(Change::ChecksFail(balancer, self.share_of_failing_checks()));
         }
-        for (service, planned) in (0..).map(ServiceId).zip(&self.plan.traffic.servers) {
+        for (service, planned) in (0..).map(ServiceId).zip(&self.model.traffic.servers) {
             states.push(Change::ServiceImpaired(service, self.impairment_of(planned.deployment)));
         }
         self.serving().set_surroundings(now, states);
@@ -109,6 +109,6 @@ impl World {
                 || self.unreached(self.origin_of(node).site, &[AwsService::Elasticloadbalancing]).is_none();
             self.cluster.nodes[node.index()].lives() && self.kubelet_hears(node) && reaches_elb()
         };
-        self.plan.has_auto_mode() || has_pod && (0..self.cluster.node_count()).map(NodeId).any(is_connected)
+        self.model.has_auto_mode() || has_pod && (0..self.cluster.node_count()).map(NodeId).any(is_connected)
     }
 }

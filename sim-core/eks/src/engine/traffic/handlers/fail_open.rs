@@ -16,7 +16,7 @@ impl World {
     /// While a Service has no ready endpoint, its pods on nodes of unknown state stay ip targets.
     pub(super) fn pod_targets_fail_open(&mut self, now: SimTime) {
         let Some(serving) = self.serving.as_deref_mut() else { return };
-        let mut has_ready = vec![false; self.plan.traffic.servers.len()];
+        let mut has_ready = vec![false; self.model.traffic.servers.len()];
         serving.pods.values().for_each(|known| has_ready[known.server] |= known.endpoint == Endpoint::Ready);
         let is_empty = |service: &usize| !serving.backends[*service].iter().any(|backend| has_ready[*backend]);
         let is_needed: Vec<bool> = serving.frontends.iter().map(|services| services.iter().any(is_empty)).collect();
@@ -40,7 +40,7 @@ impl World {
     /// Whether nodes of unknown state stay instance targets: always with the cloud controller manager, and with the AWS Load
     /// Balancer Controller while no node is Ready. A plan with both follows the latter.
     pub(super) fn node_targets_fail_open(&self) -> bool {
-        let mut balancers = self.plan.traffic.load_balancers.iter();
+        let mut balancers = self.model.traffic.load_balancers.iter();
         balancers.all(|each| each.kind.is_in_tree() || each.targets() == TargetType::Ip)
             || self.cluster.nodes.iter().all(|node| node.ready() != Some(Ready::True))
     }

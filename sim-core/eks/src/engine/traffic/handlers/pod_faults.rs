@@ -2,7 +2,7 @@
 
 use crate::cause::Cause;
 use crate::engine::cluster::pod::{Containers, Object};
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::faults::state::ActiveFault;
 use crate::engine::world::World;
 use crate::fault::{Effect, Target};
@@ -48,7 +48,7 @@ impl World {
     }
 
     /// The kernel kills the containers that hold more requests than a fault allows.
-    pub(super) fn overloaded_containers_are_killed(&mut self, now: SimTime, future: &mut Future) {
+    pub(super) fn overloaded_containers_are_killed(&mut self, now: SimTime, calendar: &mut Calendar) {
         let limit = |fault: &ActiveFault| match (&fault.target, &fault.effect) {
             (&Target::Workload(workload), &Effect::Limit(in_flight)) => Some((workload, in_flight, fault.cause)),
             _ => None,
@@ -56,7 +56,7 @@ impl World {
         for (workload, in_flight, cause) in self.faults.active().filter_map(limit).collect::<Vec<_>>() {
             for pod in self.pods_with_more_requests(now, workload, in_flight) {
                 let why = "too many requests are in flight";
-                self.container_is_oom_killed(now, pod, cause, (EventKind::MemoryLimit, why), future);
+                self.container_is_oom_killed(now, pod, cause, (EventKind::MemoryLimit, why), calendar);
             }
         }
     }

@@ -8,11 +8,11 @@
 use crate::cause::Cause;
 use crate::engine::cluster::pod::{Containers, Object};
 use crate::engine::event::steps::TrafficStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::traffic::state::{Gate, Prober, ServingPod};
 use crate::engine::world::World;
-use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::objects::TerminationStep;
 use crate::plan::traffic::{OnSigterm, Reuse};
 use crate::quantity::show_duration;
@@ -62,7 +62,7 @@ impl World {
         if was_up && !runs {
             let (exit, cause) = (self.exit_of(pod, node), self.why_pod_leaves(pod, node));
             self.serving().stories[server] = cause;
-            self.probes.servers.add_exit(now, server, exit, cause);
+            self.metrics.servers.add_exit(now, server, exit, cause);
         }
         // These two leave the EndpointSlice without a change of their Ready condition.
         if endpoint == Endpoint::Gated && !runs || endpoint == Endpoint::Terminating && process == Process::Gone {
@@ -82,14 +82,14 @@ impl World {
 
     fn add_server(&mut self, now: SimTime, pod: PodId, server: usize, node: NodeId) {
         self.traffic_follows_node(now, node);
-        let mut gated = self.plan.traffic.load_balancers.iter().filter(|each| each.readiness_gate);
+        let mut gated = self.model.traffic.load_balancers.iter().filter(|each| each.readiness_gate);
         let has_gate = gated.any(|each| self.frontends_of(server).contains(&each.server));
         let gate = if has_gate && !self.cluster.pods[pod.index()].is_ready() { Gate::Closed } else { Gate::Open };
         let added = Change::PodAdded {
             pod: sim_traffic::PodId(pod.0),
             service: ServiceId(server as u16),
             node: sim_traffic::NodeId(node.0),
-            cpu_limit_milli: self.plan.traffic.servers[server].cpu_limit_milli,
+            cpu_limit_milli: self.model.traffic.servers[server].cpu_limit_milli,
         };
         self.serving().stream.change(now, added);
         self.serving().pods.insert(pod, ServingPod::new(server, node, gate));
@@ -101,7 +101,7 @@ impl World {
     }
 
     fn probes_start(&mut self, now: SimTime, pod: PodId, server: usize) {
-        let (state, planned) = (&self.cluster.pods[pod.index()], &self.plan.traffic.servers[server]);
+        let (state, planned) = (&self.cluster.pods[pod.index()], &self.model.traffic.servers[server]);
         let mut draw = self.key.draw(PROBE_PHASE, state.entity(), u64::from(state.life()));
         let probes = [planned.readiness_probe, planned.liveness_probe];
         let from = [now, now + self.liveness_delay_left(pod)];
@@ -138,26 +138,26 @@ impl World {
     fn note_stuck_connections(&mut self, now: SimTime, server: usize, node: NodeId, cause: Cause) {
         // A sidecar drops the connection together with the endpoint.
         let is_multiplexed = |frontend: &usize| {
-            self.plan.traffic.calls().any(|call| {
-                let is_balanced = self.plan.proxy_policy(&call.name).is_some_and(|policy| !policy.uses_cluster_ip);
+            self.model.traffic.calls().any(|call| {
+                let is_balanced = self.model.proxy_policy(&call.name).is_some_and(|policy| !policy.uses_cluster_ip);
                 call.to == *frontend && call.client.connections == Reuse::Multiplexed && !is_balanced
             })
         };
         if !self.cluster.nodes[node.index()].lives() && self.frontends_of(server).iter().any(is_multiplexed) {
-            let limit = show_duration(self.plan.parameters.app_client.dead_after);
+            let limit = show_duration(self.model.parameters.app_client.dead_after);
             let what = format!("is down, but gRPC clients keep their connections to it open for {limit}");
             self.note_server(now, server, cause, EventKind::TrafficConnectionKept, &what);
         }
     }
 
     /// A kubelet starts a pod's preStop hook at `from`, and sends SIGTERM after it.
-    pub(crate) fn pre_stop_begins(&mut self, from: SimTime, pod: PodId, future: &mut Future) {
-        let delay = self.stop_proxy(from, pod, future);
+    pub(crate) fn pre_stop_begins(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) {
+        let delay = self.stop_proxy(from, pod, calendar);
         let Some(known) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else { return };
         let state = &self.cluster.pods[pod.index()];
-        let sigterm = from + self.plan.pod_start(state.deployment).stop.pre_stop;
-        future.schedule(sigterm + delay, Event::Traffic(TrafficStep::Sigterm(pod, state.life())));
-        let settings = self.plan.objects.traffic.servers.get(&self.plan.traffic.servers[known.server].name);
+        let sigterm = from + self.model.pod_start(state.deployment).stop.pre_stop;
+        calendar.schedule(sigterm + delay, Event::Traffic(TrafficStep::Sigterm(pod, state.life())));
+        let settings = self.model.objects.traffic.servers.get(&self.model.traffic.servers[known.server].name);
         if let Some(step) = settings.and_then(|settings| settings.fails_health_check) {
             let start = if step == TerminationStep::Sigterm { sigterm } else { from };
             self.serving().stream.fail_health_checks(sim_traffic::PodId(pod.0), start);
@@ -168,7 +168,7 @@ impl World {
         let is_current = self.cluster.pods[pod.index()].life() == life;
         let known = self.serving().pods.get(&pod).filter(|known| is_current && known.process == Process::Serving);
         let Some(server) = known.map(|known| known.server) else { return };
-        let process = match self.plan.traffic.servers[server].on_sigterm {
+        let process = match self.model.traffic.servers[server].on_sigterm {
             OnSigterm::Drain => Process::Closing,
             OnSigterm::Exit => Process::Down,
             OnSigterm::Ignore => return,
@@ -187,10 +187,10 @@ impl World {
         kind: EventKind,
         what: &str,
     ) -> Cause {
-        let traffic = &self.plan.traffic;
+        let traffic = &self.model.traffic;
         let text = || format!("{} pod {what}", traffic.servers[server].name);
-        let workload = DeploymentId(traffic.servers[server].deployment as u32);
-        self.probes.timeline.record(
+        let workload = WorkloadId(traffic.servers[server].deployment as u32);
+        self.metrics.timeline.record(
             now,
             Weight::Step,
             cause,

@@ -6,7 +6,7 @@
 //! ```
 
 use crate::engine::cluster::pod::{Containers, Object};
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::traffic::state::Gate;
 use crate::engine::world::World;
 use crate::ids::PodId;
@@ -20,12 +20,12 @@ impl World {
         let Some(known) = self.serving.as_ref().and_then(|serving| serving.pods.get(&pod)) else {
             return self.is_starved_unready(pod);
         };
-        known.gate != Gate::Open || known.readiness.fails(self.plan.traffic.servers[known.server].readiness_probe)
+        known.gate != Gate::Open || known.readiness.fails(self.model.traffic.servers[known.server].readiness_probe)
     }
 
     /// A kubelet says that a pod's containers are ready. If its gate is closed, the controller registers it all the same.
     pub(crate) fn containers_are_ready(&mut self, now: SimTime, pod: PodId) {
-        let asked = now + self.plan.parameters.lb_controller.gate_period;
+        let asked = now + self.model.parameters.lb_controller.gate_period;
         let known = self.serving.as_mut().and_then(|serving| serving.pods.get_mut(&pod));
         if let Some(known) = known.filter(|known| known.gate != Gate::Open && known.endpoint == Endpoint::Absent) {
             known.gate = Gate::Asked(asked);
@@ -33,11 +33,11 @@ impl World {
         }
     }
 
-    pub(super) fn controller_checks_gates(&mut self, now: SimTime, future: &mut Future) {
-        if !self.plan.traffic.load_balancers.iter().any(|each| each.readiness_gate) || !self.lb_controller_works() {
+    pub(super) fn controller_checks_gates(&mut self, now: SimTime, calendar: &mut Calendar) {
+        if !self.model.traffic.load_balancers.iter().any(|each| each.readiness_gate) || !self.lb_controller_works() {
             return;
         }
-        let again = Gate::Asked(now + self.plan.parameters.lb_controller.gate_period);
+        let again = Gate::Asked(now + self.model.parameters.lb_controller.gate_period);
         let (serving, mut opened) = (self.serving(), Vec::new());
         for (pod, known) in &mut serving.pods {
             if matches!(known.gate, Gate::Asked(due) if due <= now) {
@@ -49,16 +49,16 @@ impl World {
         for (pod, server) in opened {
             let cause = self.cluster.pods[pod.index()].story;
             self.note_server(now, server, cause, EventKind::TrafficGateOpen, "passes its readiness gate");
-            self.kubelet_turns_to(now, pod, future);
+            self.kubelet_turns_to(now, pod, calendar);
         }
     }
 
-    pub(super) fn kubelets_probe(&mut self, now: SimTime, future: &mut Future) {
+    pub(super) fn kubelets_probe(&mut self, now: SimTime, calendar: &mut Calendar) {
         let delays = self.probe_delays(now);
         let Some(serving) = self.serving.as_deref_mut() else { return };
         let (mut dead, mut unready, mut to_report) = (Vec::new(), Vec::new(), Vec::new());
         for (&pod, known) in &mut serving.pods {
-            let (planned, state) = (&self.plan.traffic.servers[known.server], &self.cluster.pods[pod.index()]);
+            let (planned, state) = (&self.model.traffic.servers[known.server], &self.cluster.pods[pod.index()]);
             if (state.object(), state.containers()) != (Object::Bound, Containers::Running) {
                 continue;
             }
@@ -74,13 +74,13 @@ impl World {
             let (cause, what) = (self.faults.latest, "fails its readiness probe (timeout) and becomes unready");
             self.serving().stories[server] = self.note_server(now, server, cause, EventKind::TrafficUnready, what);
         }
-        to_report.into_iter().for_each(|pod| self.kubelet_turns_to(now, pod, future));
+        to_report.into_iter().for_each(|pod| self.kubelet_turns_to(now, pod, calendar));
         dead.retain(|(pod, _)| self.cluster.pods[pod.index()].node.is_some_and(|node| self.kubelet_runs(node)));
         for (pod, server) in dead {
             let (cause, what) = (self.faults.latest, "fails its liveness probe (timeout) and is restarted");
             self.cluster.pods[pod.index()].story =
                 self.note_server(now, server, cause, EventKind::TrafficRestarted, what);
-            self.container_restarts(now, pod, future);
+            self.container_restarts(now, pod, calendar);
         }
     }
 }

@@ -7,11 +7,11 @@
 //! ```
 
 use crate::engine::cluster::pod::Containers;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::network::zones::Place;
 use crate::engine::traffic::proxies::{PodProxy, Role};
 use crate::engine::world::World;
-use crate::ids::{DeploymentId, NodeId, PodId};
+use crate::ids::{NodeId, PodId, WorkloadId};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{SimDuration, SimTime};
 use sim_traffic::Process;
@@ -34,11 +34,11 @@ impl World {
     ///
     /// The kubelet stops ordinary containers in parallel, each after its own preStop hook, and native sidecars after
     /// them (`killContainersWithSyncResult` in kuberuntime_container.go).
-    pub(super) fn stop_proxy(&mut self, from: SimTime, pod: PodId, future: &mut Future) -> SimDuration {
+    pub(super) fn stop_proxy(&mut self, from: SimTime, pod: PodId, calendar: &mut Calendar) -> SimDuration {
         match self.proxy_in(pod).map(|proxy| proxy.role) {
             Some(Role::Gateway { shutdown_delay }) => return shutdown_delay,
             Some(Role::ClassicSidecar { exits_after }) => {
-                future.schedule(from + exits_after, Event::SidecarExits(pod, self.cluster.pods[pod.index()].life()));
+                calendar.schedule(from + exits_after, Event::SidecarExits(pod, self.cluster.pods[pod.index()].life()));
             }
             Some(Role::NativeSidecar) | None => {}
         }
@@ -62,7 +62,7 @@ impl World {
     /// Freezes the endpoint lists of the proxies that get no updates, and thaws those that get them again.
     pub(super) fn update_proxy_watches(&mut self, now: SimTime) {
         let Some(serving) = self.serving.as_ref().filter(|it| it.proxies.iter().any(Option::is_some)) else { return };
-        let mut informed_nodes: BTreeMap<DeploymentId, Vec<NodeId>> = BTreeMap::new();
+        let mut informed_nodes: BTreeMap<WorkloadId, Vec<NodeId>> = BTreeMap::new();
         let mut changed = Vec::new();
         for (&pod, known) in serving.pods.iter().filter(|(_, known)| known.process != Process::Gone) {
             let Some(proxy) = serving.proxies[known.server] else { continue };
@@ -92,7 +92,7 @@ impl World {
     }
 
     /// The nodes on which a pod of a mesh's control plane runs and gets updates from the API server.
-    fn informed_nodes_of(&self, workload: DeploymentId) -> Vec<NodeId> {
+    fn informed_nodes_of(&self, workload: WorkloadId) -> Vec<NodeId> {
         let sets = self.cluster.deployments[workload.index()].sets().iter();
         let pods = sets.flat_map(|set| self.cluster.replica_sets[set.index()].pods());
         let running =
@@ -106,8 +106,8 @@ impl World {
         from == to || !is_cut_off && self.zones.passes((Place::Zone(from_zone), to_zone))
     }
 
-    fn note_frozen_endpoints(&mut self, now: SimTime, control_plane: Option<DeploymentId>) {
-        let plan = &self.plan;
+    fn note_frozen_endpoints(&mut self, now: SimTime, control_plane: Option<WorkloadId>) {
+        let plan = &self.model;
         let text = || match control_plane {
             Some(workload) => {
                 let name = plan.workload_name(workload.index());
@@ -116,7 +116,7 @@ impl World {
             None => "proxies keep stale endpoints because they cannot reach the API server".to_owned(),
         };
         let key = control_plane.map_or(0, |workload| u64::from(workload.0) + 1);
-        self.probes.timeline.record(
+        self.metrics.timeline.record(
             now,
             Weight::Step,
             self.faults.latest,

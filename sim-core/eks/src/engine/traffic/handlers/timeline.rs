@@ -13,7 +13,7 @@ impl World {
     pub(super) fn note_load_balancers(&mut self, now: SimTime) {
         for (at, moment) in self.serving().stream.take_moments(now) {
             // The timeline stays in order, so a fact may be late by less than a sync period.
-            let at = at.max(self.probes.timeline.newest());
+            let at = at.max(self.metrics.timeline.newest());
             self.serving().last_change = now;
             match moment {
                 Moment::Target(group, target, event) => self.note_target_event(at, group, target, event),
@@ -36,7 +36,7 @@ impl World {
                 ("pod", node, self.cluster.pods[pod.index()].story)
             }
         };
-        let planned = &self.plan.traffic.load_balancers[group.index()];
+        let planned = &self.model.traffic.load_balancers[group.index()];
         let trouble = self.trouble_of_server(planned.server, node);
         let (kind, weight, cause, does) = match event {
             TargetEvent::Registered => (EventKind::TrafficRegistered, Weight::Detail, birth, "is registered"),
@@ -48,26 +48,27 @@ impl World {
             }
         };
         let text = || format!("{}: a {what} {does}", planned.title());
-        self.probes.timeline.record(at, weight, cause, kind, u64::from(group.0), text);
+        self.metrics.timeline.record(at, weight, cause, kind, u64::from(group.0), text);
     }
 
     fn note_group_health(&mut self, at: SimTime, group: GroupId, health: GroupHealth) {
-        let planned = &self.plan.traffic.load_balancers[group.index()];
+        let planned = &self.model.traffic.load_balancers[group.index()];
         let (kind, has) = match health {
             GroupHealth::Serving => (EventKind::TrafficHasTargets, "a healthy target again"),
             GroupHealth::NoneHealthy => (EventKind::TrafficNoneHealthy, "no healthy targets"),
             GroupHealth::Empty => (EventKind::TrafficNoTarget, "no registered targets"),
         };
         let (cause, text) = (self.trouble_of_server(planned.server, None), || format!("{} has {has}", planned.title()));
-        self.probes.timeline.record(at, Weight::Turn, cause, kind, u64::from(group.0), text);
+        self.metrics.timeline.record(at, Weight::Turn, cause, kind, u64::from(group.0), text);
     }
 
     fn note_address(&mut self, at: SimTime, balancer: BalancerId, zone: ZoneId, kind: EventKind, does: &str) {
-        let planned = self.plan.traffic.distinct_load_balancers().nth(balancer.index()).expect("it is the plan's");
+        let planned = self.model.traffic.distinct_load_balancers().nth(balancer.index()).expect("it is the plan's");
         let cause = self.faults.stories[zone.index()].or(self.trouble_of_server(planned.server, None));
-        let text =
-            || format!("{}: its address in {} {does} DNS", planned.title(), self.plan.cluster.zones[zone.index()].name);
-        self.probes.timeline.record(
+        let text = || {
+            format!("{}: its address in {} {does} DNS", planned.title(), self.model.cluster.zones[zone.index()].name)
+        };
+        self.metrics.timeline.record(
             at,
             Weight::Step,
             cause,
@@ -79,11 +80,11 @@ impl World {
 
     /// Notes when clients start to see a kind of failure, and when they no longer see any.
     pub(super) fn note_failed_requests(&mut self, now: SimTime) {
-        let (plan, disturbance) = (self.plan.clone(), self.faults.latest);
+        let (plan, disturbance) = (self.model.clone(), self.faults.latest);
         let quiet = plan.parameters.app_client.quiet_time;
         for (index, source) in plan.traffic.sources.iter().enumerate() {
             let Some(serving) = &mut self.serving else { return };
-            let burst = &mut self.probes.bursts[index];
+            let burst = &mut self.metrics.bursts[index];
             let mut weight = if burst.lasts() { Weight::Step } else { Weight::Turn };
             for (failed, service) in burst.new_failures(now, serving.stream.at(now).failures(index)) {
                 let of_zone =
@@ -100,14 +101,14 @@ impl World {
                 };
                 let text = || format!("requests to {} fail: {why}", source.name);
                 let subject = (index as u64) << 32 | u64::from(service.0) << 8 | failed as u64;
-                let fact = self.probes.timeline.record(now, weight, cause, EventKind::TrafficFailing, subject, text);
-                self.probes.bursts[index].is_noted((failed, service), fact);
+                let fact = self.metrics.timeline.record(now, weight, cause, EventKind::TrafficFailing, subject, text);
+                self.metrics.bursts[index].is_noted((failed, service), fact);
                 weight = Weight::Step;
             }
-            if let Some(cause) = self.probes.bursts[index].ends(now, quiet) {
+            if let Some(cause) = self.metrics.bursts[index].ends(now, quiet) {
                 let text =
                     || format!("requests to {} have recovered: no failures for {}", source.name, show_duration(quiet));
-                self.probes.timeline.record(
+                self.metrics.timeline.record(
                     now,
                     Weight::Outcome,
                     cause,
@@ -121,15 +122,15 @@ impl World {
 
     /// Notes the spikes and ramps that have begun. Like a change, each ends the time of the cluster as it stands.
     pub(super) fn note_surges(&mut self, now: SimTime) {
-        for (index, source) in self.plan.clone().traffic.sources.iter().enumerate() {
+        for (index, source) in self.model.clone().traffic.sources.iter().enumerate() {
             let Some((from, _)) = source.surge.filter(|(from, _)| *from <= now) else { continue };
-            if !std::mem::replace(&mut self.probes.bursts[index].surge_is_noted, true) {
+            if !std::mem::replace(&mut self.metrics.bursts[index].surge_is_noted, true) {
                 let text = || format!("traffic to {} starts to change: {}", source.name, source.demand.describe());
-                let at = from.max(self.probes.timeline.newest());
+                let at = from.max(self.metrics.timeline.newest());
                 let fact =
-                    self.probes.timeline.record(at, Weight::Turn, None, EventKind::TrafficSurge, index as u64, text);
+                    self.metrics.timeline.record(at, Weight::Turn, None, EventKind::TrafficSurge, index as u64, text);
                 for backend in self.serving.iter().flat_map(|serving| &serving.backends[source.server]) {
-                    self.cluster.loads[self.plan.traffic.servers[*backend].deployment].story = fact;
+                    self.cluster.loads[self.model.traffic.servers[*backend].deployment].story = fact;
                 }
                 self.faults.latest = fact;
                 self.bill_stands(now);

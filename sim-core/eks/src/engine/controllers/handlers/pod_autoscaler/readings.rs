@@ -5,14 +5,14 @@ use crate::engine::cluster::pod::{Containers, Pod};
 use crate::engine::controllers::pod_autoscaler::{PodGroups, Readings};
 use crate::engine::kubelet::load::last_scrape;
 use crate::engine::world::World;
-use crate::ids::{DeploymentId, PodId};
+use crate::ids::{PodId, WorkloadId};
 use crate::objects::{CPU_INITIALIZATION_PERIOD, MetricResource};
 use sim_kernel::{SimDuration, SimTime};
 
 impl World {
     /// The samples of the last scrape, for the resources that the workload's autoscaler follows.
-    pub(super) fn autoscaler_readings(&self, now: SimTime, workload: DeploymentId) -> Readings {
-        let period = self.plan.parameters.hpa.metrics_period;
+    pub(super) fn autoscaler_readings(&self, now: SimTime, workload: WorkloadId) -> Readings {
+        let period = self.model.parameters.hpa.metrics_period;
         let scrape = last_scrape(now, period, self.scrape_phase());
         let autoscaler = &self.cluster.autoscalers[workload.index()];
         let mut readings = Readings::default();
@@ -20,7 +20,7 @@ impl World {
             (readings.cpu, readings.sidecar_cpu) = self.cpu_samples(now, workload, scrape);
         }
         if autoscaler.follows(MetricResource::Memory) {
-            let sidecars = self.plan.containers_of(workload.index()).iter().filter(|container| !container.is_main);
+            let sidecars = self.model.containers_of(workload.index()).iter().filter(|container| !container.is_main);
             readings.sidecar_memory = sidecars.filter_map(|container| container.memory_mib).sum();
             readings.memory = self.memory_samples(workload, scrape);
         }
@@ -28,19 +28,19 @@ impl World {
     }
 
     /// The pods of a workload that are neither terminating nor failed.
-    fn scaled_pods(&self, workload: DeploymentId) -> impl Iterator<Item = (PodId, &Pod)> {
+    fn scaled_pods(&self, workload: WorkloadId) -> impl Iterator<Item = (PodId, &Pod)> {
         let sets = self.cluster.deployments[workload.index()].sets().iter();
         let ids = sets.flat_map(|set| self.cluster.replica_sets[set.index()].pods());
         ids.map(|id| (*id, &self.cluster.pods[id.index()])).filter(|(_, pod)| pod.is_active() && !pod.has_failed)
     }
 
     /// The CPU that the pods got at the last scrape, and the part of it that their sidecars did.
-    fn cpu_samples(&self, now: SimTime, workload: DeploymentId, scrape: SimTime) -> (PodGroups, u64) {
+    fn cpu_samples(&self, now: SimTime, workload: WorkloadId, scrape: SimTime) -> (PodGroups, u64) {
         let mut groups = PodGroups::default();
         let Some(cpu) = self.cpu.as_deref().filter(|cpu| cpu.profiles[workload.index()].uses_cpu()) else {
             return (groups, 0);
         };
-        let window = self.plan.parameters.hpa.metrics_period;
+        let window = self.model.parameters.hpa.metrics_period;
         let (mut total, mut of_sidecars) = (0.0_f64, 0.0_f64);
         for (id, pod) in self.scaled_pods(workload) {
             let is_starting = pod.containers() == Containers::Started;
@@ -60,8 +60,8 @@ impl World {
     }
 
     /// Readiness does not matter for memory.
-    fn memory_samples(&self, workload: DeploymentId, scrape: SimTime) -> PodGroups {
-        let planned = &self.plan.deployments[workload.index()];
+    fn memory_samples(&self, workload: WorkloadId, scrape: SimTime) -> PodGroups {
+        let planned = &self.model.deployments[workload.index()];
         let usual = planned.control.memory.used_mib.unwrap_or(planned.requests.memory_mib);
         let mut groups = PodGroups::default();
         for (id, pod) in self.scaled_pods(workload) {

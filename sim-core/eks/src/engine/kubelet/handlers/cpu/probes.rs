@@ -1,10 +1,10 @@
 //! The probes of pods that have a `load` and no traffic. A probe waits behind the load that its pod has not got CPU for.
 
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::kubelet::cpu::profile::Profile;
 use crate::engine::traffic::state::Prober;
 use crate::engine::world::World;
-use crate::ids::{DeploymentId, PodId};
+use crate::ids::{PodId, WorkloadId};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimTime};
 
@@ -31,7 +31,7 @@ impl World {
             .is_some_and(|[readiness, _]| readiness.fails(cpu.profiles[tenant.workload.index()].readiness_probe))
     }
 
-    pub(super) fn kubelets_probe_loaded_pods(&mut self, now: SimTime, future: &mut Future) {
+    pub(super) fn kubelets_probe_loaded_pods(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(cpu) = self.cpu.as_deref_mut() else { return };
         let (mut unready, mut to_report, mut dead) = (Vec::new(), Vec::new(), Vec::new());
         let awake = cpu.nodes.values_mut().filter(|node| !node.is_resting);
@@ -56,25 +56,19 @@ impl World {
                 "readiness probe because it is starved of CPU, and becomes unready",
             );
         }
-        to_report.into_iter().for_each(|pod| self.kubelet_turns_to(now, pod, future));
+        to_report.into_iter().for_each(|pod| self.kubelet_turns_to(now, pod, calendar));
         for (pod, workload) in dead {
             if self.cluster.pods[pod.index()].node.is_some_and(|node| self.kubelet_runs(node)) {
                 let what = "liveness probe because it is starved of CPU, and is restarted";
                 self.cluster.pods[pod.index()].story = self.note_starved(now, workload, EventKind::CpuRestarted, what);
-                self.container_restarts(now, pod, future);
+                self.container_restarts(now, pod, calendar);
             }
         }
     }
 
-    fn note_starved(
-        &mut self,
-        now: SimTime,
-        workload: DeploymentId,
-        kind: EventKind,
-        what: &str,
-    ) -> crate::cause::Cause {
+    fn note_starved(&mut self, now: SimTime, workload: WorkloadId, kind: EventKind, what: &str) -> crate::cause::Cause {
         let cause = self.cluster.loads[workload.index()].story.max(self.faults.latest);
-        let text = || format!("{} pod fails its {what}", self.plan.workload_name(workload.index()));
-        self.probes.timeline.record(now, Weight::Step, cause, kind, workload, text)
+        let text = || format!("{} pod fails its {what}", self.model.workload_name(workload.index()));
+        self.metrics.timeline.record(now, Weight::Step, cause, kind, workload, text)
     }
 }

@@ -28,7 +28,7 @@ impl World {
     /// A pod that uses no CPU changes only a weight, and weights do not matter while every demand is met. Returns whether
     /// that is so, and the node needs no new plan.
     fn follow_idle_pod(&mut self, pod: PodId, id: NodeId) -> bool {
-        let Some(cpu) = self.cpu.as_deref().filter(|_| !self.plan.objects.exact) else { return false };
+        let Some(cpu) = self.cpu.as_deref().filter(|_| !self.model.objects.exact) else { return false };
         if self.uses_cpu(cpu, pod) || self.cpu_stress_on(id) > 0.0 {
             return false;
         }
@@ -126,9 +126,9 @@ impl World {
             return Machine { cores, allocatable: cores, is_fargate: true, credits: None, network_mbps };
         }
         let (state, unset) = (&self.cluster.nodes[node.index()], InstanceLimits::default());
-        let (offering, group) = (self.plan.cluster.offering(state.offering), state.group.index());
+        let (offering, group) = (self.model.cluster.offering(state.offering), state.group.index());
         let limits =
-            self.plan.objects.cpu.node_groups.get(&self.plan.cluster.node_groups[group].name).unwrap_or(&unset);
+            self.model.objects.cpu.node_groups.get(&self.model.cluster.node_groups[group].name).unwrap_or(&unset);
         let (vcpu, instance_type) = (offering.vcpu().max(1), &offering.instance_type);
         // One that ran before the run and has been idle so far has all the credits that it can keep.
         let age = match state.launched {

@@ -8,17 +8,17 @@
 //!
 //! Empty nodes go ten at a time, others one after another. Who drains stands for its requests, as for all drains.
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::node::{Instance, Node, Ready};
 use crate::engine::cluster::pod::{Object, Owner};
 use crate::engine::event::steps::ScalerStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::node_autoscaling::autoscaler::{Demand, Scaler};
 use crate::engine::node_autoscaling::cluster_autoscaler::scale_down::{Phase, utilisation};
 use crate::engine::world::World;
-use crate::ids::{DeploymentId, GroupId, NodeId, PodId};
+use crate::ids::{GroupId, NodeId, PodId, WorkloadId};
 use crate::record::{EventKind, Weight};
 use sim_kernel::{Purpose, SimTime};
 
@@ -36,21 +36,21 @@ struct Unneeded {
 struct Thought {
     gone: Vec<bool>,
     takes: Vec<bool>,
-    moves: Vec<(DeploymentId, NodeId, NodeId)>,
+    moves: Vec<(WorkloadId, NodeId, NodeId)>,
     next: usize,
 }
 
 impl World {
     /// The part of a scan that removes nodes.
-    pub(crate) fn scale_in(&mut self, now: SimTime, future: &mut Future) {
-        if !self.plan.objects.node_autoscaling.cluster_autoscaler.scale_down {
+    pub(crate) fn scale_in(&mut self, now: SimTime, calendar: &mut Calendar) {
+        if !self.model.objects.node_autoscaling.cluster_autoscaler.scale_down {
             return;
         }
         let unneeded = self.unneeded_nodes(now);
         let nodes: Vec<NodeId> = unneeded.iter().map(|unneeded| unneeded.node).collect();
         self.cluster.scaler.scale_in.sees(now, &nodes);
-        if self.cluster.scaler.scale_in.may_remove(now, &self.plan.parameters.cluster_autoscaler) {
-            self.remove_unneeded(now, &unneeded, future);
+        if self.cluster.scaler.scale_in.may_remove(now, &self.model.parameters.cluster_autoscaler) {
+            self.remove_unneeded(now, &unneeded, calendar);
         }
     }
 
@@ -62,13 +62,13 @@ impl World {
         for (order, node) in self.removable_nodes(now) {
             let is_empty = order == 0;
             if !is_empty {
-                let most = self.plan.parameters.cluster_autoscaler.scale_down_non_empty_candidates;
+                let most = self.model.parameters.cluster_autoscaler.scale_down_non_empty_candidates;
                 if tried == most || thought.takes[node.index()] {
                     continue;
                 }
                 tried += 1;
                 if !self.pods_fit_elsewhere(node, &mut thought) {
-                    let again = now + self.plan.parameters.cluster_autoscaler.unremovable_node_recheck;
+                    let again = now + self.model.parameters.cluster_autoscaler.unremovable_node_recheck;
                     self.cluster.scaler.scale_in.hold(node, again);
                     continue;
                 }
@@ -83,7 +83,7 @@ impl World {
     /// Nodes that may be removed as far as they themselves go, in the order in which they are tried: the empty ones, those
     /// that were not needed before, the others.
     fn removable_nodes(&self, now: SimTime) -> Vec<(u8, NodeId)> {
-        let threshold = self.plan.parameters.cluster_autoscaler.scale_down_utilization_threshold;
+        let threshold = self.model.parameters.cluster_autoscaler.scale_down_utilization_threshold;
         let scale_in = &self.cluster.scaler.scale_in;
         let all = (0..).map(NodeId).zip(&self.cluster.nodes);
         let mut found: Vec<(u8, NodeId)> = all
@@ -148,7 +148,7 @@ impl World {
     pub(crate) fn think_without<T>(&mut self, going: &[NodeId], see: impl FnOnce(&mut Self, Vec<Demand>) -> T) -> T {
         let mut thought = Thought { gone: vec![false; self.cluster.nodes.len()], ..Thought::default() };
         going.iter().chain(&self.cluster.karpenter.going()).for_each(|node| thought.gone[node.index()] = true);
-        let (mut homeless, mut lifted): (Vec<Demand>, Vec<(DeploymentId, NodeId)>) = Default::default();
+        let (mut homeless, mut lifted): (Vec<Demand>, Vec<(WorkloadId, NodeId)>) = Default::default();
         let pods_of = |node: NodeId| self.cluster.nodes[node.index()].pods().iter().map(move |pod| (*pod, node));
         let pods: Vec<(PodId, NodeId)> = going.iter().copied().flat_map(pods_of).collect();
         for (pod, node) in pods {
@@ -177,7 +177,7 @@ impl World {
     }
 
     /// Pods that were thought elsewhere are thought where they are.
-    fn think_back(&mut self, moves: Vec<(DeploymentId, NodeId, NodeId)>) {
+    fn think_back(&mut self, moves: Vec<(WorkloadId, NodeId, NodeId)>) {
         for (workload, from, to) in moves.into_iter().rev() {
             self.cluster.placement.lift(workload, to);
             self.cluster.placement.put(workload, from);
@@ -188,22 +188,22 @@ impl World {
     /// `simulator/drainability/rules`: `safe-to-evict: "true"` overrides all but the PodDisruptionBudget.
     fn blocks_scale_down(&self, pod: PodId) -> bool {
         let (state, rules) = (&self.cluster.pods[pod.index()], self.disruption_rules_of(pod));
-        let flags = &self.plan.objects.node_autoscaling.cluster_autoscaler;
+        let flags = &self.model.objects.node_autoscaling.cluster_autoscaler;
         let is_bare = rules.is_unmanaged || matches!(state.owner(), Owner::Nobody(_));
-        let is_unguarded_system_pod = self.plan.namespace_of(state.deployment.index()) == "kube-system"
+        let is_unguarded_system_pod = self.model.namespace_of(state.deployment.index()) == "kube-system"
             && self.budgets_of(state.deployment).is_empty();
         let is_safe = rules.safe_to_evict.unwrap_or(
             !(is_bare
                 || flags.skip_nodes_with_system_pods && is_unguarded_system_pod
                 || flags.skip_nodes_with_local_storage && rules.has_local_storage),
         );
-        !is_safe || self.budget_refuses(Aim::EvictPod(pod))
+        !is_safe || self.budget_refuses(ApiOp::EvictPod(pod))
     }
 
     /// Whether the Cluster Autoscaler ignores the pods of a workload for their low priority.
-    pub(crate) fn is_expendable(&self, workload: DeploymentId) -> bool {
-        self.plan.priority(workload.index())
-            < self.plan.objects.node_autoscaling.cluster_autoscaler.expendable_priority_cutoff
+    pub(crate) fn is_expendable(&self, workload: WorkloadId) -> bool {
+        self.model.priority(workload.index())
+            < self.model.objects.node_autoscaling.cluster_autoscaler.expendable_priority_cutoff
     }
 
     /// Thinks a pod away from its node, to the next node with room for it, in the zone of its volume if it has one.
@@ -233,25 +233,25 @@ impl World {
     }
 
     /// Removes nodes that have been unneeded for long enough: empty ones together, else one other.
-    fn remove_unneeded(&mut self, now: SimTime, unneeded: &[Unneeded], future: &mut Future) {
+    fn remove_unneeded(&mut self, now: SimTime, unneeded: &[Unneeded], calendar: &mut Calendar) {
         let ripe: Vec<Unneeded> = unneeded.iter().copied().filter(|found| self.is_ripe(now, found.node)).collect();
         let removals = self.cluster.scaler.scale_in.removals();
         let drained = removals.iter().filter(|removal| !removal.is_empty).count();
-        let parameters = &self.plan.parameters.cluster_autoscaler;
+        let parameters = &self.model.parameters.cluster_autoscaler;
         let room = (parameters.max_empty_bulk_delete as usize).saturating_sub(removals.len());
         let drains = (parameters.max_drain_parallelism as usize).saturating_sub(drained);
         let (empty, others): (Vec<Unneeded>, Vec<Unneeded>) = ripe.into_iter().partition(|found| found.is_empty);
         let (count, chosen) = if empty.is_empty() { (room.min(drains), others) } else { (room, empty) };
         let mut started = 0;
         for found in chosen {
-            if started < count && self.start_removal(now, found, started as u64, future) {
+            if started < count && self.start_removal(now, found, started as u64, calendar) {
                 started += 1;
             }
         }
     }
 
     fn is_ripe(&self, now: SimTime, node: NodeId) -> bool {
-        let parameters = &self.plan.parameters.cluster_autoscaler;
+        let parameters = &self.model.parameters.cluster_autoscaler;
         let time = match self.cluster.nodes[node.index()].ready() {
             Some(Ready::True) => parameters.scale_down_unneeded_time,
             _ => parameters.scale_down_unready_time,
@@ -266,7 +266,7 @@ impl World {
     }
 
     /// A node is to go: it is tainted. Whether its group is still above its smallest size.
-    fn start_removal(&mut self, now: SimTime, found: Unneeded, nth: u64, future: &mut Future) -> bool {
+    fn start_removal(&mut self, now: SimTime, found: Unneeded, nth: u64, calendar: &mut Calendar) -> bool {
         let node = found.node;
         let group = self.cluster.nodes[node.index()].group;
         if !self.may_shrink(group) {
@@ -275,7 +275,7 @@ impl World {
         self.cluster.scaler.scale_in.starts(now, node, group, found.is_empty);
         self.cluster.scaler.scan_loop.acts(now);
         let zone = self.zone_name(self.cluster.zone_of(node));
-        let name = &self.plan.cluster.node_groups[group.index()].name;
+        let name = &self.model.cluster.node_groups[group.index()].name;
         let (kind, what) = if found.is_empty {
             (EventKind::AutoscalerRemovesEmpty, "an empty node")
         } else {
@@ -284,18 +284,18 @@ impl World {
         let cause = self.cluster.scaler.scale_in.story;
         let note = || format!("Cluster Autoscaler removes {what} in {zone} from node group {name}");
         let subject = Involved::from(group).in_zone(self.cluster.zone_of(node));
-        let story = self.probes.timeline.record(now, Weight::Turn, cause, kind, subject, note);
+        let story = self.metrics.timeline.record(now, Weight::Turn, cause, kind, subject, note);
         self.cluster.nodes[node.index()].story = story.or(cause);
-        self.cordon_for_removal(now, node, story.or(cause), future);
-        let parameters = &self.plan.parameters;
+        self.cordon_for_removal(now, node, story.or(cause), calendar);
+        let parameters = &self.model.parameters;
         let drains =
             now + parameters.cluster_autoscaler.node_delete_delay_after_taint + parameters.controllers.pace * nth;
-        future.schedule(drains, Event::ClusterAutoscaler(ScalerStep::Drains(node)));
+        calendar.schedule(drains, Event::ClusterAutoscaler(ScalerStep::Drains(node)));
         true
     }
 
     /// A node on its way out has come a step further. While nothing acts, it waits.
-    pub(crate) fn removal(&mut self, now: SimTime, step: ScalerStep, node: NodeId, future: &mut Future) {
+    pub(crate) fn removal(&mut self, now: SimTime, step: ScalerStep, node: NodeId, calendar: &mut Calendar) {
         if self.cluster.nodes[node.index()].instance() == Instance::Terminated {
             return self.cluster.scaler.scale_in.ends(now, node);
         }
@@ -303,28 +303,28 @@ impl World {
             return;
         }
         if !self.autoscaler_acts(now, Scaler::ClusterAutoscaler) {
-            let again = now + self.plan.parameters.cluster_autoscaler.scan_interval;
-            return future.schedule(again, Event::ClusterAutoscaler(step));
+            let again = now + self.model.parameters.cluster_autoscaler.scan_interval;
+            return calendar.schedule(again, Event::ClusterAutoscaler(step));
         }
         match step {
-            ScalerStep::Drains(_) => self.drain_unneeded(now, node, future),
-            ScalerStep::DrainEnds(_) => self.look_at_drain(now, node, future),
-            _ => self.remove_node(now, node, future),
+            ScalerStep::Drains(_) => self.drain_unneeded(now, node, calendar),
+            ScalerStep::DrainEnds(_) => self.look_at_drain(now, node, calendar),
+            _ => self.remove_node(now, node, calendar),
         }
     }
 
-    fn drain_unneeded(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn drain_unneeded(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.is_without_pods(&self.cluster.nodes[node.index()]) {
-            return self.call_for_end(now, node, future);
+            return self.call_for_end(now, node, calendar);
         }
         if let Some(removal) = self.cluster.scaler.scale_in.removal(node) {
             (removal.phase, removal.drains_since) = (Phase::Drains, now);
         }
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
-            self.evict(now, pod, future);
+            self.evict(now, pod, calendar);
         }
-        let ends = now + self.plan.parameters.cluster_autoscaler.max_pod_eviction_time;
-        future.schedule(ends, Event::ClusterAutoscaler(ScalerStep::DrainEnds(node)));
+        let ends = now + self.model.parameters.cluster_autoscaler.max_pod_eviction_time;
+        calendar.schedule(ends, Event::ClusterAutoscaler(ScalerStep::DrainEnds(node)));
     }
 
     /// Whether the Cluster Autoscaler drains a node now.
@@ -334,26 +334,26 @@ impl World {
     }
 
     /// A node that is drained has lost a pod.
-    pub(crate) fn unneeded_node_loses_pod(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn unneeded_node_loses_pod(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.is_drained_by_autoscaler(node) && self.is_without_pods(&self.cluster.nodes[node.index()]) {
-            self.call_for_end(now, node, future);
+            self.call_for_end(now, node, calendar);
         }
     }
 
     /// The node is empty: AWS is told to terminate its instance.
-    fn call_for_end(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn call_for_end(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if let Some(removal) = self.cluster.scaler.scale_in.removal(node) {
             removal.phase = Phase::Terminates;
         }
-        let law = &self.plan.parameters.cluster_autoscaler.cloud_call_time;
+        let law = &self.model.parameters.cluster_autoscaler.cloud_call_time;
         let time = law.duration(&mut self.key.draw(TERMINATE, u64::from(node.0), 0));
-        future.schedule(now + time, Event::ClusterAutoscaler(ScalerStep::Removes(node)));
+        calendar.schedule(now + time, Event::ClusterAutoscaler(ScalerStep::Removes(node)));
     }
 
     /// Evictions have been tried for as long as they may, or pods have had the longest grace: the removal fails, unless
     /// all pods are Terminating within it.
-    fn look_at_drain(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
-        let parameters = &self.plan.parameters.cluster_autoscaler;
+    fn look_at_drain(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
+        let parameters = &self.model.parameters.cluster_autoscaler;
         let scale_in = &self.cluster.scaler.scale_in;
         let Some(removal) = scale_in.removals().iter().find(|removal| removal.node == node) else { return };
         let last = removal.drains_since + parameters.max_graceful_termination;
@@ -364,67 +364,67 @@ impl World {
         });
         match removal.phase {
             Phase::Drains if stays || now >= last => {
-                self.removal_fails(now, node, "its pods could not be evicted", future)
+                self.removal_fails(now, node, "its pods could not be evicted", calendar)
             }
-            Phase::Drains => future.schedule(last, Event::ClusterAutoscaler(ScalerStep::DrainEnds(node))),
+            Phase::Drains => calendar.schedule(last, Event::ClusterAutoscaler(ScalerStep::DrainEnds(node))),
             Phase::Tainted | Phase::Terminates => {}
         }
     }
 
-    fn removal_fails(&mut self, now: SimTime, node: NodeId, why: &str, future: &mut Future) {
-        let again = now + self.plan.parameters.cluster_autoscaler.unremovable_node_recheck;
+    fn removal_fails(&mut self, now: SimTime, node: NodeId, why: &str, calendar: &mut Calendar) {
+        let again = now + self.model.parameters.cluster_autoscaler.unremovable_node_recheck;
         self.cluster.scaler.scale_in.fails(now, node, again);
         let (zone, cause) = (self.cluster.zone_of(node), self.cluster.nodes[node.index()].story);
         let name = self.zone_name(zone);
         let note = || format!("Cluster Autoscaler cancels the removal of a node in {name}: {why}");
-        self.probes.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerKeeps, zone, note);
-        self.order(now, Aim::UncordonNode(node), cause, future);
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerKeeps, zone, note);
+        self.order(now, ApiOp::UncordonNode(node), cause, calendar);
     }
 
     /// The nodes that a pod of the Cluster Autoscaler had begun to remove are taken back by the one that follows.
-    pub(crate) fn take_removals_back(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn take_removals_back(&mut self, now: SimTime, calendar: &mut Calendar) {
         for removal in self.cluster.scaler.scale_in.begins() {
             let cause = self.cluster.nodes[removal.node.index()].story;
-            self.order(now, Aim::UncordonNode(removal.node), cause, future);
+            self.order(now, ApiOp::UncordonNode(removal.node), cause, calendar);
         }
     }
 
     /// A node takes pods again.
-    pub(crate) fn node_is_uncordoned(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn node_is_uncordoned(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.cluster.nodes[node.index()].is_made_schedulable();
-        self.node_may_open(now, node, future);
+        self.node_may_open(now, node, calendar);
     }
 
     /// AWS terminates the instance, and the group wants one less.
-    fn remove_node(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn remove_node(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (group, zone) = (self.cluster.nodes[node.index()].group, self.cluster.zone_of(node));
         let wanted = self.cluster.groups[group.index()].wanted();
         if wanted <= self.cluster.groups[group.index()].min() {
-            return self.removal_fails(now, node, "its node group is at its minimum size", future);
+            return self.removal_fails(now, node, "its node group is at its minimum size", calendar);
         }
         let name = self.zone_name(zone);
         let cause = self.cluster.nodes[node.index()].story;
         let note = || format!("Cluster Autoscaler terminates an unneeded instance in {name}");
-        let story = self.probes.timeline.record(now, Weight::Step, cause, EventKind::InstanceUnneeded, zone, note);
+        let story = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::InstanceUnneeded, zone, note);
         self.cluster.nodes[node.index()].story = story.or(cause);
         self.cluster.scaling.node_is_removed();
         self.cluster.scaler.scale_in.ends(now, node);
-        self.terminate_and_want_less(now, node, future);
+        self.terminate_and_want_less(now, node, calendar);
     }
 
     /// AWS is told to terminate an instance in such a way that its group does not replace it.
-    pub(crate) fn terminate_and_want_less(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn terminate_and_want_less(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let (group, zone) = (self.cluster.nodes[node.index()].group, self.cluster.zone_of(node));
         let state = &mut self.cluster.groups[group.index()];
         state.want(state.wanted() - 1);
         state.leaves(zone);
         self.cluster.nodes[node.index()].cordon();
-        self.terminate(now, node, future);
+        self.terminate(now, node, calendar);
     }
 
     /// Where nodes are looked after, the last fact that had a pod deleted is why a node is not needed.
     pub(crate) fn note_why_pods_leave(&mut self, cause: Cause) {
-        if self.plan.autoscaler.is_some() && cause.is_some() {
+        if self.model.autoscaler.is_some() && cause.is_some() {
             self.cluster.scaler.scale_in.story = cause;
         }
     }

@@ -14,7 +14,7 @@ use crate::cause::Cause;
 use crate::engine::cluster::node::{Instance, Node, Ready};
 use crate::engine::ec2::auto_scaling_group::Limit;
 use crate::engine::event::steps::ScalerStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::node_autoscaling::autoscaler::{Bin, Demand, Scaler, absorb};
 use crate::engine::node_autoscaling::cluster_autoscaler::estimator::{Estimate, Offer, balance, choose, estimate};
@@ -22,7 +22,7 @@ use crate::engine::node_autoscaling::cluster_autoscaler::group_state::{Readiness
 use crate::engine::scheduler::framework::Admits;
 use crate::engine::scheduler::preemption::Amounts;
 use crate::engine::world::World;
-use crate::ids::{DeploymentId, GroupId, NodeId};
+use crate::ids::{GroupId, NodeId, WorkloadId};
 use crate::plan::{AutoscalerKind, ZoneId};
 use crate::quantity::counted;
 use crate::record::{EventKind, Weight};
@@ -49,51 +49,51 @@ const IGNORED_LABELS: [&str; 7] = [
 impl World {
     /// The Cluster Autoscaler has come a step further.
     #[cold]
-    pub(crate) fn cluster_autoscaler(&mut self, now: SimTime, step: ScalerStep, future: &mut Future) {
+    pub(crate) fn cluster_autoscaler(&mut self, now: SimTime, step: ScalerStep, calendar: &mut Calendar) {
         match step {
             ScalerStep::Scans if self.cluster.scaler.scan_loop.is_due(now) => {
-                self.autoscaler_pod_acts(now, future);
-                self.scan(now, future);
-                self.next_scan(now, future);
+                self.autoscaler_pod_acts(now, calendar);
+                self.scan(now, calendar);
+                self.next_scan(now, calendar);
             }
             ScalerStep::Scans => {} // It was brought forward.
             ScalerStep::Drains(node) | ScalerStep::DrainEnds(node) | ScalerStep::Removes(node) => {
-                self.removal(now, step, node, future);
+                self.removal(now, step, node, calendar);
             }
             ScalerStep::SizeSet(group, size) => {
                 let cause = self.cluster.groups[group.index()].story;
-                self.scale_node_group_by(now, group, size, cause, future);
+                self.scale_node_group_by(now, group, size, cause, calendar);
             }
         }
     }
 
-    fn next_scan(&mut self, now: SimTime, future: &mut Future) {
-        let (interval, time) = (self.plan.parameters.cluster_autoscaler.scan_interval, self.scan_time());
+    fn next_scan(&mut self, now: SimTime, calendar: &mut Calendar) {
+        let (interval, time) = (self.model.parameters.cluster_autoscaler.scan_interval, self.scan_time());
         let next = self.cluster.scaler.scan_loop.rests(now, interval, time, self.scans_are_frequent());
-        future.schedule(next, Event::ClusterAutoscaler(ScalerStep::Scans));
+        calendar.schedule(next, Event::ClusterAutoscaler(ScalerStep::Scans));
     }
 
     /// A pod finds no room: a scan may come at once.
-    pub(crate) fn cluster_autoscaler_hears(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn cluster_autoscaler_hears(&mut self, now: SimTime, calendar: &mut Calendar) {
         if !self.scans_are_frequent() {
             return;
         }
         if let Some(scan) = self.cluster.scaler.scan_loop.hears(now) {
-            future.schedule(scan, Event::ClusterAutoscaler(ScalerStep::Scans));
+            calendar.schedule(scan, Event::ClusterAutoscaler(ScalerStep::Scans));
         }
     }
 
     fn scans_are_frequent(&self) -> bool {
-        let minor = self.plan.cluster.version.minor;
-        self.plan.parameters.cluster_autoscaler.frequent_loops.holds(minor, FREQUENT_SINCE)
+        let minor = self.model.cluster.version.minor;
+        self.model.parameters.cluster_autoscaler.frequent_loops.holds(minor, FREQUENT_SINCE)
     }
 
     fn scan_time(&self) -> SimDuration {
-        self.plan.parameters.cluster_autoscaler.scan_time_per_node * self.cluster.node_objects().max(1)
+        self.model.parameters.cluster_autoscaler.scan_time_per_node * self.cluster.node_objects().max(1)
     }
 
     /// A scan.
-    fn scan(&mut self, now: SimTime, future: &mut Future) {
+    fn scan(&mut self, now: SimTime, calendar: &mut Calendar) {
         let number = self.cluster.scaler.scans();
         self.forget_placed_pods();
         if !self.autoscaler_acts(now, Scaler::ClusterAutoscaler) {
@@ -103,25 +103,25 @@ impl World {
         let mut seen = self.groups_seen(now);
         self.give_up_late_nodes(now, &seen);
         if seen.iter().any(|group| group.long_unregistered > 0) {
-            self.remove_unregistered_instances(now, future);
+            self.remove_unregistered_instances(now, calendar);
             seen = self.groups_seen(now);
         }
         let total = |of: fn(&Readiness) -> u32| seen.iter().map(of).sum::<u32>();
         let (joined, unready) = (total(Readiness::nodes), total(|seen| seen.unready));
-        if !is_healthy(&self.plan.parameters.cluster_autoscaler, joined, unready) {
+        if !is_healthy(&self.model.parameters.cluster_autoscaler, joined, unready) {
             let note = || format!("Cluster Autoscaler stops scaling: {unready} of {joined} nodes are NotReady");
-            self.probes.timeline.record(now, Weight::Turn, None, EventKind::AutoscalerUnhealthy, (), note);
+            self.metrics.timeline.record(now, Weight::Turn, None, EventKind::AutoscalerUnhealthy, (), note);
             return self.cluster.scaler.scale_in.sees(now, &[]);
         }
         self.lower_refused_groups(now);
-        let mut demands = self.demands(now, self.plan.parameters.cluster_autoscaler.new_pod_scale_up_delay);
+        let mut demands = self.demands(now, self.model.parameters.cluster_autoscaler.new_pod_scale_up_delay);
         demands.retain(|demand| !self.is_expendable(demand.workload));
         if demands.is_empty() {
             self.cluster.scaling.limits(now, Limit::Size, false);
         }
-        let grows = !demands.is_empty() && self.scale_up(now, number, &seen, demands, future);
+        let grows = !demands.is_empty() && self.scale_up(now, number, &seen, demands, calendar);
         if !grows {
-            self.scale_in(now, future);
+            self.scale_in(now, calendar);
         }
     }
 
@@ -147,20 +147,20 @@ impl World {
     /// Whether a node has had its time to join, and to become Ready.
     fn takes_long(&self, now: SimTime, node: &Node) -> bool {
         let launched = node.launched.unwrap_or(SimTime::ZERO);
-        let is_old = now >= launched + self.plan.parameters.cluster_autoscaler.max_node_provision_time;
+        let is_old = now >= launched + self.model.parameters.cluster_autoscaler.max_node_provision_time;
         node.has_been_ready() && node.launched.is_none() || is_old && node.instance() != Instance::Ordered
     }
 
     /// The nodes of a group that are still to come, as a scan counts them.
     fn upcoming(&self, now: SimTime, group: usize, seen: &[Readiness]) -> Upcoming {
-        let (minor, wanted) = (self.plan.cluster.version.minor, self.cluster.groups[group].wanted());
-        let skips = self.plan.parameters.cluster_autoscaler.skips_refused.holds(minor, SKIPS_REFUSED_SINCE);
+        let (minor, wanted) = (self.model.cluster.version.minor, self.cluster.groups[group].wanted());
+        let skips = self.model.parameters.cluster_autoscaler.skips_refused.holds(minor, SKIPS_REFUSED_SINCE);
         self.cluster.scaler.groups[group].upcoming(now, &seen[group], wanted, skips)
     }
 
     /// Whether the Cluster Autoscaler looks after a group.
     pub(crate) fn is_scaled(&self, group: usize) -> bool {
-        let is_own = self.plan.cluster.node_groups.get(group).is_some_and(|planned| planned.pool.is_none());
+        let is_own = self.model.cluster.node_groups.get(group).is_some_and(|planned| planned.pool.is_none());
         is_own && self.cluster.groups[group].max() > self.cluster.groups[group].min()
     }
 
@@ -173,21 +173,21 @@ impl World {
 
     /// Once a minute the groups' scaling activities are read: a growth that EC2 refuses fails by them.
     fn refresh_groups(&mut self, now: SimTime) {
-        let interval = self.plan.parameters.cluster_autoscaler.refresh_interval;
+        let interval = self.model.parameters.cluster_autoscaler.refresh_interval;
         if !self.cluster.scaler.refreshes(now, interval) {
             return;
         }
         for group in self.scaled_groups() {
-            let (state, parameters) = (&self.cluster.groups[group.index()], &self.plan.parameters.cluster_autoscaler);
+            let (state, parameters) = (&self.cluster.groups[group.index()], &self.model.parameters.cluster_autoscaler);
             let lacks = state.wanted().saturating_sub(state.has());
             let memory = &mut self.cluster.scaler.groups[group.index()];
             if memory.is_refreshed(now, lacks, state.failed_launch(), parameters) {
-                let (cause, name) = (state.story, &self.plan.cluster.node_groups[group.index()].name);
+                let (cause, name) = (state.story, &self.model.cluster.node_groups[group.index()].name);
                 let note =
                     || format!("Cluster Autoscaler backs off node group {name}: EC2 failed to launch its instances");
                 let subject = Involved::from(group);
                 let story =
-                    self.probes.timeline.record(now, Weight::Turn, cause, EventKind::AutoscalerRefused, subject, note);
+                    self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::AutoscalerRefused, subject, note);
                 self.cluster.groups[group.index()].story = story.or(cause);
             }
         }
@@ -209,18 +209,18 @@ impl World {
     /// Groups whose nodes have taken too long are left alone for a while.
     fn give_up_late_nodes(&mut self, now: SimTime, seen: &[Readiness]) {
         for group in self.scaled_groups() {
-            let (state, parameters) = (&self.cluster.groups[group.index()], &self.plan.parameters.cluster_autoscaler);
+            let (state, parameters) = (&self.cluster.groups[group.index()], &self.model.parameters.cluster_autoscaler);
             let memory = &mut self.cluster.scaler.groups[group.index()];
             if memory.awaits(now, &seen[group.index()], state.wanted(), parameters) {
-                let (cause, name) = (state.story, &self.plan.cluster.node_groups[group.index()].name);
+                let (cause, name) = (state.story, &self.model.cluster.node_groups[group.index()].name);
                 let note = || format!("Cluster Autoscaler's scale-up of node group {name} times out (ScaleUpTimedOut)");
-                self.probes.timeline.record(now, Weight::Turn, cause, EventKind::AutoscalerGivesUp, group, note);
+                self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::AutoscalerGivesUp, group, note);
             }
         }
     }
 
     /// Instances whose node has not joined in time are terminated, as far as their group may shrink.
-    fn remove_unregistered_instances(&mut self, now: SimTime, future: &mut Future) {
+    fn remove_unregistered_instances(&mut self, now: SimTime, calendar: &mut Calendar) {
         let is_late = |node: &Node| {
             let is_own = node.group.index() < self.cluster.groups.len() && self.is_scaled(node.group.index());
             let is_there = node.instance() != Instance::Terminated && !node.is_cordoned();
@@ -232,24 +232,31 @@ impl World {
             let group = self.cluster.nodes[node.index()].group;
             let state = &self.cluster.groups[group.index()];
             if state.wanted() > state.min() {
-                let (cause, name) = (state.story, &self.plan.cluster.node_groups[group.index()].name);
+                let (cause, name) = (state.story, &self.model.cluster.node_groups[group.index()].name);
                 let note = || {
                     format!(
                         "Cluster Autoscaler terminates an instance in node group {name} that did not register in time"
                     )
                 };
                 let subject = Involved::from(group);
-                self.probes.timeline.record(now, Weight::Turn, cause, EventKind::AutoscalerUnregistered, subject, note);
-                let parameters = &self.plan.parameters.cluster_autoscaler;
+                self.metrics.timeline.record(
+                    now,
+                    Weight::Turn,
+                    cause,
+                    EventKind::AutoscalerUnregistered,
+                    subject,
+                    note,
+                );
+                let parameters = &self.model.parameters.cluster_autoscaler;
                 self.cluster.scaler.groups[group.index()].loses_unregistered(now, parameters);
-                self.terminate_and_want_less(now, node, future);
+                self.terminate_and_want_less(now, node, calendar);
             }
         }
     }
 
     /// What is free on a new node of a group beside its DaemonSets.
     fn template(&self, group: GroupId) -> Amounts {
-        let cluster = &self.plan.cluster;
+        let cluster = &self.model.cluster;
         let (offering, zone) = (cluster.first_offering(group.index()), self.zone_of_new_nodes(group));
         self.cluster.room_on_new_node(offering, cluster.node_groups[group.index()].preferred(), zone)
     }
@@ -257,16 +264,16 @@ impl World {
     /// The zone that new nodes of a group are thought to be in: that of the first node that it has.
     fn zone_of_new_nodes(&self, group: GroupId) -> ZoneId {
         let like = self.cluster.nodes.iter().find(|node| node.group == group && node.ready() == Some(Ready::True));
-        like.map_or(self.plan.cluster.node_groups[group.index()].zones[0], |node| node.zone)
+        like.map_or(self.model.cluster.node_groups[group.index()].zones[0], |node| node.zone)
     }
 
     /// How many pods of a workload may go to new nodes of a group.
-    fn new_nodes_admit(&self, workload: DeploymentId, pinned: Option<ZoneId>, group: GroupId) -> Admits {
+    fn new_nodes_admit(&self, workload: WorkloadId, pinned: Option<ZoneId>, group: GroupId) -> Admits {
         let zone = self.zone_of_new_nodes(group);
         if pinned.is_some_and(|pinned| pinned != zone) {
             return Admits::NONE;
         }
-        let offering = self.plan.cluster.first_offering(group.index());
+        let offering = self.model.cluster.first_offering(group.index());
         self.cluster.placement.new_nodes_admit(workload, offering, zone)
     }
 
@@ -301,10 +308,10 @@ impl World {
         let may_grow = |group: &GroupId| {
             let (memory, wanted) =
                 (&self.cluster.scaler.groups[group.index()], self.cluster.groups[group.index()].wanted());
-            memory.may_grow(now, &seen[group.index()], wanted, &self.plan.parameters.cluster_autoscaler)
+            memory.may_grow(now, &seen[group.index()], wanted, &self.model.parameters.cluster_autoscaler)
         };
         let total: u32 = self.cluster.groups.iter().map(|group| group.wanted().max(group.has())).sum();
-        let most = self.plan.objects.node_autoscaling.cluster_autoscaler.max_nodes_total;
+        let most = self.model.objects.node_autoscaling.cluster_autoscaler.max_nodes_total;
         let headroom = most.map_or(u32::MAX, |most| most.saturating_sub(total));
         let offers = self.scaled_groups().into_iter().filter(may_grow).map(|group| {
             let state = &self.cluster.groups[group.index()];
@@ -324,7 +331,7 @@ impl World {
 
     /// Whether all pods without room that nothing is ordered for are so new that more may come.
     fn awaits_more_pods(&self, now: SimTime) -> bool {
-        let parameters = &self.plan.parameters.cluster_autoscaler;
+        let parameters = &self.model.parameters.cluster_autoscaler;
         let without_order = self.cluster.autoscaler.unschedulable.iter().filter(|(_, _, is_ordered)| !is_ordered);
         let oldest = without_order.map(|(_, pod, _)| self.cluster.pods[pod.index()].created).min();
         oldest.is_some_and(|created| now < created + parameters.new_pods_wait)
@@ -337,7 +344,7 @@ impl World {
         number: u64,
         seen: &[Readiness],
         mut demands: Vec<Demand>,
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) -> bool {
         let kind = self.planned_scaler(Scaler::ClusterAutoscaler).map(|planned| planned.kind.clone());
         let Some(AutoscalerKind::ClusterAutoscaler { expander, priorities }) = kind else {
@@ -360,7 +367,7 @@ impl World {
             if left < pods { format!(", {} of which will fit on upcoming nodes", pods - left) } else { String::new() };
         let note = || format!("Cluster Autoscaler finds {}{on_their_way}", counted(pods as usize, "unschedulable pod"));
         let cause =
-            self.probes.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerScan, subject, note).or(cause);
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::AutoscalerScan, subject, note).or(cause);
         let offers = self.offers(now, seen, &priorities, &demands);
         let estimates = offers.iter().filter_map(|offer| estimate(offer, &demands)).collect();
         match choose(expander, estimates, &mut self.key.draw(EXPAND, 0, number)) {
@@ -371,7 +378,7 @@ impl World {
                 let sizes: Vec<_> =
                     similar.map(|offer| (offer, self.cluster.groups[offer.group.index()].wanted())).collect();
                 for part in balance(&chosen, &sizes) {
-                    self.grow(now, number, &part, cause, future);
+                    self.grow(now, number, &part, cause, calendar);
                 }
                 true
             }
@@ -381,7 +388,7 @@ impl World {
                     "no node group can scale up for the unschedulable pods: each is at its \
                     maximum size, in backoff or does not fit them"
                 };
-                self.probes
+                self.metrics
                     .timeline
                     .record(now, Weight::Step, cause, EventKind::AutoscalerCannot, (), || note().to_owned());
                 false
@@ -395,9 +402,9 @@ impl World {
         if offer.group == chosen.group {
             return true;
         }
-        let [first, other] = [chosen.group, offer.group].map(|group| &self.plan.cluster.node_groups[group.index()]);
+        let [first, other] = [chosen.group, offer.group].map(|group| &self.model.cluster.node_groups[group.index()]);
         let is_compared = |(key, _): &(&String, &String)| !IGNORED_LABELS.iter().any(|prefix| key.starts_with(prefix));
-        self.plan.objects.node_autoscaling.cluster_autoscaler.balance_similar_node_groups
+        self.model.objects.node_autoscaling.cluster_autoscaler.balance_similar_node_groups
             && first.preferred().instance_type == other.preferred().instance_type
             && first.preferred().spot == other.preferred().spot
             && first.labels.iter().filter(is_compared).eq(other.labels.iter().filter(is_compared))
@@ -416,25 +423,25 @@ impl World {
              failed EC2 launches as upcoming nodes"
                 .to_owned()
         };
-        self.probes.timeline.record(now, Weight::Outcome, cause, EventKind::AutoscalerPhantoms, (), note);
+        self.metrics.timeline.record(now, Weight::Outcome, cause, EventKind::AutoscalerPhantoms, (), note);
     }
 
     /// AWS is told to set the larger size of a group; the next scan waits for the answer.
-    fn grow(&mut self, now: SimTime, number: u64, chosen: &Estimate, cause: Cause, future: &mut Future) {
+    fn grow(&mut self, now: SimTime, number: u64, chosen: &Estimate, cause: Cause, calendar: &mut Calendar) {
         let group = chosen.group;
         let state = &self.cluster.groups[group.index()];
         let (from, size) = (state.wanted(), state.wanted() + chosen.nodes);
-        let (name, helped) = (&self.plan.cluster.node_groups[group.index()].name, chosen.helped.iter().sum::<u32>());
+        let (name, helped) = (&self.model.cluster.node_groups[group.index()].name, chosen.helped.iter().sum::<u32>());
         let about = crate::engine::metrics::timeline::Involved::from(group).with_key(number);
         let (nodes, pods) = (counted(size as usize, "node"), counted(helped as usize, "pod"));
         let note = || format!("Cluster Autoscaler scales up {name} from {from} to {nodes} for {pods}");
-        let story = self.probes.timeline.record(now, Weight::Turn, cause, EventKind::AutoscalerDecides, about, note);
+        let story = self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::AutoscalerDecides, about, note);
         self.cluster.groups[group.index()].story = story.or(cause);
         self.cluster.scaler.grows(now, group, chosen.nodes);
-        let law = &self.plan.parameters.cluster_autoscaler.cloud_call_time;
+        let law = &self.model.parameters.cluster_autoscaler.cloud_call_time;
         let answer = now + law.duration(&mut self.key.draw(CALL, u64::from(group.0), number));
         self.cluster.scaler.scan_loop.acts(answer);
-        future.schedule(answer, Event::ClusterAutoscaler(ScalerStep::SizeSet(group, size)));
+        calendar.schedule(answer, Event::ClusterAutoscaler(ScalerStep::SizeSet(group, size)));
     }
 }
 

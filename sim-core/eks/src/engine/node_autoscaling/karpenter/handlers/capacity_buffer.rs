@@ -10,19 +10,19 @@
 //! (disruption.rs).
 
 use crate::engine::event::steps::KarpenterStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::node_autoscaling::autoscaler::Scaler;
 use crate::engine::world::World;
 use sim_kernel::SimTime;
 
 impl World {
     /// The capacity buffers follow the size of their workloads, and what they lack is launched.
-    pub(crate) fn size_buffers(&mut self, now: SimTime, future: &mut Future) {
-        let again = now + self.plan.parameters.karpenter.buffer_interval;
-        future.schedule(again, Event::Karpenter(KarpenterStep::SizesBuffers));
+    pub(crate) fn size_buffers(&mut self, now: SimTime, calendar: &mut Calendar) {
+        let again = now + self.model.parameters.karpenter.buffer_interval;
+        calendar.schedule(again, Event::Karpenter(KarpenterStep::SizesBuffers));
         if self.autoscaler_acts(now, Scaler::Karpenter) {
-            self.cluster.size_buffers(&self.plan);
-            self.karpenter_hears(now, future);
+            self.cluster.size_buffers(&self.model);
+            self.karpenter_hears(now, calendar);
         }
     }
 }

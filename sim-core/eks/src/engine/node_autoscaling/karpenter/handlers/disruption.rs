@@ -10,12 +10,12 @@
 //! Left out: the time that a look takes, which upstream ends after a minute for several nodes and after three for one, and
 //! minimum values of requirements.
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::node::{Instance, Node, Ready};
 use crate::engine::cluster::pod::Object;
 use crate::engine::event::steps::KarpenterStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::node_autoscaling::autoscaler::Scaler;
 use crate::engine::node_autoscaling::karpenter::consolidation::{
     BALANCED_THRESHOLD, Candidate, NOTHING, Settled, Stakes, by_ratio, interleaved, score,
@@ -35,7 +35,7 @@ impl World {
     /// Karpenter looks for nodes that are not needed, have drifted, or cost more than they have to; for the last ones unless
     /// nothing has changed since it found none. Nodes that pods still come to are nominated for them upstream, and left
     /// alone; pods that no NodePool can take keep nothing.
-    pub(crate) fn look_for_disruption(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn look_for_disruption(&mut self, now: SimTime, calendar: &mut Calendar) {
         if self.cluster.karpenter.disruption.is_some() {
             return;
         }
@@ -44,28 +44,28 @@ impl World {
         let pods_come = waiting > self.cluster.karpenter.homeless;
         self.see_who_rests(now);
         if let Some(found) = self.empty_nodes().filter(|_| !pods_come) {
-            return self.await_validation(now, found, future);
+            return self.await_validation(now, found, calendar);
         }
-        self.replace_drifted(now, future);
+        self.replace_drifted(now, calendar);
         let state = Settled {
             turns: self.cluster.placement.turns(),
             budgets: self.budgets(DisruptionReason::Underutilized),
             restless: self.cluster.karpenter.restless.len(),
         };
-        let valid = self.plan.parameters.karpenter.settled_time;
+        let valid = self.model.parameters.karpenter.settled_time;
         if pods_come || self.cluster.karpenter.is_settled(now, &state, valid) {
             return;
         }
         match self.beside_those_that_go(|world| world.dear_nodes(now)) {
-            Some(found) => self.await_validation(now, found, future),
+            Some(found) => self.await_validation(now, found, calendar),
             None => self.cluster.karpenter.settled = Some((state, now)),
         }
     }
 
-    fn await_validation(&mut self, now: SimTime, found: Disruption, future: &mut Future) {
-        let validated = now + self.plan.parameters.karpenter.validation_time;
+    fn await_validation(&mut self, now: SimTime, found: Disruption, calendar: &mut Calendar) {
+        let validated = now + self.model.parameters.karpenter.validation_time;
         self.cluster.karpenter.disruption = Some(found);
-        future.schedule(validated, Event::Karpenter(KarpenterStep::Validates));
+        calendar.schedule(validated, Event::Karpenter(KarpenterStep::Validates));
     }
 
     /// Nodes to which pods came, or from which they went, less than the `consolidateAfter` of their NodePool ago; and those
@@ -114,14 +114,14 @@ impl World {
         let is_free = !karpenter.replaces(id) && !karpenter.is_leaving(id) && self.heeded_shift() != Some(node.zone);
         let is_protected = || {
             self.observed_node(id).is_some_and(|observed| observed.do_not_disrupt)
-                || self.plan.pool_settings(node.group).is_some_and(|settings| settings.do_not_disrupt)
+                || self.model.pool_settings(node.group).is_some_and(|settings| settings.do_not_disrupt)
         };
         lives && node.is_schedulable() && is_free && self.is_of_pool(node.group) && !is_protected()
     }
 
     /// Whether a node may be consolidated, as far as its pool and the annotations of its pods go.
     fn may_be_consolidated(&self, id: NodeId, node: &Node) -> bool {
-        let is_static = self.plan.static_size(node.group).is_some();
+        let is_static = self.model.static_size(node.group).is_some();
         !is_static && !self.cluster.karpenter.restless.contains(&id) && !self.has_do_not_disrupt_pod(node)
     }
 
@@ -142,7 +142,7 @@ impl World {
         let nodes = own().count() as f64;
         // Rounds up, but 10 % of 70 nodes must not become 8 by a floating-point error.
         let share_of = |share: f64| (share * nodes - 1e-9).ceil() as usize;
-        let listed = self.plan.pool_settings(group).into_iter().flat_map(|settings| &settings.budgets);
+        let listed = self.model.pool_settings(group).into_iter().flat_map(|settings| &settings.budgets);
         let listed = listed.filter(|budget| budget.reasons.is_empty() || budget.reasons.contains(&reason));
         let allowed = listed.map(|budget| match budget.nodes {
             Amount::Pods(count) => count as usize,
@@ -188,7 +188,7 @@ impl World {
         node.pods().iter().all(|pod| {
             let state = &self.cluster.pods[pod.index()];
             let returns = || {
-                let set = self.plan.deployments.get(state.deployment.index());
+                let set = self.model.deployments.get(state.deployment.index());
                 state.object() == Object::Terminating
                     && set.is_some_and(|set| set.control.kind == WorkloadKind::StatefulSet)
             };
@@ -203,7 +203,7 @@ impl World {
         let pools = self.pool_stakes();
         let cut = self.within_budgets(DisruptionReason::Underutilized, sorted.iter().map(|candidate| candidate.node));
         let together: Vec<Candidate> = sorted.iter().copied().filter(|each| cut.contains(&each.node)).collect();
-        let most = together.len().min(self.plan.parameters.karpenter.candidates as usize);
+        let most = together.len().min(self.model.parameters.karpenter.candidates as usize);
         let found = most_together(most, |count| {
             let candidates = &together[..count];
             let found = self.consolidation(now, candidates.iter().map(|each| each.node).collect())?;
@@ -219,7 +219,7 @@ impl World {
             unsaved = savings.max(unsaved);
             self.note_refusal_to_consolidate(now, candidate, (savings, score));
         }
-        let counted_from = SimTime::ZERO + self.plan.warm_up;
+        let counted_from = SimTime::ZERO + self.model.warm_up;
         self.cluster.karpenter.refused.would_save(now, unsaved, counted_from);
         None
     }
@@ -239,7 +239,7 @@ impl World {
     /// All nodes of each NodePool together, by node group; nothing where no pool is weighed.
     fn pool_stakes(&self) -> Vec<Stakes> {
         let mut pools = vec![NOTHING; self.cluster.groups.len()];
-        if self.plan.weighs_consolidation() {
+        if self.model.weighs_consolidation() {
             for (_, node) in self.pool_nodes() {
                 let pool = &mut pools[node.group.index()];
                 *pool = pool.and(self.stakes_of(node));
@@ -251,7 +251,7 @@ impl World {
     /// What a move would save in an hour and its score, if a NodePool that loses nodes by it finds that too little. Of what
     /// is saved each has its share by the price of its nodes.
     fn refusal(&self, moved: &[Candidate], found: &Disruption, pools: &[Stakes]) -> Option<(f64, f64)> {
-        if !self.plan.weighs_consolidation() {
+        if !self.model.weighs_consolidation() {
             return None;
         }
         let all = moved.iter().fold(NOTHING, |sum, candidate| sum.and(candidate.stakes));
@@ -274,14 +274,14 @@ impl World {
         }
         let (zone, cause) = (self.cluster.zone_of(of.node), self.cluster.scaler.scale_in.story);
         let (place, pods) = (self.zone_name(zone), counted(self.cluster.nodes[of.node.index()].pods().len(), "pod"));
-        let name = self.plan.autoscaler.as_ref().map_or("Karpenter", |planned| planned.name());
+        let name = self.model.autoscaler.as_ref().map_or("Karpenter", |planned| planned.name());
         let note = || {
             format!(
                 "{name} does not consolidate a node in {place}: saving {savings:.4} USD per hour does not \
                  justify disrupting {pods} (Balanced score {score:.2}, threshold {BALANCED_THRESHOLD})"
             )
         };
-        self.probes.timeline.record(now, Weight::Step, cause, EventKind::KarpenterRefuses, of.node, note);
+        self.metrics.timeline.record(now, Weight::Step, cause, EventKind::KarpenterRefuses, of.node, note);
     }
 
     /// Whether a node has pods, all of which may leave it now, and its pool lets it go because of what it costs.
@@ -295,7 +295,7 @@ impl World {
     /// Whether neither a PodDisruptionBudget nor `do-not-disrupt` keeps a pod on a node.
     pub(crate) fn pods_may_leave(&self, node: &Node) -> bool {
         let mut pods = node.pods().iter().filter(|pod| !self.cluster.pods[pod.index()].is_daemon());
-        !self.has_do_not_disrupt_pod(node) && pods.all(|pod| !self.budget_refuses(Aim::EvictPod(*pod)))
+        !self.has_do_not_disrupt_pod(node) && pods.all(|pod| !self.budget_refuses(ApiOp::EvictPod(*pod)))
     }
 
     /// What is gained if these nodes go together: their pods have room elsewhere, or all that have none on one cheaper node.
@@ -328,7 +328,7 @@ impl World {
     /// The nodes that would have to come without these, each cheaper than that: it spares the look at most types. The room
     /// that capacity buffers keep must be there in the end as well.
     fn claims_without(&mut self, now: SimTime, nodes: &[NodeId], below: f64) -> Option<Vec<NodeClaim>> {
-        let (plan, mut out) = (self.plan.clone(), self.cluster.karpenter.going());
+        let (plan, mut out) = (self.model.clone(), self.cluster.karpenter.going());
         out.extend(nodes);
         self.think_without(nodes, |world, homeless| {
             let is_had = |offering, zone| world.may_launch(now, offering, zone);
@@ -364,16 +364,16 @@ impl World {
     fn cheaper_than(&self, nodes: &[NodeId], claim: NodeClaim) -> Option<NodeClaim> {
         let priced = |offering: OfferingId| {
             let price = self.price_of(offering);
-            let offering = self.plan.cluster.offering(offering);
+            let offering = self.model.cluster.offering(offering);
             Priced { instance_type: &offering.instance_type, spot: offering.spot, price }
         };
         let going: Vec<Priced> = nodes.iter().map(|node| priced(self.cluster.nodes[node.index()].offering)).collect();
-        claim.cheaper_than(&going, priced, &self.plan.parameters.karpenter)
+        claim.cheaper_than(&going, priced, &self.model.parameters.karpenter)
     }
 
     /// What was found to disrupt is done if it is still right: of empty nodes those that still are, of others all or none.
     /// After that the next look follows at once, while the nodes are drained.
-    pub(crate) fn disrupt(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn disrupt(&mut self, now: SimTime, calendar: &mut Calendar) {
         let Some(found) = self.cluster.karpenter.disruption.take() else { return };
         if !self.autoscaler_acts(now, Scaler::Karpenter) {
             return;
@@ -389,7 +389,7 @@ impl World {
                     return;
                 }
                 for node in still {
-                    self.karpenter_ends(now, node, (EventKind::KarpenterRemovesEmpty, story), future);
+                    self.karpenter_ends(now, node, (EventKind::KarpenterRemovesEmpty, story), calendar);
                 }
             }
             Reason::Underutilized if self.is_still_right(now, &found) => {
@@ -397,11 +397,11 @@ impl World {
                     Some(_) => EventKind::KarpenterReplacesUnderutilized,
                     None => EventKind::KarpenterRemovesUnderutilized,
                 };
-                self.replace(now, found.nodes, found.replacement.as_slice(), (why, story), future);
+                self.replace(now, found.nodes, found.replacement.as_slice(), (why, story), calendar);
             }
             Reason::Underutilized => return,
         }
-        self.look_for_disruption(now, future);
+        self.look_for_disruption(now, calendar);
     }
 
     /// Whether nodes that were found too dear would be found so again, with the same in their place.
@@ -426,36 +426,36 @@ impl World {
         old: Vec<NodeId>,
         claims: &[NodeClaim],
         why: (EventKind, Cause),
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let mut new = Vec::new();
         for (nth, claim) in (0..).zip(claims) {
             let lot = 1 << 48 | nth << 32 | u64::from(old[0].0);
-            let Some(node) = self.launch_replacement(now, claim, (lot, why.1), future) else { return };
+            let Some(node) = self.launch_replacement(now, claim, (lot, why.1), calendar) else { return };
             new.push(node);
         }
         if new.is_empty() {
-            return old.into_iter().for_each(|node| self.karpenter_ends(now, node, why, future));
+            return old.into_iter().for_each(|node| self.karpenter_ends(now, node, why, calendar));
         }
         for node in &old {
-            self.cordon_for_removal(now, *node, self.cluster.nodes[node.index()].story, future);
+            self.cordon_for_removal(now, *node, self.cluster.nodes[node.index()].story, calendar);
         }
         self.cluster.karpenter.replacements.push(Replacement { new, old, why: (why.0.name(), why.1) });
     }
 
     /// Nodes go whose replacements take pods. If one of these has failed, they take pods again.
-    pub(crate) fn replacements_go_on(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn replacements_go_on(&mut self, now: SimTime, calendar: &mut Calendar) {
         for replacement in std::mem::take(&mut self.cluster.karpenter.replacements) {
             let Replacement { new, old, why } = &replacement;
             let is_gone = |node: &NodeId| self.cluster.nodes[node.index()].instance() == Instance::Terminated;
             let left: Vec<NodeId> = old.iter().copied().filter(|node| !is_gone(node)).collect();
             if new.iter().any(is_gone) {
                 for node in left {
-                    self.order(now, Aim::UncordonNode(node), self.cluster.nodes[node.index()].story, future);
+                    self.order(now, ApiOp::UncordonNode(node), self.cluster.nodes[node.index()].story, calendar);
                 }
             } else if new.iter().all(|node| self.cluster.nodes[node.index()].is_schedulable()) {
                 let kind = EventKind::from_name(why.0).expect("a replacement stores the name of a kind");
-                left.into_iter().for_each(|node| self.karpenter_ends(now, node, (kind, why.1), future));
+                left.into_iter().for_each(|node| self.karpenter_ends(now, node, (kind, why.1), calendar));
             } else {
                 self.cluster.karpenter.replacements.push(replacement);
             }

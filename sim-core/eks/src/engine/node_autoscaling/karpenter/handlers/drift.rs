@@ -10,7 +10,7 @@
 
 use crate::cause::Cause;
 use crate::engine::event::steps::KarpenterStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::world::World;
 use crate::ids::{GroupId, NodeId};
 use crate::objects::DisruptionReason;
@@ -22,18 +22,18 @@ const AMI: Purpose = Purpose::new("karpenter/ami");
 
 impl World {
     /// The control plane has a new version: Karpenter will find the AMI that goes with it.
-    pub(crate) fn pools_follow_upgrade(&mut self, now: SimTime, cause: Cause, future: &mut Future) {
-        if self.plan.cluster.node_groups.iter().any(|group| group.pool.is_some()) {
+    pub(crate) fn pools_follow_upgrade(&mut self, now: SimTime, cause: Cause, calendar: &mut Calendar) {
+        if self.model.cluster.node_groups.iter().any(|group| group.pool.is_some()) {
             self.cluster.karpenter.newest_ami.1 = cause;
             let mut draw = self.key.draw(AMI, u64::from(self.api.fleet.rolls()), 0);
-            let found = now + self.plan.parameters.karpenter.version_look.duration(&mut draw);
-            future.schedule(found, Event::Karpenter(KarpenterStep::FindsAmi));
+            let found = now + self.model.parameters.karpenter.version_look.duration(&mut draw);
+            calendar.schedule(found, Event::Karpenter(KarpenterStep::FindsAmi));
         }
     }
 
     /// There is a new AMI for a NodePool, or for all: the nodes that are there run an old one.
     pub(crate) fn ami_is_found(&mut self, now: SimTime, pool: Option<GroupId>, cause: Cause) {
-        let follows_version = |group| !self.plan.pool_settings(group).is_some_and(|settings| settings.has_custom_ami);
+        let follows_version = |group| !self.model.pool_settings(group).is_some_and(|settings| settings.has_custom_ami);
         let runs_old = |group: GroupId| pool.map_or_else(|| follows_version(group), |pool| pool == group);
         let drifted = &self.cluster.karpenter.drifted;
         let old = self.pool_nodes().filter(|(id, node)| runs_old(node.group) && !drifted.contains(id));
@@ -41,7 +41,7 @@ impl World {
         let (count, minor) = (old.len(), self.api.fleet.kind().minor);
         let note = || format!("Karpenter detects a new AMI and marks {} as Drifted", counted(count, "node"));
         let story =
-            self.probes.timeline.record(now, Weight::Turn, cause, EventKind::KarpenterDrifted, now.as_nanos(), note);
+            self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::KarpenterDrifted, now.as_nanos(), note);
         self.cluster.karpenter.newest_ami = (minor, story.or(cause));
         self.cluster.karpenter.drifted.extend(old);
         self.pools_have_version();
@@ -49,7 +49,7 @@ impl World {
 
     /// The empty ones go first, so that nobody's pods come to them. Where a pool has a `terminationGracePeriod`, no
     /// disruption budget of a pod keeps a node.
-    pub(crate) fn replace_drifted(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn replace_drifted(&mut self, now: SimTime, calendar: &mut Calendar) {
         if self.cluster.karpenter.drifted.is_empty() || self.cluster.karpenter.disruption.is_some() {
             return;
         }
@@ -63,13 +63,13 @@ impl World {
             if left[group.index()] == 0 || !self.is_disruptable(node) || has_patience && !self.pods_may_leave(state) {
                 continue;
             }
-            let claims = match self.plan.static_size(group) {
-                Some(_) => Some(vec![self.cluster.static_claim(&self.plan, group)]),
+            let claims = match self.model.static_size(group) {
+                Some(_) => Some(vec![self.cluster.static_claim(&self.model, group)]),
                 None => self.claims_in_place_of(now, &[node]),
             };
             if let Some(claims) = claims {
                 left[group.index()] -= 1;
-                self.replace(now, vec![node], &claims, (EventKind::KarpenterReplacesDrifted, story), future);
+                self.replace(now, vec![node], &claims, (EventKind::KarpenterReplacesDrifted, story), calendar);
             }
         }
     }
@@ -79,7 +79,7 @@ impl World {
         self.pools_have_version();
         if self.cluster.karpenter.drifted.is_empty() {
             let note = || "Karpenter has replaced all drifted nodes".to_owned();
-            self.probes.timeline.record(now, Weight::Turn, cause, EventKind::KarpenterNoDrift, now.as_nanos(), note);
+            self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::KarpenterNoDrift, now.as_nanos(), note);
         }
     }
 

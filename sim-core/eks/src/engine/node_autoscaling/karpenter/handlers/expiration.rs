@@ -10,7 +10,7 @@
 //! node for good.
 
 use crate::engine::cluster::pod::Object;
-use crate::engine::event::Future;
+use crate::engine::event::Calendar;
 use crate::engine::world::World;
 use crate::ids::{Controller, NodeId, PodId};
 use crate::record::EventKind;
@@ -22,7 +22,7 @@ impl World {
     /// The nodes with which a run begins came one after another, some time ago. A fleet that is older than its nodes may
     /// become has been replaced meanwhile.
     pub(crate) fn fleet_has_an_age(&mut self) {
-        let parameters = &self.plan.parameters.karpenter;
+        let parameters = &self.model.parameters.karpenter;
         let (age, spread) = (parameters.fleet_age.as_nanos(), parameters.fleet_spread);
         let end_of = |id: NodeId, life: SimDuration| {
             let rest = SimDuration::from_nanos(life.as_nanos() - age % life.as_nanos());
@@ -34,25 +34,25 @@ impl World {
     }
 
     /// Nodes that are too old are drained.
-    pub(crate) fn end_old_nodes(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn end_old_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
         for node in self.cluster.karpenter.expired(now) {
-            self.karpenter_ends(now, node, (EventKind::KarpenterExpired, None), future);
-            self.karpenter_hears(now, future);
+            self.karpenter_ends(now, node, (EventKind::KarpenterExpired, None), calendar);
+            self.karpenter_hears(now, calendar);
         }
     }
 
     /// Pods that have not left a node in time are deleted, early enough to end in peace; then the node goes. So do nodes that
     /// are ended by force, and empty ones whose instances could not be terminated before.
-    pub(crate) fn end_patience(&mut self, now: SimTime, future: &mut Future) {
-        let grace = self.plan.parameters.pod.termination_grace;
+    pub(crate) fn end_patience(&mut self, now: SimTime, calendar: &mut Calendar) {
+        let grace = self.model.parameters.pod.termination_grace;
         for (node, since) in self.cluster.karpenter.leaving.clone() {
             if let Some(ends) = self.cluster.karpenter.forced_end(node) {
                 if now >= ends {
-                    self.karpenter_finishes(now, node, future);
+                    self.karpenter_finishes(now, node, calendar);
                 }
                 continue;
             }
-            self.karpenter_node_may_be_empty(now, node, future);
+            self.karpenter_node_may_be_empty(now, node, calendar);
             if !self.cluster.karpenter.is_leaving(node) {
                 continue;
             }
@@ -62,12 +62,12 @@ impl World {
             };
             let (ends, story) = (since + patience, state.story);
             if now >= ends {
-                self.karpenter_finishes(now, node, future);
+                self.karpenter_finishes(now, node, calendar);
             } else if now + grace >= ends {
                 for pod in state.pods().to_vec() {
                     let state = &self.cluster.pods[pod.index()];
                     if state.is_active() && !state.is_being_deleted && !state.is_daemon() {
-                        self.order_deletion(now, pod, Controller::Drain, story, future);
+                        self.order_deletion(now, pod, Controller::Drain, story, calendar);
                     }
                 }
             }

@@ -10,10 +10,10 @@
 //! Source: aws/karpenter-provider-aws pkg/controllers/interruption/instancestatus_controller.go and utils.go;
 //! kubernetes-sigs/karpenter pkg/controllers/node/termination.
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::engine::cluster::node::Instance;
 use crate::engine::event::steps::KarpenterStep;
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::node_autoscaling::autoscaler::Scaler;
 use crate::engine::world::World;
 use crate::ids::{Controller, NodeId};
@@ -27,16 +27,16 @@ impl World {
     /// An instance of a NodePool has stopped: EC2's status checks will fail.
     pub(crate) fn status_checks_will_fail(&mut self, now: SimTime, node: NodeId) {
         let life = self.cluster.nodes[node.index()].life();
-        let law = &self.plan.parameters.karpenter.status_check_failure;
+        let law = &self.model.parameters.karpenter.status_check_failure;
         let time = law.duration(&mut self.key.draw(CHECK, u64::from(node.0), u64::from(life)));
         self.cluster.karpenter.will_fail_checks(node, life, now + time);
     }
 
     /// Karpenter asks EC2 for instances that fail their status checks, and ends their nodes.
-    pub(crate) fn check_instances(&mut self, now: SimTime, future: &mut Future) {
-        let parameters = &self.plan.parameters.karpenter;
+    pub(crate) fn check_instances(&mut self, now: SimTime, calendar: &mut Calendar) {
+        let parameters = &self.model.parameters.karpenter;
         let threshold = parameters.status_check_threshold;
-        future.schedule(now + parameters.status_check_interval, Event::Karpenter(KarpenterStep::ChecksInstances));
+        calendar.schedule(now + parameters.status_check_interval, Event::Karpenter(KarpenterStep::ChecksInstances));
         if !parameters.status_checks || !self.autoscaler_acts(now, Scaler::Karpenter) {
             return;
         }
@@ -45,16 +45,16 @@ impl World {
             nodes[node.index()].life() == life && nodes[node.index()].instance() == Instance::Dark
         };
         for node in self.cluster.karpenter.failed_for(now, threshold, is_dead) {
-            self.end_dead_node(now, node, future);
+            self.end_dead_node(now, node, calendar);
         }
     }
 
     /// Its pods are deleted at once. They stay in the API until their Node is gone, since no kubelet ends them: that is
     /// waited for before the instance is terminated.
-    fn end_dead_node(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    fn end_dead_node(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         self.note_end(now, node, (EventKind::KarpenterStatusCheck, None), "its instance fails EC2 status checks");
         let story = self.cluster.nodes[node.index()].story;
-        self.order(now, Aim::CordonNode(node), story, future);
+        self.order(now, ApiOp::CordonNode(node), story, calendar);
         if !self.cluster.karpenter.is_leaving(node) {
             self.cluster.karpenter.leaving.push((node, now));
         }
@@ -62,14 +62,14 @@ impl World {
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
             let state = &self.cluster.pods[pod.index()];
             if state.is_active() && !state.is_being_deleted && !state.is_daemon() {
-                self.order_deletion(now, pod, Controller::Drain, story, future);
+                self.order_deletion(now, pod, Controller::Drain, story, calendar);
             }
         }
-        let parameters = &self.plan.parameters;
+        let parameters = &self.model.parameters;
         let patience = if is_empty { parameters.karpenter.drain_time_min } else { parameters.karpenter.stuck_pod_time };
         let law = &parameters.node_group.terminate_time;
         let terminated = law.duration(&mut self.key.draw(TERMINATE, u64::from(node.0), 0));
         self.cluster.karpenter.forces(node, now + patience + terminated);
-        self.karpenter_hears(now, future);
+        self.karpenter_hears(now, calendar);
     }
 }

@@ -10,11 +10,11 @@
 //! A node that is not Ready though its instance is well stays, unless nodes are repaired: no Auto Scaling group looks after it.
 //! Dead instances are in instance_status.rs. Who drains stands for its requests, as for all drains.
 
-use crate::api_op::Aim;
+use crate::api_op::ApiOp;
 use crate::cause::Cause;
 use crate::engine::cluster::node::{Instance, Launch, Node, Ready};
 use crate::engine::event::steps::{InstanceStep, KarpenterStep};
-use crate::engine::event::{Event, Future};
+use crate::engine::event::{Calendar, Event};
 use crate::engine::faults::handlers::AwsCall;
 use crate::engine::metrics::timeline::Involved;
 use crate::engine::node_autoscaling::autoscaler::{Demand, Scaler};
@@ -40,91 +40,91 @@ enum Answer {
 
 impl World {
     /// Karpenter has run for long: its clocks are somewhere in their rounds.
-    pub(crate) fn karpenter_begins(&mut self, future: &mut Future) {
-        let parameters = &self.plan.parameters.karpenter;
+    pub(crate) fn karpenter_begins(&mut self, calendar: &mut Calendar) {
+        let parameters = &self.model.parameters.karpenter;
         let clocks = [
             (KarpenterStep::Looks, parameters.disruption_interval, true),
             (KarpenterStep::ChecksInstances, parameters.status_check_interval, true),
-            (KarpenterStep::SizesBuffers, parameters.buffer_interval, !self.plan.capacity_buffers.is_empty()),
+            (KarpenterStep::SizesBuffers, parameters.buffer_interval, !self.model.capacity_buffers.is_empty()),
         ];
         for (ordinal, (step, period, _)) in (0..).zip(clocks).filter(|(_, (_, _, is_there))| *is_there) {
             let phase = self.key.draw(PHASE, ordinal, 0).uniform();
-            future.schedule(SimTime::ZERO + period.scaled(phase), Event::Karpenter(step));
+            calendar.schedule(SimTime::ZERO + period.scaled(phase), Event::Karpenter(step));
         }
         self.fleet_has_an_age();
     }
 
     /// A pod without room comes, and is collected with others.
-    pub(crate) fn karpenter_hears(&mut self, now: SimTime, future: &mut Future) {
+    pub(crate) fn karpenter_hears(&mut self, now: SimTime, calendar: &mut Calendar) {
         if self.cluster.karpenter.hears(now) {
-            self.await_batch(future);
+            self.await_batch(calendar);
         }
     }
 
-    fn await_batch(&self, future: &mut Future) {
-        if let Some(at) = self.cluster.karpenter.batch_ends(&self.plan.parameters.karpenter) {
-            future.schedule(at, Event::Karpenter(KarpenterStep::Batched));
+    fn await_batch(&self, calendar: &mut Calendar) {
+        if let Some(at) = self.cluster.karpenter.batch_ends(&self.model.parameters.karpenter) {
+            calendar.schedule(at, Event::Karpenter(KarpenterStep::Batched));
         }
     }
 
     /// Karpenter has come a step further.
     #[cold]
-    pub(crate) fn karpenter(&mut self, now: SimTime, step: KarpenterStep, future: &mut Future) {
+    pub(crate) fn karpenter(&mut self, now: SimTime, step: KarpenterStep, calendar: &mut Calendar) {
         match step {
-            KarpenterStep::Batched => match self.cluster.karpenter.batch_ends(&self.plan.parameters.karpenter) {
-                Some(at) if at > now => self.await_batch(future),
-                Some(_) => self.provision(now, future),
+            KarpenterStep::Batched => match self.cluster.karpenter.batch_ends(&self.model.parameters.karpenter) {
+                Some(at) if at > now => self.await_batch(calendar),
+                Some(_) => self.provision(now, calendar),
                 None => {}
             },
             KarpenterStep::Requeued => {
                 self.cluster.karpenter.looks_again = false;
                 self.forget_placed_pods();
                 if !self.cluster.autoscaler.unschedulable.is_empty() || !self.cluster.karpenter.leaving.is_empty() {
-                    self.karpenter_hears(now, future);
+                    self.karpenter_hears(now, calendar);
                 }
             }
             KarpenterStep::Looks => {
-                let again = now + self.plan.parameters.karpenter.disruption_interval;
-                future.schedule(again, Event::Karpenter(step));
+                let again = now + self.model.parameters.karpenter.disruption_interval;
+                calendar.schedule(again, Event::Karpenter(step));
                 if self.autoscaler_acts(now, Scaler::Karpenter) {
-                    self.end_nodes_that_do_not_join(now, future);
-                    self.repair_nodes(now, future);
-                    self.end_old_nodes(now, future);
-                    self.end_patience(now, future);
-                    self.replacements_go_on(now, future);
-                    self.keep_static_pools(now, future);
-                    self.look_for_disruption(now, future);
+                    self.end_nodes_that_do_not_join(now, calendar);
+                    self.repair_nodes(now, calendar);
+                    self.end_old_nodes(now, calendar);
+                    self.end_patience(now, calendar);
+                    self.replacements_go_on(now, calendar);
+                    self.keep_static_pools(now, calendar);
+                    self.look_for_disruption(now, calendar);
                 }
             }
-            KarpenterStep::Validates => self.disrupt(now, future),
+            KarpenterStep::Validates => self.disrupt(now, calendar),
             KarpenterStep::FindsAmi => self.ami_is_found(now, None, self.cluster.karpenter.newest_ami.1),
-            KarpenterStep::ChecksInstances => self.check_instances(now, future),
+            KarpenterStep::ChecksInstances => self.check_instances(now, calendar),
             KarpenterStep::HearsOfShift => self.cluster.karpenter.shifted = self.cluster.shift.away(),
-            KarpenterStep::SizesBuffers => self.size_buffers(now, future),
+            KarpenterStep::SizesBuffers => self.size_buffers(now, calendar),
         }
     }
 
     /// The pods of a batch get nodes.
-    fn provision(&mut self, now: SimTime, future: &mut Future) {
+    fn provision(&mut self, now: SimTime, calendar: &mut Calendar) {
         let number = self.cluster.karpenter.provisions();
         self.cluster.karpenter.forgets(now);
         self.forget_placed_pods();
         let none_wait = self.cluster.autoscaler.unschedulable.is_empty() && self.cluster.karpenter.leaving.is_empty();
-        if none_wait && self.plan.capacity_buffers.is_empty() {
+        if none_wait && self.model.capacity_buffers.is_empty() {
             return;
         }
         if !none_wait && !std::mem::replace(&mut self.cluster.karpenter.looks_again, true) {
-            let again = now + self.plan.parameters.karpenter.requeue;
-            future.schedule(again, Event::Karpenter(KarpenterStep::Requeued));
+            let again = now + self.model.parameters.karpenter.requeue;
+            calendar.schedule(again, Event::Karpenter(KarpenterStep::Requeued));
         }
         if self.autoscaler_acts(now, Scaler::Karpenter) {
-            self.launch_for_pods(now, number, future);
+            self.launch_for_pods(now, number, calendar);
         }
     }
 
     /// Nodes are launched for the pods that have no room, and for what the capacity buffers lack.
-    fn launch_for_pods(&mut self, now: SimTime, number: u64, future: &mut Future) {
-        let plan = self.plan.clone();
+    fn launch_for_pods(&mut self, now: SimTime, number: u64, calendar: &mut Calendar) {
+        let plan = self.model.clone();
         let mut waiting = self.demands(now, SimDuration::ZERO);
         self.pods_on_leaving_nodes().for_each(|pod| self.demand_of(pod).join(&mut waiting));
         let is_had = |offering, zone| self.may_launch(now, offering, zone);
@@ -154,13 +154,15 @@ impl World {
                 "no NodePool can launch a node for the unschedulable pods, because of limits, \
                 requirements, topology spread or unavailable instance types"
             };
-            self.probes.timeline.record(now, Weight::Step, cause, EventKind::KarpenterCannot, (), || note().to_owned());
+            self.metrics
+                .timeline
+                .record(now, Weight::Step, cause, EventKind::KarpenterCannot, (), || note().to_owned());
             return;
         }
         let story = self.note_provisioning(now, (number, cause), claims.len(), (placed, helped[own..].iter().sum()));
         for (nth, claim) in (0..).zip(&claims) {
             let lot = number << 16 | nth;
-            if self.launch_claim(now, claim, (lot, story.or(cause)), future) == Answer::Throttled {
+            if self.launch_claim(now, claim, (lot, story.or(cause)), calendar) == Answer::Throttled {
                 break;
             }
         }
@@ -181,7 +183,7 @@ impl World {
         nodes: usize,
         (pods, spare): (u32, u32),
     ) -> Cause {
-        let name = self.plan.autoscaler.as_ref().map_or("Karpenter", |planned| planned.name());
+        let name = self.model.autoscaler.as_ref().map_or("Karpenter", |planned| planned.name());
         let unschedulable = || counted(pods as usize, "unschedulable pod");
         let what = match (pods, spare) {
             (_, 0) => format!("for {}", unschedulable()),
@@ -189,12 +191,12 @@ impl World {
             _ => format!("for {} and {spare} more in capacity buffers", unschedulable()),
         };
         let note = || format!("{name} requests {} from EC2 {what}", counted(nodes, "node"));
-        self.probes.timeline.record(now, Weight::Turn, cause, EventKind::KarpenterProvisions, number, note)
+        self.metrics.timeline.record(now, Weight::Turn, cause, EventKind::KarpenterProvisions, number, note)
     }
 
     /// Whether an offering may be asked for in one of its pool's zones.
     pub(crate) fn may_be_had(&self, now: SimTime, offering: OfferingId) -> bool {
-        let cluster = &self.plan.cluster;
+        let cluster = &self.model.cluster;
         let zones = &cluster.node_groups[cluster.group_of(offering)].zones;
         zones.iter().any(|zone| self.may_launch(now, offering, *zone))
     }
@@ -207,7 +209,7 @@ impl World {
 
     /// The zone that Karpenter leaves alone, since the cluster has been shifted away from it.
     pub(crate) fn heeded_shift(&self) -> Option<ZoneId> {
-        let heeds = self.plan.parameters.karpenter.zonal_shift || self.plan.has_auto_mode();
+        let heeds = self.model.parameters.karpenter.zonal_shift || self.model.has_auto_mode();
         self.cluster.karpenter.shifted.filter(|_| heeds)
     }
 
@@ -217,11 +219,11 @@ impl World {
         now: SimTime,
         claim: &NodeClaim,
         (entity, cause): (u64, Cause),
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) -> Answer {
         if self.cluster.run_instances.take(now).is_err() {
             let note = || "EC2 throttles CreateFleet, so the remaining launches are retried later".to_owned();
-            self.probes.timeline.record(now, Weight::Step, cause, EventKind::KarpenterThrottled, (), note);
+            self.metrics.timeline.record(now, Weight::Step, cause, EventKind::KarpenterThrottled, (), note);
             return Answer::Throttled;
         }
         if self.aws_call_fails(now, AwsCall::Launch, entity).is_some() {
@@ -229,11 +231,11 @@ impl World {
         }
         let mut zones = claim
             .zone
-            .map_or_else(|| self.plan.cluster.node_groups[claim.group.index()].zones.clone(), |zone| vec![zone]);
+            .map_or_else(|| self.model.cluster.node_groups[claim.group.index()].zones.clone(), |zone| vec![zone]);
         let lot = self.key.draw(ZONE, entity, 0).below(zones.len() as u64);
         zones.rotate_left(lot as usize);
-        let until = now + self.plan.parameters.karpenter.unavailable_time;
-        let most = self.plan.parameters.karpenter.types_per_call as usize;
+        let until = now + self.model.parameters.karpenter.unavailable_time;
+        let most = self.model.parameters.karpenter.types_per_call as usize;
         for candidate in claim.candidates.iter().take(most) {
             for &zone in &zones {
                 if !self.may_launch(now, candidate.offering, zone) {
@@ -244,17 +246,19 @@ impl World {
                     continue;
                 }
                 let launch = Launch { group: claim.group, offering: candidate.offering, zone };
-                return Answer::Launched(self.launch_for_karpenter(now, launch, cause, future));
+                return Answer::Launched(self.launch_for_karpenter(now, launch, cause, calendar));
             }
         }
         let (why, what) = self.why_no_launch(claim.group, &zones);
-        let name = &self.plan.cluster.node_groups[claim.group.index()].name;
+        let name = &self.model.cluster.node_groups[claim.group.index()].name;
         let place = claim.zone.map_or("any of its zones".to_owned(), |zone| self.zone_name(zone));
         let text =
             format!("NodePool {name} cannot launch in {place} and temporarily skips these instance types: no {what}");
         let note = self.launch_refusal(claim.group, &zones, text);
         let subject = Involved::from(claim.group);
-        self.probes.timeline.record(now, Weight::Step, why.or(cause), EventKind::KarpenterNoCapacity, subject, || note);
+        self.metrics
+            .timeline
+            .record(now, Weight::Step, why.or(cause), EventKind::KarpenterNoCapacity, subject, || note);
         Answer::NotToBeHad
     }
 
@@ -264,53 +268,53 @@ impl World {
         now: SimTime,
         claim: &NodeClaim,
         why: (u64, Cause),
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) -> Option<NodeId> {
-        match self.launch_claim(now, claim, why, future) {
+        match self.launch_claim(now, claim, why, calendar) {
             Answer::Launched(node) => Some(node),
             Answer::NotToBeHad | Answer::Throttled => None,
         }
     }
 
-    fn launch_for_karpenter(&mut self, now: SimTime, launch: Launch, cause: Cause, future: &mut Future) -> NodeId {
-        let (name, zone) = (&self.plan.cluster.offering(launch.offering).instance_type, self.zone_name(launch.zone));
+    fn launch_for_karpenter(&mut self, now: SimTime, launch: Launch, cause: Cause, calendar: &mut Calendar) -> NodeId {
+        let (name, zone) = (&self.model.cluster.offering(launch.offering).instance_type, self.zone_name(launch.zone));
         let note = || format!("{name} instance launched in {zone}");
         let subject = Involved::from(launch.zone).with_key(u64::from(launch.offering.0));
-        let story = self.probes.timeline.record(now, Weight::Step, cause, EventKind::KarpenterLaunched, subject, note);
+        let story = self.metrics.timeline.record(now, Weight::Step, cause, EventKind::KarpenterLaunched, subject, note);
         let node = self.order_instance(launch, story.or(cause), false);
         self.cluster.karpenter.launched.push((now, node));
         if let Some(life) = self.pool(launch.group).map(|pool| pool.expire_after) {
             self.cluster.karpenter.expires(node, now + life);
         }
-        let law = self.plan.parameters.karpenter.launch_time.clone();
-        self.after(now, node, &law, LAUNCH, InstanceStep::Launched, future);
+        let law = self.model.parameters.karpenter.launch_time.clone();
+        self.after(now, node, &law, LAUNCH, InstanceStep::Launched, calendar);
         node
     }
 
     /// Launches or removes nodes until each static pool has its `replicas`. The emptiest nodes go first.
-    fn keep_static_pools(&mut self, now: SimTime, future: &mut Future) {
+    fn keep_static_pools(&mut self, now: SimTime, calendar: &mut Calendar) {
         for group in (0..self.cluster.groups.len() as u16).map(GroupId) {
-            let Some(size) = self.plan.static_size(group) else { continue };
+            let Some(size) = self.model.static_size(group) else { continue };
             let going = self.cluster.karpenter.going();
             let own = self.pool_nodes().filter(|(id, node)| node.group == group && !going.contains(id));
             let mut own: Vec<(usize, NodeId)> = own.map(|(id, node)| (node.pods().len(), id)).collect();
             for _ in own.len()..size as usize {
                 let (claim, lot) =
-                    (self.cluster.static_claim(&self.plan, group), 2 << 48 | self.cluster.nodes.len() as u64);
-                if self.launch_replacement(now, &claim, (lot, None), future).is_none() {
+                    (self.cluster.static_claim(&self.model, group), 2 << 48 | self.cluster.nodes.len() as u64);
+                if self.launch_replacement(now, &claim, (lot, None), calendar).is_none() {
                     break;
                 }
             }
             own.sort_unstable();
             for (_, node) in &own[..own.len().saturating_sub(size as usize)] {
-                self.karpenter_ends(now, *node, (EventKind::KarpenterRemovesSurplus, None), future);
+                self.karpenter_ends(now, *node, (EventKind::KarpenterRemovesSurplus, None), calendar);
             }
         }
     }
 
     /// Instances that have not joined in time are ended; their pods are looked at again.
-    fn end_nodes_that_do_not_join(&mut self, now: SimTime, future: &mut Future) {
-        let timeout = self.plan.parameters.karpenter.registration_timeout;
+    fn end_nodes_that_do_not_join(&mut self, now: SimTime, calendar: &mut Calendar) {
+        let timeout = self.model.parameters.karpenter.registration_timeout;
         let nodes = &self.cluster.nodes;
         let waits = |node: NodeId| {
             nodes[node.index()].ready().is_none() && nodes[node.index()].instance() != Instance::Terminated
@@ -319,14 +323,14 @@ impl World {
         let late = self.cluster.karpenter.launched.iter().filter(|(at, _)| now >= *at + timeout);
         for node in late.map(|(_, node)| *node).collect::<Vec<_>>() {
             self.note_end(now, node, (EventKind::KarpenterNeverJoined, None), "it did not register in time");
-            self.terminate(now, node, future);
+            self.terminate(now, node, calendar);
         }
     }
 
     /// Nodes that have not been Ready for long are replaced, where that is on and most of their pool is well.
-    fn repair_nodes(&mut self, now: SimTime, future: &mut Future) {
-        let parameters = &self.plan.parameters.karpenter;
-        if !parameters.node_repair && !self.plan.has_auto_mode() {
+    fn repair_nodes(&mut self, now: SimTime, calendar: &mut Calendar) {
+        let parameters = &self.model.parameters.karpenter;
+        if !parameters.node_repair && !self.model.has_auto_mode() {
             return;
         }
         let (after, share) = (parameters.repair_after, parameters.repair_share);
@@ -343,7 +347,7 @@ impl World {
                     (EventKind::KarpenterRepairs, None),
                     "it has been NotReady for too long (node repair)",
                 );
-                self.karpenter_finishes(now, node, future);
+                self.karpenter_finishes(now, node, calendar);
             }
         }
     }
@@ -361,16 +365,16 @@ impl World {
 
     /// The NodePool that a group is.
     pub(crate) fn pool(&self, group: GroupId) -> Option<&NodePool> {
-        self.plan.cluster.node_groups.get(group.index())?.pool.as_ref()
+        self.model.cluster.node_groups.get(group.index())?.pool.as_ref()
     }
 
     pub(crate) fn note_end(&mut self, now: SimTime, node: NodeId, (kind, cause): (EventKind, Cause), why: &str) {
         let state = &self.cluster.nodes[node.index()];
         let (zone, cause) = (self.zone_name(state.zone), cause.or(state.story));
         let subject = Involved::from(state.zone);
-        let name = self.plan.autoscaler.as_ref().map_or("Karpenter", |planned| planned.name());
+        let name = self.model.autoscaler.as_ref().map_or("Karpenter", |planned| planned.name());
         let note = || format!("{name} removes a node in {zone}: {why}");
-        let story = self.probes.timeline.record(now, Weight::Step, cause, kind, subject, note);
+        let story = self.metrics.timeline.record(now, Weight::Step, cause, kind, subject, note);
         self.cluster.nodes[node.index()].story = story.or(cause);
     }
 
@@ -380,7 +384,7 @@ impl World {
         now: SimTime,
         node: NodeId,
         (kind, cause): (EventKind, Cause),
-        future: &mut Future,
+        calendar: &mut Calendar,
     ) {
         let is_gone = self.cluster.nodes[node.index()].instance() == Instance::Terminated;
         if is_gone || self.cluster.karpenter.is_leaving(node) {
@@ -396,15 +400,15 @@ impl World {
             _ => "its pods fit on other nodes",
         };
         self.note_end(now, node, (kind, cause), why);
-        self.cordon_for_removal(now, node, self.cluster.nodes[node.index()].story, future);
+        self.cordon_for_removal(now, node, self.cluster.nodes[node.index()].story, calendar);
         self.cluster.karpenter.leaving.push((node, now));
         for pod in self.cluster.nodes[node.index()].pods().to_vec() {
             // Such a pod stays until it ends by itself or the pool's `terminationGracePeriod` is over: `IsEvictable`.
             if !self.disruption_rules_of(pod).do_not_disrupt {
-                self.evict(now, pod, future);
+                self.evict(now, pod, calendar);
             }
         }
-        self.karpenter_node_may_be_empty(now, node, future);
+        self.karpenter_node_may_be_empty(now, node, calendar);
     }
 
     /// Whether Karpenter drains a node.
@@ -413,24 +417,24 @@ impl World {
     }
 
     /// A node that Karpenter drains may have lost its last pod.
-    pub(crate) fn karpenter_node_may_be_empty(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn karpenter_node_may_be_empty(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         let is_empty = || self.is_without_pods(&self.cluster.nodes[node.index()]);
         let may_end = self.heeded_shift() != Some(self.cluster.zone_of(node));
         if self.is_drained_by_karpenter(node) && may_end && is_empty() {
             self.cluster.scaling.node_is_removed();
-            self.karpenter_finishes(now, node, future);
+            self.karpenter_finishes(now, node, calendar);
         }
     }
 
     /// The instance is terminated, and its Node deleted with it. In a zone from which the cluster is shifted Karpenter
     /// terminates none: it tries again until it is shifted back.
-    pub(crate) fn karpenter_finishes(&mut self, now: SimTime, node: NodeId, future: &mut Future) {
+    pub(crate) fn karpenter_finishes(&mut self, now: SimTime, node: NodeId, calendar: &mut Calendar) {
         if self.heeded_shift() == Some(self.cluster.zone_of(node)) {
             return;
         }
-        self.terminate(now, node, future);
+        self.terminate(now, node, calendar);
         if self.cluster.node_object_exists(node) {
-            self.order(now, Aim::DeleteNode(node), self.cluster.nodes[node.index()].story, future);
+            self.order(now, ApiOp::DeleteNode(node), self.cluster.nodes[node.index()].story, calendar);
         }
     }
 
