@@ -1,11 +1,11 @@
-//! Reads an eksctl `ClusterConfig` (`eksctl.io/v1alpha5`) into a [`Cluster`], or says all that is wrong with it.
+//! Reads an eksctl `ClusterConfig` (`eksctl.io/v1alpha5`) into a [`Cluster`], or reports all its errors.
 //!
-//! Every field of a file ends in one of three ways: the model uses it; it is listed as not modelled, with its line; or
-//! it is refused as unknown, with its line and the nearest name. What eksctl would fill in is filled in, and noted.
+//! Each field is either used, noted as not modelled, or rejected as unknown with a suggestion. Notes and errors give
+//! the field's line. eksctl's defaults are applied and noted.
 //!
-//! Where eksctl chooses zones at random, the first by letter are taken (two in us-east-1, three elsewhere). The zones
-//! of the control plane are [`Cluster::zones`], always at least three: the first three of them, the cluster's own
-//! before all others. Local zones stand at the end.
+//! Where eksctl picks zones at random, the reader takes the first ones alphabetically: two in us-east-1, and three
+//! elsewhere. [`Cluster::zones`] always has at least three zones, and the control plane runs in the first three. The
+//! cluster's own zones come first, and Local Zones last.
 
 mod checks;
 mod control_plane;
@@ -37,7 +37,7 @@ use findings::Findings;
 use sim_eks::plan::{Cluster, KubernetesVersion, Note, Wishes};
 use std::path::Path;
 
-/// Largest file that is read, in MiB.
+/// Maximum file size in MiB.
 const MIB_MAX: u64 = 4;
 /// The version of eksctl's format.
 const API_VERSION: &str = "eksctl.io/v1alpha5";
@@ -49,22 +49,22 @@ const VERSION_DEFAULT: KubernetesVersion = KubernetesVersion { major: 1, minor: 
 pub struct ClusterFile {
     /// The cluster.
     pub cluster: Cluster,
-    /// What eksctl does beside it when it creates it.
+    /// The options that eksctl applies when it creates the cluster.
     pub wishes: Wishes,
-    /// What was filled in, what has no effect on a run, and what eksctl or EKS would object to; in the order of the
-    /// lines, those of the whole file first.
+    /// Applied defaults, unmodelled fields, and settings that eksctl or EKS would reject. They are sorted by line, with
+    /// file-level notes first.
     pub notes: Vec<Note>,
 }
 
 /// Reads a file of at most 4 MiB.
 ///
 /// # Errors
-/// All that is wrong with the file.
+/// Returns all errors in the file.
 pub fn read(path: &Path) -> Result<ClusterFile, InputErrors> {
     read_with(path, None)
 }
 
-/// The same with placeholders filled in from variables, where there are some.
+/// Like [`read`], but substitutes placeholders from `variables`, if given.
 ///
 /// # Errors
 /// As [`read`].
@@ -72,15 +72,15 @@ pub fn read_with(path: &Path, variables: Option<Variables>) -> Result<ClusterFil
     parse(path, &text_of(path, variables)?)
 }
 
-/// Reads a text; `file` is its name in messages.
+/// Parses a ClusterConfig. `file` is its name in messages.
 ///
 /// # Errors
-/// All that is wrong with the text.
+/// Returns all errors in the text.
 pub fn parse(file: &Path, text: &str) -> Result<ClusterFile, InputErrors> {
     parse_changed(file, text, &[])
 }
 
-/// The text of a file, with placeholders filled in.
+/// Reads a file's text and substitutes its placeholders.
 ///
 /// # Errors
 /// If it cannot be read.
@@ -94,15 +94,15 @@ pub(crate) fn text_of(path: &Path, variables: Option<Variables>) -> Result<Strin
     Ok(variables.map_or_else(|| text.clone(), |variables| filled_in(&text, variables)))
 }
 
-/// The same as [`parse`] with what `--set` changes in the file.
+/// Like [`parse`], but applies `--set` overrides first.
 pub(crate) fn parse_changed(file: &Path, text: &str, sets: &[Set]) -> Result<ClusterFile, InputErrors> {
     let mut findings = Findings::new(file);
     let documents = documents(file, text.strip_prefix('\u{feff}').unwrap_or(text))?;
     findings.errors(documents.repeated);
     let mut root = cluster_config(file, &documents.roots, &mut findings)?.clone();
     for set in sets {
-        let wrong = |problem| InputError::new(Path::new("--set"), 0, shortened(&set.path), problem);
-        sets::apply(&mut root, set).map_err(wrong)?;
+        let invalid = |problem| InputError::new(Path::new("--set"), 0, shortened(&set.path), problem);
+        sets::apply(&mut root, set).map_err(invalid)?;
     }
     let root = &root;
     fields::check(root, &mut findings);
@@ -143,7 +143,7 @@ pub(crate) fn parse_changed(file: &Path, text: &str, sets: &[Set]) -> Result<Clu
     Ok(ClusterFile { cluster, wishes, notes })
 }
 
-/// The one ClusterConfig of a file; lists and other documents around it are allowed.
+/// Finds the only ClusterConfig of a file, which may also contain lists and other documents.
 fn cluster_config<'a>(
     file: &Path,
     documents: &'a [Node],
@@ -161,7 +161,7 @@ fn cluster_config<'a>(
         objects.iter().partition(|object| kind(object) == Some("ClusterConfig"));
     let error =
         |line: usize, field: &str, problem: String| InputErrors::from(InputError::new(file, line, field, problem));
-    let wanted = format!("expected an eksctl ClusterConfig (apiVersion: {API_VERSION}, kind: ClusterConfig)");
+    let expected = format!("expected an eksctl ClusterConfig (apiVersion: {API_VERSION}, kind: ClusterConfig)");
     let root = match configs[..] {
         [root] => root,
         [first, second, ..] => {
@@ -173,9 +173,9 @@ fn cluster_config<'a>(
         }
         [] => {
             let Some(other) = others.first() else {
-                return Err(error(0, "", format!("{wanted}, found an empty file")));
+                return Err(error(0, "", format!("{expected}, found an empty file")));
             };
-            return Err(wrong_kind(file, other, &wanted));
+            return Err(wrong_kind(file, other, &expected));
         }
     };
     for other in others {
@@ -185,10 +185,10 @@ fn cluster_config<'a>(
     let version = root.get("apiVersion").and_then(|version| version.node.text());
     if version != Some(API_VERSION) {
         let line = root.get("apiVersion").map_or(root.line, |version| version.line);
-        let near = did_you_mean(version.unwrap_or_default(), [API_VERSION].into_iter());
+        let hint = did_you_mean(version.unwrap_or_default(), [API_VERSION].into_iter());
         let found = version.map_or("nothing".to_owned(), shortened);
-        // The rest is read all the same: what has changed since that version is told at once.
-        findings.error(line, "apiVersion", format!("expected {API_VERSION}, found {found}{near}"));
+        // Keep reading, so that all outdated fields are reported together.
+        findings.error(line, "apiVersion", format!("expected {API_VERSION}, found {found}{hint}"));
     }
     Ok(root)
 }
@@ -197,18 +197,18 @@ fn kind(object: &Node) -> Option<&str> {
     object.get("kind").and_then(|kind| kind.node.text())
 }
 
-fn wrong_kind(file: &Path, object: &Node, wanted: &str) -> InputErrors {
+fn wrong_kind(file: &Path, object: &Node, expected: &str) -> InputErrors {
     let (line, found) = match object.get("kind") {
         Some(entry) => (entry.line, format!("kind {}", entry.node.shown())),
         None if object.entries().is_empty() => (object.line, object.described()),
         None => (object.line, "no kind".to_owned()),
     };
-    let near = did_you_mean(kind(object).unwrap_or_default(), ["ClusterConfig"].into_iter());
+    let hint = did_you_mean(kind(object).unwrap_or_default(), ["ClusterConfig"].into_iter());
     let field = if object.entries().is_empty() { "" } else { "kind" };
-    InputError::new(file, line, field, format!("{wanted}, found {found}{near}")).into()
+    InputError::new(file, line, field, format!("{expected}, found {found}{hint}")).into()
 }
 
-/// Whether an object has a part that is enabled: `zonalShiftConfig: {enabled: true}`.
+/// Whether a feature is enabled, as in `zonalShiftConfig: {enabled: true}`.
 fn is_enabled(node: &Node, part: &str) -> bool {
     node.get(part).and_then(|part| part.node.get("enabled")).and_then(|enabled| enabled.node.truth()) == Some(true)
 }
@@ -239,14 +239,14 @@ fn region(root: &Node, findings: &mut Findings<'_>) -> Option<&'static catalogue
     let text = entry.node.text()?;
     let found = catalogue::region(text);
     if found.is_none() {
-        let near = did_you_mean(text, catalogue::region_names());
-        let near = if near.is_empty() { "; expected a name such as eu-west-1".to_owned() } else { near };
-        findings.error(entry.line, "metadata.region", format!("unknown AWS region {}{near}", shortened(text)));
+        let hint = did_you_mean(text, catalogue::region_names());
+        let hint = if hint.is_empty() { "; expected a name such as eu-west-1".to_owned() } else { hint };
+        findings.error(entry.line, "metadata.region", format!("unknown AWS region {}{hint}", shortened(text)));
     }
     found
 }
 
-/// The Kubernetes version as it is written: `1.30` without quotes would be the number 1.3.
+/// Reads the Kubernetes version from its source text, because an unquoted `1.30` would be the number 1.3.
 fn version(root: &Node, findings: &mut Findings<'_>) -> KubernetesVersion {
     let field = "metadata.version";
     let entry = root.get("metadata").and_then(|metadata| metadata.node.get("version"));

@@ -1,4 +1,4 @@
-//! Scenarios: what a user asks, as a TOML file, and how it becomes a validated plan.
+//! Parses and validates scenario files, and resolves them into a model.
 //!
 //! ```text
 //!   file --tree--> values with lines --fields (against the format)--> typed fields --resolve--> Plan, or all its errors
@@ -66,7 +66,7 @@ pub mod quantity {
     pub use crate::quantity::{parse_cpu, parse_memory, show_cpu, show_memory};
 }
 
-/// Longest run: a month. Shortest: a second.
+/// The bounds of a run's duration: one second to 31 days.
 const DURATION_MAX: SimDuration = SimDuration::from_secs(31 * 86_400);
 const DURATION_MIN: SimDuration = SimDuration::from_secs(1);
 
@@ -75,28 +75,29 @@ pub(crate) fn build(source: &Source, mut overrides: Overrides<'_>, hooks: &Hooks
     let imported = overrides.imported.map_or(&[][..], |imported| imported.files);
     let sets = PathBuf::from("--set");
     let mut files: Vec<PathBuf> = [&source.file].into_iter().chain(imported).chain([&sets]).cloned().collect();
-    let of_sets = Line { file: files.len() as u32 - 1, number: 0 };
-    let mut own = tree::parse(&source.text)
+    let set_line = Line { file: files.len() as u32 - 1, number: 0 };
+    let mut base = tree::parse(&source.text)
         .map_err(|error| InputError::new(&source.file, error.line, "", format!("invalid TOML: {}", error.why)))?;
-    sets::additions::prepare(&mut overrides.keys, &own, &mut files);
+    sets::additions::prepare(&mut overrides.keys, &base, &mut files);
     let mut errors = Errors::new(&files).with_addresses(overrides.imported.map(|imported| imported.addresses));
     let mut notes = Vec::new();
     traffic::stand_in::retarget(
-        &mut own,
+        &mut base,
         overrides.imported.map(|imported| imported.tables),
         &overrides.keys,
         &mut notes,
     );
-    let given = overrides.imported.map(|it| traffic::measured::without_replaced(it.tables, &own, &overrides.keys));
-    let mut tree = given.map_or_else(|| own.clone(), |given| given::under(&own, &given));
+    let user_tables =
+        overrides.imported.map(|it| traffic::measured::without_replaced(it.tables, &base, &overrides.keys));
+    let mut tree = user_tables.map_or_else(|| base.clone(), |user_tables| given::under(&base, &user_tables));
     overrides.sort_keys(&tree);
-    apply_sets(&mut tree, &overrides.keys, of_sets, &mut notes, &mut errors);
+    apply_sets(&mut tree, &overrides.keys, set_line, &mut notes, &mut errors);
     let file = fields::check(&tree, &format::SCENARIO, "", &mut errors);
-    let mut written = variants::read(&file, &tree, overrides.brings_cluster, &mut notes, &mut errors);
-    // What is set holds in each variant that has it, whatever the variant says.
-    written.iter_mut().for_each(|variant| variant.set(&overrides.keys, of_sets));
-    let resolve_and_lint = |file: &Fields, column: &Column<'_>, errors: &mut Errors| {
-        let mut model = resolve(file, column, source, &overrides, hooks, errors)?;
+    let mut variant_sources = variants::read(&file, &tree, overrides.brings_cluster, &mut notes, &mut errors);
+    // `--set` overrides also apply to each variant, and take precedence over its keys.
+    variant_sources.iter_mut().for_each(|variant| variant.set(&overrides.keys, set_line));
+    let resolve_and_lint = |file: &Fields, role: &Column<'_>, errors: &mut Errors| {
+        let mut model = resolve(file, role, source, &overrides, hooks, errors)?;
         if errors.are_none() {
             (hooks.lint)(&mut model, &Places { file, errors, is_cluster_replaced: overrides.cluster.is_some() });
         }
@@ -104,8 +105,8 @@ pub(crate) fn build(source: &Source, mut overrides: Overrides<'_>, hooks: &Hooks
     };
     let mut variants = Vec::new();
     let mut variant_objects = Vec::new();
-    let mut wrong = Vec::new();
-    for variant in &written {
+    let mut variant_errors = Vec::new();
+    for variant in &variant_sources {
         let try_with = |tree| {
             let mut errors = errors.scratch();
             let file = fields::check(tree, &format::SCENARIO, "", &mut errors);
@@ -113,24 +114,24 @@ pub(crate) fn build(source: &Source, mut overrides: Overrides<'_>, hooks: &Hooks
             (plan, errors)
         };
         let (mut plan, mut errors) = try_with(&variant.tree);
-        if let Some(alone) = variant.alone.as_ref().filter(|_| !errors.are_none()) {
-            // Files from before lists were laid over by name still load.
-            let (other, theirs) = try_with(alone);
-            if theirs.are_none() {
+        if let Some(unmerged) = variant.alone.as_ref().filter(|_| !errors.are_none()) {
+            // Fall back to replacing the lists, which released scenario files may rely on.
+            let (other, other_errors) = try_with(unmerged);
+            if other_errors.are_none() {
                 notes.extend(errors.first().map(|error| variant.stands_alone(error)));
-                (plan, errors) = (other, theirs);
+                (plan, errors) = (other, other_errors);
             }
         }
         if let Some(Model { plan, objects, .. }) = plan {
             variants.push(variant.resolved(plan));
             variant_objects.push(objects);
         }
-        wrong.push((variant, errors));
+        variant_errors.push((variant, errors));
     }
     let plan = resolve_and_lint(&file, &Column::Scenario(&variants), &mut errors);
-    wrong.into_iter().for_each(|(variant, theirs)| errors.adopt_of_variant(&variant.name, theirs));
+    variant_errors.into_iter().for_each(|(variant, other_errors)| errors.adopt_of_variant(&variant.name, other_errors));
     let plan = errors.into_result(plan)?;
-    let mut plan = plan.expect("what cannot be resolved is an error");
+    let mut plan = plan.expect("resolving fails only after reporting an error");
     notes.extend(overrides.note_of_example(&plan).filter(|_| source.is_built_in()));
     plan.notes.extend(notes);
     plan.variant_objects = variant_objects;
@@ -139,7 +140,7 @@ pub(crate) fn build(source: &Source, mut overrides: Overrides<'_>, hooks: &Hooks
     Ok(plan)
 }
 
-/// Applies the settings of the command line to a scenario, and adjusts what depends on them.
+/// Applies the command-line overrides to a scenario, and updates its duration, title and conditional objectives.
 fn apply_sets(tree: &mut Item, keys: &[Set], line: Line, notes: &mut Vec<Note>, errors: &mut Errors) {
     for (set, problem) in sets::apply(tree, keys, line) {
         match set.addition.filter(|_| set.is_of_flag()) {
@@ -152,14 +153,14 @@ fn apply_sets(tree: &mut Item, keys: &[Set], line: Line, notes: &mut Vec<Note>, 
     objectives::settle_conditions(tree);
 }
 
-/// A pod trace, and which part of it is run. What is `None` is as the scenario says.
+/// A pod trace and the window of it to replay. Fields that are `None` are taken from the scenario.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct TraceRequest<'a> {
     /// The file (`--pods`).
     pub file: Option<&'a Path>,
-    /// The time of the trace at which the run begins (`--pods-from`).
+    /// The trace time at which the run starts (`--pods-from`).
     pub from: Option<SimDuration>,
-    /// How long pods of the trace arrive (`--pods-for`).
+    /// The period during which trace pods arrive (`--pods-for`).
     pub length: Option<SimDuration>,
 }
 
@@ -211,7 +212,7 @@ impl Overrides<'_> {
         self.imported.is_some_and(|imported| imported.tables.get("deployments").is_some())
     }
 
-    /// Says so if the user gives a cluster without workloads, or workloads without a cluster: the scenario's example stands in.
+    /// Notes that the scenario's example is used, if the user provides only a cluster or only workloads.
     fn note_of_example(&self, plan: &Plan) -> Option<Note> {
         let has_pods = self.brings_workloads() || plan.pod_trace.is_some();
         let is_warned = plan.notes.iter().any(|note| note.kind == NoteKind::Warning && note.field == "workloads");
@@ -227,7 +228,7 @@ impl Overrides<'_> {
         Some(Note { kind: NoteKind::Filled, place: String::new(), field: "example".to_owned(), text: text.to_owned() })
     }
 
-    /// Whether the sizes of the node groups are those of an eksctl file, or chosen.
+    /// Returns whether the node group sizes come from an eksctl file, or from the scenario or `--set`.
     fn node_groups(&self, file: &Fields) -> observed_nodes::Groups {
         let sizes = [sets::NODES, "desired", "desiredCapacity", "min", "minSize", "max", "maxSize"];
         let is_size = |set: &Set| set.segments.last().is_some_and(|key| sizes.contains(&key.as_str()));
@@ -238,23 +239,23 @@ impl Overrides<'_> {
         }
     }
 
-    /// Leaves what is set of the cluster to the reader of eksctl files, if the cluster is in one.
+    /// Moves the cluster overrides to `eksctl_keys` if the cluster comes from an eksctl file.
     fn sort_keys(&mut self, scenario: &Item) {
         if self.cluster.is_some() || scenario.text("cluster").is_some() {
-            let is_of_cluster = |set: &Set| ["cluster", sets::NODES].contains(&set.segments[0].as_str());
+            let targets_cluster = |set: &Set| ["cluster", sets::NODES].contains(&set.segments[0].as_str());
             let is_other_file = |set: &Set| set.segments.len() == 1 && set.segments[0] == "cluster";
             let keys = std::mem::take(&mut self.keys).into_iter();
-            (self.eksctl_keys, self.keys) = keys.partition(|set| is_of_cluster(set) && !is_other_file(set));
+            (self.eksctl_keys, self.keys) = keys.partition(|set| targets_cluster(set) && !is_other_file(set));
         }
     }
 }
 
-/// A scenario's text, and what it is called.
+/// A scenario's name and text.
 pub(crate) struct Source {
     pub name: String,
-    /// The file as errors name it.
+    /// The file name in error messages.
     pub file: PathBuf,
-    /// Where paths in the file start from; built-in scenarios hold none.
+    /// The base directory of relative paths in the file. Built-in scenarios have no such paths.
     pub folder: PathBuf,
     pub text: String,
 }
@@ -264,17 +265,17 @@ impl Source {
         built_in(&self.name).is_some_and(|known| known.text == self.text)
     }
 
-    /// A scenario of the program's own, that is not among the built-in ones.
+    /// Creates an internal scenario that is not listed among the built-in ones.
     pub fn made(name: &str, text: &str) -> Source {
         let (file, text) = (PathBuf::from(format!("{name}.toml")), text.to_owned());
         Source { name: name.to_owned(), file, folder: PathBuf::new(), text }
     }
 }
 
-/// Turns fields into a plan; `None` only after an error.
+/// Resolves validated fields into a model. Returns `None` only after reporting an error.
 fn resolve(
     file: &Fields,
-    column: &Column<'_>,
+    role: &Column<'_>,
     source: &Source,
     overrides: &Overrides<'_>,
     hooks: &Hooks<'_>,
@@ -290,8 +291,8 @@ fn resolve(
     let (mut cluster, wishes) = cluster?;
     workload::daemon_sets(file, &mut cluster, duration, errors);
     network::apply(file, &mut clients, &mut cluster, &mut notes, errors);
-    let scales = autoscaler::kind(file, &wishes, overrides.cluster.is_some());
-    node_pools::resolve(file, scales, &mut cluster, &mut notes, errors);
+    let autoscaler_kind = autoscaler::kind(file, &wishes, overrides.cluster.is_some());
+    node_pools::resolve(file, autoscaler_kind, &mut cluster, &mut notes, errors);
     network::settle(file, overrides.cluster.is_some(), &mut cluster, &mut notes, errors);
     let nodes = observed_nodes::resolve(file, overrides.node_groups(file), &mut cluster, &mut notes, errors);
     prices::of_region(&mut cluster, &mut notes);
@@ -309,23 +310,23 @@ fn resolve(
     }
     jobs::jobs(file, &mut deployments, duration, &mut notes, errors);
     workload::check_lists(file, &deployments, errors);
-    let autoscaler = autoscaler::resolve(file, scales, &cluster, &mut deployments, &mut notes, errors);
-    let second = autoscaler::second(file, scales, &cluster, &mut deployments, &mut notes, errors);
-    let capacity_buffers = capacity_buffers::resolve(file, scales, &deployments, errors);
+    let autoscaler = autoscaler::resolve(file, autoscaler_kind, &cluster, &mut deployments, &mut notes, errors);
+    let second = autoscaler::second(file, autoscaler_kind, &cluster, &mut deployments, &mut notes, errors);
+    let capacity_buffers = capacity_buffers::resolve(file, autoscaler_kind, &deployments, errors);
     objectives::check_workloads(leaves_of(file, "objectives"), &deployments, errors);
     let webhooks = webhooks::resolve(file, &deployments, errors);
-    let stage = steps::Stage {
+    let context = steps::Stage {
         file,
         cluster: &cluster,
         deployments: &deployments,
         workloads: &workloads,
         webhooks: &webhooks,
         clients: &clients,
-        column,
+        column: role,
         duration,
         warm_up,
     };
-    let (steps, every_zone) = steps::resolve(file, &stage, &mut notes, errors);
+    let (steps, every_zone) = steps::resolve(file, &context, &mut notes, errors);
     note_upgrades(&cluster, &steps, &mut notes);
     let pod_trace = pods.and_then(|pods| read_trace(&pods, duration, &mut deployments, &mut notes, errors));
     let title = file.text("title").unwrap_or(&source.name).clone();
@@ -373,7 +374,7 @@ fn resolve(
     Some(model)
 }
 
-/// The parameters of a plan, whose cluster is absent where it is wrong.
+/// Resolves the parameters. `cluster` is `None` if it is invalid.
 fn settings(
     file: &Fields,
     overrides: &Overrides<'_>,
@@ -381,11 +382,11 @@ fn settings(
     errors: &mut Errors,
 ) -> settings::Settings {
     let version = cluster.map(|(cluster, _)| cluster.version);
-    let of_cluster = cluster.map_or(&[][..], |(_, wishes)| &wishes.parameters);
-    settings::resolve(leaves_of(file, "parameters"), &overrides.parameters, (version, of_cluster), errors)
+    let cluster_parameters = cluster.map_or(&[][..], |(_, wishes)| &wishes.parameters);
+    settings::resolve(leaves_of(file, "parameters"), &overrides.parameters, (version, cluster_parameters), errors)
 }
 
-/// Reads the part of a pod trace that is run, and adds the shapes of its pods to the Deployments.
+/// Reads a window of a pod trace, and appends its pod shapes to the Deployments.
 fn read_trace(
     (path, window): &(PathBuf, Window),
     duration: SimDuration,
@@ -404,7 +405,7 @@ fn leaves_of<'f>(file: &'f Fields, table: &str) -> &'f [Leaf] {
     file.leaves(table).map_or(&[][..], Vec::as_slice)
 }
 
-/// How the cluster comes into being, if it does so in the run: nobody uses it before.
+/// Plans the cluster's creation if `created = true`. Such a run has no clients, changes or autoscaler.
 fn creation(
     file: &Fields,
     cluster: &mut Cluster,
@@ -421,7 +422,7 @@ fn creation(
         errors.add(file.line_of(key), key, problem);
     }
     clients.clear();
-    // eksctl needs the public endpoint until it has done.
+    // eksctl needs the public endpoint until the cluster is created.
     cluster.network.access.public |= wishes.ends_private;
     Some(Creation::of(cluster, wishes))
 }
@@ -436,7 +437,7 @@ pub(crate) fn warning_of_support(cluster: &Cluster, parameters: &Parameters) -> 
     text.filter(|_| known).map(warning_of_version)
 }
 
-/// Warns of upgrades beyond the newest version of EKS.
+/// Warns about upgrades beyond the newest EKS version.
 fn note_upgrades(cluster: &Cluster, steps: &[Step], notes: &mut Vec<Note>) {
     let upgrades = steps.iter().filter(|step| step.change == Change::UpgradeControlPlane).count() as u32;
     let (last, newest) = (cluster.version.minor + upgrades, *VERSIONS_OF_EKS.end());
@@ -452,7 +453,7 @@ fn warning_of_version(text: String) -> Note {
     Note { kind: NoteKind::Warning, place: String::new(), field: "version".to_owned(), text }
 }
 
-/// The pod trace and its part that is run: the command line's, else the scenario's.
+/// Returns the pod trace and its window. The command line takes precedence over the scenario.
 fn traced_pods(
     file: &Fields,
     source: &Source,
@@ -460,11 +461,11 @@ fn traced_pods(
     errors: &mut Errors,
 ) -> Option<(PathBuf, Window)> {
     let workload = file.table("workload");
-    let own = || Some(source.folder.join(workload?.text("pods")?));
+    let from_scenario = || Some(source.folder.join(workload?.text("pods")?));
     let duration = |key: &str| workload.and_then(|workload| workload.duration(key)).copied();
     let from = overrides.from.or_else(|| duration("pods_from")).unwrap_or(SimDuration::ZERO);
     let length = overrides.length.or_else(|| duration("pods_for"));
-    let path = overrides.file.map(Path::to_owned).or_else(own);
+    let path = overrides.file.map(Path::to_owned).or_else(from_scenario);
     if path.is_none() && (from > SimDuration::ZERO || length.is_some()) {
         let line = workload
             .map_or(Line::default(), |workload| workload.line_of("pods_from").max(workload.line_of("pods_for")));
@@ -473,7 +474,7 @@ fn traced_pods(
     Some((path?, Window { from, length }))
 }
 
-/// The length of the run and of its warm-up; after an error a length that hides no other error.
+/// Reads the run's duration and warm-up. If the duration is invalid, it returns the maximum, to avoid follow-up errors.
 fn times(file: &Fields, notes: &mut Vec<Note>, errors: &mut Errors) -> (SimDuration, SimDuration) {
     let Some(&duration) = file.duration("duration") else { return (DURATION_MAX, SimDuration::from_nanos(0)) };
     if !(DURATION_MIN..=DURATION_MAX).contains(&duration) {
@@ -493,7 +494,7 @@ fn times(file: &Fields, notes: &mut Vec<Note>, errors: &mut Errors) -> (SimDurat
     (duration, warm_up)
 }
 
-/// The cluster of `--cluster`, or of the file that the scenario names, or of its table.
+/// Reads the cluster from `--cluster`, the eksctl file that the scenario names, or its `[cluster]` table.
 fn cluster(
     file: &Fields,
     source: &Source,
@@ -538,7 +539,7 @@ fn cluster(
     }
 }
 
-/// A note whose place names the file without its folders: a plan is the same on every machine.
+/// Removes the directory from a note's source position, so that a plan is the same on every machine.
 fn by_file_name(note: Note, path: &Path) -> Note {
     let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy();
     let place = match note.place.strip_prefix(&*path.to_string_lossy()) {

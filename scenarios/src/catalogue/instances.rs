@@ -190,9 +190,9 @@ mod tests {
             ("r5.4xlarge", 124.353, 124.364),
             ("r5.16xlarge", 498.372, 498.372),
         ];
-        for (name, least, most) in measured {
+        for (name, lowest, highest) in measured {
             let seen = instance_type(name).expect("in the table").memory_seen_mib() as f64 / 1024.0;
-            assert!((least - 0.06..=most + 0.06).contains(&seen), "{name}: {seen}");
+            assert!((lowest - 0.06..=highest + 0.06).contains(&seen), "{name}: {seen}");
         }
     }
 

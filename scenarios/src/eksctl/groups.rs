@@ -192,7 +192,7 @@ pub(super) fn check_name(name: &str, line: usize, path: &str, findings: &mut Fin
 
 /// Returns the minimum, desired and maximum size, with eksctl's defaults.
 fn sizes(group: &Group<'_>, findings: &mut Findings<'_>) -> (u32, u32, u32) {
-    let mut given = |field: &str| {
+    let mut configured = |field: &str| {
         let entry = group.get(field)?;
         let size = entry.node.integer()?;
         if !(0..=NODES_MAX).contains(&size) {
@@ -202,7 +202,7 @@ fn sizes(group: &Group<'_>, findings: &mut Findings<'_>) -> (u32, u32, u32) {
         }
         Some((size as u32, entry.line))
     };
-    let (min, desired, max) = (given("minSize"), given("desiredCapacity"), given("maxSize"));
+    let (min, desired, max) = (configured("minSize"), configured("desiredCapacity"), configured("maxSize"));
     let line = group.node.line;
     let min_size = min.or(desired).map_or(NODES_DEFAULT, |(size, _)| size);
     let desired_size = desired.map_or(min_size, |(size, _)| size);

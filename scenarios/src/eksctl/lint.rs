@@ -44,8 +44,8 @@ fn position(root: &Node, problem: &Problem) -> Option<(usize, String)> {
     };
     let groups = list(root);
     let group = groups.get(index)?;
-    let given = fields.iter().find_map(|field| group.get(field));
-    let (line, field) = given.map_or((group.node.line, fields[0]), |entry| (entry.line, entry.key.as_str()));
+    let configured = fields.iter().find_map(|field| group.get(field));
+    let (line, field) = configured.map_or((group.node.line, fields[0]), |entry| (entry.line, entry.key.as_str()));
     Some((line, group.path(field)))
 }
 

@@ -228,10 +228,10 @@ fn given_zones(entry: &Entry, region: &Region, on_outpost: bool, findings: &mut 
     if on_outpost {
         findings.error(entry.line, field, "cannot be set on an Outpost, which determines the zone");
     }
-    let given = entry.node.items().count();
+    let count = entry.node.items().count();
     let zones = listed_zones(&entry.node, field, region, false, findings);
-    if given < ZONES_MIN {
-        let problem = format!("expected at least {ZONES_MIN} zones (the EKS minimum), found {given}");
+    if count < ZONES_MIN {
+        let problem = format!("expected at least {ZONES_MIN} zones (the EKS minimum), found {count}");
         findings.error(entry.line, field, problem);
     } else if zones.len() == 1 {
         findings.warning(
@@ -316,13 +316,13 @@ fn subnet_drafts(root: &Node, region: &Region, findings: &mut Findings<'_>) -> V
 
 fn subnet_draft(entry: &Entry, path: &str, public: bool, region: &Region, findings: &mut Findings<'_>) -> Draft {
     let path = joined(path, &entry.key);
-    let given = entry.node.get("az");
+    let az_entry = entry.node.get("az");
     let id = entry.node.get("id").and_then(|id| id.node.text()).map(str::to_owned);
     let like_zone = catalogue::region_names().any(|name| {
         let rest = entry.key.strip_prefix(name);
         rest.is_some_and(|rest| rest.len() == 1 && rest.as_bytes()[0].is_ascii_lowercase())
     });
-    let (name, line, field) = match given {
+    let (name, line, field) = match az_entry {
         Some(az) => (az.node.text().map(str::to_owned), az.line, joined(&path, "az")),
         None if like_zone || region.has_local_zone_form(&entry.key) => {
             (Some(entry.key.clone()), entry.line, path.clone())

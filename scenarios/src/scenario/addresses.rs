@@ -1,14 +1,14 @@
-//! Resource addresses in place of line numbers. A plan is a single line, so each resource gets a line number of its own, which
-//! messages show as its address.
+//! Terraform resource addresses as source positions. A plan is a single line of JSON, so each resource gets a
+//! pseudo-line, which messages show as its address.
 
 use crate::scenario::tree::Line;
 use std::collections::BTreeMap;
 
-/// The address behind each line that stands for a Terraform resource.
+/// Maps each pseudo-line to its Terraform resource address.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Addresses {
     by_line: BTreeMap<Line, String>,
-    /// What follows `#` in an argument of `-f`, by the number of the file.
+    /// The selector after `#` in each `-f` argument, by file index.
     pub selectors: BTreeMap<u32, String>,
 }
 
@@ -21,7 +21,7 @@ impl Addresses {
         self.by_line.get(&line).map(String::as_str)
     }
 
-    /// Adds those of another import, whose files follow `offset` others.
+    /// Adds the addresses of another import, whose file indices start at `offset`.
     pub fn append(&mut self, other: &Addresses, offset: u32) {
         let lines =
             other.by_line.iter().map(|(line, address)| (Line { file: line.file + offset, ..*line }, address.clone()));
@@ -29,7 +29,7 @@ impl Addresses {
         self.selectors.extend(other.selectors.iter().map(|(file, selector)| (file + offset, selector.clone())));
     }
 
-    /// `web.yaml:12`, `plan.json: module.eks.aws_eks_cluster.this[0]`, or the file alone.
+    /// Formats a position: `web.yaml:12`, `plan.json: module.eks.aws_eks_cluster.this[0]`, or only the file.
     pub fn place(&self, file: &str, line: Line) -> String {
         match self.get(line) {
             Some(address) => format!("{file}: {address}"),

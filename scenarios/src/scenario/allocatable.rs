@@ -1,4 +1,4 @@
-//! What the nodes of a group give to pods, where that is known better than from their instance type.
+//! Overrides of a node group's allocatable resources, for when the real values are known.
 
 use super::fields::{Errors, Fields, Leaf};
 use crate::catalogue;
@@ -6,65 +6,65 @@ use crate::problem::{did_you_mean, quoted};
 use crate::quantity::{parse_cpu, parse_memory};
 use sim_eks::plan::Offering;
 
-/// What is known, by instance type.
+/// The overrides, by instance type.
 #[derive(Debug, Default)]
-pub(super) struct Allocatable(Vec<(String, Room)>);
+pub(super) struct Allocatable(Vec<(String, Override)>);
 
-/// What a node gives to pods; `None` is what its instance type says.
+/// A node's allocatable resources. `None` keeps the instance type's default.
 #[derive(Clone, Copy, Debug, Default)]
-struct Room {
+struct Override {
     milli_cpu: Option<u64>,
     memory_mib: Option<u64>,
     pods: Option<u32>,
 }
 
-/// Reads the key of a node group; what is wrong is noted.
+/// Reads a node group's `allocatable` key.
 pub(super) fn read(fields: &Fields, errors: &mut Errors) -> Allocatable {
     let mut known = Allocatable::default();
     for leaf in fields.leaves("allocatable").into_iter().flatten() {
-        match room(leaf) {
-            Ok(room) => known.0.push((leaf.path.clone(), room)),
+        match parse_override(leaf) {
+            Ok(values) => known.0.push((leaf.path.clone(), values)),
             Err(problem) => errors.add(leaf.line, format!("{}.{}", fields.field("allocatable"), leaf.path), problem),
         }
     }
     known
 }
 
-fn room(leaf: &Leaf) -> Result<Room, String> {
+fn parse_override(leaf: &Leaf) -> Result<Override, String> {
     if catalogue::instance_type(&leaf.path).is_none() {
         let hint = did_you_mean(&leaf.path, catalogue::instance_type_names());
         return Err(format!("unknown EC2 instance type {}{hint}", quoted(&leaf.path)));
     }
-    let mut room = Room::default();
+    let mut values = Override::default();
     for part in leaf.text.split(',') {
         let (key, value) = part.split_once('=').unwrap_or((part, ""));
         let (key, value) = (key.trim(), value.trim());
-        let found = |wanted: String| format!("expected {wanted}, found {}", quoted(part));
+        let found = |expected: String| format!("expected {expected}, found {}", quoted(part));
         match key {
-            "cpu" => room.milli_cpu = Some(parse_cpu(value).map_err(found)?),
-            "memory" => room.memory_mib = Some(parse_memory(value).map_err(found)?),
-            "pods" => room.pods = Some(value.parse().map_err(|_| found("an integer number of pods".to_owned()))?),
+            "cpu" => values.milli_cpu = Some(parse_cpu(value).map_err(found)?),
+            "memory" => values.memory_mib = Some(parse_memory(value).map_err(found)?),
+            "pods" => values.pods = Some(value.parse().map_err(|_| found("an integer number of pods".to_owned()))?),
             _ => {
                 return Err(found("a comma-separated list of cpu=QUANTITY, memory=QUANTITY or pods=NUMBER".to_owned()));
             }
         }
     }
-    Ok(room)
+    Ok(values)
 }
 
 impl Allocatable {
-    /// Whether it says how many pods a node holds, so that neither EKS nor the VPC CNI has a say.
+    /// Whether it sets `maxPods`, which then overrides EKS and the VPC CNI.
     pub fn has_pods(&self) -> bool {
-        self.0.iter().any(|(_, room)| room.pods.is_some())
+        self.0.iter().any(|(_, values)| values.pods.is_some())
     }
 
-    /// The offering with what is known of its type.
+    /// Applies the overrides for the offering's instance type.
     pub fn applied_to(&self, mut offering: Offering) -> Offering {
-        if let Some((_, room)) = self.0.iter().find(|(name, _)| *name == offering.instance_type) {
-            let own = offering.allocatable;
-            offering.allocatable.milli_cpu = room.milli_cpu.unwrap_or(own.milli_cpu);
-            offering.allocatable.memory_mib = room.memory_mib.unwrap_or(own.memory_mib);
-            offering.max_pods = room.pods.unwrap_or(offering.max_pods);
+        if let Some((_, values)) = self.0.iter().find(|(name, _)| *name == offering.instance_type) {
+            let default = offering.allocatable;
+            offering.allocatable.milli_cpu = values.milli_cpu.unwrap_or(default.milli_cpu);
+            offering.allocatable.memory_mib = values.memory_mib.unwrap_or(default.memory_mib);
+            offering.max_pods = values.pods.unwrap_or(offering.max_pods);
         }
         offering
     }

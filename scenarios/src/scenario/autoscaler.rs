@@ -1,4 +1,4 @@
-//! The autoscaler of the nodes, and the Deployment that it runs in.
+//! Reads the node autoscalers and adds their Deployments.
 
 use super::cluster::text_map;
 use super::fields::{Errors, Fields, not_one_of};
@@ -28,17 +28,17 @@ const OF_CLUSTER_AUTOSCALER: &[&str] = &[
 const OF_KARPENTER: &[&str] = &["interruption_queue", "cluster_endpoint"];
 const CLUSTER_AUTOSCALER_REQUESTS: Resources = Resources { milli_cpu: 100, memory_mib: 600 };
 
-/// Which autoscaler looks after the nodes. That of a cluster that is given in place of the scenario's own (`is_given`) acts
-/// there too, whatever the scenario has for its own cluster. Its NodePools are not in its file, so Karpenter acts only where a
-/// scenario asks about scaling.
-pub(super) fn kind<'f>(file: &'f Fields, wishes: &Wishes, is_given: bool) -> Option<&'f str> {
+/// Returns the kind of the node autoscaler. If the user's cluster replaces the scenario's (`is_user_cluster`), its
+/// autoscaler takes precedence. An eksctl file has no NodePools, so its Karpenter is used only if the scenario has an
+/// autoscaler.
+pub(super) fn kind<'f>(file: &'f Fields, wishes: &Wishes, is_user_cluster: bool) -> Option<&'f str> {
     let auto_mode = wishes.auto_mode.then_some("auto-mode");
     let Some(fields) = file.table("autoscaler") else { return auto_mode };
-    let own = auto_mode.or(wishes.karpenter.then_some("karpenter")).filter(|_| is_given);
-    own.or_else(|| fields.text("kind").map(String::as_str))
+    let from_cluster = auto_mode.or(wishes.karpenter.then_some("karpenter")).filter(|_| is_user_cluster);
+    from_cluster.or_else(|| fields.text("kind").map(String::as_str))
 }
 
-/// Reads the autoscaler of this kind and adds its Deployment; what is wrong is noted.
+/// Reads the autoscaler of this kind and adds its Deployment.
 pub(crate) fn resolve(
     file: &Fields,
     kind: Option<&str>,
@@ -48,9 +48,9 @@ pub(crate) fn resolve(
     errors: &mut Errors,
 ) -> Option<NodeAutoscaler> {
     let kind = kind?;
-    let written = file.table("autoscaler");
-    let fields = written.filter(|fields| fields.text("kind").is_some_and(|written| written == kind));
-    let replaced = written.filter(|written| fields.is_none() && !is_users_cluster_autoscaler(written));
+    let configured = file.table("autoscaler");
+    let fields = configured.filter(|fields| fields.text("kind").is_some_and(|configured| configured == kind));
+    let replaced = configured.filter(|configured| fields.is_none() && !is_users_cluster_autoscaler(configured));
     if let Some(scenarios) = replaced.and_then(|fields| fields.text("kind")) {
         let text = format!(
             "your cluster's nodes are scaled by {}, so the scenario's {} is ignored",
@@ -103,7 +103,7 @@ fn add_deployment(
 }
 
 fn is_of_kind(fields: &Fields, kind: &str) -> bool {
-    fields.text("kind").is_some_and(|written| written == kind)
+    fields.text("kind").is_some_and(|configured| configured == kind)
 }
 
 /// Whether a table is a Cluster Autoscaler from the user's files. It keeps running if their eksctl file adds Karpenter.
@@ -149,7 +149,7 @@ pub(super) fn settings(file: &Fields, model: &mut Model, errors: &mut Errors) {
         ] {
             *flag = fields.flag(key).copied().unwrap_or(*flag);
         }
-        flags.max_nodes_total = fields.count("max_nodes_total").filter(|most| **most > 0).map(|most| *most as u32);
+        flags.max_nodes_total = fields.count("max_nodes_total").filter(|max| **max > 0).map(|max| *max as u32);
         let key = "expendable_pods_priority_cutoff";
         match fields.text(key).map(|text| text.parse().map_err(|_| text)) {
             Some(Ok(cutoff)) => flags.expendable_priority_cutoff = cutoff,
@@ -163,10 +163,14 @@ pub(super) fn settings(file: &Fields, model: &mut Model, errors: &mut Errors) {
             None => {}
         }
     }
-    if model.autoscaler.as_ref().is_some_and(|own| own.kind == AutoscalerKind::Karpenter && own.deployment.is_some()) {
+    if model
+        .autoscaler
+        .as_ref()
+        .is_some_and(|autoscaler| autoscaler.kind == AutoscalerKind::Karpenter && autoscaler.deployment.is_some())
+    {
         let flag = |key: &str| table("karpenter").and_then(|fields| fields.flag(key)).copied();
         let endpoints = file.table("network").and_then(|network| network.texts("vpc_endpoints"));
-        let has_endpoint = |name: &str| endpoints.into_iter().flatten().any(|placed| placed.text == name);
+        let has_endpoint = |name: &str| endpoints.into_iter().flatten().any(|item| item.text == name);
         let settings = &mut model.objects.node_autoscaling.karpenter;
         settings.lacks_interruption_queue = flag("interruption_queue") == Some(false);
         settings.knows_cluster_endpoint = flag("cluster_endpoint") == Some(true);
@@ -176,7 +180,11 @@ pub(super) fn settings(file: &Fields, model: &mut Model, errors: &mut Errors) {
 
 /// Warns if Karpenter runs in a VPC without internet access that lacks an endpoint that it needs.
 pub(super) fn warn_of_endpoints(model: &mut Model) {
-    if !model.autoscaler.as_ref().is_some_and(|own| own.kind == AutoscalerKind::Karpenter && own.deployment.is_some()) {
+    if !model
+        .autoscaler
+        .as_ref()
+        .is_some_and(|autoscaler| autoscaler.kind == AutoscalerKind::Karpenter && autoscaler.deployment.is_some())
+    {
         return;
     }
     let subnets = || model.cluster.node_groups.iter().flat_map(|group| group.subnets.iter().copied());
@@ -203,7 +211,7 @@ pub(super) fn warn_of_endpoints(model: &mut Model) {
     }
 }
 
-/// What people call an autoscaler.
+/// Returns an autoscaler's display name.
 fn words(kind: &str) -> &'static str {
     match kind {
         "auto-mode" => "EKS Auto Mode",
@@ -212,7 +220,7 @@ fn words(kind: &str) -> &'static str {
     }
 }
 
-/// Those of some keys that are written.
+/// Returns those of `keys` that are set.
 fn those_of<'f>(
     fields: Option<&'f Fields>,
     keys: &'static [&'static str],
@@ -243,7 +251,7 @@ fn cluster_autoscaler(
     AutoscalerKind::ClusterAutoscaler { expander, priorities: priorities(fields, cluster, errors) }
 }
 
-/// The Deployment of an autoscaler, with what the file says of it and else these requests.
+/// Builds an autoscaler's Deployment. `replicas` and `requests` are the defaults.
 fn pods(fields: Option<&Fields>, name: &str, replicas: u64, requests: Resources, errors: &mut Errors) -> Deployment {
     let count = |key: &str, default: u64| fields.and_then(|fields| fields.count(key)).copied().unwrap_or(default);
     Deployment {
@@ -274,26 +282,26 @@ fn control(fields: &Fields, errors: &mut Errors) -> Control {
     }
 }
 
-/// Its chart keeps Karpenter's pods apart from each other and off the nodes that it launches itself, and lets them run on
-/// nodes that are for critical add-ons only. Source: aws/karpenter-provider-aws charts/karpenter/values.yaml.
+/// Builds Karpenter's Deployment with the defaults of its Helm chart: one pod per node, not on nodes that Karpenter
+/// launched, and tolerating `CriticalAddonsOnly`. Source: aws/karpenter-provider-aws charts/karpenter/values.yaml.
 fn karpenter(fields: Option<&Fields>, errors: &mut Errors) -> Deployment {
     let mut planned = pods(fields, "karpenter", 2, Resources { milli_cpu: 1000, memory_mib: 1024 }, errors);
-    let says = |keys| those_of(fields, keys).next().is_some();
-    if !says(&["tolerations"]) {
+    let sets_any = |keys| those_of(fields, keys).next().is_some();
+    if !sets_any(&["tolerations"]) {
         planned.tolerations.push(Toleration { key: Some("CriticalAddonsOnly".to_owned()), value: None, effect: None });
     }
-    if !says(&["node_affinity", "node_affinity_terms"]) {
+    if !sets_any(&["node_affinity", "node_affinity_terms"]) {
         let key = "karpenter.sh/nodepool".to_owned();
         let elsewhere = NodeRequirement { key, operator: Operator::DoesNotExist, values: Vec::new() };
         planned.control.placing.node_affinity.push(elsewhere);
     }
-    if !says(&["pod_affinity_terms", "topology_spread"]) {
+    if !sets_any(&["pod_affinity_terms", "topology_spread"]) {
         planned.control.placing.host_skew = Some(1);
     }
     planned
 }
 
-/// The ranks of the node groups, in the order of the cluster.
+/// Returns each node group's priority for the priority expander, in cluster order.
 fn priorities(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Vec<i32> {
     let mut ranks = vec![0; cluster.node_groups.len()];
     for leaf in fields.leaves("priorities").into_iter().flatten() {

@@ -1,4 +1,4 @@
-//! CapacityBuffers: room that Karpenter keeps ready for pods that are not there yet.
+//! Reads CapacityBuffers: spare capacity that Karpenter keeps ready for future pods.
 
 use super::fields::{Errors, Fields};
 use super::steps;
@@ -6,7 +6,7 @@ use crate::problem::quoted;
 use crate::quantity::{show_cpu, show_memory};
 use sim_eks::plan::{CapacityBuffer, Deployment};
 
-/// Reads the CapacityBuffers; what is wrong is noted.
+/// Reads the CapacityBuffers.
 pub(super) fn resolve(
     file: &Fields,
     autoscaler: Option<&str>,
@@ -51,8 +51,8 @@ fn buffer(fields: &Fields, deployments: &[Deployment], errors: &mut Errors) -> O
         errors.add(fields.line, fields.field("replicas"), problem);
     }
     let planned = &deployments[deployment];
-    let boundless = CapacityBuffer { replicas: Some(u32::MAX), ..buffer.clone() };
-    if fields.has("limits") && boundless.pods(0, planned.requests) == 0 {
+    let unbounded = CapacityBuffer { replicas: Some(u32::MAX), ..buffer.clone() };
+    if fields.has("limits") && unbounded.pods(0, planned.requests) == 0 {
         let (cpu, memory) = (show_cpu(planned.requests.milli_cpu), show_memory(planned.requests.memory_mib));
         let problem =
             format!("the limits are too small for one {} pod, which requests {cpu} CPU and {memory}", planned.name);

@@ -1,4 +1,4 @@
-//! The cluster of a scenario: the user's file, or a table in the scenario itself.
+//! Reads a scenario's inline `[cluster]` table.
 
 use super::allocatable;
 use super::fargate;
@@ -15,18 +15,18 @@ use sim_eks::plan::{
 };
 use std::collections::BTreeMap;
 
-/// Reads a cluster table; what is wrong is noted. `None` if nothing else can be checked against it.
+/// Reads a cluster table. Returns `None` if it is too broken to validate the rest of the scenario against.
 pub(crate) fn inline(
     fields: &Fields,
     network: Option<&Fields>,
     notes: &mut Vec<Note>,
     errors: &mut Errors,
 ) -> Option<Cluster> {
-    let mut filled = Filled { notes, place: errors.place(fields.line) };
-    let region = region(fields, &mut filled, errors)?;
-    let version = version(fields, &mut filled, errors);
-    let own = zones(fields, region, &mut filled, errors)?;
-    let zones = with_control_plane(own, region);
+    let mut defaults = Filled { notes, place: errors.place(fields.line) };
+    let region = region(fields, &mut defaults, errors)?;
+    let version = version(fields, &mut defaults, errors);
+    let cluster_zones = zones(fields, region, &mut defaults, errors)?;
+    let zones = with_control_plane(cluster_zones, region);
     let layout = network::layout(network, errors);
     let mut vpc = Network::new(&zones, &layout);
     network::declare_groups(network, &mut vpc, errors);
@@ -58,12 +58,12 @@ pub(crate) fn inline(
 
 struct Filled<'a> {
     notes: &'a mut Vec<Note>,
-    /// Where the cluster is written.
+    /// The source position of the cluster table.
     place: String,
 }
 
 impl Filled<'_> {
-    /// Notes a key that has its default.
+    /// Notes that a key uses its default, unless it is set.
     fn default(&mut self, fields: &Fields, key: &str, value: &str) {
         if !fields.has(key) {
             self.note(fields, key, format!("{value} (default)"));
@@ -75,9 +75,9 @@ impl Filled<'_> {
     }
 }
 
-fn region(fields: &Fields, filled: &mut Filled<'_>, errors: &mut Errors) -> Option<&'static Region> {
+fn region(fields: &Fields, defaults: &mut Filled<'_>, errors: &mut Errors) -> Option<&'static Region> {
     let name = fields.text("region")?;
-    filled.default(fields, "region", name);
+    defaults.default(fields, "region", name);
     let found = catalogue::region(name);
     if found.is_none() {
         let hint = did_you_mean(name, catalogue::region_names());
@@ -91,9 +91,9 @@ fn region(fields: &Fields, filled: &mut Filled<'_>, errors: &mut Errors) -> Opti
     found
 }
 
-fn version(fields: &Fields, filled: &mut Filled<'_>, errors: &mut Errors) -> Option<KubernetesVersion> {
+fn version(fields: &Fields, defaults: &mut Filled<'_>, errors: &mut Errors) -> Option<KubernetesVersion> {
     let text = fields.text("version")?;
-    filled.default(fields, "version", text);
+    defaults.default(fields, "version", text);
     let minor = text.strip_prefix("1.").and_then(|minor| minor.parse().ok()).filter(|minor| VERSIONS.contains(minor));
     if minor.is_none() {
         let problem =
@@ -102,12 +102,12 @@ fn version(fields: &Fields, filled: &mut Filled<'_>, errors: &mut Errors) -> Opt
     }
     if let Some(text) = minor.and_then(beyond_eks) {
         let place = errors.place(fields.line_of("version"));
-        filled.notes.push(Note { kind: NoteKind::Warning, place, field: fields.field("version"), text });
+        defaults.notes.push(Note { kind: NoteKind::Warning, place, field: fields.field("version"), text });
     }
     minor.map(|minor| KubernetesVersion { major: 1, minor })
 }
 
-/// What a user should know of a version that EKS does not run.
+/// Returns a warning if EKS does not support this minor version.
 fn beyond_eks(minor: u32) -> Option<String> {
     let (oldest, newest) = (*VERSIONS_OF_EKS.start(), *VERSIONS_OF_EKS.end());
     if minor > newest {
@@ -115,39 +115,39 @@ fn beyond_eks(minor: u32) -> Option<String> {
             "Kubernetes 1.{minor} is newer than any EKS version known to this release, so it is simulated as 1.{newest}"
         ));
     }
-    let own = VersionRule::missing_in(minor).filter(|rule| rule.since <= oldest).map(|rule| rule.before);
-    let own = own.collect::<Vec<_>>().join("; ");
-    let but = if own.is_empty() { own } else { format!(", except that {own}") };
+    let differences = VersionRule::missing_in(minor).filter(|rule| rule.since <= oldest).map(|rule| rule.before);
+    let differences = differences.collect::<Vec<_>>().join("; ");
+    let exceptions = if differences.is_empty() { differences } else { format!(", except that {differences}") };
     (minor < oldest)
-        .then(|| format!("EKS no longer supports Kubernetes 1.{minor}, so it is simulated as 1.{oldest}{but}"))
+        .then(|| format!("EKS no longer supports Kubernetes 1.{minor}, so it is simulated as 1.{oldest}{exceptions}"))
 }
 
-/// The names of the cluster's own zones.
-fn zones(fields: &Fields, region: &Region, filled: &mut Filled<'_>, errors: &mut Errors) -> Option<Vec<String>> {
+/// Returns the names of the zones in which the cluster has subnets.
+fn zones(fields: &Fields, region: &Region, defaults: &mut Filled<'_>, errors: &mut Errors) -> Option<Vec<String>> {
     let Some(texts) = fields.texts("zones") else {
         if fields.is_spoilt("zones") {
             return None;
         }
         let names: Vec<String> = region.eligible_zones().into_iter().take(CONTROL_PLANE_ZONES).collect();
-        filled.note(fields, "zones", format!("{} (the first zones of the Region)", names.join(", ")));
+        defaults.note(fields, "zones", format!("{} (the first zones of the Region)", names.join(", ")));
         return Some(names);
     };
     let mut names: Vec<String> = Vec::new();
-    for (index, placed) in texts.iter().enumerate() {
+    for (index, item) in texts.iter().enumerate() {
         let field = format!("{}[{index}]", fields.field("zones"));
-        let lower = placed.text.to_ascii_lowercase();
+        let lower = item.text.to_ascii_lowercase();
         let name =
             region.zones().into_iter().find(|zone| *zone == lower || zone.strip_prefix(region.name) == Some(&lower));
         match name {
             None => {
                 let allowed = region.zones().join(", ");
                 errors.add(
-                    placed.line,
+                    item.line,
                     field,
-                    format!("unknown zone {}; the zones of {} are {allowed}", quoted(&placed.text), region.name),
+                    format!("unknown zone {}; the zones of {} are {allowed}", quoted(&item.text), region.name),
                 );
             }
-            Some(name) if names.contains(&name) => errors.add(placed.line, field, format!("duplicate zone {name}")),
+            Some(name) if names.contains(&name) => errors.add(item.line, field, format!("duplicate zone {name}")),
             Some(name) => names.push(name),
         }
     }
@@ -162,9 +162,9 @@ fn zones(fields: &Fields, region: &Region, filled: &mut Filled<'_>, errors: &mut
     (names.len() == texts.len()).then_some(names)
 }
 
-/// The cluster's own zones, and others of the region until the control plane has its three.
-fn with_control_plane(own: Vec<String>, region: &Region) -> Vec<Zone> {
-    let mut zones: Vec<Zone> = own.into_iter().map(|name| Zone { name, in_cluster: true }).collect();
+/// Adds other zones of the Region until the control plane has three.
+fn with_control_plane(cluster_zones: Vec<String>, region: &Region) -> Vec<Zone> {
+    let mut zones: Vec<Zone> = cluster_zones.into_iter().map(|name| Zone { name, in_cluster: true }).collect();
     for name in region.eligible_zones().into_iter().chain(region.zones()) {
         if zones.len() < CONTROL_PLANE_ZONES && zones.iter().all(|zone| zone.name != name) {
             zones.push(Zone { name, in_cluster: false });
@@ -189,7 +189,7 @@ fn node_group(fields: &Fields, cluster: &mut Cluster, errors: &mut Errors) -> Op
     let public = !fields.flag("private").copied()?;
     let spot = fields.flag("spot").copied()?;
     let gpus = fields.count("gpus").map(|gpus| *gpus as u32);
-    let known = allocatable::read(fields, errors);
+    let overrides = allocatable::read(fields, errors);
     let (auto_repair, rebalance) = (fields.flag("auto_repair").copied()?, fields.flag("rebalance").copied()?);
     if auto_repair && managed == Some(false) {
         let problem = "node auto repair requires a managed node group, but this group is self-managed";
@@ -199,14 +199,14 @@ fn node_group(fields: &Fields, cluster: &mut Cluster, errors: &mut Errors) -> Op
     let (base, percent) = (*fields.count("on_demand_base")? as u32, *fields.count("on_demand_percent")? as u32);
     let mix = (percent < 100 && !spot).then_some(Mix { base, percent });
     let offering = |each: &InstanceType, spot: bool| {
-        let own = each.offering(each.max_pods, spot);
-        known.applied_to(Offering { gpus: gpus.unwrap_or(own.gpus), ..own })
+        let default = each.offering(each.max_pods, spot);
+        overrides.applied_to(Offering { gpus: gpus.unwrap_or(default.gpus), ..default })
     };
-    let of_mix = types.iter().filter(|_| mix.is_some()).map(|each| offering(each, true));
+    let spot_offerings = types.iter().filter(|_| mix.is_some()).map(|each| offering(each, true));
     Some(NodeGroup {
         name: name?,
         managed: managed?,
-        offerings: types.iter().map(|each| offering(each, spot)).chain(of_mix).collect(),
+        offerings: types.iter().map(|each| offering(each, spot)).chain(spot_offerings).collect(),
         min,
         desired,
         max,
@@ -219,14 +219,15 @@ fn node_group(fields: &Fields, cluster: &mut Cluster, errors: &mut Errors) -> Op
         stays_uneven: !rebalance,
         ami: fields.text("ami_family").map_or_else(AmiFamily::default, |name| AmiFamily::named(name)),
         volume_gib: fields.count("volume_gib").copied(),
-        max_pods_given: known.has_pods(),
+        max_pods_given: overrides.has_pods(),
         mix,
         max_unavailable: *fields.count("max_unavailable")? as u32,
         pool: None,
     })
 }
 
-/// The minor versions of the node groups that are older than the control plane, by name. No kubelet may be newer.
+/// Returns the minor version of each node group that is older than the control plane. Newer versions are ignored,
+/// because a kubelet must not be newer.
 pub(super) fn kubelet_versions(file: &Fields, cluster: &Cluster, errors: &mut Errors) -> BTreeMap<String, u32> {
     let mut versions = BTreeMap::new();
     for fields in file.table("cluster").and_then(|table| table.tables("node_groups")).into_iter().flatten() {
@@ -243,9 +244,9 @@ pub(super) fn kubelet_versions(file: &Fields, cluster: &Cluster, errors: &mut Er
     versions
 }
 
-/// The instance types of a group: its one, or several, of which the first is the preferred one.
+/// Reads a group's instance types, the preferred one first.
 fn instance_types(fields: &Fields, errors: &mut Errors) -> Option<Vec<&'static InstanceType>> {
-    // `--set` has no line number. Either key that it sets replaces the other one of a file.
+    // Values from `--set` have no line number. Either key from `--set` replaces the other one from a file.
     let is_set = |key: &str| fields.has(key) && fields.line_of(key).number == 0;
     if !fields.has("instance_types") || is_set("instance_type") && !is_set("instance_types") {
         let (line, field) = (fields.line_of("instance_type"), fields.field("instance_type"));
@@ -261,8 +262,8 @@ fn instance_types(fields: &Fields, errors: &mut Errors) -> Option<Vec<&'static I
         errors.add(line, field, "the list is empty; add an instance type or remove the key");
         return None;
     }
-    let places = texts.iter().enumerate();
-    let found = places.map(|(at, placed)| instance_type(&placed.text, placed.line, format!("{field}[{at}]"), errors));
+    let indexed = texts.iter().enumerate();
+    let found = indexed.map(|(at, item)| instance_type(&item.text, item.line, format!("{field}[{at}]"), errors));
     found.collect::<Vec<_>>().into_iter().collect()
 }
 
@@ -275,7 +276,7 @@ fn instance_type(name: &str, line: Line, field: String, errors: &mut Errors) -> 
     found
 }
 
-/// The security groups of a group's nodes: those that the scenario names, or as eksctl makes them.
+/// Returns the security groups of a group's nodes: those listed, or else eksctl's defaults.
 fn security_groups(
     fields: &Fields,
     name: Option<&String>,
@@ -290,7 +291,7 @@ fn security_groups(
     }
 }
 
-/// The smallest, first and largest number of nodes, in order.
+/// Reads the minimum, desired and maximum size.
 fn sizes(fields: &Fields, errors: &mut Errors) -> Option<[u32; 3]> {
     let count = |key: &str| fields.count(key).map(|count| *count as u32);
     let desired = count("desired")?;
@@ -299,51 +300,51 @@ fn sizes(fields: &Fields, errors: &mut Errors) -> Option<[u32; 3]> {
     if ["min", "max"].iter().any(|key| fields.is_spoilt(key)) {
         return None;
     }
-    let mut refuse = |key: &str, problem: String| errors.add(fields.line_of(key), fields.field(key), problem);
+    let mut reject = |key: &str, problem: String| errors.add(fields.line_of(key), fields.field(key), problem);
     if max < min {
-        refuse("max", format!("{max} is less than min ({min})"));
+        reject("max", format!("{max} is less than min ({min})"));
     } else if desired < min {
-        refuse("desired", format!("{desired} is less than min ({min})"));
+        reject("desired", format!("{desired} is less than min ({min})"));
     } else if desired > max {
-        refuse("desired", format!("{desired} is greater than max ({max})"));
+        reject("desired", format!("{desired} is greater than max ({max})"));
     } else {
         return Some([min, desired, max]);
     }
     None
 }
 
-/// The zones in which the cluster has subnets. Local zones stand behind those that only the control plane uses.
+/// Returns the zones in which the cluster has subnets. Local Zones come after the control-plane-only zones.
 fn own_zones(cluster: &Cluster) -> Vec<ZoneId> {
     let zones = (0..).map(ZoneId).zip(&cluster.zones);
     zones.filter(|(_, zone)| zone.in_cluster).map(|(id, _)| id).collect()
 }
 
-/// Their names, for messages.
+/// Lists the cluster's zones, for messages.
 pub(crate) fn own_zone_names(cluster: &Cluster) -> String {
-    let own = cluster.zones.iter().filter(|zone| zone.in_cluster);
-    own.map(|zone| zone.name.as_str()).collect::<Vec<_>>().join(", ")
+    let cluster_zones = cluster.zones.iter().filter(|zone| zone.in_cluster);
+    cluster_zones.map(|zone| zone.name.as_str()).collect::<Vec<_>>().join(", ")
 }
 
 /// The zones of a node group or a Fargate profile.
 pub(crate) fn group_zones(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Vec<ZoneId>> {
-    let own = own_zones(cluster);
-    let Some(texts) = fields.texts("zones") else { return (!fields.is_spoilt("zones")).then_some(own) };
+    let cluster_zones = own_zones(cluster);
+    let Some(texts) = fields.texts("zones") else { return (!fields.is_spoilt("zones")).then_some(cluster_zones) };
     let mut zones = Vec::new();
-    let mut right = true;
-    for (index, placed) in texts.iter().enumerate() {
-        let found = cluster.zone(&placed.text).filter(|zone| own.contains(zone));
+    let mut is_valid = true;
+    for (index, item) in texts.iter().enumerate() {
+        let found = cluster.zone(&item.text).filter(|zone| cluster_zones.contains(zone));
         let problem = match found {
             None => {
-                format!("unknown zone {}; the cluster's zones are {}", quoted(&placed.text), own_zone_names(cluster))
+                format!("unknown zone {}; the cluster's zones are {}", quoted(&item.text), own_zone_names(cluster))
             }
-            Some(zone) if zones.contains(&zone) => format!("duplicate zone {}", quoted(&placed.text)),
+            Some(zone) if zones.contains(&zone) => format!("duplicate zone {}", quoted(&item.text)),
             Some(zone) => {
                 zones.push(zone);
                 continue;
             }
         };
-        errors.add(placed.line, format!("{}[{index}]", fields.field("zones")), problem);
-        right = false;
+        errors.add(item.line, format!("{}[{index}]", fields.field("zones")), problem);
+        is_valid = false;
     }
     if texts.is_empty() {
         errors.add(
@@ -352,21 +353,21 @@ pub(crate) fn group_zones(fields: &Fields, cluster: &Cluster, errors: &mut Error
             "the list is empty; remove the key to use all zones of the cluster",
         );
     }
-    (right && !zones.is_empty()).then_some(zones)
+    (is_valid && !zones.is_empty()).then_some(zones)
 }
 
 pub(crate) fn taints(fields: &Fields, errors: &mut Errors) -> Option<Vec<Taint>> {
     let texts = fields.texts("taints").map_or(&[][..], Vec::as_slice);
     let mut taints = Vec::new();
-    for (index, placed) in texts.iter().enumerate() {
-        match taint(&placed.text) {
+    for (index, item) in texts.iter().enumerate() {
+        match taint(&item.text) {
             Some(taint) => taints.push(taint),
             None => {
                 let problem = format!(
                     "expected key=value:effect or key:effect with the effect NoSchedule, PreferNoSchedule or NoExecute, found {}",
-                    quoted(&placed.text)
+                    quoted(&item.text)
                 );
-                errors.add(placed.line, format!("{}[{index}]", fields.field("taints")), problem);
+                errors.add(item.line, format!("{}[{index}]", fields.field("taints")), problem);
             }
         }
     }
@@ -379,7 +380,7 @@ pub(crate) fn taint(text: &str) -> Option<Taint> {
     (!key.is_empty()).then_some(Taint { key: key.to_owned(), value: value.to_owned(), effect: taint_effect(effect)? })
 }
 
-/// The effect of a taint by its name in Kubernetes.
+/// Parses a taint effect.
 pub(crate) fn taint_effect(name: &str) -> Option<TaintEffect> {
     match name {
         "NoSchedule" => Some(TaintEffect::NoSchedule),
@@ -389,7 +390,7 @@ pub(crate) fn taint_effect(name: &str) -> Option<TaintEffect> {
     }
 }
 
-/// A table of texts, by name.
+/// Reads a table of strings.
 pub(crate) fn text_map(fields: &Fields, key: &str) -> BTreeMap<String, String> {
     fields.leaves(key).into_iter().flatten().map(|leaf| (leaf.path.clone(), leaf.text.clone())).collect()
 }

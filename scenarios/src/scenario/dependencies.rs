@@ -1,4 +1,4 @@
-//! Dependencies outside the cluster, and the objectives about them.
+//! Reads external dependencies and validates the objectives on them.
 
 use super::fields::{Errors, Fields, not_one_of};
 use super::settings::zone_names;
@@ -11,14 +11,14 @@ use sim_eks::quantity::show_duration;
 use sim_eks::record::{dependency_measures, is_about_dependencies};
 use sim_kernel::SimDuration;
 
-/// The most dependencies: each has its own metrics. ElastiCache allows 500 shards.
+/// Maximum number of dependencies, each of which has its own metrics. ElastiCache allows 500 shards.
 const DEPENDENCIES_MAX: usize = 1000;
-/// The most standbys, as Aurora has it.
+/// Maximum number of standbys: Aurora's limit.
 const STANDBYS_MAX: usize = 15;
 /// The keys that a regional service cannot have.
 const ZONAL_KEYS: [&str; 4] = ["zone", "zones", "standby_zones", "standbys"];
 
-/// Adds the dependencies to a model that has its steps; what is wrong is noted. `still` replaces distributions by medians.
+/// Adds the dependencies to a model whose steps are resolved. `still` replaces distributions by their medians.
 pub(super) fn resolve(file: &Fields, still: bool, model: &mut Model, errors: &mut Errors) {
     let tables = file.tables("dependencies").map_or(&[][..], Vec::as_slice);
     if tables.len() > DEPENDENCIES_MAX {
@@ -64,13 +64,13 @@ fn read(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Depen
     if dependency.latency.mean() <= 0.0 {
         refuse(fields, "latency", "must be greater than 0", errors);
     }
-    for (key, most, value) in [
+    for (key, max, value) in [
         ("detection_time", HOUR, &mut dependency.detection_time),
         ("dns_ttl", MONTH, &mut dependency.dns_ttl),
         ("client_dns_cache", MONTH, &mut dependency.client_dns_cache),
         ("client_dead_after", MONTH, &mut dependency.client_dead_after),
     ] {
-        *value = time(fields, key, SimDuration::ZERO..=most, errors).unwrap_or(*value);
+        *value = time(fields, key, SimDuration::ZERO..=max, errors).unwrap_or(*value);
     }
     dependency.request_bytes = fields.count("request_bytes").map(|bytes| *bytes as u32);
     Some(dependency)
@@ -91,9 +91,9 @@ fn read_zones(fields: &Fields, cluster: &Cluster, dependency: &mut Dependency, e
     dependency.primary = zones_of("zone").pop();
     dependency.zones = zones_of("zones");
     let known = zones_of("standby_zones");
-    let (kind, given) = (dependency.kind, fields.count("standbys").map(|count| *count as usize));
-    let count = kind.fixed_standbys().or(given).unwrap_or(known.len().min(STANDBYS_MAX));
-    if given.is_some_and(|given| given != count) {
+    let (kind, configured) = (dependency.kind, fields.count("standbys").map(|count| *count as usize));
+    let count = kind.fixed_standbys().or(configured).unwrap_or(known.len().min(STANDBYS_MAX));
+    if configured.is_some_and(|configured| configured != count) {
         refuse(
             fields,
             "standbys",
@@ -113,12 +113,12 @@ fn read_zones(fields: &Fields, cluster: &Cluster, dependency: &mut Dependency, e
 }
 
 fn zone_texts<'f>(fields: &'f Fields, key: &str) -> Vec<&'f str> {
-    let listed = fields.texts(key).into_iter().flatten().map(|placed| &placed.text);
+    let listed = fields.texts(key).into_iter().flatten().map(|item| &item.text);
     fields.text(key).into_iter().chain(listed).map(String::as_str).collect()
 }
 
-/// A zone of the plan, or another one of the region. One of another region counts as the zone with its letter: the files may
-/// describe a database, and leave the cluster to a built-in scenario.
+/// Resolves a zone of the cluster's Region. A zone of another Region maps to the zone with the same letter, because the
+/// user's files may describe only a database and use a built-in scenario's cluster.
 fn find_zone(name: &str, cluster: &Cluster) -> Option<InstanceZone> {
     if let Some(zone) = cluster.zone(name) {
         return Some(InstanceZone::Planned(zone));
@@ -131,14 +131,14 @@ fn find_zone(name: &str, cluster: &Cluster) -> Option<InstanceZone> {
     })
 }
 
-/// The region and the letter of `eu-west-1a`. The region of a bare letter is empty.
+/// Splits `eu-west-1a` into Region and letter. A bare letter has an empty Region.
 fn split_zone(name: &str) -> Option<(&str, &str)> {
     let region = name.strip_suffix(|letter: char| letter.is_ascii_lowercase())?;
     let is_region = region.contains('-') && region.ends_with(|digit: char| digit.is_ascii_digit());
     (region.is_empty() || is_region).then(|| name.split_at(region.len()))
 }
 
-/// A name must be unique among everything that a call can go to.
+/// Checks that the name is unique among all possible call targets.
 fn check_name(fields: &Fields, file: &Fields, model: &Model, errors: &mut Errors) {
     let Some(name) = fields.text("name") else { return };
     let services = file.tables("services").into_iter().flatten().filter_map(|service| service.text("name"));
@@ -175,16 +175,16 @@ fn check_objectives(file: &Fields, model: &Model, errors: &mut Errors) {
     for leaf in leaves.filter(|leaf| is_about_dependencies(&leaf.path) && !measures.contains(&leaf.path)) {
         let problem = match did_you_mean(&leaf.path, measures.iter().map(String::as_str)) {
             _ if measures.is_empty() => "this metric requires an entry in [[dependencies]]".to_owned(),
-            near if !near.is_empty() => format!("unknown metric{near}"),
+            hint if !hint.is_empty() => format!("unknown metric{hint}"),
             _ => format!("unknown metric; expected a metric such as {}", measures[..measures.len().min(5)].join(", ")),
         };
         errors.add(leaf.line, format!("objectives.{}", shortened(&leaf.path)), problem);
     }
 }
 
-/// One note for each kind of assumption, with the dependencies that it concerns.
+/// Adds one note per kind of assumption, naming the affected dependencies.
 fn note_assumptions(tables: &[Fields], model: &mut Model, errors: &Errors) {
-    let strikes_zone = model.steps.iter().any(|step| step.change.zone().is_some());
+    let has_zone_fault = model.steps.iter().any(|step| step.change.zone().is_some());
     let (region, all) = (&model.plan.cluster.region, &model.objects.dependencies);
     let mut notes = Vec::new();
     let mut note = |kind, key: &str, applies: &dyn Fn(&Fields, &Dependency) -> bool, text: &str| {
@@ -195,13 +195,14 @@ fn note_assumptions(tables: &[Fields], model: &mut Model, errors: &Errors) {
         notes.push(Note { kind, place: errors.place(fields.line), field: format!("dependencies.{key}"), text });
     };
     note(
-        if strikes_zone { NoteKind::Warning } else { NoteKind::Filled },
+        if has_zone_fault { NoteKind::Warning } else { NoteKind::Filled },
         "zone",
         &|_, dependency| dependency.kind != DependencyKind::Regional && dependency.primary.is_none(),
         "the zone of NAME's primary is unknown, so each replication picks one at random. Averages include runs in which its zone does not fail",
     );
     let is_foreign = |name: &str| {
-        split_zone(&name.to_ascii_lowercase()).is_some_and(|(own, _)| !own.is_empty() && own != region.as_str())
+        split_zone(&name.to_ascii_lowercase())
+            .is_some_and(|(zone_region, _)| !zone_region.is_empty() && zone_region != region.as_str())
     };
     note(
         NoteKind::Warning,

@@ -1,11 +1,11 @@
-//! Fargate profiles of a cluster in a scenario.
+//! Reads the Fargate profiles of an inline cluster.
 
 use super::cluster::{group_zones, text_map};
 use super::fields::{Errors, Fields};
 use crate::problem::quoted;
 use sim_eks::plan::{Cluster, FargateProfile, FargateSelector};
 
-/// Reads a Fargate profile; what is wrong is noted.
+/// Reads a Fargate profile.
 pub(super) fn profile(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<FargateProfile> {
     let name = fields.text("name").cloned();
     if let Some(name) = &name
@@ -26,9 +26,9 @@ pub(super) fn profile(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -
 
 fn selectors(fields: &Fields, errors: &mut Errors) -> Option<Vec<FargateSelector>> {
     let listed = fields.tables("selectors")?;
-    let most = FargateProfile::SELECTORS_MAX;
-    if !(1..=most).contains(&listed.len()) {
-        let problem = format!("expected 1 to {most} selectors, found {}", listed.len());
+    let max = FargateProfile::SELECTORS_MAX;
+    if !(1..=max).contains(&listed.len()) {
+        let problem = format!("expected 1 to {max} selectors, found {}", listed.len());
         errors.add(fields.line_of("selectors"), fields.field("selectors"), problem);
     }
     let selector = |fields: &Fields| {

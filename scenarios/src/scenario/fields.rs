@@ -1,5 +1,5 @@
-//! Checks a tree against the format: every unknown key, missing key and wrong type is noted, and what is right is kept
-//! as typed fields.
+//! Validates a TOML tree against the scenario format. It reports every unknown key, missing key and wrong type, and
+//! keeps the valid values as typed fields.
 
 use super::addresses::Addresses;
 use super::format::{Absent, Key, Kind, STEP, Shape};
@@ -11,44 +11,44 @@ use sim_kernel::SimDuration;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// All that is found wrong with a scenario.
+/// Collects the errors of a scenario.
 #[derive(Debug)]
 pub(crate) struct Errors {
-    /// The files that it is put together from, its own first.
+    /// The scenario's source files, the scenario itself first.
     files: Vec<PathBuf>,
     addresses: Arc<Addresses>,
     found: Vec<InputError>,
-    /// Errors beyond [`ERRORS_MAX`], not kept.
+    /// The number of errors beyond [`ERRORS_MAX`], which are dropped.
     more: usize,
 }
 
-/// Most errors that are told of one request: nobody reads more, and noise would fill the memory.
+/// Maximum number of errors kept per request, so that garbage input cannot fill the memory.
 const ERRORS_MAX: usize = 100;
 
-/// Most tables in a list: far beyond any cluster, and few enough to compare each with each.
+/// Maximum number of tables in a list: more than any cluster needs, and few enough for pairwise checks.
 const TABLES_MAX: usize = 10_000;
 
 impl Errors {
-    /// None so far, in a scenario of these files.
+    /// Creates an empty collector for a scenario from these files.
     ///
     /// # Panics
-    /// Without a file.
+    /// If `files` is empty.
     pub fn new(files: &[PathBuf]) -> Errors {
-        assert!(!files.is_empty(), "a scenario has a file of its own");
+        assert!(!files.is_empty(), "a scenario has at least one file");
         Errors { files: files.to_vec(), addresses: Arc::default(), found: Vec::new(), more: 0 }
     }
 
-    /// Shows the lines that stand for Terraform resources as their addresses.
+    /// Reports the pseudo-lines of Terraform resources by their resource addresses.
     pub fn with_addresses(self, addresses: Option<&Addresses>) -> Errors {
         Errors { addresses: Arc::new(addresses.cloned().unwrap_or_default()), ..self }
     }
 
-    /// An empty list for the same files, to read something whose errors do not count.
+    /// Returns an empty collector for the same files, for a trial read whose errors are discarded.
     pub fn scratch(&self) -> Errors {
         Errors { addresses: Arc::clone(&self.addresses), ..Errors::new(&self.files) }
     }
 
-    /// Notes an error at a line (0 is the whole file) and a field (may be empty).
+    /// Adds an error at a line (0 for the whole file) and a field (may be empty).
     pub fn add(&mut self, line: impl Into<Line>, field: impl Into<String>, problem: impl Into<String>) {
         let line = line.into();
         let (number, problem) = match self.addresses.get(line) {
@@ -58,20 +58,20 @@ impl Errors {
         self.keep(InputError::new(self.file_of(line), number, field, problem));
     }
 
-    /// Notes an error of another place, such as `--set`.
+    /// Adds an error from another source, such as `--set`.
     pub fn add_for(&mut self, file: &Path, line: usize, field: impl Into<String>, problem: impl Into<String>) {
         self.keep(InputError::new(file, line, field, problem));
     }
 
-    /// Notes the errors of another file.
+    /// Adds the errors of another file.
     pub fn adopt(&mut self, others: InputErrors) {
         others.0.into_iter().for_each(|error| self.keep(error));
     }
 
-    /// Notes what is wrong with a variant and not with the scenario itself.
-    pub fn adopt_of_variant(&mut self, name: &str, theirs: Errors) {
-        self.more += theirs.more;
-        for error in theirs.found {
+    /// Adds those errors of a variant that the base scenario does not have.
+    pub fn adopt_of_variant(&mut self, name: &str, variant_errors: Errors) {
+        self.more += variant_errors.more;
+        for error in variant_errors.found {
             if !self.found.contains(&error) {
                 let problem = format!("{} (in the variant {})", error.problem, quoted(name));
                 self.keep(InputError { problem, ..error });
@@ -79,22 +79,22 @@ impl Errors {
         }
     }
 
-    /// Whether something is wrong with a field or with anything in it.
+    /// Whether a field or any of its children has an error.
     pub fn has_within(&self, field: &str) -> bool {
         self.found.iter().any(|error| error.field.starts_with(field))
     }
 
-    /// Whether nothing is wrong.
+    /// Whether there are no errors.
     pub fn are_none(&self) -> bool {
         self.found.is_empty()
     }
 
-    /// The first error that was noted.
+    /// Returns the first error.
     pub fn first(&self) -> Option<&InputError> {
         self.found.first()
     }
 
-    /// Whether no further error is kept, so that its hint need not be looked for.
+    /// Whether the error limit is reached, so that callers can skip computing hints.
     pub fn are_full(&self) -> bool {
         self.found.len() >= ERRORS_MAX
     }
@@ -103,7 +103,7 @@ impl Errors {
         if self.are_full() { self.more += 1 } else { self.found.push(error) }
     }
 
-    /// All that was noted, if anything was.
+    /// Returns `value` if there are no errors, and the errors otherwise.
     pub fn into_result<T>(self, value: T) -> Result<T, InputErrors> {
         if self.found.is_empty() {
             return Ok(value);
@@ -115,7 +115,7 @@ impl Errors {
         Err(errors)
     }
 
-    /// A line with the name of its file, for origins and notes: `web.yaml:12`.
+    /// Formats a source position for origins and notes: `web.yaml:12`.
     pub fn place(&self, line: Line) -> String {
         self.addresses.place(&name_of(self.file_of(line)), line)
     }
@@ -125,12 +125,12 @@ impl Errors {
     }
 }
 
-/// A file's name without its folders: a plan is the same on every machine.
+/// Returns a file's name without its directory, so that a plan is the same on every machine.
 fn name_of(file: &Path) -> String {
     file.file_name().unwrap_or(file.as_os_str()).to_string_lossy().into_owned()
 }
 
-/// A value as its key's kind wants it.
+/// A value, converted to its key's type.
 #[derive(Debug)]
 pub(crate) enum Value {
     Text(String),
@@ -143,14 +143,14 @@ pub(crate) enum Value {
     Tables(Vec<Fields>),
 }
 
-/// A text and its line.
+/// A string and its line.
 #[derive(Clone, Debug)]
 pub(crate) struct Placed {
     pub line: Line,
     pub text: String,
 }
 
-/// A plain value below nested tables or dotted keys.
+/// A scalar value inside nested tables or dotted keys.
 #[derive(Clone, Debug)]
 pub(crate) struct Leaf {
     pub line: Line,
@@ -160,21 +160,21 @@ pub(crate) struct Leaf {
     pub text: String,
 }
 
-/// The fields of one table that are of the right type.
+/// The valid fields of one table.
 #[derive(Debug, Default)]
 pub(crate) struct Fields {
     /// The line of the table.
     pub line: Line,
     /// The table's path, `cluster.node_groups[0]`; empty for the file.
     pub path: String,
-    /// What its `kind` names, where it has variants; else empty.
+    /// The `kind` of a tagged table; otherwise empty.
     pub variant: &'static str,
     present: Vec<(&'static str, Line, Value)>,
-    /// Keys that are absent and have their default.
+    /// Keys that were absent and got their default.
     filled: Vec<&'static str>,
-    /// Keys that are there but wrong, or missing where they must be there.
+    /// Keys that have an invalid value, or are required but missing.
     spoilt: Vec<&'static str>,
-    /// Keys that are written with their alias, which errors then name.
+    /// Keys that were written as their alias, which errors then use.
     aliased: Vec<Key>,
 }
 
@@ -192,44 +192,44 @@ macro_rules! getter {
 
 impl Fields {
     getter! {
-        /// The text of a key, if it is there.
+        /// Returns a string value.
         text, Text, String
     }
     getter! {
-        /// The count of a key, also of CPU (thousandths of a core) and memory (MiB), if it is there.
+        /// Returns an integer value, or a quantity of CPU (millicores) or memory (MiB).
         count, Count, u64
     }
     getter! {
-        /// The flag of a key, if it is there.
+        /// Returns a boolean value.
         flag, Flag, bool
     }
     getter! {
-        /// The duration of a key, if it is there.
+        /// Returns a duration.
         duration, Duration, SimDuration
     }
     getter! {
-        /// The texts of a key, if it is there.
+        /// Returns a list of strings.
         texts, Texts, Vec<Placed>
     }
     getter! {
-        /// The plain values below a key, if it is there.
+        /// Returns the scalar values nested under a key.
         leaves, Leaves, Vec<Leaf>
     }
     getter! {
-        /// The table of a key, if it is there.
+        /// Returns a subtable.
         table, Table, Fields
     }
     getter! {
-        /// The tables of a key, if it is there.
+        /// Returns a list of tables.
         tables, Tables, Vec<Fields>
     }
 
-    /// Whether the key was written, rightly or wrongly.
+    /// Whether the key is set, even if its value is invalid.
     pub fn has(&self, key: &str) -> bool {
         self.value(key).is_some() && !self.filled.contains(&key) || self.spoilt.contains(&key)
     }
 
-    /// Whether the key was written wrongly, or is missing where it must be there: an error says so already.
+    /// Whether the key is invalid, or required but missing. An error has then been reported already.
     pub fn is_spoilt(&self, key: &str) -> bool {
         self.spoilt.contains(&key)
     }
@@ -256,7 +256,7 @@ pub(crate) fn check(item: &Item, shape: &'static Shape, path: &str, errors: &mut
     check_with(item, shape, &[], path, None, errors)
 }
 
-/// Checks one table against its shape and `more` keys; the key `tag` has been read before.
+/// Checks one table against its shape and the keys in `more`. The key `tag` is skipped, because the caller has read it.
 fn check_with(
     item: &Item,
     shape: &'static Shape,
@@ -275,10 +275,13 @@ fn check_with(
     for entry in entries.iter().filter(|entry| Some(entry.key.as_str()) != tag) {
         let field = fields.field(&shortened(&entry.key));
         let Some(key) = keys().find(|key| key.is_named(&entry.key)) else {
-            let meant = if errors.are_full() { None } else { nearest(&entry.key, keys().flat_map(Key::spellings)) };
-            errors.add(entry.line, field, unknown_key(meant, shape));
-            // Whoever misspells a key does not lack it as well.
-            fields.spoilt.extend(keys().find(|key| meant.is_some_and(|name| key.is_named(name))).map(|key| key.name));
+            let suggestion =
+                if errors.are_full() { None } else { nearest(&entry.key, keys().flat_map(Key::spellings)) };
+            errors.add(entry.line, field, unknown_key(suggestion, shape));
+            // A misspelled key is not also reported as missing.
+            fields
+                .spoilt
+                .extend(keys().find(|key| suggestion.is_some_and(|name| key.is_named(name))).map(|key| key.name));
             continue;
         };
         if entry.key != key.name {
@@ -302,7 +305,7 @@ fn check_with(
     fields
 }
 
-/// Fills in the default of an absent key, or notes that the key is missing.
+/// Applies the default of an absent key, or reports it as missing.
 fn fill_in(fields: &mut Fields, key: &'static Key, errors: &mut Errors) {
     match key.absent {
         Absent::Then(_) => {}
@@ -329,9 +332,9 @@ fn fill_in(fields: &mut Fields, key: &'static Key, errors: &mut Errors) {
     }
 }
 
-fn unknown_key(meant: Option<&str>, shape: &Shape) -> String {
-    match meant {
-        Some(meant) => format!("unknown key; did you mean {meant}"),
+fn unknown_key(suggestion: Option<&str>, shape: &Shape) -> String {
+    match suggestion {
+        Some(suggestion) => format!("unknown key; did you mean {suggestion}"),
         None => format!("unknown key; expected one of {}", shape.names().collect::<Vec<_>>().join(", ")),
     }
 }
@@ -369,7 +372,7 @@ fn read(item: &Item, key: &Key, field: &str, errors: &mut Errors) -> Option<Valu
     }
 }
 
-/// Reads a value that holds no others.
+/// Reads a scalar value.
 fn scalar(kind: &Kind, node: &Node) -> Result<Value, String> {
     let found = |text: &str, what: &str| expected(what, quoted(text));
     match (kind, node) {
@@ -389,10 +392,10 @@ fn scalar(kind: &Kind, node: &Node) -> Result<Value, String> {
             .map(Value::Duration)
             .map_err(|_| found(text, type_name(kind)) + quoting_hint(kind, node)),
         (Kind::Duration, Node::Text(text)) => {
-            parse_duration(text).map(Value::Duration).map_err(|wanted| found(text, &wanted))
+            parse_duration(text).map(Value::Duration).map_err(|description| found(text, &description))
         }
         (Kind::Cpu, Node::Text(text) | Node::Integer(text) | Node::Float(text)) => {
-            parse_cpu(text).map(Value::Count).map_err(|wanted| found(text, &wanted))
+            parse_cpu(text).map(Value::Count).map_err(|description| found(text, &description))
         }
         (Kind::Memory, Node::Text(text)) => memory(text).map(Value::Count),
         (Kind::OneOf(words), Node::Text(text)) => {
@@ -403,14 +406,14 @@ fn scalar(kind: &Kind, node: &Node) -> Result<Value, String> {
     }
 }
 
-/// A text without space around it, on one line; `None` if nothing is left.
+/// Trims a string and collapses its whitespace. Returns `None` if it is empty.
 fn plain_text(text: &str) -> Option<String> {
     let words: Vec<&str> =
         text.split(|c: char| c.is_whitespace() || c.is_control()).filter(|word| !word.is_empty()).collect();
     (!words.is_empty()).then(|| words.join(" "))
 }
 
-/// An amount of memory for a pod; a bare number of bytes below a MiB is a forgotten unit.
+/// Parses a memory quantity as MiB. A bare number below 1 MiB is rejected, because its unit was probably forgotten.
 fn memory(text: &str) -> Result<u64, String> {
     let mib = parse_memory(text).map_err(|why| expected(why, quoted(text)))?;
     if mib == 1 && text.trim().parse::<u64>().is_ok() {
@@ -419,7 +422,7 @@ fn memory(text: &str) -> Result<u64, String> {
     Ok(mib)
 }
 
-/// The error for a name that is not among the allowed ones: the nearest of them, or else all.
+/// Formats the error for an unknown name. It suggests the nearest allowed name, or else lists all.
 pub(crate) fn not_one_of<'a>(found: &str, allowed: impl Iterator<Item = &'a str> + Clone) -> String {
     let hint = did_you_mean(found, allowed.clone());
     match allowed.collect::<Vec<_>>().as_slice() {
@@ -430,7 +433,7 @@ pub(crate) fn not_one_of<'a>(found: &str, allowed: impl Iterator<Item = &'a str>
     }
 }
 
-/// The advice for a value that would be valid without its quotes, or with them.
+/// Returns a hint if adding or removing quotes would make the value valid.
 fn quoting_hint(kind: &Kind, node: &Node) -> &'static str {
     match (kind, node) {
         (Kind::Count(..) | Kind::Seconds, Node::Text(text)) if text.parse::<u64>().is_ok() => "; remove the quotes",
@@ -503,7 +506,7 @@ fn count_map(entries: &[Entry], field: &str, errors: &mut Errors) -> Option<Vec<
     (leaves.len() == entries.len()).then_some(leaves)
 }
 
-/// Reads a table whose `kind` says which keys it has.
+/// Reads a tagged table, whose `kind` determines its keys.
 fn variant(
     item: &Item,
     variants: &'static [(&'static str, &'static Shape)],
@@ -537,10 +540,10 @@ fn variant(
     Some(fields)
 }
 
-/// The plain values below nested tables, with their paths. A list of texts counts as one value, joined by commas.
-fn collect_leaves(entries: &[Entry], above: &str, leaves: &mut Vec<Leaf>, field: &str, errors: &mut Errors) {
+/// Flattens nested tables into scalar values with dotted paths. A list of strings becomes one comma-separated value.
+fn collect_leaves(entries: &[Entry], prefix: &str, leaves: &mut Vec<Leaf>, field: &str, errors: &mut Errors) {
     for entry in entries {
-        let path = if above.is_empty() { entry.key.clone() } else { format!("{above}.{}", entry.key) };
+        let path = if prefix.is_empty() { entry.key.clone() } else { format!("{prefix}.{}", entry.key) };
         let text = match &entry.item.node {
             Node::Table(entries) => {
                 collect_leaves(entries, &path, leaves, field, errors);
@@ -550,7 +553,7 @@ fn collect_leaves(entries: &[Entry], above: &str, leaves: &mut Vec<Leaf>, field:
             Node::Integer(number) | Node::Float(number) => number.replace('_', ""),
             Node::Flag(flag) => flag.to_string(),
             Node::List(items) => match texts(items, &format!("{field}.{path}"), errors) {
-                Some(texts) => texts.into_iter().map(|placed| placed.text).collect::<Vec<_>>().join(","),
+                Some(texts) => texts.into_iter().map(|item| item.text).collect::<Vec<_>>().join(","),
                 None => continue,
             },
         };

@@ -1,7 +1,7 @@
-//! The scenario format, declared once: every key, its kind, whether it must be there, and what it means. The reader,
-//! the nearest names in errors and the JSON schema derive from here.
+//! The declaration of the scenario format: every key with its type, default and description. The reader, the
+//! suggestions in errors and the JSON schema all derive from it.
 //!
-//! To add a key, add a line to its table, here or in the files beside, and read it where that table is resolved.
+//! To add a key, declare it in its table, here or in a submodule, and read it where that table is resolved.
 
 /// Joins lists of keys, so that a table can take keys from several topics.
 macro_rules! keys {
@@ -37,9 +37,9 @@ use workload::{CLIENT, DAEMON_SET, DEPLOYMENT, JOB, WEBHOOK, WORKLOAD};
 /// The keys of one table.
 #[derive(Debug)]
 pub(crate) struct Shape {
-    /// What the table is for.
+    /// The table's description.
     pub about: &'static str,
-    /// Its keys, in the order in which one would write them.
+    /// The keys, in their conventional order.
     pub keys: &'static [Key],
 }
 
@@ -47,62 +47,62 @@ pub(crate) struct Shape {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Key {
     pub name: &'static str,
-    /// An earlier name that means the same.
+    /// An earlier name that is still accepted.
     pub alias: Option<&'static str>,
     pub kind: Kind,
-    /// What holds if it is absent.
+    /// The behavior if the key is absent.
     pub absent: Absent,
-    /// What it means.
+    /// The key's description.
     pub about: &'static str,
 }
 
-/// What holds if a key is absent.
+/// The behavior if a key is absent.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Absent {
-    /// It must be there.
+    /// The key is required.
     Refused,
-    /// This value, as a user would write it.
+    /// A default value, as a user would write it.
     Default(&'static str),
-    /// Something that depends on the rest, in words.
+    /// A default that depends on other keys, described in words.
     Then(&'static str),
 }
 
-/// What a key takes.
+/// The type of a key's value.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Kind {
-    /// A text that is not empty.
+    /// A non-empty string.
     Text,
-    /// A whole number within bounds, both included.
+    /// An integer within inclusive bounds.
     Count(u64, u64),
-    /// True or false.
+    /// A boolean.
     Flag,
-    /// A length of time: `30m` or `PT30M`.
+    /// A duration: `30m` or `PT30M`.
     Duration,
     /// A number of seconds, as Kubernetes writes it, or a duration.
     Seconds,
-    /// An amount of CPU, `250m`.
+    /// A CPU quantity, such as `250m`.
     Cpu,
-    /// An amount of memory, `256Mi`.
+    /// A memory quantity, such as `256Mi`.
     Memory,
-    /// A list of texts.
+    /// A list of strings.
     Texts,
-    /// A table of texts by name.
+    /// A table of strings.
     TextMap,
-    /// A table of whole numbers by name.
+    /// A table of integers.
     Counts,
-    /// One of these words.
+    /// One of these strings.
     OneOf(&'static [&'static str]),
     /// A table.
     Table(&'static Shape),
     /// A list of tables.
     Tables(&'static Shape),
-    /// A list of tables, each of the kind that its key `kind` names.
+    /// A list of tagged tables, whose `kind` key selects the shape.
     Variants(&'static [(&'static str, &'static Shape)]),
     /// A path, or a table.
     PathOrTable(&'static Shape),
     /// Parameters by their paths.
     Parameters,
-    /// Thresholds by the measures that they bound.
+    /// Thresholds by metric name.
     Objectives,
 }
 
@@ -110,7 +110,7 @@ const fn key(name: &'static str, kind: Kind, absent: Absent, about: &'static str
     Key { name, alias: None, kind, absent, about }
 }
 
-/// The keys of all parts, in order. `N` is their number, which `keys!` works out.
+/// Concatenates lists of keys. `N` is the total length, which `keys!` computes.
 const fn concat<const N: usize>(parts: &[&[Key]]) -> [Key; N] {
     let mut all = [key("", Kind::Flag, Absent::Refused, ""); N];
     let (mut part, mut filled) = (0, 0);
@@ -128,7 +128,7 @@ const fn concat<const N: usize>(parts: &[&[Key]]) -> [Key; N] {
 use Absent::{Default, Refused, Then};
 use Kind::{Count, Duration, Flag, Objectives, Parameters, Tables, Text, TextMap, Texts, Variants};
 
-/// Most nodes of a group, pods of a deployment and clients of a kind: what the model is made for, with room to spare.
+/// Upper bound on the nodes of a group, the pods of a Deployment and the clients of a class.
 const MANY: u64 = 100_000;
 
 /// The top-level keys that hold Kubernetes objects. They describe the user's cluster, and a variant may have its own.
@@ -278,8 +278,8 @@ const SCENARIO_KEYS: &[Key] = &[
     ),
 ];
 
-/// What a variant has of its own is laid over the scenario. Not among its keys is what must stay equal, or nothing could
-/// be compared: the length of the run and of its warm-up, and the number of replications.
+/// A variant overrides keys of the scenario. It cannot change the duration, the warm-up or the number of replications,
+/// because results must stay comparable.
 static VARIANT: Shape = Shape {
     about: "A modified copy of the scenario. Its tables are merged into the scenario's key by key. Deployments, Jobs, DaemonSets, traffic, Services, load balancers, proxies, routes, dependencies and calls are merged by name. Other lists replace the scenario's lists.",
     keys: keys![VARIANT_KEYS, proxies::TOP_LEVEL, dependencies::TOP_LEVEL, OBJECT_KEYS],

@@ -1,12 +1,12 @@
-//! How what people have (`-f`) goes under a scenario: the cluster and what runs on it are theirs; the question, what happens
-//! and when, is the scenario's.
+//! Merges the user's files (`-f`) into a scenario. The cluster and its workloads come from the user, and the faults,
+//! changes and timing from the scenario.
 
 use super::format::OBJECT_KEYS;
 use super::overlay::laid_by_name;
 use super::tree::{Entry, Item, Line, Node};
 use std::path::{Path, PathBuf};
 
-/// The keys of a scenario that describe what people have, with [`OBJECT_KEYS`]. All others belong to the question.
+/// The keys that the user's files may provide, in addition to [`OBJECT_KEYS`]. All others belong to the scenario.
 pub(crate) const OF_PEOPLE: [&str; 24] = [
     "cluster",
     "network",
@@ -38,7 +38,7 @@ fn is_of_people(key: &str) -> bool {
     OF_PEOPLE.contains(&key) || OBJECT_KEYS.iter().any(|known| known.name == key)
 }
 
-/// Lists in which those of the scenario stand beside what is given: its faults may be about them.
+/// Lists in which the scenario's entries are kept alongside the user's, because its faults may target them.
 const BESIDE: [&str; 11] = [
     "clients",
     "webhooks",
@@ -53,65 +53,65 @@ const BESIDE: [&str; 11] = [
     "measured",
 ];
 
-/// Tables in which the scenario's keys win: they are what it asks about.
+/// Tables in which the scenario's keys take precedence, because they are the subject of its question.
 const BELOW: [&str; 2] = ["network", "parameters"];
 
-/// What runs on a cluster. If any of it is given, the scenario's own pods, which stand for it, are left out.
+/// The workload lists. If the user provides any, the scenario's placeholder pods are dropped.
 const WORKLOADS: [&str; 3] = ["deployments", "jobs", "daemon_sets"];
 
-/// What a scenario with `example_workloads` leaves out then, even if other parts of it refer to them.
+/// The lists that a scenario with `example_workloads` then drops, even if its other keys refer to them.
 const OF_EXAMPLES: [&str; 4] = ["deployments", "services", "load_balancers", "calls"];
 
-/// The scenario with what is given in it.
-pub(crate) fn under(scenario: &Item, given: &Item) -> Item {
-    let (Node::Table(own), Node::Table(theirs)) = (&scenario.node, &given.node) else { return scenario.clone() };
-    let brings_workloads = theirs.iter().any(|entry| WORKLOADS.contains(&entry.key.as_str()));
+/// Merges the user's tables into the scenario.
+pub(crate) fn under(scenario: &Item, user: &Item) -> Item {
+    let (Node::Table(base), Node::Table(user_entries)) = (&scenario.node, &user.node) else { return scenario.clone() };
+    let has_user_workloads = user_entries.iter().any(|entry| WORKLOADS.contains(&entry.key.as_str()));
     let has_examples = scenario.get("example_workloads").is_some_and(|item| matches!(item.node, Node::Flag(true)));
-    let is_kept = |entry: &&Entry| !(brings_workloads && has_examples && OF_EXAMPLES.contains(&entry.key.as_str()));
-    let own: Vec<&Entry> = own.iter().filter(is_kept).collect();
-    let mut laid: Vec<Entry> = Vec::new();
-    for &entry in &own {
-        let given = theirs.iter().find(|given| given.key == entry.key);
-        let item = match (entry.key.as_str(), given) {
-            ("deployments", _) if brings_workloads => Some(deployments(scenario, &entry.item, given)),
-            ("workload", _) if brings_workloads => Some(without_pods(&entry.item)),
+    let is_kept = |entry: &&Entry| !(has_user_workloads && has_examples && OF_EXAMPLES.contains(&entry.key.as_str()));
+    let base: Vec<&Entry> = base.iter().filter(is_kept).collect();
+    let mut merged: Vec<Entry> = Vec::new();
+    for &entry in &base {
+        let user = user_entries.iter().find(|user| user.key == entry.key);
+        let item = match (entry.key.as_str(), user) {
+            ("deployments", _) if has_user_workloads => Some(deployments(scenario, &entry.item, user)),
+            ("workload", _) if has_user_workloads => Some(without_pods(&entry.item)),
             (_, None) => None,
-            (key, Some(given)) if BELOW.contains(&key) => Some(given.item.under(&entry.item)),
-            (key, Some(given)) if BESIDE.contains(&key) => Some(joined(&entry.item, &given.item)),
-            ("load_balancers", Some(given)) => Some(ahead_of(&entry.item, &given.item)),
-            ("objectives", Some(given)) => Some(entry.item.under(&given.item)),
-            (_, Some(given)) => Some(given.item.clone()),
+            (key, Some(user)) if BELOW.contains(&key) => Some(user.item.under(&entry.item)),
+            (key, Some(user)) if BESIDE.contains(&key) => Some(joined(&entry.item, &user.item)),
+            ("load_balancers", Some(user)) => Some(ahead_of(&entry.item, &user.item)),
+            ("objectives", Some(user)) => Some(entry.item.under(&user.item)),
+            (_, Some(user)) => Some(user.item.clone()),
         };
-        laid.push(Entry { item: item.unwrap_or_else(|| entry.item.clone()), ..entry.clone() });
+        merged.push(Entry { item: item.unwrap_or_else(|| entry.item.clone()), ..entry.clone() });
     }
-    let others = theirs.iter().filter(|given| own.iter().all(|entry| entry.key != given.key));
-    laid.extend(others.cloned());
-    if brings_workloads && laid.iter().all(|entry| entry.key != "deployments") {
-        // Without the key there would be pods in proportion to the cluster.
-        let item = Item { line: given.line, node: Node::List(Vec::new()) };
-        laid.push(Entry { key: "deployments".to_owned(), line: given.line, item });
+    let others = user_entries.iter().filter(|user| base.iter().all(|entry| entry.key != user.key));
+    merged.extend(others.cloned());
+    if has_user_workloads && merged.iter().all(|entry| entry.key != "deployments") {
+        // Without this key, default pods would be added in proportion to the cluster.
+        let item = Item { line: user.line, node: Node::List(Vec::new()) };
+        merged.push(Entry { key: "deployments".to_owned(), line: user.line, item });
     }
-    Item { line: scenario.line, node: Node::Table(laid) }
+    Item { line: scenario.line, node: Node::Table(merged) }
 }
 
-/// The Deployments that are given, and those of the scenario that something in it speaks of, such as a change of their
-/// size, if none of the same name is given.
-fn deployments(scenario: &Item, own: &Item, given: Option<&Entry>) -> Item {
-    let theirs: &[Item] = given.map_or(&[], |entry| entry.item.items());
-    let mut spoken_of = Vec::new();
+/// Returns the user's Deployments, plus those of the scenario that its other keys refer to and the user does not
+/// define.
+fn deployments(scenario: &Item, base: &Item, user: Option<&Entry>) -> Item {
+    let user_deployments: &[Item] = user.map_or(&[], |entry| entry.item.items());
+    let mut referenced = Vec::new();
     // A cluster refers to no Deployment, though one of its labels may have the same name.
     let others = scenario.entries().iter().filter(|entry| !["deployments", "cluster"].contains(&entry.key.as_str()));
-    others.for_each(|entry| words(&entry.item, &mut spoken_of));
+    others.for_each(|entry| words(&entry.item, &mut referenced));
     let is_kept = |item: &&Item| {
         let name = item.text("name").unwrap_or_default();
-        let is_meant = |word: &&str| word.rsplit('/').next() == Some(name);
-        spoken_of.iter().any(is_meant) && theirs.iter().all(|other| other.text("name") != Some(name))
+        let names_it = |word: &&str| word.rsplit('/').next() == Some(name);
+        referenced.iter().any(names_it) && user_deployments.iter().all(|other| other.text("name") != Some(name))
     };
-    let kept: Vec<Item> = own.items().iter().filter(is_kept).cloned().collect();
-    Item { line: own.line, node: Node::List(theirs.iter().cloned().chain(kept).collect()) }
+    let kept: Vec<Item> = base.items().iter().filter(is_kept).cloned().collect();
+    Item { line: base.line, node: Node::List(user_deployments.iter().cloned().chain(kept).collect()) }
 }
 
-/// All texts in a value.
+/// Collects all strings in a value.
 fn words<'i>(item: &'i Item, found: &mut Vec<&'i str>) {
     match &item.node {
         Node::Text(text) => found.push(text),
@@ -121,50 +121,55 @@ fn words<'i>(item: &'i Item, found: &mut Vec<&'i str>) {
     }
 }
 
-/// `[workload]` without its pods for each node; a pod trace and what a load test does stay.
+/// Removes the keys for generated pods from `[workload]`. Pod trace and load test keys remain.
 fn without_pods(workload: &Item) -> Item {
     let Node::Table(entries) = &workload.node else { return workload.clone() };
-    let of_pods = ["pods_per_node", "deployments", "cpu", "memory"];
-    let kept = entries.iter().filter(|entry| !of_pods.contains(&entry.key.as_str())).cloned();
+    let pod_keys = ["pods_per_node", "deployments", "cpu", "memory"];
+    let kept = entries.iter().filter(|entry| !pod_keys.contains(&entry.key.as_str())).cloned();
     Item { line: workload.line, node: Node::Table(kept.collect()) }
 }
 
-/// The tables of two lists; those of the first that have a namesake in the second are changed by it.
-fn joined(own: &Item, given: &Item) -> Item {
-    Item { line: own.line, node: Node::List(laid_by_name(own.items(), given.items())) }
+/// Merges two lists by name, with the second taking precedence.
+fn joined(base: &Item, user: &Item) -> Item {
+    Item { line: base.line, node: Node::List(laid_by_name(base.items(), user.items())) }
 }
 
-/// The tables of the first list, then those of the second that have no namesake in it.
-fn ahead_of(own: &Item, given: &Item) -> Item {
-    let others = given.items().iter().filter(|item| own.items().iter().all(|it| it.text("name") != item.text("name")));
-    Item { line: own.line, node: Node::List(own.items().iter().chain(others).cloned().collect()) }
+/// Returns the first list, followed by the tables of the second whose names it does not have.
+fn ahead_of(base: &Item, user: &Item) -> Item {
+    let others = user.items().iter().filter(|item| base.items().iter().all(|it| it.text("name") != item.text("name")));
+    Item { line: base.line, node: Node::List(base.items().iter().chain(others).cloned().collect()) }
 }
 
-/// A table of a scenario's file as something that is given: only what describes what people have, and the names of the
-/// other keys that say something of their own, with their lines.
+/// Reads a scenario file as user input. Returns the keys that user files may provide, and the names and lines of
+/// ignored keys that deserve a note.
 pub(crate) fn of_scenario(scenario: Item) -> (Item, Vec<(String, Line)>) {
     let Node::Table(entries) = scenario.node else { return (scenario, Vec::new()) };
     let (kept, others): (Vec<Entry>, Vec<Entry>) = entries.into_iter().partition(|entry| is_of_people(&entry.key));
-    let tells = |entry: &Entry| ["faults", "changes", "variants", "created"].contains(&entry.key.as_str());
-    let left_out = others.into_iter().filter(tells).map(|entry| (entry.key, entry.line)).collect();
+    let deserves_note = |entry: &Entry| ["faults", "changes", "variants", "created"].contains(&entry.key.as_str());
+    let left_out = others.into_iter().filter(deserves_note).map(|entry| (entry.key, entry.line)).collect();
     (Item { line: scenario.line, node: Node::Table(kept) }, left_out)
 }
 
-/// What two files tell, in one table: of two lists the tables of the second change their namesakes in the first.
+/// Merges the tables of two files. Lists are merged by name, and the second file takes precedence.
 pub(crate) fn together(first: &Item, second: &Item) -> Item {
-    let (Node::Table(ours), Node::Table(theirs)) = (&first.node, &second.node) else { return second.clone() };
-    let mut entries = ours.clone();
-    for entry in theirs {
-        match entries.iter_mut().find(|own| own.key == entry.key) {
+    let (Node::Table(first_entries), Node::Table(second_entries)) = (&first.node, &second.node) else {
+        return second.clone();
+    };
+    let mut entries = first_entries.clone();
+    for entry in second_entries {
+        match entries.iter_mut().find(|existing| existing.key == entry.key) {
             None => entries.push(entry.clone()),
-            Some(own) if matches!(own.item.node, Node::List(_)) => own.item = joined(&own.item, &entry.item),
-            Some(own) => own.item = together(&own.item, &entry.item),
+            Some(existing) if matches!(existing.item.node, Node::List(_)) => {
+                existing.item = joined(&existing.item, &entry.item)
+            }
+            Some(existing) => existing.item = together(&existing.item, &entry.item),
         }
     }
     Item { line: first.line, node: Node::Table(entries) }
 }
 
-/// Takes the path of an eksctl file out of a scenario's file in this folder, and lets those of its CSV files start from there.
+/// Resolves a scenario's CSV paths relative to `folder`. Removes and returns the path of its eksctl file, if it has
+/// one.
 pub(crate) fn resolve_paths(scenario: &mut Item, folder: &Path) -> Option<PathBuf> {
     let Node::Table(entries) = &mut scenario.node else { return None };
     for entry in entries.iter_mut() {
@@ -178,11 +183,11 @@ pub(crate) fn resolve_paths(scenario: &mut Item, folder: &Path) -> Option<PathBu
     let at = entries.iter().position(is_path)?;
     match entries.remove(at).item.node {
         Node::Text(path) => Some(folder.join(path)),
-        _ => unreachable!("it was looked for"),
+        _ => unreachable!("the entry was checked to be a path"),
     }
 }
 
-/// Lets the path under a key of a table start from a folder.
+/// Resolves the path under `key` relative to `folder`.
 fn start_from(folder: &Path, table: &mut Item, key: &str) {
     let Node::Table(entries) = &mut table.node else { return };
     for entry in entries.iter_mut().filter(|entry| entry.key == key) {
@@ -192,7 +197,7 @@ fn start_from(folder: &Path, table: &mut Item, key: &str) {
     }
 }
 
-/// Leaves the cluster to an eksctl file, whatever else tells of it; says where that is.
+/// Removes the `cluster` table, so that an eksctl file takes precedence, and returns its line.
 pub(crate) fn leave_to_file(tables: &mut Item) -> Option<Line> {
     let Node::Table(entries) = &mut tables.node else { return None };
     let at = entries.iter().position(|entry| entry.key == "cluster")?;

@@ -1,4 +1,4 @@
-//! The Jobs of a scenario: pods that end by themselves.
+//! Reads Jobs and CronJobs.
 
 mod schedule;
 
@@ -15,10 +15,10 @@ use sim_eks::quantity::show_duration;
 use sim_kernel::{Law, SimDuration, SimTime};
 use std::collections::BTreeSet;
 
-/// Longest mean run of a pod: a year, so that a run that never ends is a slip and no law.
+/// Maximum mean run time of a pod, in seconds: one year. A longer one is probably a typo.
 const RUN_MAX_S: f64 = 31_536_000.0;
 
-/// Reads the Jobs, each as a workload that wants no pods of a Deployment; what is wrong is noted.
+/// Reads the Jobs and appends each as a workload with zero replicas.
 pub(crate) fn jobs(
     file: &Fields,
     deployments: &mut Vec<Deployment>,
@@ -52,13 +52,13 @@ pub(crate) fn jobs(
 /// Reads when a CronJob creates its Jobs.
 fn schedule(fields: &Fields, errors: &mut Errors) -> Option<Schedule> {
     let text = fields.text("schedule")?;
-    let mut refuse = |key: &str, problem: String| errors.add(fields.line_of(key), fields.field(key), problem);
+    let mut reject = |key: &str, problem: String| errors.add(fields.line_of(key), fields.field(key), problem);
     if fields.has("created") {
-        refuse("created", "cannot be set together with schedule".to_owned());
+        reject("created", "cannot be set together with schedule".to_owned());
     }
     let schedule = Schedule::parse(text);
     if schedule.is_none() {
-        refuse("schedule", format!("expected a cron schedule such as \"*/15 * * * *\", found {}", quoted(text)));
+        reject("schedule", format!("expected a cron schedule such as \"*/15 * * * *\", found {}", quoted(text)));
     }
     schedule
 }
@@ -74,7 +74,7 @@ fn never_due(idle: &[(&Fields, String)]) -> Option<Note> {
     Some(Note { kind: NoteKind::NotModelled, place: String::new(), field, text })
 }
 
-/// A Job for each scheduled time within the run, numbered. The CronJob's policy may delay or skip it.
+/// Returns a numbered Job for each scheduled time within the run. The CronJob's policy may delay or skip it.
 fn scheduled(cron_job: &Deployment, schedule: &Schedule, duration: SimDuration) -> Vec<Deployment> {
     let minute = SimDuration::from_mins(1);
     let minutes = duration.as_nanos().div_ceil(minute.as_nanos());
@@ -128,7 +128,7 @@ fn job(fields: &Fields, duration: SimDuration, errors: &mut Errors) -> Option<De
 fn run_time(fields: &Fields, errors: &mut Errors) -> Option<Law> {
     let text = fields.text("run_time")?;
     let problem = match Law::parse(text.trim()) {
-        Ok(law) if (0.0..=RUN_MAX_S).contains(&law.mean()) => return Some(law),
+        Ok(distribution) if (0.0..=RUN_MAX_S).contains(&distribution.mean()) => return Some(distribution),
         Ok(_) => format!("expected a mean of 0s to one year, found {}", quoted(text)),
         Err(error) => error.to_string(),
     };
@@ -139,10 +139,10 @@ fn run_time(fields: &Fields, errors: &mut Errors) -> Option<Law> {
 fn failures(fields: &Fields, errors: &mut Errors) -> Option<f64> {
     let text = fields.text("failures")?;
     let percent = text.trim().strip_suffix('%').and_then(|percent| percent.trim().parse::<f64>().ok());
-    let share = percent.map(|percent| percent / 100.0).filter(|share| (0.0..=1.0).contains(share));
-    if share.is_none() {
+    let fraction = percent.map(|percent| percent / 100.0).filter(|fraction| (0.0..=1.0).contains(fraction));
+    if fraction.is_none() {
         let problem = format!("expected a percentage from 0% to 100%, found {}", quoted(text));
         errors.add(fields.line_of("failures"), fields.field("failures"), problem);
     }
-    share
+    fraction
 }

@@ -1,4 +1,4 @@
-//! Reads what was measured in the real cluster into the model's objects.
+//! Reads measurements from the real cluster into the model's objects.
 
 use super::fields::{Errors, Fields};
 use super::traffic::values::{HOUR, rate, refuse, time};
@@ -50,7 +50,7 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     measured::update_warnings(model);
 }
 
-/// The index of the workload that a table is about. A scenario may drop a workload, so a missing one is only a warning.
+/// Finds the workload that a measurement refers to. A scenario may drop a workload, so a missing one is only a warning.
 fn find(
     file: &Fields,
     fields: &Fields,
@@ -75,7 +75,8 @@ fn find(
     if found.is_empty() {
         let place = namespace.map(|namespace| format!(" in the namespace {}", quoted(namespace))).unwrap_or_default();
         let hint = did_you_mean(name, by_name.keys().map(String::as_str).filter(|other| *other != name));
-        let is_cron_job = |job: &Fields| job.has("schedule") && job.text("name").is_some_and(|own| own == name);
+        let is_cron_job =
+            |job: &Fields| job.has("schedule") && job.text("name").is_some_and(|job_name| job_name == name);
         let (kind, why) = match file.tables("jobs").is_some_and(|jobs| jobs.iter().any(is_cron_job)) {
             true => (NoteKind::NotModelled, "the pods of a CronJob are simulated by their requests".to_owned()),
             false => (NoteKind::Warning, format!("no workload{place} is named {}{hint}", quoted(name))),
@@ -105,7 +106,7 @@ fn read(fields: &Fields, errors: &mut Errors) -> MeasuredWorkload {
     values
 }
 
-/// `key` is that of the mean.
+/// Checks that the peak is not below the mean. `key` is the mean's key.
 fn mean_and_peak(fields: &Fields, key: &str, [mean, peak]: [Option<f64>; 2], errors: &mut Errors) -> MeanAndPeak {
     if mean.zip(peak).is_some_and(|(mean, peak)| peak < mean) {
         refuse(fields, &format!("peak_{key}"), format!("expected a peak of at least {key}, found a lower one"), errors);
@@ -123,8 +124,8 @@ fn latency(fields: &Fields, errors: &mut Errors) -> LatencySummary {
     [latency.mean_s, latency.p50_s, latency.p95_s, latency.p99_s] =
         ["latency_mean", "p50", "p95", "p99"].map(&mut seconds);
     let percentiles = [("p50", latency.p50_s), ("p95", latency.p95_s), ("p99", latency.p99_s)];
-    let given: Vec<(&str, f64)> = percentiles.into_iter().filter_map(|(key, value)| Some((key, value?))).collect();
-    for pair in given.windows(2).filter(|pair| pair[1].1 < pair[0].1) {
+    let present: Vec<(&str, f64)> = percentiles.into_iter().filter_map(|(key, value)| Some((key, value?))).collect();
+    for pair in present.windows(2).filter(|pair| pair[1].1 < pair[0].1) {
         refuse(fields, pair[1].0, format!("expected a latency of at least {}, found a lower one", pair[0].0), errors);
     }
     latency

@@ -1,5 +1,4 @@
-//! The network of a scenario: what it changes of the VPC that the cluster has, where its clients are, and the rules of
-//! security groups as users write them.
+//! Reads a scenario's network: overrides of the cluster's VPC, client locations and security group rules.
 
 pub(crate) mod routing;
 pub(crate) mod subnets;
@@ -16,7 +15,7 @@ use sim_eks::plan::{
 use std::net::IpAddr;
 use unknown::Unknown;
 
-/// Places that are no names of networks or subnets.
+/// The reserved client locations, which do not name a network or subnet.
 const PLACES: [&str; 4] = ["internet", "public-subnet", "private-subnet", "vpc"];
 
 /// Services whose endpoints matter to Karpenter only, and that have no network path in the model.
@@ -26,7 +25,7 @@ pub(crate) const OTHER_ENDPOINTS: [&str; 2] = ["sqs", "ssm"];
 pub(crate) const BUILT_IN_GROUPS: [&str; 3] =
     ["eks-cluster-sg", "ControlPlaneSecurityGroup", "ClusterSharedNodeSecurityGroup"];
 
-/// The VPC that a scenario's own cluster is to have.
+/// Returns the VPC layout for an inline cluster.
 pub(crate) fn layout(network: Option<&Fields>, errors: &mut Errors) -> VpcLayout {
     let mut layout = VpcLayout::default();
     let Some(fields) = network else { return layout };
@@ -50,13 +49,13 @@ pub(crate) fn layout(network: Option<&Fields>, errors: &mut Errors) -> VpcLayout
     layout
 }
 
-/// Whether the list under a key has this name.
+/// Whether the list under `key` contains `name`.
 fn lists(fields: &Fields, key: &str, name: &str) -> bool {
-    fields.texts(key).is_some_and(|names| names.iter().any(|placed| placed.text == name))
+    fields.texts(key).is_some_and(|names| names.iter().any(|item| item.text == name))
 }
 
-/// Whether a subnet or a security group lists a NodePool or a node group. An import splits a group whose nodes differ, and
-/// their labels keep its name.
+/// Whether a subnet or security group lists a NodePool or node group. The import splits a group whose nodes differ, so
+/// the original name in the labels also counts.
 fn lists_group(fields: &Fields, group: &NodeGroup) -> bool {
     if group.pool.is_some() {
         return lists(fields, "node_pools", &group.name);
@@ -71,7 +70,7 @@ fn warn(fields: &Fields, key: &str, text: &str, notes: &mut Vec<Note>, errors: &
     notes.push(Note { kind: NoteKind::Warning, place, field, text: text.to_owned() });
 }
 
-/// Notes the keys that only the scenario's own cluster can follow.
+/// Warns about keys that have no effect when the cluster comes from an eksctl file.
 pub(crate) fn note_of_file(network: Option<&Fields>, notes: &mut Vec<Note>, errors: &Errors) {
     let Some(fields) = network else { return };
     if fields.has("cidr") && !fields.has("subnets") {
@@ -82,7 +81,7 @@ pub(crate) fn note_of_file(network: Option<&Fields>, notes: &mut Vec<Note>, erro
     }
 }
 
-/// Makes the groups that the scenario names, without rules yet: node groups, clients and rules may refer to them.
+/// Declares the scenario's security groups without rules, so that node groups, clients and rules can refer to them.
 pub(crate) fn declare_groups(network: Option<&Fields>, vpc: &mut Network, errors: &mut Errors) {
     let mut seen: Vec<&str> = Vec::new();
     for group in network.and_then(|fields| fields.tables("security_groups")).into_iter().flatten() {
@@ -93,7 +92,7 @@ pub(crate) fn declare_groups(network: Option<&Fields>, vpc: &mut Network, errors
         }
         seen.push(name);
         if let Some(index) = group.text("replaces").and_then(|built_in| group_of(vpc, built_in)) {
-            // Rules for other groups stay: they stand for nodes whose real security groups are not known.
+            // Rules for other groups are kept: they represent nodes whose real security groups are unknown.
             vpc.security_groups[index].inbound.retain(|rule| matches!(rule.peer, Peer::Group(peer) if peer != index));
             if vpc.group(name).is_none() {
                 vpc.security_groups[index].name = name.clone();
@@ -105,7 +104,7 @@ pub(crate) fn declare_groups(network: Option<&Fields>, vpc: &mut Network, errors
     }
 }
 
-/// Connects networks, puts the clients in their places and changes what the VPC has.
+/// Applies the `[network]` table: subnets, connected networks, client locations and VPC overrides.
 pub(crate) fn apply(
     file: &Fields,
     clients: &mut [Client],
@@ -122,8 +121,15 @@ pub(crate) fn apply(
     amend(network, &mut cluster.network, notes, errors);
 }
 
-/// Does what needs the NodePools: puts them into their subnets, attaches security groups, and warns of what is unknown.
-pub(crate) fn settle(file: &Fields, is_given: bool, cluster: &mut Cluster, notes: &mut Vec<Note>, errors: &mut Errors) {
+/// Finishes the network once the NodePools exist: assigns their subnets, attaches security groups, and warns about
+/// unknown parts.
+pub(crate) fn settle(
+    file: &Fields,
+    is_user_cluster: bool,
+    cluster: &mut Cluster,
+    notes: &mut Vec<Note>,
+    errors: &mut Errors,
+) {
     notes.retain(|note| note.kind != NoteKind::Warning || note.field != unknown::NAT);
     let Some(network) = file.table("network") else { return };
     let vpc = &mut cluster.network;
@@ -138,11 +144,11 @@ pub(crate) fn settle(file: &Fields, is_given: bool, cluster: &mut Cluster, notes
             group.security_groups = attached;
         }
     }
-    let of_control_plane = tables.iter().filter(|table| table.flag("control_plane") == Some(&true));
+    let control_plane_tables = tables.iter().filter(|table| table.flag("control_plane") == Some(&true));
     let attached: Vec<usize> =
-        of_control_plane.filter_map(index).filter(|at| !vpc.control_plane_groups.contains(at)).collect();
+        control_plane_tables.filter_map(index).filter(|at| !vpc.control_plane_groups.contains(at)).collect();
     vpc.control_plane_groups.extend(attached);
-    unknown::settle(network, is_given || file.text("cluster").is_some(), cluster, notes, errors);
+    unknown::settle(network, is_user_cluster || file.text("cluster").is_some(), cluster, notes, errors);
 }
 
 /// Connects the networks that the scenario names.
@@ -156,16 +162,16 @@ fn connect(network: Option<&Fields>, vpc: &mut Network, errors: &mut Errors) {
             let problem = format!("{} is already the name of a network or place", quoted(name));
             errors.add(fields.line_of("name"), fields.field("name"), problem);
         }
-        let mut refuse = |problem: String| errors.add(fields.line_of("cidr"), fields.field("cidr"), problem);
+        let mut reject = |problem: String| errors.add(fields.line_of("cidr"), fields.field("cidr"), problem);
         let Ok(cidr) = text.parse::<Ipv4Net>().map(|cidr| cidr.trunc()) else {
-            refuse(format!("expected a CIDR block such as 172.31.0.0/16, found {}", quoted(text)));
+            reject(format!("expected a CIDR block such as 172.31.0.0/16, found {}", quoted(text)));
             continue;
         };
         let overlaps = |other: Ipv4Net| other.contains(&cidr) || cidr.contains(&other);
         if overlaps(vpc.cidr) {
-            refuse(format!("{cidr} overlaps the VPC's CIDR block {}, so it cannot be routed", vpc.cidr));
+            reject(format!("{cidr} overlaps the VPC's CIDR block {}, so it cannot be routed", vpc.cidr));
         } else if let Some(other) = vpc.connected.iter().find(|other| overlaps(other.cidr)) {
-            refuse(format!("{cidr} overlaps {} of {}, so they cannot both be routed", other.cidr, other.name));
+            reject(format!("{cidr} overlaps {} of {}, so they cannot both be routed", other.cidr, other.name));
         } else {
             let kind = match kind.as_str() {
                 "direct-connect" => Connection::DirectConnect,
@@ -177,13 +183,13 @@ fn connect(network: Option<&Fields>, vpc: &mut Network, errors: &mut Errors) {
     }
 }
 
-/// The security group that a scenario names. Those of every cluster have eksctl's names beside their own, so that a scenario
-/// may speak of them whatever a file calls them.
+/// Looks up a security group. The built-in groups also match eksctl's names, so that scenarios can refer to them even
+/// if the user's files rename them.
 fn group_of(vpc: &Network, name: &str) -> Option<usize> {
     vpc.group(name).or_else(|| BUILT_IN_GROUPS.iter().position(|built_in| *built_in == name))
 }
 
-/// Changes what the VPC has to what the scenario says.
+/// Applies the scenario's overrides to the VPC.
 fn amend(network: Option<&Fields>, vpc: &mut Network, notes: &mut Vec<Note>, errors: &mut Errors) {
     let Some(fields) = network else { return };
     let listed: Vec<IpAddr> = vpc.nat_gateways.iter().map(|nat| nat.address).collect();
@@ -217,7 +223,7 @@ fn amend(network: Option<&Fields>, vpc: &mut Network, notes: &mut Vec<Note>, err
     add_rules(fields, vpc, errors);
 }
 
-/// Lets the gateways of `nat` use the public endpoint if the listed ones that they replace could.
+/// Adds the NAT gateways that `nat` creates to the public endpoint's allow list, if those that they replace were on it.
 fn admit_new_gateways(replaced: &[IpAddr], vpc: &mut Network) {
     let admits = |address: &IpAddr| vpc.access.public_cidrs.iter().any(|cidr| cidr.contains(address));
     if replaced.iter().all(admits) {
@@ -226,7 +232,7 @@ fn admit_new_gateways(replaced: &[IpAddr], vpc: &mut Network) {
     }
 }
 
-/// The access that a table asks for; `None` where it says nothing of it, or is wrong.
+/// Reads a table's endpoint access. Returns `None` if it is unset or invalid.
 pub(crate) fn access(
     fields: &Fields,
     vpc: &Network,
@@ -254,25 +260,25 @@ pub(crate) fn access(
     Some(access)
 }
 
-/// Whether a mode has the public and the private endpoint.
+/// Returns whether an access mode enables the public and the private endpoint.
 fn mode_of(mode: &str) -> (bool, bool) {
     (mode != "private", mode != "public")
 }
 
-/// What stands for the addresses of all NAT gateways in a list of ranges.
+/// The keyword for the addresses of all NAT gateways in a list of CIDR blocks.
 pub(crate) const NAT_GATEWAYS: &str = "nat-gateways";
 
-/// The ranges that may use the public endpoint, 1 to 40 of them.
+/// Reads the 1 to 40 CIDR blocks that may use the public endpoint.
 fn public_cidrs(fields: &Fields, vpc: &Network, notes: &mut Vec<Note>, errors: &mut Errors) -> Option<Vec<IpNet>> {
     let key = "public_access_cidrs";
     let cidrs = ranges_or(fields, key, errors, |text| {
         let addresses = || vpc.nat_gateways.iter().map(|nat| IpNet::from(nat.address)).collect();
         (text == NAT_GATEWAYS).then(addresses)
     })?;
-    let most = EndpointAccess::CIDRS_MAX;
-    if cidrs.is_empty() || cidrs.len() > most {
+    let max = EndpointAccess::CIDRS_MAX;
+    if cidrs.is_empty() || cidrs.len() > max {
         let problem =
-            format!("expected 1 to {most} CIDR blocks, found {}; remove the key to allow 0.0.0.0/0", cidrs.len());
+            format!("expected 1 to {max} CIDR blocks, found {}; remove the key to allow 0.0.0.0/0", cidrs.len());
         errors.add(fields.line_of(key), fields.field(key), problem);
         return None;
     }
@@ -287,33 +293,33 @@ fn public_cidrs(fields: &Fields, vpc: &Network, notes: &mut Vec<Note>, errors: &
     Some(cidrs)
 }
 
-/// The address ranges of a list; `None` if it is absent or one of them is wrong.
+/// Reads a list of CIDR blocks. Returns `None` if it is absent or has an invalid entry.
 fn ranges(fields: &Fields, key: &str, errors: &mut Errors) -> Option<Vec<IpNet>> {
     ranges_or(fields, key, errors, |_| None)
 }
 
-/// The same, where some words stand for ranges.
+/// Like [`ranges`], but `keyword` may expand an entry into CIDR blocks.
 fn ranges_or(
     fields: &Fields,
     key: &str,
     errors: &mut Errors,
-    word: impl Fn(&str) -> Option<Vec<IpNet>>,
+    keyword: impl Fn(&str) -> Option<Vec<IpNet>>,
 ) -> Option<Vec<IpNet>> {
-    let (mut ranges, mut is_right) = (Vec::new(), true);
-    for (index, placed) in fields.texts(key)?.iter().enumerate() {
-        match word(&placed.text).or_else(|| range(&placed.text).map(|range| vec![range])) {
+    let (mut ranges, mut is_valid) = (Vec::new(), true);
+    for (index, item) in fields.texts(key)?.iter().enumerate() {
+        match keyword(&item.text).or_else(|| range(&item.text).map(|range| vec![range])) {
             Some(found) => ranges.extend(found),
             None => {
-                let problem = format!("expected a CIDR block such as 203.0.113.0/24, found {}", quoted(&placed.text));
-                errors.add(placed.line, format!("{}[{index}]", fields.field(key)), problem);
-                is_right = false;
+                let problem = format!("expected a CIDR block such as 203.0.113.0/24, found {}", quoted(&item.text));
+                errors.add(item.line, format!("{}[{index}]", fields.field(key)), problem);
+                is_valid = false;
             }
         }
     }
-    is_right.then_some(ranges)
+    is_valid.then_some(ranges)
 }
 
-/// An address range, or a single address.
+/// Parses a CIDR block or a single address.
 fn range(text: &str) -> Option<IpNet> {
     let range = text.parse::<IpNet>().ok().map(|range| range.trunc());
     range.or_else(|| text.parse::<IpAddr>().ok().map(IpNet::from))
@@ -321,14 +327,14 @@ fn range(text: &str) -> Option<IpNet> {
 
 fn services(fields: &Fields, names: &[Placed], errors: &mut Errors) -> Vec<AwsService> {
     let mut services = Vec::new();
-    for (index, placed) in names.iter().enumerate() {
-        match AwsService::ALL.into_iter().find(|service| service.name() == placed.text) {
+    for (index, item) in names.iter().enumerate() {
+        match AwsService::ALL.into_iter().find(|service| service.name() == item.text) {
             Some(service) => services.push(service),
-            None if OTHER_ENDPOINTS.contains(&placed.text.as_str()) => {}
+            None if OTHER_ENDPOINTS.contains(&item.text.as_str()) => {}
             None => {
                 let known = AwsService::ALL.map(AwsService::name).into_iter().chain(OTHER_ENDPOINTS);
-                let problem = not_one_of(&placed.text, known);
-                errors.add(placed.line, format!("{}[{index}]", fields.field("vpc_endpoints")), problem);
+                let problem = not_one_of(&item.text, known);
+                errors.add(item.line, format!("{}[{index}]", fields.field("vpc_endpoints")), problem);
             }
         }
     }
@@ -345,10 +351,10 @@ fn limit_addresses(fields: &Fields, vpc: &mut Network, errors: &mut Errors) {
             errors.add(leaf.line, field, not_one_of(&leaf.path, known));
             continue;
         };
-        let most = Subnet { free: None, ..vpc.subnets[index].clone() }.usable();
+        let max = Subnet { free: None, ..vpc.subnets[index].clone() }.usable();
         match leaf.text.parse::<u32>() {
-            Ok(free) if free <= most => vpc.subnets[index].free = Some(free),
-            _ => errors.add(leaf.line, field, format!("expected 0 to {most}, found {}", leaf.text)),
+            Ok(free) if free <= max => vpc.subnets[index].free = Some(free),
+            _ => errors.add(leaf.line, field, format!("expected 0 to {max}, found {}", leaf.text)),
         }
     }
 }
@@ -370,19 +376,19 @@ fn add_rules(fields: &Fields, vpc: &mut Network, errors: &mut Errors) {
     }
 }
 
-fn rules(fields: &Fields, key: &str, word: &str, vpc: &Network, errors: &mut Errors) -> Option<Vec<Rule>> {
+fn rules(fields: &Fields, key: &str, direction: &str, vpc: &Network, errors: &mut Errors) -> Option<Vec<Rule>> {
     let texts = fields.texts(key)?;
     let mut rules = Vec::new();
-    for (index, placed) in texts.iter().enumerate() {
-        match rule_of(&placed.text, word, vpc, &[]) {
+    for (index, item) in texts.iter().enumerate() {
+        match rule_of(&item.text, direction, vpc, &[]) {
             Ok(rule) => rules.push(rule),
-            Err(problem) => errors.add(placed.line, format!("{}[{index}]", fields.field(key)), problem),
+            Err(problem) => errors.add(item.line, format!("{}[{index}]", fields.field(key)), problem),
         }
     }
     Some(rules)
 }
 
-/// The security group and the rule inbound that a change means. The other side may be one of the clients, by its address.
+/// Reads the security group and inbound rule of a change. The peer may be a client, which is matched by its address.
 pub(crate) fn change_of_rule(
     fields: &Fields,
     vpc: &Network,
@@ -405,16 +411,16 @@ pub(crate) fn change_of_rule(
     Some((group?, rule?))
 }
 
-/// A rule as a user writes it: `443 from 10.0.0.0/8`, `1025-65535 from ControlPlaneSecurityGroup`, `all from web`,
-/// `443 from admin host`.
-fn rule_of(text: &str, word: &str, vpc: &Network, clients: &[Client]) -> Result<Rule, String> {
-    let wanted = || {
+/// Parses a rule such as `443 from 10.0.0.0/8`, `1025-65535 from ControlPlaneSecurityGroup`, `all from web` or `443
+/// from admin host`.
+fn rule_of(text: &str, direction: &str, vpc: &Network, clients: &[Client]) -> Result<Rule, String> {
+    let syntax_error = || {
         format!(
-            "expected a rule such as \"443 {word} 10.0.0.0/8\", \"1025-65535 {word} eks-cluster-sg\" or \"all {word} eks-cluster-sg\", found {}",
+            "expected a rule such as \"443 {direction} 10.0.0.0/8\", \"1025-65535 {direction} eks-cluster-sg\" or \"all {direction} eks-cluster-sg\", found {}",
             quoted(text)
         )
     };
-    let (ports, peer) = text.split_once(&format!(" {word} ")).ok_or_else(wanted)?;
+    let (ports, peer) = text.split_once(&format!(" {direction} ")).ok_or_else(syntax_error)?;
     let (ports, peer) = (ports.trim(), peer.trim());
     let port = |text: &str| text.trim().parse::<u16>().ok();
     let bounds = match ports.split_once('-') {
@@ -422,7 +428,7 @@ fn rule_of(text: &str, word: &str, vpc: &Network, clients: &[Client]) -> Result<
         Some((from, to)) => port(from).zip(port(to)).filter(|(from, to)| from <= to),
         None => port(ports).map(|port| (port, port)),
     };
-    let (from_port, to_port) = bounds.ok_or_else(wanted)?;
+    let (from_port, to_port) = bounds.ok_or_else(syntax_error)?;
     let client = clients.iter().find(|client| client.name == peer).map(|client| client.place.address());
     let peer = match (range(peer), group_of(vpc, peer), client) {
         (Some(range), ..) => Peer::Cidr(range),
@@ -441,7 +447,7 @@ fn rule_of(text: &str, word: &str, vpc: &Network, clients: &[Client]) -> Result<
     Ok(Rule { from_port, to_port, peer })
 }
 
-/// A rule inbound as a user writes it.
+/// Formats an inbound rule in the scenario syntax.
 pub(crate) fn show_rule(rule: &Rule, vpc: &Network) -> String {
     let ports = match (rule.from_port, rule.to_port) {
         (0, u16::MAX) => "all".to_owned(),
@@ -455,7 +461,7 @@ pub(crate) fn show_rule(rule: &Rule, vpc: &Network) -> String {
     format!("{ports} from {peer}")
 }
 
-/// Puts the clients outside the cluster where the scenario says; `clients` are those of its list, in its order.
+/// Sets the network location of each external client. `clients` is in the order of the scenario's list.
 fn place_clients(file: &Fields, clients: &mut [Client], cluster: &mut Cluster, errors: &mut Errors) {
     let listed = file.tables("clients").into_iter().flatten();
     for fields in listed {
@@ -472,23 +478,23 @@ fn place(fields: &Fields, client: &str, nth: u32, cluster: &mut Cluster, errors:
     let name = fields.text("place")?.clone();
     let address = address(fields, errors)?;
     let subnet = subnet_of(fields, &name, cluster, errors);
-    let refuse = |key: &str, problem: &str, errors: &mut Errors| {
+    let reject = |key: &str, problem: &str, errors: &mut Errors| {
         if fields.has(key) {
             errors.add(fields.line_of(key), fields.field(key), problem);
         }
     };
     if !PLACES[1..].contains(&name.as_str()) {
-        refuse("zone", "applies only if place is public-subnet, private-subnet or vpc", errors);
+        reject("zone", "applies only if place is public-subnet, private-subnet or vpc", errors);
     }
     if let Some(subnet) = subnet {
         return in_subnet(fields, client, nth, subnet?, address, &mut cluster.network, errors);
     }
     let place = outside(fields, &name, address, &cluster.network, errors)?;
-    refuse("security_groups", "applies only to a client in the VPC", errors);
+    reject("security_groups", "applies only to a client in the VPC", errors);
     Some(place)
 }
 
-/// The address of a client; `Some(None)` where none is given.
+/// Reads a client's address. Returns `Some(None)` if it is unset.
 fn address(fields: &Fields, errors: &mut Errors) -> Option<Option<IpAddr>> {
     let Some(text) = fields.text("address") else { return (!fields.is_spoilt("address")).then_some(None) };
     let address = text.parse::<IpAddr>().ok();
@@ -499,7 +505,7 @@ fn address(fields: &Fields, errors: &mut Errors) -> Option<Option<IpAddr>> {
     address.map(Some)
 }
 
-/// The subnet that a place names; `Some(None)` after an error, `None` where it names none.
+/// Resolves a client's `place` to a subnet. Returns `None` if it is not a subnet, and `Some(None)` after an error.
 fn subnet_of(fields: &Fields, name: &str, cluster: &Cluster, errors: &mut Errors) -> Option<Option<usize>> {
     if !PLACES[1..].contains(&name) {
         let is_outside = name == PLACES[0] || cluster.network.connected.iter().any(|other| other.name == name);
@@ -527,7 +533,7 @@ fn subnet_of(fields: &Fields, name: &str, cluster: &Cluster, errors: &mut Errors
     Some(subnet)
 }
 
-/// On a host in a subnet. Where the file gives it no security group, it has one of its own.
+/// Places a client on a host in a subnet. Without `security_groups`, it gets a dedicated group.
 fn in_subnet(
     fields: &Fields,
     client: &str,
@@ -538,7 +544,7 @@ fn in_subnet(
     errors: &mut Errors,
 ) -> Option<ClientPlace> {
     let cidr = vpc.subnets[subnet].cidr;
-    // From the end: nodes and the interfaces of EKS are given addresses from the beginning.
+    // Allocate from the end, because nodes and EKS network interfaces allocate from the start.
     let last = u32::from(cidr.broadcast()) - 1;
     let address = address.unwrap_or_else(|| IpAddr::V4(last.saturating_sub(nth).into()));
     let usable = vpc.subnets[subnet].address(0)..=IpAddr::V4(last.into());
@@ -560,16 +566,16 @@ fn in_subnet(
     Some(ClientPlace::Subnet { subnet, address, groups })
 }
 
-/// The security groups of a list of names.
+/// Resolves a list of security group names.
 pub(crate) fn groups(fields: &Fields, names: &[Placed], vpc: &Network, errors: &mut Errors) -> Option<Vec<usize>> {
     let mut groups = Vec::new();
-    for (index, placed) in names.iter().enumerate() {
-        match group_of(vpc, &placed.text) {
+    for (index, item) in names.iter().enumerate() {
+        match group_of(vpc, &item.text) {
             Some(group) => groups.push(group),
             None => {
                 let known = vpc.security_groups.iter().map(|group| group.name.as_str());
                 let field = format!("{}[{index}]", fields.field("security_groups"));
-                errors.add(placed.line, field, not_one_of(&placed.text, known));
+                errors.add(item.line, field, not_one_of(&item.text, known));
             }
         }
     }
@@ -580,7 +586,7 @@ pub(crate) fn groups(fields: &Fields, names: &[Placed], vpc: &Network, errors: &
     (groups.len() == names.len() && !groups.is_empty()).then_some(groups)
 }
 
-/// On the internet, or in a connected network.
+/// Places a client on the internet or in a connected network.
 fn outside(
     fields: &Fields,
     name: &str,
@@ -588,12 +594,12 @@ fn outside(
     vpc: &Network,
     errors: &mut Errors,
 ) -> Option<ClientPlace> {
-    let mut refuse = |key: &str, problem: String| errors.add(fields.line_of(key), fields.field(key), problem);
+    let mut reject = |key: &str, problem: String| errors.add(fields.line_of(key), fields.field(key), problem);
     if name == PLACES[0] {
         let ClientPlace::Internet(default) = ClientPlace::default() else { return None };
         let address = address.unwrap_or(default);
-        if matches!(address, IpAddr::V4(four) if four.is_private()) {
-            refuse("address", format!("{address} is a private address, but the client is on the internet"));
+        if matches!(address, IpAddr::V4(v4) if v4.is_private()) {
+            reject("address", format!("{address} is a private address, but the client is on the internet"));
             return None;
         }
         return Some(ClientPlace::Internet(address));
@@ -601,18 +607,18 @@ fn outside(
     let Some(network) = vpc.connected.iter().position(|other| other.name == name) else {
         let connected = vpc.connected.iter().map(|other| other.name.as_str());
         let subnets = vpc.subnets.iter().map(|subnet| subnet.name.as_str());
-        refuse("place", not_one_of(name, PLACES.into_iter().chain(connected).chain(subnets)));
+        reject("place", not_one_of(name, PLACES.into_iter().chain(connected).chain(subnets)));
         return None;
     };
     let cidr = vpc.connected[network].cidr;
     let default = || IpAddr::V4((u32::from(cidr.network()) | (10 & u32::from(cidr.hostmask()))).into());
     let address = address.unwrap_or_else(default);
     if !IpNet::V4(cidr).contains(&address) {
-        refuse("address", format!("{address} is not in the CIDR block of {name} ({cidr})"));
+        reject("address", format!("{address} is not in the CIDR block of {name} ({cidr})"));
         return None;
     }
     Some(ClientPlace::Connected { network, address })
 }
 
-/// Notes the keys of a place at clients that run on the nodes.
+/// The location keys, which do not apply to clients that run on the nodes.
 pub(crate) const OF_PLACES: [&str; 5] = ["place", "zone", "address", "security_groups", "login"];

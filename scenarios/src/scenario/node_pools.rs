@@ -1,4 +1,4 @@
-//! NodePools of Karpenter: what it may launch, out of the catalogue of instance types.
+//! Reads Karpenter NodePools, and derives their offerings from the instance catalogue.
 
 pub(super) mod requirements;
 
@@ -17,7 +17,7 @@ use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 use std::collections::BTreeMap;
 
-/// Reads the NodePools of a file into the cluster, or those that come with its autoscaler; what is wrong is noted.
+/// Adds the scenario's NodePools to the cluster, or the autoscaler's default pools.
 pub(super) fn resolve(
     file: &Fields,
     kind: Option<&str>,
@@ -33,17 +33,17 @@ pub(super) fn resolve(
         }
         return;
     }
-    let flavour = if kind == Some("auto-mode") { AUTO_MODE.of(cluster.version) } else { KARPENTER };
+    let provider = if kind == Some("auto-mode") { AUTO_MODE.of(cluster.version) } else { KARPENTER };
     for fields in listed {
         rename_namesake(fields, cluster, notes);
-        if let Some(pool) = pool(fields, flavour, cluster, notes, errors) {
+        if let Some(pool) = pool(fields, provider, cluster, notes, errors) {
             cluster.node_groups.push(pool);
         }
     }
     if kind == Some("auto-mode") {
-        cluster.node_groups.extend([general_purpose(cluster, flavour, 4), system(cluster, flavour)]);
+        cluster.node_groups.extend([general_purpose(cluster, provider, 4), system(cluster, provider)]);
     } else if listed.is_empty() && !file.is_spoilt("node_pools") {
-        cluster.node_groups.push(general_purpose(cluster, flavour, 2));
+        cluster.node_groups.push(general_purpose(cluster, provider, 2));
         let text = "general-purpose, as in the Karpenter documentation: On-Demand, amd64, instance categories c, m and r, generation 3 or later";
         notes.push(Note {
             kind: NoteKind::Filled,
@@ -54,12 +54,12 @@ pub(super) fn resolve(
     }
 }
 
-/// A real node group and a real NodePool may share a name, but the model needs unique ones. The group gives way, and its
-/// nodes keep their label.
+/// Renames a node group that has the same name as a NodePool, because the model needs unique names. Its nodes keep
+/// their original label.
 fn rename_namesake(pool: &Fields, cluster: &mut Cluster, notes: &mut Vec<Note>) {
     let Some(name) = pool.text("name").filter(|_| pool.line.file > 0) else { return };
-    let is_namesake = |group: &&mut NodeGroup| group.pool.is_none() && group.name == *name;
-    let Some(group) = cluster.node_groups.iter_mut().find(is_namesake) else { return };
+    let has_same_name = |group: &&mut NodeGroup| group.pool.is_none() && group.name == *name;
+    let Some(group) = cluster.node_groups.iter_mut().find(has_same_name) else { return };
     if group.managed {
         group.labels.insert("eks.amazonaws.com/nodegroup".to_owned(), name.clone());
     }
@@ -68,19 +68,19 @@ fn rename_namesake(pool: &Fields, cluster: &mut Cluster, notes: &mut Vec<Note>) 
     notes.push(Note { kind: NoteKind::Filled, place: String::new(), field: "node_pools".to_owned(), text });
 }
 
-/// What Karpenter itself and EKS Auto Mode do in their own ways.
+/// The defaults and limits that differ between self-managed Karpenter and EKS Auto Mode.
 #[derive(Clone, Copy)]
 struct Flavour {
-    /// Fewest virtual CPUs of an instance; with two or more none is nano, micro or small either.
+    /// Minimum vCPUs of an instance. A value above 1 also excludes the sizes nano, micro and small.
     least_vcpu: u64,
-    /// Whether nodes are in private subnets wherever there are some.
+    /// Whether nodes use private subnets if the VPC has any.
     private: bool,
-    /// How long nodes live where a file says nothing of it.
+    /// The default `expireAfter`.
     expire_after: SimDuration,
     termination_grace_period: Option<SimDuration>,
-    /// The longest that both may be together.
+    /// The maximum sum of `expire_after` and `termination_grace_period`.
     most: Option<SimDuration>,
-    /// The policy of a pool of which a file does not say it.
+    /// The default consolidation policy.
     consolidation: Consolidation,
 }
 
@@ -105,7 +105,7 @@ const AUTO_MODE: Flavour = Flavour {
 };
 
 impl Flavour {
-    /// The same for a cluster of this version, in EKS Auto Mode.
+    /// Adjusts the defaults of EKS Auto Mode to a Kubernetes version.
     /// Source: awsdocs/amazon-eks-user-guide, automode/auto-change.adoc, October 1, 2026.
     fn of(self, version: KubernetesVersion) -> Flavour {
         let is_balanced = (version.major, version.minor) >= (1, 37);
@@ -117,20 +117,20 @@ const fn hours(hours: u64) -> SimDuration {
     SimDuration::from_mins(hours * 60)
 }
 
-/// How long the nodes of a pool live.
+/// Reads a pool's `expire_after` and `termination_grace_period`.
 fn life(fields: &Fields, default: Flavour, errors: &mut Errors) -> Flavour {
-    let own = |key: &str| fields.duration(key).copied();
-    let expire_after = own("expire_after").unwrap_or(default.expire_after);
-    let termination_grace_period = own("termination_grace_period").or(default.termination_grace_period);
+    let duration = |key: &str| fields.duration(key).copied();
+    let expire_after = duration("expire_after").unwrap_or(default.expire_after);
+    let termination_grace_period = duration("termination_grace_period").or(default.termination_grace_period);
     let line = fields.line_of("expire_after");
     if expire_after == SimDuration::ZERO {
         errors.add(line, fields.field("expire_after"), "must be greater than 0");
     }
-    let together = expire_after + termination_grace_period.unwrap_or_default();
-    if default.most.is_some_and(|most| together > most) {
+    let lifetime = expire_after + termination_grace_period.unwrap_or_default();
+    if default.most.is_some_and(|most| lifetime > most) {
         let problem = format!(
             "together with termination_grace_period it is {}, but EKS Auto Mode limits a node's lifetime to 21d",
-            show_duration(together)
+            show_duration(lifetime)
         );
         errors.add(line, fields.field("expire_after"), problem);
     }
@@ -163,7 +163,7 @@ fn pool(
             true => "no zone of the cluster meets all requirements",
             false => "no known instance type with a price meets all requirements",
         };
-        // A cluster may well have a pool that launches nothing. In a scenario or `--set` it is a mistake.
+        // A real cluster may have a pool that can launch nothing. In a scenario or `--set`, it is an error.
         match line.file > 0 && line.number > 0 {
             true => warn(format!("{problem}, so NodePool {name} is ignored")),
             false => errors.add(line, field, problem),
@@ -214,7 +214,7 @@ fn caveat(pool: &str, requirement: &NodeRequirement) -> Option<String> {
     })
 }
 
-/// The subnets of a pool that says whether it is private, if the VPC has such a subnet in each of its zones.
+/// Returns the subnets of a pool that sets `private`, if the VPC has a matching subnet in each of its zones.
 fn chosen_subnets(fields: &Fields, cluster: &Cluster, zones: &[ZoneId]) -> Option<Vec<usize>> {
     let subnets = cluster.network.subnets_in(zones, !*fields.flag("private")?);
     (subnets.len() == zones.len()).then_some(subnets)
@@ -224,16 +224,16 @@ fn chosen_subnets(fields: &Fields, cluster: &Cluster, zones: &[ZoneId]) -> Optio
 pub(super) fn allows(file: &Fields, pool: &str, offering: &Offering, errors: &mut Errors) -> bool {
     let mut listed = file.tables("node_pools").into_iter().flatten();
     let fields = listed.find(|fields| fields.text("name").is_some_and(|name| name == pool));
-    // Reading wrong requirements again would repeat their errors.
+    // Reading invalid requirements again would repeat their errors.
     let Some(fields) = fields.filter(|_| errors.are_none()) else { return true };
     let requirements = placing::requirements(fields, "requirements", errors);
     instance_filter(&requirements)(offering)
 }
 
-/// A pool over all zones of the cluster.
-fn group(name: &str, offerings: Vec<Offering>, pool: NodePool, flavour: Flavour, cluster: &Cluster) -> NodeGroup {
-    let own = (0..).map(ZoneId).zip(&cluster.zones).filter(|(_, zone)| zone.in_cluster);
-    let zones: Vec<_> = own.map(|(id, _)| id).collect();
+/// Builds a pool that spans all zones of the cluster.
+fn group(name: &str, offerings: Vec<Offering>, pool: NodePool, provider: Flavour, cluster: &Cluster) -> NodeGroup {
+    let in_cluster = (0..).map(ZoneId).zip(&cluster.zones).filter(|(_, zone)| zone.in_cluster);
+    let zones: Vec<_> = in_cluster.map(|(id, _)| id).collect();
     NodeGroup {
         name: name.to_owned(),
         managed: false,
@@ -241,7 +241,7 @@ fn group(name: &str, offerings: Vec<Offering>, pool: NodePool, flavour: Flavour,
         min: 0,
         desired: 0,
         max: 0,
-        subnets: subnets(cluster, &zones, flavour),
+        subnets: subnets(cluster, &zones, provider),
         zones,
         security_groups: vec![Network::CLUSTER_GROUP],
         labels: BTreeMap::new(),
@@ -257,14 +257,15 @@ fn group(name: &str, offerings: Vec<Offering>, pool: NodePool, flavour: Flavour,
     }
 }
 
-/// Karpenter finds subnets by their tags: those of the node groups have them, or else those of the control plane.
-fn subnets(cluster: &Cluster, zones: &[ZoneId], flavour: Flavour) -> Vec<usize> {
+/// Returns a pool's default subnets. Karpenter discovers subnets by tag, and those of the node groups, or else of the
+/// control plane, are assumed to be tagged.
+fn subnets(cluster: &Cluster, zones: &[ZoneId], provider: Flavour) -> Vec<usize> {
     let private = cluster.network.subnets_in(zones, false);
-    if flavour.private && !private.is_empty() {
+    if provider.private && !private.is_empty() {
         return private;
     }
-    let of_groups = cluster.node_groups.first().and_then(|group| group.subnets.first());
-    let used = of_groups.or_else(|| cluster.network.control_plane_subnets.first());
+    let group_subnet = cluster.node_groups.first().and_then(|group| group.subnets.first());
+    let used = group_subnet.or_else(|| cluster.network.control_plane_subnets.first());
     cluster.network.subnets_in(zones, used.is_none_or(|subnet| cluster.network.subnets[*subnet].public))
 }
 
@@ -273,47 +274,48 @@ fn require(key: &str, operator: Operator, values: &[&str]) -> NodeRequirement {
     NodeRequirement { key: key.to_owned(), operator, values }
 }
 
-/// The pool that Karpenter's documentation begins with, and that EKS Auto Mode has, of generations above a number.
-fn general_purpose(cluster: &Cluster, flavour: Flavour, generation: u32) -> NodeGroup {
+/// Builds the general-purpose pool of Karpenter's getting-started guide and of EKS Auto Mode, with instance generations
+/// above `generation`.
+fn general_purpose(cluster: &Cluster, provider: Flavour, generation: u32) -> NodeGroup {
     let requirements = [
         require("kubernetes.io/arch", Operator::In, &["amd64"]),
         require("karpenter.sh/capacity-type", Operator::In, &["on-demand"]),
         require("karpenter.k8s.aws/instance-category", Operator::In, &["c", "m", "r"]),
         require("karpenter.k8s.aws/instance-generation", Operator::Gt, &[&generation.to_string()]),
     ];
-    group("general-purpose", offerings(&requirements, flavour), usual_pool(flavour), flavour, cluster)
+    group("general-purpose", offerings(&requirements, provider), usual_pool(provider), provider, cluster)
 }
 
-/// The pool of EKS Auto Mode for add-ons, which bear its taint.
-fn system(cluster: &Cluster, flavour: Flavour) -> NodeGroup {
+/// Builds EKS Auto Mode's `system` pool, which is tainted for critical add-ons.
+fn system(cluster: &Cluster, provider: Flavour) -> NodeGroup {
     let (key, value, effect) = ("CriticalAddonsOnly".to_owned(), String::new(), TaintEffect::NoSchedule);
-    let general = general_purpose(cluster, flavour, 4);
+    let general = general_purpose(cluster, provider, 4);
     NodeGroup { name: "system".to_owned(), taints: vec![Taint { key, value, effect }], ..general }
 }
 
-/// Karpenter's defaults.
-fn usual_pool(flavour: Flavour) -> NodePool {
+/// Returns a NodePool with Karpenter's defaults.
+fn usual_pool(provider: Flavour) -> NodePool {
     NodePool {
         weight: 0,
         cpu_limit: None,
-        consolidation: flavour.consolidation,
+        consolidation: provider.consolidation,
         consolidate_after: SimDuration::ZERO,
         budget: 0.1,
-        expire_after: flavour.expire_after,
-        termination_grace_period: flavour.termination_grace_period,
+        expire_after: provider.expire_after,
+        termination_grace_period: provider.termination_grace_period,
     }
 }
 
-/// What fulfils all requirements and has a price. Where nothing is said of how instances are bought, they are On-Demand.
-/// Bare metal is left out where there is anything else, as Karpenter does it.
-fn offerings(requirements: &[NodeRequirement], flavour: Flavour) -> Vec<Offering> {
-    let says = |key: &str| requirements.iter().any(|requirement| requirement.key == key);
-    let kinds: &[bool] = if says("karpenter.sh/capacity-type") { &[false, true] } else { &[false] };
+/// Returns the priced offerings that meet all requirements. The capacity type defaults to On-Demand. As in Karpenter,
+/// bare metal is excluded unless nothing else matches.
+fn offerings(requirements: &[NodeRequirement], provider: Flavour) -> Vec<Offering> {
+    let has_requirement = |key: &str| requirements.iter().any(|requirement| requirement.key == key);
+    let kinds: &[bool] = if has_requirement("karpenter.sh/capacity-type") { &[false, true] } else { &[false] };
     let priced = catalogue::instance_types().iter().filter(|each| each.usd_per_hour_us_east_1.is_some());
     let all = priced.flat_map(|each| kinds.iter().map(|spot| each.offering(each.max_pods, *spot)));
     let is_small = |offering: &Offering| {
         let size = offering.instance_type.rsplit('.').next().unwrap_or_default();
-        offering.vcpu() < flavour.least_vcpu || flavour.least_vcpu > 1 && matches!(size, "nano" | "micro" | "small")
+        offering.vcpu() < provider.least_vcpu || provider.least_vcpu > 1 && matches!(size, "nano" | "micro" | "small")
     };
     let fits = instance_filter(requirements);
     let (metal, others): (Vec<Offering>, Vec<Offering>) = all

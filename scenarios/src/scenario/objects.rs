@@ -19,7 +19,7 @@ use sim_eks::objects::{PodSelector, Workload};
 use sim_eks::plan::{NodeRequirement, Operator};
 use std::collections::BTreeSet;
 
-/// Adds the objects to a model whose plan is complete but for its traffic. Notes go to the plan's.
+/// Adds the objects to a model whose plan is complete except for its traffic. Notes are added to the plan.
 pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     let workloads = workload_tables(file, model, errors);
     pod_template::resolve(file, &workloads, model, errors);
@@ -45,7 +45,7 @@ pub(super) fn resolve_cpu_limits(file: &Fields, model: &mut Model, errors: &Erro
 /// A table of `deployments`, `jobs` or `daemon_sets`.
 pub(super) struct WorkloadTable<'f> {
     pub fields: &'f Fields,
-    /// The list that it is in.
+    /// The key of the list that contains the table.
     pub list: &'static str,
     /// The namespace of its pods.
     pub namespace: &'f str,
@@ -62,7 +62,7 @@ impl WorkloadTable<'_> {
         model.deployments.iter().position(|planned| planned.name == *name && planned.namespace == self.namespace)
     }
 
-    /// Changes the object of each of its workloads. An object that stays at its defaults is not stored.
+    /// Updates the object of each of its workloads. An object that has only defaults is not stored.
     pub fn update(&self, model: &mut Model, mut change: impl FnMut(&mut Workload)) {
         for name in &self.full_names {
             let mut workload = model.objects.workloads.remove(name).unwrap_or_default();

@@ -1,5 +1,5 @@
-//! The nodes that exist when a run starts. Those that contradict their node group or NodePool are left out, so that
-//! `--set` and variants can change the cluster of a dump.
+//! Reads the nodes that exist when a run starts. Nodes that conflict with their node group or NodePool are dropped, so
+//! that `--set` and variants can change the cluster of a dump.
 
 use super::cluster::{taints, text_map};
 use super::fields::{Errors, Fields};
@@ -15,9 +15,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Where the node groups are declared.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Groups {
-    /// In the scenario's tables or by `--set`: they overrule the nodes.
+    /// In the scenario or by `--set`. The groups then take precedence over the observed nodes.
     Chosen,
-    /// In an eksctl file, whose sizes may be out of date: the nodes overrule those.
+    /// In an eksctl file, whose sizes may be outdated. The observed node counts then take precedence.
     Declared,
 }
 
@@ -96,7 +96,7 @@ fn read(fields: &Fields, errors: &mut Errors) -> Option<Node> {
     Some(node)
 }
 
-/// Fits a node into its group, or returns why the group cannot have it.
+/// Adds a node to its group, or returns the reason why it does not belong there.
 fn admit(
     node: &mut Node,
     (file, fields): (&Fields, &Fields),
@@ -108,8 +108,8 @@ fn admit(
     let group = group.ok_or("the cluster has no node group or NodePool with that name")?;
     let zone = zone.filter(|zone| group.zones.contains(zone)).ok_or("the group does not use their zone")?;
     node.zone.clone_from(&cluster.zones[zone.index()].name);
-    let is_its = |offering: &Offering| offering.instance_type == node.instance_type && offering.spot == node.spot;
-    let index = match group.offerings.iter().position(is_its) {
+    let matches_node = |offering: &Offering| offering.instance_type == node.instance_type && offering.spot == node.spot;
+    let index = match group.offerings.iter().position(matches_node) {
         Some(index) => index,
         None => add_offering(node, group, file, errors)
             .ok_or("the group does not launch their instance type or capacity type")?,
@@ -117,8 +117,8 @@ fn admit(
     node.taints.retain(|taint| !group.taints.contains(taint));
     let pods = allocatable(fields, node, group.offerings[index].allocatable, errors);
     if let Some(pods) = pods.filter(|_| !group.max_pods_given) {
-        let of_type = group.offerings.iter_mut().filter(|offering| offering.instance_type == node.instance_type);
-        of_type.for_each(|offering| offering.max_pods = pods);
+        let same_type = group.offerings.iter_mut().filter(|offering| offering.instance_type == node.instance_type);
+        same_type.for_each(|offering| offering.max_pods = pods);
     }
     Ok(())
 }
@@ -128,9 +128,9 @@ fn add_offering(node: &Node, group: &mut NodeGroup, file: &Fields, errors: &mut 
     group.pool.as_ref()?;
     let known = catalogue::instance_type(&node.instance_type)?;
     let offering = known.offering(known.max_pods, node.spot);
-    // A type that the catalogue lacks has a stand-in, which need not meet the requirements.
-    let is_stand_in = node.labels.contains_key("node.kubernetes.io/instance-type");
-    if !is_stand_in && !node_pools::allows(file, &group.name, &offering, errors) {
+    // A type that is not in the catalogue was replaced by a substitute, which need not meet the requirements.
+    let is_substitute = node.labels.contains_key("node.kubernetes.io/instance-type");
+    if !is_substitute && !node_pools::allows(file, &group.name, &offering, errors) {
         return None;
     }
     group.offerings.push(offering);
@@ -138,27 +138,27 @@ fn add_offering(node: &Node, group: &mut NodeGroup, file: &Fields, errors: &mut 
 }
 
 /// Reads `allocatable` into the node, and returns the number of pods.
-fn allocatable(fields: &Fields, node: &mut Node, usual: Resources, errors: &mut Errors) -> Option<u32> {
-    let (mut own, mut pods) = (usual, None);
+fn allocatable(fields: &Fields, node: &mut Node, default: Resources, errors: &mut Errors) -> Option<u32> {
+    let (mut observed, mut pods) = (default, None);
     for leaf in fields.leaves("allocatable").into_iter().flatten() {
         let Some((thousandths, _)) = parse(&leaf.text) else {
             let problem = format!("expected a quantity such as 1930m or 7Gi, found {}", quoted(&leaf.text));
             errors.add(leaf.line, format!("{}.{}", fields.field("allocatable"), leaf.path), problem);
             continue;
         };
-        let in_units_of = |unit: u128, most: u64| (thousandths / unit).min(u128::from(most)) as u64;
+        let in_units_of = |unit: u128, max: u64| (thousandths / unit).min(u128::from(max)) as u64;
         match leaf.path.as_str() {
-            "cpu" => own.milli_cpu = in_units_of(1, u32::MAX.into()),
-            "memory" => own.memory_mib = in_units_of(1_000 << 20, u32::MAX.into()),
+            "cpu" => observed.milli_cpu = in_units_of(1, u32::MAX.into()),
+            "memory" => observed.memory_mib = in_units_of(1_000 << 20, u32::MAX.into()),
             "pods" => pods = Some(in_units_of(1_000, u32::MAX.into()) as u32),
             _ => _ = node.other_allocatable.insert(leaf.path.clone(), in_units_of(1_000, u64::MAX >> 1)),
         }
     }
-    node.allocatable = (own != usual).then_some(own);
+    node.allocatable = (observed != default).then_some(observed);
     pods
 }
 
-/// Keeps `count` nodes, as an Auto Scaling group does: it takes each node from the zone that has the most.
+/// Keeps `count` nodes. Like an Auto Scaling group, it always removes from the zone that has the most.
 fn scale_in(nodes: &mut Vec<Node>, count: usize) {
     let mut in_zone: BTreeMap<String, usize> = BTreeMap::new();
     let rank = |node: Node| {

@@ -7,7 +7,7 @@ use sim_eks::Model;
 pub(crate) struct Places<'a> {
     pub(super) file: &'a Fields,
     pub(super) errors: &'a Errors,
-    /// Whether `--cluster` has replaced the scenario's own cluster, whose lines then say nothing.
+    /// Whether `--cluster` has replaced the scenario's cluster, whose lines then do not apply.
     pub(super) is_cluster_replaced: bool,
 }
 
@@ -23,7 +23,7 @@ impl Places<'_> {
         self.key(self.file, key)
     }
 
-    /// A key of `[network]`, if it is given.
+    /// Locates a key of `[network]`, if it is set.
     pub fn network_key(&self, key: &str) -> Option<Located> {
         self.file.table("network").filter(|network| network.has(key)).map(|network| self.key(network, key))
     }

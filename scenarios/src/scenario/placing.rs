@@ -1,11 +1,11 @@
-//! Where the pods of a deployment may and would rather run: node affinity, affinity between pods, spread, GPUs, gates.
+//! Reads scheduling constraints: node affinity, pod affinity, topology spread, GPUs and scheduling gates.
 
 use super::fields::{Errors, Fields, Placed};
 use crate::problem::{did_you_mean, quoted};
 use sim_eks::plan::{Deployment, NodeRequirement, Operator, Placing, PodTerm, Topology};
 use std::str::FromStr;
 
-/// Reads what a deployment says of where its pods run, but for its neighbours.
+/// Reads a workload's scheduling constraints, except for pod affinity terms.
 pub(crate) fn placing(fields: &Fields, errors: &mut Errors) -> Placing {
     let skew = |key| fields.count(key).map(|skew| *skew as u32);
     Placing {
@@ -19,7 +19,7 @@ pub(crate) fn placing(fields: &Fields, errors: &mut Errors) -> Placing {
     }
 }
 
-/// Reads requirements on labels of nodes.
+/// Reads a list of label requirements.
 pub(crate) fn requirements(fields: &Fields, key: &str, errors: &mut Errors) -> Vec<NodeRequirement> {
     each(fields, key, REQUIREMENT, requirement, errors)
 }
@@ -31,21 +31,27 @@ const TERM: &str = "a Deployment name and \"zone\" or \"host\", such as \"cache 
 const PREFERRED_TERM: &str =
     "a weight of 1 to 100, a Deployment name and \"zone\" or \"host\", such as \"50: cache zone\"";
 
-/// Reads each text of a list; what is wrong is noted.
-fn each<T>(fields: &Fields, key: &str, wanted: &str, read: impl Fn(&str) -> Option<T>, errors: &mut Errors) -> Vec<T> {
+/// Parses each string of a list, and reports those that are invalid.
+fn each<T>(
+    fields: &Fields,
+    key: &str,
+    expected: &str,
+    read: impl Fn(&str) -> Option<T>,
+    errors: &mut Errors,
+) -> Vec<T> {
     let mut found = Vec::new();
-    for (index, placed) in fields.texts(key).into_iter().flatten().enumerate() {
-        match read(&placed.text) {
+    for (index, item) in fields.texts(key).into_iter().flatten().enumerate() {
+        match read(&item.text) {
             Some(value) => found.push(value),
-            None => refuse(fields, key, index, placed, wanted, errors),
+            None => refuse(fields, key, index, item, expected, errors),
         }
     }
     found
 }
 
-fn refuse(fields: &Fields, key: &str, index: usize, placed: &Placed, wanted: &str, errors: &mut Errors) {
-    let problem = format!("expected {wanted}, found {}", quoted(&placed.text));
-    errors.add(placed.line, format!("{}[{index}]", fields.field(key)), problem);
+fn refuse(fields: &Fields, key: &str, index: usize, item: &Placed, expected: &str, errors: &mut Errors) {
+    let problem = format!("expected {expected}, found {}", quoted(&item.text));
+    errors.add(item.line, format!("{}[{index}]", fields.field(key)), problem);
 }
 
 fn requirement(text: &str) -> Option<NodeRequirement> {
@@ -55,7 +61,7 @@ fn requirement(text: &str) -> Option<NodeRequirement> {
     let values = rest.split(',').filter(|value| !value.is_empty());
     let values: Vec<String> = values.map(|value| if value == "''" { "" } else { value }.to_owned()).collect();
     let is_number = values.len() == 1 && values[0].parse::<i64>().is_ok();
-    let (operator, is_right) = match operator.to_ascii_lowercase().as_str() {
+    let (operator, is_valid) = match operator.to_ascii_lowercase().as_str() {
         "in" => (Operator::In, !values.is_empty()),
         "notin" => (Operator::NotIn, !values.is_empty()),
         "exists" => (Operator::Exists, values.is_empty()),
@@ -64,22 +70,22 @@ fn requirement(text: &str) -> Option<NodeRequirement> {
         "lt" => (Operator::Lt, is_number),
         _ => return None,
     };
-    is_right.then_some(NodeRequirement { key, operator, values })
+    is_valid.then_some(NodeRequirement { key, operator, values })
 }
 
-/// Reads a weight, a colon and the rest.
+/// Parses `WEIGHT: REST`.
 fn weighted<T>(text: &str, read: impl Fn(&str) -> Option<T>) -> Option<(u32, T)> {
     let (weight, rest) = text.split_once(':')?;
     let weight = u32::from_str(weight.trim()).ok().filter(|weight| (1..=100).contains(weight))?;
     Some((weight, read(rest.trim())?))
 }
 
-/// Reads the neighbours of all deployments, which name one another.
+/// Reads the pod affinity terms of all Deployments. It runs last, because terms refer to other Deployments.
 pub(crate) fn neighbours(file: &Fields, deployments: &mut [Deployment], errors: &mut Errors) {
     let names: Vec<[String; 2]> =
         deployments.iter().map(|each| [each.name.clone(), format!("{}/{}", each.namespace, each.name)]).collect();
     for fields in file.tables("deployments").into_iter().flatten() {
-        let own = |deployment: &&mut Deployment| {
+        let is_match = |deployment: &&mut Deployment| {
             fields.text("name") == Some(&deployment.name) && fields.text("namespace") == Some(&deployment.namespace)
         };
         let mut terms = Vec::new();
@@ -91,7 +97,7 @@ pub(crate) fn neighbours(file: &Fields, deployments: &mut [Deployment], errors: 
         ] {
             terms.extend(terms_of(fields, key, anti, is_preferred, &names, errors));
         }
-        if let Some(deployment) = deployments.iter_mut().find(own) {
+        if let Some(deployment) = deployments.iter_mut().find(is_match) {
             deployment.control.placing.pod_terms = terms;
         }
     }
@@ -106,14 +112,14 @@ fn terms_of(
     errors: &mut Errors,
 ) -> Vec<PodTerm> {
     let mut terms = Vec::new();
-    for (index, placed) in fields.texts(key).into_iter().flatten().enumerate() {
+    for (index, item) in fields.texts(key).into_iter().flatten().enumerate() {
         let read = match is_preferred {
-            true => weighted(&placed.text, near).map(|(weight, near)| (Some(weight), near)),
-            false => near(&placed.text).map(|near| (None, near)),
+            true => weighted(&item.text, parse_term).map(|(weight, term)| (Some(weight), term)),
+            false => parse_term(&item.text).map(|term| (None, term)),
         };
         let Some((weight, (name, topology))) = read else {
-            let wanted = if is_preferred { PREFERRED_TERM } else { TERM };
-            refuse(fields, key, index, placed, wanted, errors);
+            let expected = if is_preferred { PREFERRED_TERM } else { TERM };
+            refuse(fields, key, index, item, expected, errors);
             continue;
         };
         match names.iter().position(|names| names.contains(&name)) {
@@ -121,14 +127,14 @@ fn terms_of(
             None => {
                 let hint = did_you_mean(&name, names.iter().map(|[name, _]| name.as_str()));
                 let problem = format!("unknown Deployment {}{hint}", quoted(&name));
-                errors.add(placed.line, format!("{}[{index}]", fields.field(key)), problem);
+                errors.add(item.line, format!("{}[{index}]", fields.field(key)), problem);
             }
         }
     }
     terms
 }
 
-fn near(text: &str) -> Option<(String, Topology)> {
+fn parse_term(text: &str) -> Option<(String, Topology)> {
     let (name, topology) = text.trim().rsplit_once(char::is_whitespace)?;
     let topology = match topology {
         "zone" => Topology::Zone,

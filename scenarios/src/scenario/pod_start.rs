@@ -1,4 +1,4 @@
-//! How the pods of a workload start and end: their images, init containers, readiness probe and grace.
+//! Reads the pod lifecycle settings: images, init containers, readiness probe and graceful termination.
 
 use super::fields::{Errors, Fields};
 use crate::problem::quoted;
@@ -7,17 +7,17 @@ use sim_eks::plan::{Deployment, Image, InitContainer, PodStart, PodStop, Readine
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_kernel::SimDuration;
 
-/// How often a readiness probe asks. Source: Kubernetes API, SetDefaults_Probe, documented.
+/// The default period of a readiness probe. Source: Kubernetes API, SetDefaults_Probe, documented.
 const PROBE_PERIOD: SimDuration = SimDuration::from_secs(10);
 
-/// Reads how the pods of a deployment start and end.
+/// Reads a Deployment's startup and termination settings.
 pub(crate) fn pod_start(fields: &Fields, errors: &mut Errors) -> PodStart {
     let image = image(fields, errors);
     let init_containers = init_containers(fields, &image, errors);
     PodStart { image, init_containers, readiness: readiness(fields, errors), stop: stop(fields) }
 }
 
-/// The largest volume of EBS that a node can have, MiB: no larger image finds room. Source: AWS, EBS volume types, gp3.
+/// Maximum image size in MiB: the largest EBS volume that a node can have. Source: AWS, EBS volume types, gp3.
 const IMAGE_MIB_MAX: u64 = 16 * 1024 * 1024;
 
 /// Reads the image of a workload.
@@ -44,29 +44,29 @@ fn registry(word: &str) -> Option<Registry> {
     }
 }
 
-/// Reads how long each init container runs, with its image and that one's size and registry where they are its own.
-fn init_containers(fields: &Fields, own: &Image, errors: &mut Errors) -> Vec<InitContainer> {
+/// Reads each init container's run time, and optionally its image, image size and registry.
+fn init_containers(fields: &Fields, main_image: &Image, errors: &mut Errors) -> Vec<InitContainer> {
     let mut found = Vec::new();
-    for (index, placed) in fields.texts("init_containers").into_iter().flatten().enumerate() {
-        match init_container(&placed.text, own) {
+    for (index, item) in fields.texts("init_containers").into_iter().flatten().enumerate() {
+        match init_container(&item.text, main_image) {
             Some(init) => found.push(init),
             None => {
                 let problem = format!(
                     "expected a run time and optionally an image, size and registry, such as \"30s\", \"30s migrate 200Mi\" or \"1s busybox public\", found {}",
-                    quoted(&placed.text)
+                    quoted(&item.text)
                 );
-                errors.add(placed.line, format!("{}[{index}]", fields.field("init_containers")), problem);
+                errors.add(item.line, format!("{}[{index}]", fields.field("init_containers")), problem);
             }
         }
     }
     found
 }
 
-fn init_container(text: &str, own: &Image) -> Option<InitContainer> {
+fn init_container(text: &str, main_image: &Image) -> Option<InitContainer> {
     let mut words = text.split_whitespace();
     let runs = parse_duration(words.next()?).ok()?;
     let Some(name) = words.next() else { return Some(InitContainer { runs, image: None }) };
-    let mut image = Image { name: Some(name.to_owned()), size_mib: None, ..own.clone() };
+    let mut image = Image { name: Some(name.to_owned()), size_mib: None, ..main_image.clone() };
     let mut words = words.peekable();
     if let Some(size) = words.next_if(|word| registry(word).is_none()) {
         image.size_mib = Some(parse_memory(size).ok().filter(|size| *size <= IMAGE_MIB_MAX)?);
@@ -84,7 +84,7 @@ fn readiness(fields: &Fields, errors: &mut Errors) -> Option<Readiness> {
     }
     let keys = ["answers_after", "readiness_initial_delay", "readiness_period"];
     let [answers_after, initial_delay, period] = keys.map(|key| fields.duration(key).copied());
-    // A start that is only known by its CPU time runs on one core.
+    // If only the startup CPU time is known, the startup is assumed to use one core.
     let answers_after = answers_after.or(fields.duration("startup_cpu").copied());
     answers_after.or(initial_delay).or(period)?;
     Some(Readiness {
@@ -100,12 +100,12 @@ fn stop(fields: &Fields) -> PodStop {
     PodStop { pre_stop: pre_stop.unwrap_or(SimDuration::ZERO), ends_after, grace }
 }
 
-/// Notes workloads of the file that name one image and mean two.
+/// Reports workloads that use the same image name with different sizes or registries.
 pub(crate) fn check_shared(file: &Fields, deployments: &[Deployment], errors: &mut Errors) {
     let mut known: Vec<&Image> = Vec::new();
     let listed = file.tables("deployments").into_iter().flatten();
     if listed.clone().count() != deployments.len() {
-        return; // those that could not be read are told of
+        return; // unreadable workloads already have errors
     }
     for (fields, deployment) in listed.zip(deployments) {
         let start = &deployment.control.start;

@@ -1,13 +1,12 @@
-//! What a plan pays for instances: the prices of the cluster's region.
+//! Applies the Regional instance prices to a cluster.
 
 use crate::catalogue;
 use sim_eks::plan::{Cluster, Note};
 
-/// Gives what the cluster may launch the prices of its region, and says what that does not sell, unless the notes of the
-/// cluster's file have it.
+/// Sets the Regional price of every offering, and notes unavailable types unless the eksctl reader already has.
 pub(super) fn of_region(cluster: &mut Cluster, notes: &mut Vec<Note>) {
-    let told = catalogue::price(&mut cluster.node_groups, &cluster.region).notes(&cluster.region);
-    for (kind, text) in told {
+    let price_notes = catalogue::price(&mut cluster.node_groups, &cluster.region).notes(&cluster.region);
+    for (kind, text) in price_notes {
         if notes.iter().all(|note| note.text != text) {
             notes.push(Note { kind, place: String::new(), field: "region".to_owned(), text });
         }

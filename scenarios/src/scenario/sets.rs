@@ -1,6 +1,5 @@
-//! `--set` on the keys of a scenario, as helm has it: `network.nat=HighlyAvailable`, `deployments.web.replicas=6`,
-//! `faults.0.duration=1h`. Tables of a list are found by their names or by their places. Parameters are set elsewhere, after all
-//! files (`settings`).
+//! Applies Helm-style `--set` overrides to a scenario: `network.nat=HighlyAvailable`, `deployments.web.replicas=6`,
+//! `faults.0.duration=1h`. A list entry is selected by name or by index. Parameters are applied later, in `settings`.
 
 pub(super) mod additions;
 mod implied;
@@ -18,7 +17,7 @@ use sim_eks::parameters::declaration;
 pub(crate) struct Set {
     /// The path as it was typed.
     pub path: String,
-    /// Its parts.
+    /// The path's segments.
     pub segments: Vec<String>,
     pub value: String,
     /// Set by [`additions::prepare`] if it may add a table.
@@ -26,19 +25,19 @@ pub(crate) struct Set {
 }
 
 impl Set {
-    /// Whether it is what `--fault`, `--change` or `--objective` stands for.
+    /// Whether it comes from `--fault`, `--change` or `--objective`.
     pub fn is_of_flag(&self) -> bool {
         additions::added_to(&self.segments).is_some()
     }
 }
 
-/// The key that stands for the size of the only node group.
+/// The shorthand key for the size of the only node group.
 pub(crate) const NODES: &str = "nodes";
 
-/// The lists in which `--set` creates the table that it names: the name says which workload is meant.
+/// The lists in which `--set` creates a missing entry. Its name identifies the workload.
 const CREATED: [&str; 6] = ["traffic", "services", "load_balancers", "proxies", "routes", "mesh_policies"];
 
-/// What of `--set` goes to keys of the scenario, and what to parameters.
+/// Splits `--set` arguments into scenario keys and parameters.
 pub(crate) fn split(sets: &[String]) -> (Vec<Set>, Vec<String>) {
     let (mut keys, mut parameters) = (Vec::new(), Vec::new());
     for set in sets {
@@ -50,7 +49,7 @@ pub(crate) fn split(sets: &[String]) -> (Vec<Set>, Vec<String>) {
     (keys, parameters)
 }
 
-/// The key that an argument sets, unless it is a parameter, or nothing at all.
+/// Parses an argument that sets a scenario key. Returns `None` for a parameter or a malformed argument.
 fn key_of(set: &str) -> Option<Set> {
     let (path, value) = set.split_once('=')?;
     let (path, value) = (path.trim(), value.trim().to_owned());
@@ -62,7 +61,7 @@ fn key_of(set: &str) -> Option<Set> {
     (is_key && declaration(path).is_none()).then(|| Set { path: path.to_owned(), segments, value, addition: None })
 }
 
-/// The keys that can be set, for the nearest one to a path that is none: those of the scenario and of its tables.
+/// Returns the paths of the top-level keys and their direct children, for suggestions.
 pub(crate) fn paths() -> Vec<String> {
     let mut paths = vec![NODES.to_owned()];
     for key in SCENARIO.keys {
@@ -74,7 +73,8 @@ pub(crate) fn paths() -> Vec<String> {
     paths
 }
 
-/// Sets keys in the tree of a scenario, as if they were written at a line; says what could not be set, and why.
+/// Applies overrides to a scenario's tree, as if they were written at `line`. Returns those that failed, with the
+/// reason.
 pub(crate) fn apply<'s>(tree: &mut Item, sets: &'s [Set], line: Line) -> Vec<(&'s Set, String)> {
     let apply = |set: &'s Set| {
         let added = set.addition.and_then(|addition| additions::apply(tree, set, addition));
@@ -87,10 +87,10 @@ pub(crate) fn apply<'s>(tree: &mut Item, sets: &'s [Set], line: Line) -> Vec<(&'
     sets.iter().filter_map(apply).collect()
 }
 
-/// The number of nodes: of the only group, whose bounds give way.
+/// Sets the size of the only node group, and widens its bounds if necessary.
 fn set_nodes(tree: &mut Item, set: &Set, line: Line) -> Result<(), String> {
-    let wanted: u64 = match (set.segments.len(), set.value.parse()) {
-        (1, Ok(wanted)) => wanted,
+    let desired: u64 = match (set.segments.len(), set.value.parse()) {
+        (1, Ok(desired)) => desired,
         (1, _) => return Err(format!("expected a number of nodes, found {}", quoted(&set.value))),
         _ => return Err(format!("{NODES} has no nested keys; expected a setting such as {NODES}=9")),
     };
@@ -106,15 +106,15 @@ fn set_nodes(tree: &mut Item, set: &Set, line: Line) -> Result<(), String> {
         Some(Node::Integer(number)) => number.parse::<u64>().ok(),
         _ => None,
     };
-    let (least, most) = (number(group, "min"), number(group, "max"));
+    let (min, max) = (number(group, "min"), number(group, "max"));
     let mut put = |key: &str, count: u64| put(group, key, Item { line, node: Node::Integer(count.to_string()) });
-    put("desired", wanted);
-    least.filter(|least| *least > wanted).into_iter().for_each(|_| put("min", wanted));
-    most.filter(|most| *most < wanted).into_iter().for_each(|_| put("max", wanted));
+    put("desired", desired);
+    min.filter(|min| *min > desired).into_iter().for_each(|_| put("min", desired));
+    max.filter(|max| *max < desired).into_iter().for_each(|_| put("max", desired));
     Ok(())
 }
 
-/// Why `nodes` says too little.
+/// Returns the error for `nodes` on a cluster that does not have exactly one node group.
 pub(crate) fn several_groups(names: &[&str]) -> String {
     let example = names.first().copied().unwrap_or("NAME");
     format!(
@@ -128,9 +128,9 @@ pub(crate) fn several_groups(names: &[&str]) -> String {
 fn in_table(table: &mut Item, shape: &'static Shape, path: &[String], value: &str, line: Line) -> Result<(), String> {
     let Some((name, rest)) = path.split_first() else { return Err("expected a key".to_owned()) };
     let Some(key) = shape.key(name) else {
-        let meant = nearest(name, shape.keys.iter().flat_map(Key::spellings));
-        return Err(match meant {
-            Some(meant) => format!("unknown key {}; did you mean {meant}", quoted(name)),
+        let suggestion = nearest(name, shape.keys.iter().flat_map(Key::spellings));
+        return Err(match suggestion {
+            Some(suggestion) => format!("unknown key {}; did you mean {suggestion}", quoted(name)),
             None => {
                 format!(
                     "unknown key {}; expected one of {}",
@@ -192,14 +192,14 @@ fn in_workload(
     let parts: Vec<&str> = path.iter().map(String::as_str).collect();
     let twin = related::twin(table, &parts, value);
     in_table(table, shape, path, value, line)?;
-    // Without containers, the pod's totals are all that is left of its requests.
+    // If the containers are removed, the pod's totals must stay, because they are its only requests.
     if parts != ["containers"] || table.list("containers").is_some_and(|containers| !containers.is_empty()) {
         related::remove_outdated(table, &parts);
     }
     twin.map_or(Ok(()), |twin| in_table(table, shape, &twin, value, line))
 }
 
-/// Adds a table of this name to a list, unless it is there, or the name is a place in the list.
+/// Adds a table with this name to a list, unless it exists or the name is an index.
 fn create(table: &mut Item, list: &str, name: &str, line: Line) {
     if child(table, list).is_none() {
         put(table, list, Item { line, node: Node::List(Vec::new()) });
@@ -214,14 +214,14 @@ fn create(table: &mut Item, list: &str, name: &str, line: Line) {
 
 /// Sets a key that all faults and changes have.
 fn set_common(step: &mut Item, path: &[String], value: &str, line: Line) -> Result<(), String> {
-    let key = super::format::STEP.iter().find(|key| key.name == path[0]).expect("it was looked for");
+    let key = super::format::STEP.iter().find(|key| key.name == path[0]).expect("the caller checked the key");
     match path {
         [name] => set_key(step, name, key, value, line),
         _ => Err(format!("{} is a single value and has no key {}", path[0], quoted(&path[1..].join(".")))),
     }
 }
 
-/// Sets a key of a table, or takes it away with `null`, as helm does.
+/// Sets a key of a table, or removes it if the value is `null`, as Helm does.
 fn set_key(table: &mut Item, name: &str, key: &Key, value: &str, line: Line) -> Result<(), String> {
     let node = (value != "null").then(|| typed(&key.kind, value)).transpose()?;
     if let Node::Table(entries) = &mut table.node {
@@ -235,7 +235,7 @@ fn set_key(table: &mut Item, name: &str, key: &Key, value: &str, line: Line) -> 
     Ok(())
 }
 
-/// Gives a value and all values in it this line, so that their errors name `--set` and not the scenario's file.
+/// Sets the line of a value and all nested values, so that their errors point at `--set` instead of the file.
 fn move_to(item: &mut Item, line: Line) {
     item.line = line;
     match &mut item.node {
@@ -250,7 +250,7 @@ fn move_to(item: &mut Item, line: Line) {
     }
 }
 
-/// A value as the scenario's file would have it.
+/// Parses a value according to its key's type.
 fn typed(kind: &Kind, value: &str) -> Result<Node, String> {
     let is_list = value.starts_with('[');
     match kind {
@@ -267,17 +267,17 @@ fn typed(kind: &Kind, value: &str) -> Result<Node, String> {
     }
 }
 
-/// A table or a list, written as in a scenario's file.
+/// Parses an inline TOML table or list.
 fn in_toml(value: &str) -> Result<Node, String> {
-    let wrong = |why: String| format!("expected a TOML value, found {}: {why}", quoted(value));
-    let tree = tree::parse(&format!("v = {value}")).map_err(|error| wrong(error.why))?;
+    let invalid = |why: String| format!("expected a TOML value, found {}: {why}", quoted(value));
+    let tree = tree::parse(&format!("v = {value}")).map_err(|error| invalid(error.why))?;
     match tree.node {
         Node::Table(mut entries) if entries.len() == 1 => Ok(entries.remove(0).item.node),
-        _ => Err(wrong("more than one value".to_owned())),
+        _ => Err(invalid("more than one value".to_owned())),
     }
 }
 
-/// A value that holds no others.
+/// Parses a scalar value.
 fn plain(kind: &Kind, value: &str) -> Node {
     let digits = value.strip_prefix('-').unwrap_or(value);
     let is_number = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit() || byte == b'_');
@@ -288,47 +288,48 @@ fn plain(kind: &Kind, value: &str) -> Node {
     }
 }
 
-/// The table of a list that the next part of the path names, and the parts after it.
+/// Returns the list entry that the first path segment selects, and the remaining segments.
 fn listed<'t, 'p>(table: &'t mut Item, list: &str, path: &'p [String]) -> Result<(&'t mut Item, &'p [String]), String> {
-    let (wanted, rest) = path.split_first().expect("the caller has looked");
+    let (selector, rest) = path.split_first().expect("the path is not empty");
     if rest.is_empty() {
-        return Err(format!("the path ends at an entry of {list}; add a key: {list}.{wanted}.KEY"));
+        return Err(format!("the path ends at an entry of {list}; add a key: {list}.{selector}.KEY"));
     }
     let Some(Node::List(items)) = child(table, list).map(|item| &mut item.node) else {
         return Err(format!("the scenario has no {list}"));
     };
-    let is_meant = |item: &Item| is_named(item, wanted);
-    let place = wanted.parse::<usize>().ok().filter(|place| *place < items.len());
-    match items.iter().position(is_meant).or(place) {
-        Some(place) => Ok((&mut items[place], rest)),
+    let is_selected = |item: &Item| is_named(item, selector);
+    let index = selector.parse::<usize>().ok().filter(|index| *index < items.len());
+    match items.iter().position(is_selected).or(index) {
+        Some(index) => Ok((&mut items[index], rest)),
         None => {
             let names: Vec<&str> = items.iter().filter_map(|item| item.text("name")).collect();
-            let hint = did_you_mean(wanted, names.iter().copied());
+            let hint = did_you_mean(selector, names.iter().copied());
             let hint = match names.len() {
                 _ if !hint.is_empty() => hint,
                 0 => format!("; expected an index below {}", items.len()),
                 1..=12 => format!("; expected one of {}", names.join(", ")),
                 _ => format!("; expected one of {} and {} more", names[..12].join(", "), names.len() - 12),
             };
-            Err(format!("{} not found in {list}{hint}", quoted(wanted)))
+            Err(format!("{} not found in {list}{hint}", quoted(selector)))
         }
     }
 }
 
-/// Whether a table has a name, alone or as `namespace/name`. Clients without one go by their class, and calls by `FROM-TO`.
-pub(crate) fn is_named(item: &Item, wanted: &str) -> bool {
+/// Whether a table matches a name, plain or as `namespace/name`. Unnamed clients match their class, and unnamed calls
+/// `FROM-TO`.
+pub(crate) fn is_named(item: &Item, selector: &str) -> bool {
     if let (None, Some(from), Some(to)) = (item.text("name"), item.text("from"), item.text("to")) {
         let [short_from, short_to] = [from, to].map(|name| name.rsplit('/').next().unwrap_or(name));
-        return wanted == format!("{from}-{to}") || wanted == format!("{short_from}-{short_to}");
+        return selector == format!("{from}-{to}") || selector == format!("{short_from}-{short_to}");
     }
     let name = item.text("name").or_else(|| item.text("class"));
     let namespace = item.text("namespace").unwrap_or("default");
     name.is_some_and(|name| {
-        name == wanted || wanted.strip_prefix(namespace).and_then(|rest| rest.strip_prefix('/')) == Some(name)
+        name == selector || selector.strip_prefix(namespace).and_then(|rest| rest.strip_prefix('/')) == Some(name)
     })
 }
 
-/// The value of a key, or a new table there.
+/// Returns the subtable under `key`, creating it if necessary.
 fn child_or_new<'t>(table: &'t mut Item, key: &str, line: Line) -> Result<&'t mut Item, String> {
     if child(table, key).is_none() {
         put(table, key, Item { line, node: Node::Table(Vec::new()) });
@@ -345,7 +346,7 @@ fn child<'t>(table: &'t mut Item, key: &str) -> Option<&'t mut Item> {
     entries.iter_mut().find(|entry| entry.key == key).map(|entry| &mut entry.item)
 }
 
-/// Puts a value under a key, in the place of what was there.
+/// Inserts a value under a key, replacing any existing one.
 fn put(table: &mut Item, key: &str, item: Item) {
     let Node::Table(entries) = &mut table.node else { return };
     entries.retain(|entry| entry.key != key);

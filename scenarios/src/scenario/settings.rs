@@ -1,5 +1,5 @@
-//! The parameters of a plan: declared defaults, then what the Kubernetes version changes, then the scenario file, then
-//! `--set`; and the contradictions among them.
+//! Resolves and validates a plan's parameters. In rising precedence: defaults, the Kubernetes version, the scenario
+//! file and `--set`.
 
 use super::fields::{Errors, Leaf};
 use super::sets;
@@ -11,20 +11,20 @@ use sim_eks::quantity::Placement;
 use sim_eks::{DECLARATIONS, Parameters, ValueError};
 use std::path::Path;
 
-/// Zones of the control plane: the first three of a cluster.
+/// The number of control plane zones. They are the first zones of a cluster.
 pub(crate) const CONTROL_PLANE_ZONES: usize = 3;
 
-/// Nodes have a grace period of 50 s since this version and of 40 s before. Source: kubernetes/kubernetes pull 126287.
+/// The node monitor grace period is 50 s from this version, and 40 s before. Source: kubernetes/kubernetes pull 126287.
 const LONGER_GRACE_SINCE: KubernetesVersion = KubernetesVersion { major: 1, minor: 32 };
 
-/// A rule on a few parameters.
+/// A constraint between several parameters.
 struct Order {
     paths: &'static [&'static str],
     rule: &'static str,
     broken: fn(&Parameters) -> bool,
 }
 
-/// Sources: etcd's own check of its flags, client-go's of its leader election, the Elastic Load Balancing API.
+/// Sources: etcd's flag validation, client-go's leader election validation, and the Elastic Load Balancing API.
 static ORDERS: [Order; 8] = [
     Order {
         paths: &["etcd.election_timeout", "etcd.heartbeat_interval"],
@@ -71,7 +71,7 @@ static ORDERS: [Order; 8] = [
     },
 ];
 
-/// Who set a parameter, from the weakest to the strongest.
+/// The source of a parameter's value, in rising precedence.
 #[derive(Clone, Debug, PartialEq)]
 enum Origin {
     Version(String),
@@ -81,18 +81,18 @@ enum Origin {
     Set,
 }
 
-/// The parameters, and who set which.
+/// The parameters, and the origin of each one that was set.
 pub(crate) struct Settings {
     pub parameters: Parameters,
     set: Vec<(&'static str, Origin)>,
 }
 
-/// Resolves the parameters of a plan: by the version of the cluster, which is absent where that is wrong, by what its file
-/// sets, by the scenario's file, and by `--set`.
+/// Resolves a plan's parameters from the cluster's version, the cluster's file, the scenario file and `--set`. The
+/// version is `None` if the cluster is invalid.
 pub(crate) fn resolve(
     file: &[Leaf],
     sets: &[String],
-    (version, of_cluster): (Option<KubernetesVersion>, &[(String, String)]),
+    (version, cluster_parameters): (Option<KubernetesVersion>, &[(String, String)]),
     errors: &mut Errors,
 ) -> Settings {
     let mut settings = Settings { parameters: Parameters::default(), set: Vec::new() };
@@ -100,8 +100,8 @@ pub(crate) fn resolve(
         let origin = Origin::Version(format!("Kubernetes {}.{}", version.major, version.minor));
         settings.set("node_lifecycle.grace_period", "40s", origin).expect("a value of the range");
     }
-    for (path, value) in of_cluster {
-        settings.set(path, value, Origin::Cluster).expect("what the file of a cluster sets was tried");
+    for (path, value) in cluster_parameters {
+        settings.set(path, value, Origin::Cluster).expect("the cluster's parameters were already validated");
     }
     for leaf in file {
         if let Err(problem) = settings.set(&leaf.path, &leaf.text, Origin::File(leaf.line)) {
@@ -132,7 +132,7 @@ impl Settings {
         Ok(())
     }
 
-    /// Sets what the tier of the control plane sets, unless somebody has set that.
+    /// Applies the control plane tier's values to the parameters that are not set explicitly.
     fn follow_tier(&mut self) {
         let tier = self.parameters.control_plane.tier;
         for (path, value) in tier_settings(tier) {
@@ -164,14 +164,14 @@ impl Settings {
         list
     }
 
-    /// Replaces every law by its median and takes jitter away.
+    /// Replaces every distribution by its median and disables jitter.
     pub fn still(&mut self, notes: &mut Vec<Note>) {
         self.parameters = self.parameters.clone().still();
         let text = "every distribution is replaced by its median, and jitter is disabled".to_owned();
         notes.push(Note { kind: NoteKind::Filled, place: "--still".to_owned(), field: "parameters".to_owned(), text });
     }
 
-    /// Notes a problem where the strongest origin of the parameters lies.
+    /// Reports a problem at the origin of whichever of `paths` was set last.
     fn blame(&self, paths: &[&str], problem: String, errors: &mut Errors) {
         let blamed = self.set.iter().rev().find(|(path, _)| paths.contains(path));
         match blamed {
@@ -184,25 +184,25 @@ impl Settings {
         }
     }
 
-    /// Refuses values that contradict each other or the cluster.
+    /// Rejects values that conflict with each other or with the cluster.
     pub fn check(&self, cluster: &Cluster, errors: &mut Errors) {
         self.check_orders(errors);
         self.check_placement(cluster, errors);
     }
 
-    /// What the makers of the real programs demand of two parameters together.
+    /// Checks the constraints that the real components enforce between parameters.
     fn check_orders(&self, errors: &mut Errors) {
         let p = &self.parameters;
-        for order in &ORDERS {
-            if (order.broken)(p) {
+        for constraint in &ORDERS {
+            if (constraint.broken)(p) {
                 let value = |path: &&str| format!("{path} is {}", p.get(path).expect("declared"));
-                let values: Vec<String> = order.paths.iter().map(value).collect();
-                self.blame(order.paths, format!("{}; {}", order.rule, values.join(", ")), errors);
+                let values: Vec<String> = constraint.paths.iter().map(value).collect();
+                self.blame(constraint.paths, format!("{}; {}", constraint.rule, values.join(", ")), errors);
             }
         }
     }
 
-    /// Where things sit must be possible: zones of the control plane, one for each API server.
+    /// Checks that pinned components are in control plane zones, with one zone for each API server.
     fn check_placement(&self, cluster: &Cluster, errors: &mut Errors) {
         let placement = &self.parameters.placement;
         let count = self.parameters.api_server.count as usize;
@@ -234,7 +234,7 @@ impl Settings {
         }
     }
 
-    /// The zones that a placement pins, as indices; `None` if it is drawn or wrong.
+    /// Returns the zone indices that a placement pins, or `None` if it is random or invalid.
     fn zones_of(
         &self,
         path: &str,
@@ -262,7 +262,7 @@ impl Settings {
     }
 }
 
-/// `eu-west-1a, eu-west-1b, eu-west-1c`.
+/// Joins zone names with commas.
 pub(crate) fn zone_names(zones: &[sim_eks::plan::Zone]) -> String {
     zones.iter().map(|zone| zone.name.as_str()).collect::<Vec<_>>().join(", ")
 }
@@ -274,22 +274,24 @@ pub(crate) fn groups() -> Vec<&'static str> {
     groups
 }
 
-/// The part of a path before the point.
+/// Returns a parameter's group: the part of its path before the dot.
 pub(crate) fn group_of(path: &str) -> &str {
     path.split('.').next().unwrap_or(path)
 }
 
-/// Says that a path names neither a parameter nor a key of a scenario, and which could be meant.
+/// Returns the error for a path that is neither a parameter nor a scenario key, with a suggestion.
 fn no_such_path(path: &str) -> String {
     let keys = sets::paths();
     let known = DECLARATIONS.iter().map(|declared| declared.path).chain(keys.iter().map(String::as_str));
     match nearest(path, known) {
-        Some(meant) if keys.iter().any(|key| key == meant) => format!("unknown key; did you mean {meant}"),
+        Some(suggestion) if keys.iter().any(|key| key == suggestion) => {
+            format!("unknown key; did you mean {suggestion}")
+        }
         _ => no_such_parameter(path),
     }
 }
 
-/// Says that a path names no parameter, and which could be meant.
+/// Returns the error for an unknown parameter, with a suggestion.
 pub(crate) fn no_such_parameter(path: &str) -> String {
     let paths = || DECLARATIONS.iter().map(|declared| declared.path);
     let (group, name) = path.split_once('.').unwrap_or((path, ""));
@@ -302,8 +304,10 @@ pub(crate) fn no_such_parameter(path: &str) -> String {
         return format!("unknown parameter{hint}");
     }
     let last = path.rsplit('.').next().unwrap_or(path);
-    let meant = nearest(last, paths().filter_map(|known| known.split('.').nth(1)));
-    if let Some(known) = meant.and_then(|meant| paths().find(|known| known.split('.').nth(1) == Some(meant))) {
+    let suggestion = nearest(last, paths().filter_map(|known| known.split('.').nth(1)));
+    if let Some(known) =
+        suggestion.and_then(|suggestion| paths().find(|known| known.split('.').nth(1) == Some(suggestion)))
+    {
         return format!("unknown parameter; did you mean {known}");
     }
     if !in_group.is_empty() {
@@ -316,7 +320,7 @@ pub(crate) fn no_such_parameter(path: &str) -> String {
     format!("unknown parameter{hint}")
 }
 
-/// What is wrong with a value, with a user's text cut to a readable length.
+/// Formats a value error, and truncates the user's text in it.
 fn refusal(error: ValueError, text: &str) -> String {
     error.to_string().replace(text, &shortened(text)).replace('\n', " ")
 }

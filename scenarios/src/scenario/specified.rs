@@ -1,12 +1,12 @@
-//! Which keys and parameters a scenario, the user's files and `--set` give. A resolved model cannot tell a default from a
-//! value that was set to it.
+//! Tracks which keys and parameters the scenario, the user's files and `--set` specify. A resolved model cannot
+//! distinguish a default from an explicit value that equals it.
 
 use super::tree::{self, Item, Line};
 use super::{Overrides, Source, given, sets, traffic};
 use crate::problem::{InputError, InputErrors};
 use std::collections::BTreeMap;
 
-/// The tables of a request before any default is filled in.
+/// The tables of a request before defaults are applied.
 pub(crate) struct Specified {
     tree: Item,
     /// The arguments of `--set` that are parameters.
@@ -19,11 +19,11 @@ pub(crate) struct Specified {
 impl Specified {
     /// For a request that loads without errors.
     pub fn read(source: &Source, mut overrides: Overrides<'_>) -> Result<Specified, InputErrors> {
-        let mut own = tree::parse(&source.text).map_err(|it| InputError::new(&source.file, it.line, "", it.why))?;
+        let mut base = tree::parse(&source.text).map_err(|it| InputError::new(&source.file, it.line, "", it.why))?;
         let imported = overrides.imported.map(|imported| imported.tables);
-        sets::additions::prepare(&mut overrides.keys, &own, &mut Vec::new());
-        traffic::stand_in::retarget(&mut own, imported, &overrides.keys, &mut Vec::new());
-        let mut tree = imported.map_or_else(|| own.clone(), |imported| given::under(&own, imported));
+        sets::additions::prepare(&mut overrides.keys, &base, &mut Vec::new());
+        traffic::stand_in::retarget(&mut base, imported, &overrides.keys, &mut Vec::new());
+        let mut tree = imported.map_or_else(|| base.clone(), |imported| given::under(&base, imported));
         overrides.sort_keys(&tree);
         sets::apply(&mut tree, &overrides.keys, Line::default());
 
@@ -42,7 +42,7 @@ impl Specified {
         self.tree.get(table).is_some_and(|table| table.get(key).is_some())
     }
 
-    /// Whether a parameter is set, to whatever value.
+    /// Whether a parameter is set explicitly.
     pub fn has_parameter(&self, path: &str) -> bool {
         let nested = path.split_once('.').and_then(|(group, name)| self.tree.get("parameters")?.get(group)?.get(name));
         let is_set = |set: &String| set.split_once('=').is_some_and(|(key, _)| key.trim() == path);

@@ -1,4 +1,4 @@
-//! What fails and what is changed, and when, on the plan's own cluster.
+//! Reads the faults and changes of a scenario, and resolves their targets.
 
 mod chaos;
 mod control_plane;
@@ -32,7 +32,7 @@ use sim_kernel::{SimDuration, SimTime};
 pub(crate) use targets::deployment;
 use targets::{daemon_set, instances, node_group, node_group_of, share, webhook, workload, zone};
 
-/// What steps refer to.
+/// The context that steps refer to.
 pub(crate) struct Stage<'a> {
     /// The whole scenario.
     pub file: &'a Fields,
@@ -46,23 +46,23 @@ pub(crate) struct Stage<'a> {
     pub warm_up: SimDuration,
 }
 
-/// A step, and where it was written.
+/// A step with its source position.
 #[derive(Clone)]
 struct Written {
     step: Step,
     line: Line,
     field: String,
-    /// Whether it changes the access and leaves the ranges of the public endpoint as they are.
+    /// Whether it omits `public_access_cidrs`, so that an access change keeps the current CIDR blocks.
     keeps_ranges: bool,
     /// Whether its zone is written as "every".
     is_in_every_zone: bool,
 }
 
-/// Reads faults and changes, in the order of their times; what is wrong is noted.
+/// Reads the faults and changes, sorted by time.
 /// Also returns the indices of those that studies run in every zone.
 pub(crate) fn resolve(
     file: &Fields,
-    stage: &Stage<'_>,
+    context: &Stage<'_>,
     notes: &mut Vec<Note>,
     errors: &mut Errors,
 ) -> (Vec<Step>, Vec<usize>) {
@@ -70,10 +70,10 @@ pub(crate) fn resolve(
     let tables = tables(file);
     let times = times::resolve(&tables, errors);
     for (fields, at) in tables.into_iter().zip(times) {
-        let at = at.and_then(|at| time(fields, at, stage, notes, errors));
-        let change = change(fields, stage, notes, errors);
-        let beginnings = repetition::beginnings(fields, at, stage.duration, steps.len(), errors);
-        for (at, change) in beginnings.into_iter().filter_map(|at| Some((at, change.clone()?))) {
+        let at = at.and_then(|at| time(fields, at, context, notes, errors));
+        let change = change(fields, context, notes, errors);
+        let start_times = repetition::beginnings(fields, at, context.duration, steps.len(), errors);
+        for (at, change) in start_times.into_iter().filter_map(|at| Some((at, change.clone()?))) {
             let keeps_ranges = !fields.has("public_access_cidrs");
             let (line, field) = (fields.line, fields.path.clone());
             let is_in_every_zone = every_zone::is_meant(fields);
@@ -81,12 +81,12 @@ pub(crate) fn resolve(
         }
     }
     refuse_overlaps(&steps, errors);
-    every_zone::refuse_overlaps_in_other_zones(&steps, stage.cluster, errors);
-    refuse_lost_rules(&steps, stage.cluster, errors);
-    steps.sort_by_key(|written| written.step.at);
-    keep_ranges(&mut steps, stage.cluster, notes, errors);
+    every_zone::refuse_overlaps_in_other_zones(&steps, context.cluster, errors);
+    refuse_lost_rules(&steps, context.cluster, errors);
+    steps.sort_by_key(|located| located.step.at);
+    keep_ranges(&mut steps, context.cluster, notes, errors);
     let every_zone = (0..steps.len()).filter(|index| steps[*index].is_in_every_zone).collect();
-    (steps.into_iter().map(|written| written.step).collect(), every_zone)
+    (steps.into_iter().map(|located| located.step).collect(), every_zone)
 }
 
 /// The tables of all faults and changes.
@@ -94,18 +94,18 @@ fn tables(file: &Fields) -> Vec<&Fields> {
     ["faults", "changes"].iter().filter_map(|key| file.tables(key)).flatten().collect()
 }
 
-/// The time of a step within the run.
+/// Checks that a step starts within the run, and returns its time.
 fn time(
     fields: &Fields,
     at: SimDuration,
-    stage: &Stage<'_>,
+    context: &Stage<'_>,
     notes: &mut Vec<Note>,
     errors: &mut Errors,
 ) -> Option<SimTime> {
     let key = if fields.has("after") { "after" } else { "at" };
-    if at >= stage.duration {
+    if at >= context.duration {
         let problem =
-            format!("{} must be before the end of the run at {}", show_duration(at), show_duration(stage.duration));
+            format!("{} must be before the end of the run at {}", show_duration(at), show_duration(context.duration));
         errors.add(fields.line_of(key), fields.field(key), problem);
         return None;
     }
@@ -114,11 +114,11 @@ fn time(
         notes.push(Note { kind: NoteKind::Warning, place, field: fields.field(key), text });
     };
     // A default warm-up is shortened instead.
-    if at < stage.warm_up && stage.file.has("warm_up") {
-        warn(key, format!("starts during the warm-up of {}, which metrics exclude", show_duration(stage.warm_up)));
+    if at < context.warm_up && context.file.has("warm_up") {
+        warn(key, format!("starts during the warm-up of {}, which metrics exclude", show_duration(context.warm_up)));
     }
     if let Some(lasts) = fields.duration("duration") {
-        let rest = SimDuration::from_nanos(stage.duration.as_nanos() - at.as_nanos());
+        let rest = SimDuration::from_nanos(context.duration.as_nanos() - at.as_nanos());
         if *lasts >= rest {
             warn("duration", "ends after the run, so the results do not include the recovery".to_owned());
         }
@@ -126,7 +126,7 @@ fn time(
     Some(SimTime::ZERO + at)
 }
 
-fn change(fields: &Fields, stage: &Stage<'_>, notes: &mut Vec<Note>, errors: &mut Errors) -> Option<Change> {
+fn change(fields: &Fields, context: &Stage<'_>, notes: &mut Vec<Note>, errors: &mut Errors) -> Option<Change> {
     if fields.duration("duration").is_some_and(|lasts| lasts.as_nanos() == 0) {
         errors.add(
             fields.line_of("duration"),
@@ -137,93 +137,101 @@ fn change(fields: &Fields, stage: &Stage<'_>, notes: &mut Vec<Note>, errors: &mu
     }
     let lasts = fields.duration("duration").copied();
     match fields.variant {
-        "zone.power_loss" => {
-            Some(Change::ZonePowerLoss { zone: zone(fields, stage.cluster, stage.cluster.zones.len(), errors)?, lasts })
+        "zone.power_loss" => Some(Change::ZonePowerLoss {
+            zone: zone(fields, context.cluster, context.cluster.zones.len(), errors)?,
+            lasts,
+        }),
+        "apiserver.member_loss" => {
+            Some(Change::ApiServerLoss { zone: member(fields, context.cluster, errors)?, lasts })
         }
-        "apiserver.member_loss" => Some(Change::ApiServerLoss { zone: member(fields, stage.cluster, errors)?, lasts }),
-        "apiserver.crash" => Some(Change::ApiServerCrash { zone: member(fields, stage.cluster, errors)? }),
-        "apiserver.termination" => Some(Change::ApiServerTermination { zone: member(fields, stage.cluster, errors)? }),
-        "etcd.member_loss" => Some(Change::EtcdMemberLoss { zone: member(fields, stage.cluster, errors)?, lasts }),
+        "apiserver.crash" => Some(Change::ApiServerCrash { zone: member(fields, context.cluster, errors)? }),
+        "apiserver.termination" => {
+            Some(Change::ApiServerTermination { zone: member(fields, context.cluster, errors)? })
+        }
+        "etcd.member_loss" => Some(Change::EtcdMemberLoss { zone: member(fields, context.cluster, errors)?, lasts }),
         "sts.outage" => {
             let refuses = fields.text("answer")? == "refuses";
             let trouble = if refuses { StsTrouble::Refuses } else { StsTrouble::Silent };
             Some(Change::StsTrouble { trouble, lasts })
         }
-        "webhook.down" => webhook_down(fields, stage.webhooks, lasts, errors),
+        "webhook.down" => webhook_down(fields, context.webhooks, lasts, errors),
         "load_balancer.controller_down" | "load_balancer.checks_fail" | "deployment.impair" => {
-            Some(Change::Traffic { what: super::traffic::faults::read(fields, stage.deployments, errors)?, lasts })
+            Some(Change::Traffic { what: super::traffic::faults::read(fields, context.deployments, errors)?, lasts })
         }
         "sts.slow" => Some(Change::StsTrouble { trouble: StsTrouble::Slow(*fields.duration("by")?), lasts }),
-        "etcd.partition" => Some(Change::EtcdPartition { target: cut_off(fields, stage.cluster, errors)?, lasts }),
+        "etcd.partition" => Some(Change::EtcdPartition { target: cut_off(fields, context.cluster, errors)?, lasts }),
         "etcd.slow_disk" | "etcd.stalled_disk" | "etcd.fill" | "etcd.space_repair" => {
-            Some(Change::EtcdStorage { what: storage(fields, stage.cluster, errors)?, lasts })
+            Some(Change::EtcdStorage { what: storage(fields, context.cluster, errors)?, lasts })
         }
-        "node.taint" => chaos::taint(fields, stage, lasts, errors),
-        // Only the stored form differs, which released programs read: the engine compiles both to one fault.
+        "node.taint" => chaos::taint(fields, context, lasts, errors),
+        // Released programs read this stored form. The engine compiles both forms to the same fault.
         "node.stop" if fields.has("zone") && !fields.has("node_group") && !fields.has("count") => {
-            let zone = zone(fields, stage.cluster, stage.cluster.zones.len(), errors)?;
+            let zone = zone(fields, context.cluster, context.cluster.zones.len(), errors)?;
             Some(Change::NodeLoss { zone, share: share(fields, errors)?, lasts })
         }
         "deployment.scale" => {
-            let deployment = deployment(fields, stage.deployments, errors)?;
+            let deployment = deployment(fields, context.deployments, errors)?;
             Some(Change::ScaleDeployment { deployment, replicas: *fields.count("replicas")? as u32 })
         }
         "deployment.update" => {
-            let deployment = deployment(fields, stage.deployments, errors)?;
+            let deployment = deployment(fields, context.deployments, errors)?;
             Some(Change::UpdateDeployment { deployment })
         }
         "workload.load" => {
-            let deployment = deployment(fields, stage.deployments, errors)?;
+            let deployment = deployment(fields, context.deployments, errors)?;
             Some(Change::ChangeLoad { deployment, milli_cpu: *fields.count("cpu")? })
         }
-        "workload.leak" => leak(fields, stage.deployments, errors),
+        "workload.leak" => leak(fields, context.deployments, errors),
         "node.drain" => {
-            let node_group = node_group(fields, stage.cluster, errors)?;
+            let node_group = node_group(fields, context.cluster, errors)?;
             Some(Change::DrainNodes { node_group, nodes: *fields.count("nodes")? as u32 })
         }
         "node_group.update" => {
             let is_managed = |group: &NodeGroup| group.managed && group.pool.is_none();
-            let node_group = node_group_of(fields, stage.cluster, "managed node group", is_managed, errors)?;
-            let own = stage.cluster.node_groups[node_group].max_unavailable;
-            let max_unavailable = fields.count("max_unavailable").map_or(own, |count| *count as u32);
+            let node_group = node_group_of(fields, context.cluster, "managed node group", is_managed, errors)?;
+            let default = context.cluster.node_groups[node_group].max_unavailable;
+            let max_unavailable = fields.count("max_unavailable").map_or(default, |count| *count as u32);
             let force = *fields.flag("force")?;
             Some(Change::UpdateNodeGroup { node_group, max_unavailable, force })
         }
-        "nodes.out_of_service" => {
-            Some(Change::OutOfService { zone: zone(fields, stage.cluster, stage.cluster.zones.len(), errors)?, lasts })
+        "nodes.out_of_service" => Some(Change::OutOfService {
+            zone: zone(fields, context.cluster, context.cluster.zones.len(), errors)?,
+            lasts,
+        }),
+        "daemonset.update" => {
+            Some(Change::UpdateDaemonSet { daemon_set: daemon_set(fields, context.cluster, errors)? })
         }
-        "daemonset.update" => Some(Change::UpdateDaemonSet { daemon_set: daemon_set(fields, stage.cluster, errors)? }),
         "pods.force_delete" => {
-            Some(Change::ForceDeletePods { deployment: deployment(fields, stage.deployments, errors)? })
+            Some(Change::ForceDeletePods { deployment: deployment(fields, context.deployments, errors)? })
         }
         "zone.impair" => {
-            let zone = zone(fields, stage.cluster, stage.cluster.zones.len(), errors);
+            let zone = zone(fields, context.cluster, context.cluster.zones.len(), errors);
             let (latency, loss) = (latency(fields, errors), loss(fields, errors));
             Some(Change::ZoneImpairment { zone: zone?, latency: latency?, loss: loss?, lasts })
         }
         "zone.cut_off" => {
-            let zone = zone(fields, stage.cluster, stage.cluster.zones.len(), errors)?;
+            let zone = zone(fields, context.cluster, context.cluster.zones.len(), errors)?;
             Some(Change::ZoneCut { zone, internet: *fields.flag("internet")?, lasts })
         }
         "endpoint.access" | "security_group.allow" | "security_group.revoke" | "cluster.delete" => {
-            change_of_network(fields, stage, notes, errors)
+            change_of_network(fields, context, notes, errors)
         }
         "capacity.shortage" => {
-            let (zone, node_group) = instances(fields, stage.cluster, errors)?;
-            let (instance_type, spot) = (launched_type(fields, stage.cluster, errors)?, *fields.flag("spot")?);
+            let (zone, node_group) = instances(fields, context.cluster, errors)?;
+            let (instance_type, spot) = (launched_type(fields, context.cluster, errors)?, *fields.flag("spot")?);
             Some(Change::CapacityShortage { zone, node_group, instance_type, spot, lasts })
         }
         "spot.reclaim" => {
-            let (zone, node_group) = instances(fields, stage.cluster, errors)?;
+            let (zone, node_group) = instances(fields, context.cluster, errors)?;
             let recommended = fields.duration("recommended").copied();
             Some(Change::SpotReclaim { zone, node_group, share: share(fields, errors)?, recommended })
         }
-        "nat.loss" => nat_loss(fields, stage, lasts, errors),
-        "eni.loss" => interface_loss(fields, stage.cluster, lasts, errors),
-        "vpc_endpoint.loss" => service_endpoint_loss(fields, stage, lasts, errors),
-        "node_pool.new_ami" => new_ami(fields, stage.cluster, errors),
+        "nat.loss" => nat_loss(fields, context, lasts, errors),
+        "eni.loss" => interface_loss(fields, context.cluster, lasts, errors),
+        "vpc_endpoint.loss" => service_endpoint_loss(fields, context, lasts, errors),
+        "node_pool.new_ami" => new_ami(fields, context.cluster, errors),
         "fargate.patch" => {
-            if stage.cluster.fargate_profiles.is_empty() {
+            if context.cluster.fargate_profiles.is_empty() {
                 errors.add(fields.line, fields.path.clone(), "the cluster has no Fargate profile");
             }
             Some(Change::PatchFargate)
@@ -235,22 +243,24 @@ fn change(fields: &Fields, stage: &Stage<'_>, notes: &mut Vec<Note>, errors: &mu
         }
         "control_plane.restart" => Some(Change::RestartApiServers),
         "nlb.zonal_shift" => {
-            Some(Change::ZonalShift { zone: zone(fields, stage.cluster, CONTROL_PLANE_ZONES, errors)?, lasts })
+            Some(Change::ZonalShift { zone: zone(fields, context.cluster, CONTROL_PLANE_ZONES, errors)?, lasts })
         }
-        "cluster.zonal_shift" => shift_cluster(fields, stage.cluster, lasts, notes, errors),
-        "clients.start" => workload(fields, stage.workloads, errors).map(|workload| Change::StartWorkload { workload }),
+        "cluster.zonal_shift" => shift_cluster(fields, context.cluster, lasts, notes, errors),
+        "clients.start" => {
+            workload(fields, context.workloads, errors).map(|workload| Change::StartWorkload { workload })
+        }
         "clients.restart" => {
-            workload(fields, stage.workloads, errors).map(|workload| Change::RestartWorkload { workload })
+            workload(fields, context.workloads, errors).map(|workload| Change::RestartWorkload { workload })
         }
-        "node_group.scale" => scale_node_group(fields, stage.cluster, errors),
+        "node_group.scale" => scale_node_group(fields, context.cluster, errors),
         "deployment.priority" => {
-            let deployment = deployment(fields, stage.deployments, errors)?;
+            let deployment = deployment(fields, context.deployments, errors)?;
             Some(Change::SetPriority { deployment, priority: super::workload::priority(fields, errors)? })
         }
-        // See `objects`.
+        // These faults are stored in the model's objects; see `objects`.
         "dependency.failover" | "dependency.down" => None,
         "parameter.set" => parameter(fields, errors),
-        _ => Some(Change::Disturbance { what: disturbances::read(fields, stage, errors)?, lasts }),
+        _ => Some(Change::Disturbance { what: disturbances::read(fields, context, errors)?, lasts }),
     }
 }
 
@@ -284,7 +294,7 @@ fn new_ami(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Ch
     found.map(|pool| Change::NewAmi { node_pool: Some(pool) })
 }
 
-/// The instance type of a shortage, if it is one's alone; some node group must launch it.
+/// Reads the optional instance type of a capacity shortage. Some node group must launch it.
 fn launched_type(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Option<String>> {
     let Some(name) = fields.text("instance_type") else { return (!fields.is_spoilt("instance_type")).then_some(None) };
     let mut launched: Vec<&str> = cluster.offerings().map(|(_, offering)| offering.instance_type.as_str()).collect();
@@ -298,7 +308,7 @@ fn launched_type(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Opt
     Some(Some(name.clone()))
 }
 
-/// The growth of the memory that a deployment's pods use.
+/// Reads a memory leak in a Deployment's pods.
 fn leak(fields: &Fields, deployments: &[Deployment], errors: &mut Errors) -> Option<Change> {
     let found = deployment(fields, deployments, errors);
     let mib_per_minute = *fields.count("per_minute")?;
@@ -308,9 +318,9 @@ fn leak(fields: &Fields, deployments: &[Deployment], errors: &mut Errors) -> Opt
     }
     let planned = &deployments[found?];
     let used = planned.control.memory.used_mib.unwrap_or(planned.requests.memory_mib);
-    if let Some(most) = up_to_mib.filter(|most| *most <= used) {
-        let (most, used) = (show_memory(most), show_memory(used));
-        let problem = format!("{most} must be greater than the initial memory usage of a {} pod, {used}", planned.name);
+    if let Some(max) = up_to_mib.filter(|max| *max <= used) {
+        let (max, used) = (show_memory(max), show_memory(used));
+        let problem = format!("{max} must be greater than the initial memory usage of a {} pod, {used}", planned.name);
         errors.add(fields.line_of("up_to"), fields.field("up_to"), problem);
     }
     Some(Change::LeakMemory { deployment: found?, mib_per_minute, up_to_mib })
@@ -335,15 +345,16 @@ fn scale_node_group(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> 
         return None;
     }
     let group = &cluster.node_groups[node_group];
-    let (least, most) = (min.unwrap_or(group.min), max.unwrap_or(group.max));
-    if least > most {
-        let problem = format!("{least} is greater than the group's max ({most}); set max in this change too");
+    let (new_min, new_max) = (min.unwrap_or(group.min), max.unwrap_or(group.max));
+    if new_min > new_max {
+        let problem = format!("{new_min} is greater than the group's max ({new_max}); set max in this change too");
         errors.add(fields.line_of("min"), fields.field("min"), problem);
         return None;
     }
-    if let Some(desired) = desired.filter(|desired| !(least..=most).contains(desired)) {
-        let problem =
-            format!("{desired} is outside the group's range of {least} to {most}; set min or max in this change too");
+    if let Some(desired) = desired.filter(|desired| !(new_min..=new_max).contains(desired)) {
+        let problem = format!(
+            "{desired} is outside the group's range of {new_min} to {new_max}; set min or max in this change too"
+        );
         errors.add(fields.line_of("desired"), fields.field("desired"), problem);
         return None;
     }

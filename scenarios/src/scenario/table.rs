@@ -3,7 +3,7 @@
 use super::format::{Absent, Kind, SCENARIO, Shape};
 use super::tree::{Entry, Item, Line, Node};
 
-/// A table of a scenario so far. Each key has the line of the file that it is taken from.
+/// A scenario table under construction. Each key keeps the line of its source.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Table {
     line: Line,
@@ -11,7 +11,7 @@ pub(crate) struct Table {
 }
 
 impl Table {
-    /// An empty table that stands for what is written at a line.
+    /// Creates an empty table for the source at `line`.
     pub fn new(line: Line) -> Table {
         Table { line, entries: Vec::new() }
     }
@@ -22,12 +22,12 @@ impl Table {
         self
     }
 
-    /// Sets a key to a text.
+    /// Sets a key to a string.
     pub fn text(&mut self, key: &str, line: Line, text: impl Into<String>) -> &mut Self {
         self.set(key, line, Node::Text(text.into()))
     }
 
-    /// Sets a key to a whole number.
+    /// Sets a key to an integer.
     pub fn count(&mut self, key: &str, line: Line, count: u64) -> &mut Self {
         self.set(key, line, Node::Integer(count.to_string()))
     }
@@ -37,20 +37,20 @@ impl Table {
         self.set(key, line, Node::Flag(flag))
     }
 
-    /// Sets a key to a list of texts, unless there is none.
+    /// Sets a key to a list of strings, unless it is empty.
     pub fn texts(&mut self, key: &str, line: Line, texts: impl IntoIterator<Item = String>) -> &mut Self {
         let items: Vec<Item> = texts.into_iter().map(|text| Item { line, node: Node::Text(text) }).collect();
         if items.is_empty() { self } else { self.set(key, line, Node::List(items)) }
     }
 
-    /// Sets a key to a table of texts by name, unless there is none.
+    /// Sets a key to a table of strings, unless it is empty.
     pub fn text_map(&mut self, key: &str, line: Line, texts: impl IntoIterator<Item = (String, String)>) -> &mut Self {
         let mut map = Table::new(line);
         texts.into_iter().for_each(|(name, text)| _ = map.text(&name, line, text));
         if map.entries.is_empty() { self } else { self.set(key, line, Node::Table(map.entries)) }
     }
 
-    /// Sets a key to a list of tables, unless there is none.
+    /// Sets a key to a list of tables, unless it is empty.
     pub fn tables(&mut self, key: &str, line: Line, tables: impl IntoIterator<Item = Table>) -> &mut Self {
         let items: Vec<Item> = tables.into_iter().map(Item::from).collect();
         if items.is_empty() { self } else { self.set(key, line, Node::List(items)) }
@@ -61,17 +61,17 @@ impl Table {
         if table.entries.is_empty() { self } else { self.set(key, table.line, Node::Table(table.entries)) }
     }
 
-    /// The line of what it stands for.
+    /// Returns the table's source line.
     pub fn line(&self) -> Line {
         self.line
     }
 
-    /// The same table as one that stands at another line.
+    /// Returns the table with another source line.
     pub fn at(self, line: Line) -> Table {
         Table { line, ..self }
     }
 
-    /// Takes a key away, if it is set.
+    /// Removes a key, if it is set.
     pub fn remove(&mut self, key: &str) {
         self.entries.retain(|entry| entry.key != key);
     }
@@ -86,7 +86,7 @@ impl Table {
         self.entries.iter().find(|entry| entry.key == key).map(|entry| &entry.item)
     }
 
-    /// Sets a text by name in the table under a key, which is created if there is none.
+    /// Sets a string in the subtable under `key`, creating it if necessary.
     pub fn set_below(&mut self, key: &str, name: &str, line: Line, text: &str) {
         if !self.has(key) {
             self.set(key, line, Node::Table(Vec::new()));
@@ -98,7 +98,7 @@ impl Table {
         }
     }
 
-    /// Adds a text to the list of a key.
+    /// Appends a string to the list under `key`.
     pub fn add_text(&mut self, key: &str, line: Line, text: impl Into<String>) -> &mut Self {
         let added = Item { line, node: Node::Text(text.into()) };
         match self.entries.iter_mut().find(|entry| entry.key == key) {
@@ -108,8 +108,8 @@ impl Table {
         self
     }
 
-    /// The table as one of a list of the scenario, such as `jobs`: its keys in the order of the format, without what is the
-    /// default anyway. What the format has no key for is handed back.
+    /// Normalizes the table as an entry of a scenario list such as `jobs`: sorts its keys in format order and drops
+    /// defaults. Also returns the entries that the format has no key for.
     pub fn shaped(self, list: &str) -> (Table, Vec<Entry>) {
         let shape = shape_of(list);
         let place = |entry: &Entry| shape.names().position(|name| name == entry.key);
@@ -120,16 +120,16 @@ impl Table {
         (Table { line: self.line, entries }, others)
     }
 
-    /// Whether another table says the same, wherever it stands.
+    /// Whether another table has the same content, ignoring source lines.
     pub fn says_the_same(&self, other: &Table) -> bool {
         say_the_same(&self.entries, &other.entries)
     }
 }
 
-/// What people look for in a workload, though it be the default.
+/// The workload keys that are written even if they have their default, because readers look for them.
 const ALWAYS: [&str; 4] = ["name", "replicas", "cpu", "memory"];
 
-/// The tables of a list of the scenario.
+/// Returns the shape of a scenario list's entries.
 fn shape_of(list: &str) -> &'static Shape {
     let key = SCENARIO.keys.iter().find(|key| key.name == list).expect("a key of the scenario");
     match key.kind {

@@ -1,20 +1,20 @@
-//! When steps happen: at a time, or some time after the beginning of another step.
+//! Resolves the start time of each step: absolute (`at`), or relative to another step's start (`after`).
 
 use super::fields::{Errors, Fields, not_one_of};
 use crate::problem::quoted;
 use sim_kernel::SimDuration;
 
-/// What is known of a step's time.
+/// The resolution state of a step's time.
 #[derive(Clone, Copy)]
 enum Time {
-    /// Not looked at yet.
+    /// Not visited yet.
     Open,
-    /// Being looked at: whoever comes by again has gone round in a circle.
+    /// On the current chain. Reaching it again means that there is a cycle.
     Sought,
     Known(Option<SimDuration>),
 }
 
-/// The time of each step from the start of the run; `None` where it is wrong, which is noted.
+/// Returns each step's time since the start of the run, or `None` after reporting an error.
 pub(crate) fn resolve(steps: &[&Fields], errors: &mut Errors) -> Vec<Option<SimDuration>> {
     refuse_equal_names(steps, errors);
     let mut times = vec![Time::Open; steps.len()];
@@ -36,7 +36,7 @@ fn refuse_equal_names(steps: &[&Fields], errors: &mut Errors) {
     }
 }
 
-/// Follows the chain of `after` from a step to one that has a time; the chain is as long as there are steps at most.
+/// Follows the chain of `after` references to a step with a known time, and resolves every step on it.
 fn time_of(index: usize, steps: &[&Fields], times: &mut [Time], errors: &mut Errors) -> Option<SimDuration> {
     let mut chain = Vec::new();
     let mut at = index;
@@ -55,9 +55,9 @@ fn time_of(index: usize, steps: &[&Fields], times: &mut [Time], errors: &mut Err
             Start::After(other) => at = other,
         }
     };
-    let begins = |step: &Fields| step.has("after");
+    let is_relative = |step: &Fields| step.has("after");
     while let Some(step) = chain.pop() {
-        if begins(steps[step]) {
+        if is_relative(steps[step]) {
             time = time.and_then(|time| later(time, steps[step], errors));
         }
         times[step] = Time::Known(time);
@@ -77,7 +77,7 @@ fn later(time: SimDuration, step: &Fields, errors: &mut Errors) -> Option<SimDur
     sum
 }
 
-/// Where a step's time comes from.
+/// The source of a step's time.
 enum Start {
     At(Option<SimDuration>),
     After(usize),

@@ -1,4 +1,4 @@
-//! The requests of applications: traffic, and the load balancers, workloads and calls that it reaches.
+//! Reads application traffic, and the load balancers, workloads and calls that it reaches.
 
 mod calls;
 mod classes;
@@ -27,18 +27,18 @@ use sim_eks::record::{is_about_requests, request_measures, traffic_measures};
 use sim_eks::{Model, Plan};
 use std::path::Path;
 
-/// The most sources of traffic: each has its own measures.
+/// Maximum number of traffic sources, each of which has its own metrics.
 const SOURCES_MAX: usize = 100;
-/// The most requests and calls of a run, at peak rates: some hours of CPU time.
+/// Maximum number of requests and calls in a run, at peak rates. It corresponds to hours of CPU time.
 const REQUESTS_MAX: f64 = 5e10;
 /// The most requests that may wait for their timeouts at once. Each takes about 200 bytes, and a lost zone holds a third of them.
 const WAITING_MAX: f64 = 3e7;
-/// The most requests a second of all sources in a run with a fault. Above it even timeouts of a second or two take gigabytes.
+/// Maximum total requests per second in a run with a fault. Above it, even timeouts of a second or two take gigabytes.
 const RATE_WITH_FAULT_MAX: f64 = 2e6;
-/// The objective of traffic that has none.
+/// The default objective of a scenario with traffic.
 const USUAL_OBJECTIVE: (&str, &str) = ("traffic.availability", ">= 99.9%");
 
-/// Adds a scenario's traffic to its plan; what is wrong is noted. Without traffic, load balancers and calls are unused.
+/// Adds a scenario's traffic to its model. Without traffic, load balancers and calls are unused.
 pub(super) fn resolve(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     service_map::resolve(file, plan, errors);
     let listed = tables(file, "traffic");
@@ -68,7 +68,8 @@ fn assume(notes: &mut Vec<Note>, field: impl Into<String>, text: String) {
     notes.push(Note { kind: NoteKind::Filled, place: String::new(), field: field.into(), text });
 }
 
-/// Sources, load balancers and calls first refer to targets; then only what is reached is kept, and renumbered.
+/// Reads sources, load balancers and calls with references to targets, then keeps only the reachable targets and
+/// renumbers them.
 fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     let directory = Directory::of(file, plan, errors);
     let (names, listed) = load_balancers::read(file, &directory, errors);
@@ -82,7 +83,7 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
         let entry = paths.add(fields, plan, errors);
         let (Some(name), Some((demand, surge)), Some((server, load_balancer))) = (fields.text("name"), demand, entry)
         else {
-            // The load balancer of a source that is refused leads to nothing that is reached.
+            // Drop the load balancers of an invalid source, because their targets may be unreachable.
             plan.traffic.load_balancers.truncate(balancers_before);
             continue;
         };
@@ -98,21 +99,22 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     let entries = plan.traffic.sources.iter().map(|source| source.server);
     let Some(mut reached) = calls::reached(entries, &calls, &directory, errors) else { return };
     reached.retain(|target| directory.dependency(*target).is_none());
-    let place = |target: usize| match directory.dependency(target) {
+    let server_index = |target: usize| match directory.dependency(target) {
         Some(dependency) => reached.len() + dependency,
-        None => {
-            reached.iter().position(|own| *own == target).expect("`reached` has the target of every source and call")
-        }
+        None => reached
+            .iter()
+            .position(|known| *known == target)
+            .expect("`reached` has the target of every source and call"),
     };
-    plan.traffic.sources.iter_mut().for_each(|source| source.server = place(source.server));
-    plan.traffic.load_balancers.iter_mut().for_each(|balancer| balancer.server = place(balancer.server));
+    plan.traffic.sources.iter_mut().for_each(|source| source.server = server_index(source.server));
+    plan.traffic.load_balancers.iter_mut().for_each(|balancer| balancer.server = server_index(balancer.server));
     for &target in &reached {
         let mut server = match directory.shared.get(&target) {
             Some(service) => servers::of_shared_service(target, service, &directory, plan),
             None => servers::read(file, target, &directory, plan, errors),
         };
         server.calls = calls.iter().filter(|call| call.from == target).map(|call| call.call.clone()).collect();
-        server.calls.iter_mut().for_each(|call| call.to = place(call.to));
+        server.calls.iter_mut().for_each(|call| call.to = server_index(call.to));
         plan.traffic.servers.push(server);
     }
     let operations = Operations::read(file, &reached, &directory, plan, errors);
@@ -127,13 +129,13 @@ fn read(file: &Fields, folder: &Path, plan: &mut Model, errors: &mut Errors) {
     paths.store_proxies(plan, errors);
 }
 
-/// Requests a second at each server, by one of the [`Demand::rates`] of the sources.
-fn rates(plan: &Model, which: fn([f64; 2]) -> f64) -> Vec<f64> {
+/// Returns the requests per second at each server. `select` picks one of each source's [`Demand::rates`].
+fn rates(plan: &Model, select: fn([f64; 2]) -> f64) -> Vec<f64> {
     let servers = &plan.traffic.servers;
     let mut rates = vec![0.0; servers.len()];
     for source in &plan.traffic.sources {
         let service_time = servers[source.server].service_time.as_ref().unwrap_or(&plan.parameters.server.service_time);
-        let rate = which(Demand::rates(&source.demand, service_time.mean()));
+        let rate = select(Demand::rates(&source.demand, service_time.mean()));
         let visits = plan.visits_per_request(source, source.server);
         rates.iter_mut().zip(visits).for_each(|(sum, visits)| *sum += rate * visits);
     }
@@ -157,14 +159,14 @@ pub(super) fn check_limits(file: &Fields, plan: &Model, errors: &mut Errors) {
     }
 }
 
-/// Why the requests in flight would not fit into memory if a fault left all of them unanswered.
+/// Returns an error if the requests in flight would not fit in memory when a fault stalls all of them.
 fn memory_problem(plan: &Model) -> Option<String> {
     plan.objects.schedule(plan).iter().find(|step| step.is_fault)?;
-    let usual = &plan.parameters.app_client;
+    let defaults = &plan.parameters.app_client;
     let (mut rate, mut waiting) = (0.0, 0.0);
     for source in &plan.traffic.sources {
-        let timeout_s = source.client.timeout.unwrap_or(usual.timeout).as_secs_f64();
-        let attempts = 1.0 + source.client.retries.map_or(usual.retries as f64, f64::from);
+        let timeout_s = source.client.timeout.unwrap_or(defaults.timeout).as_secs_f64();
+        let attempts = 1.0 + source.client.retries.map_or(defaults.retries as f64, f64::from);
         let wait_s = (timeout_s * attempts).min(plan.duration.as_secs_f64());
         let [_, peak] = source.demand.rates(wait_s);
         rate += peak;
@@ -190,7 +192,7 @@ fn check_objectives(file: &Fields, plan: &Model, errors: &mut Errors) {
                 "this metric requires traffic; add [[traffic]] or use --traffic NAME=200/s".to_owned()
             }
             _ if measures.contains(&leaf.path) => continue,
-            near if !near.is_empty() => format!("unknown metric{near}"),
+            hint if !hint.is_empty() => format!("unknown metric{hint}"),
             _ => {
                 let ends = request_measures().collect::<Vec<_>>().join(", ");
                 format!("unknown metric; the metrics of traffic, traffic.NAME, service.NAME and call.NAME are {ends}")
@@ -200,7 +202,7 @@ fn check_objectives(file: &Fields, plan: &Model, errors: &mut Errors) {
     }
 }
 
-/// A plan with traffic needs an objective about its requests.
+/// Adds the default objective, unless the plan has one on requests.
 fn add_objective(plan: &mut Plan, errors: &mut Errors) {
     if plan.objectives.iter().any(|objective| is_about_requests(&objective.measure)) {
         return;

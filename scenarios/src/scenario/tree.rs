@@ -1,16 +1,16 @@
-//! A TOML text as a tree whose every part knows its line, in the order of the file.
+//! A TOML tree that keeps the line of every value and the order of the file.
 
 use super::format::other_name;
 use crate::problem::{hint_of_copy, quoted, shortened};
 use std::collections::{BTreeMap, BTreeSet};
 use toml::de::{DeTable, DeValue};
 
-/// Where something is written: a line of one of the files that a scenario is put together from.
+/// A source position: a line in one of the scenario's files.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Line {
-    /// The place of its file among them; 0 is the scenario's own.
+    /// The file's index. 0 is the scenario file itself.
     pub file: u32,
-    /// The line, from 1; 0 is the whole file.
+    /// The line number, starting at 1. 0 means the whole file.
     pub number: u32,
 }
 
@@ -21,10 +21,10 @@ impl From<usize> for Line {
     }
 }
 
-/// A value and where it stands.
+/// A value and its source position.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Item {
-    /// The line of the value; of a table, the line of its header or of its first key.
+    /// The value's line. For a table, the line of its header or first key.
     pub line: Line,
     /// The value.
     pub node: Node,
@@ -51,25 +51,25 @@ pub(crate) struct Entry {
     pub item: Item,
 }
 
-/// A text that is not TOML: the line (0 if it is the whole text), and why.
+/// A TOML syntax error, with its line (0 for the whole text).
 #[derive(Debug)]
 pub(crate) struct NotToml {
     pub line: usize,
     pub why: String,
 }
 
-/// Reads the text of a scenario's own file.
+/// Parses the scenario file itself.
 ///
 /// # Errors
-/// The first place where the text is not TOML.
+/// Returns the first syntax error.
 pub(crate) fn parse(text: &str) -> Result<Item, NotToml> {
     parse_file(text, 0)
 }
 
-/// Reads the text of one of the files that a scenario is put together from.
+/// Parses the scenario's source file with the index `file`.
 ///
 /// # Errors
-/// The first place where the text is not TOML.
+/// Returns the first syntax error.
 pub(crate) fn parse_file(text: &str, file: u32) -> Result<Item, NotToml> {
     let lines = Lines::of(text, file);
     match DeTable::parse(text) {
@@ -78,7 +78,7 @@ pub(crate) fn parse_file(text: &str, file: u32) -> Result<Item, NotToml> {
             let why = error.message().lines().collect::<Vec<_>>().join(", ");
             let Some(span) = error.span() else { return Err(NotToml { line: 0, why }) };
             let line = lines.at(span.start);
-            // The text itself is not quoted: a file of credentials looks much like TOML.
+            // The text is not quoted, because it may be a credentials file, which looks much like TOML.
             let before = text.get(lines.starts[line - 1]..span.start).unwrap_or_default();
             let why = format!("{why}, at column {}", before.chars().count() + 1);
             let hint = hint_of_copy(text.lines().nth(line - 1).unwrap_or_default());
@@ -88,27 +88,27 @@ pub(crate) fn parse_file(text: &str, file: u32) -> Result<Item, NotToml> {
 }
 
 impl Item {
-    /// The entries of a table; nothing for all else.
+    /// Returns a table's entries, or an empty slice for any other value.
     pub fn entries(&self) -> &[Entry] {
         if let Node::Table(entries) = &self.node { entries } else { &[] }
     }
 
-    /// The items of a list; nothing for all else.
+    /// Returns a list's items, or an empty slice for any other value.
     pub fn items(&self) -> &[Item] {
         if let Node::List(items) = &self.node { items } else { &[] }
     }
 
-    /// The entry of a key of a table.
+    /// Returns a table's entry for `key`.
     pub fn entry(&self, key: &str) -> Option<&Entry> {
         self.entries().iter().find(|entry| entry.key == key)
     }
 
-    /// The value of a key of a table.
+    /// Returns a table's value for `key`.
     pub fn get(&self, key: &str) -> Option<&Item> {
         self.entry(key).map(|entry| &entry.item)
     }
 
-    /// The text of a key of a table.
+    /// Returns a table's string for `key`.
     pub fn text(&self, key: &str) -> Option<&str> {
         match &self.get(key)?.node {
             Node::Text(text) => Some(text),
@@ -116,7 +116,7 @@ impl Item {
         }
     }
 
-    /// The list of a key of a table.
+    /// Returns a table's list for `key`.
     pub fn list(&self, key: &str) -> Option<&[Item]> {
         match &self.get(key)?.node {
             Node::List(items) => Some(items),
@@ -124,19 +124,21 @@ impl Item {
         }
     }
 
-    /// This item with another laid over it: two tables are laid together key by key, unless they are of two kinds. Else
-    /// the other takes its place.
+    /// Merges `over` into this item. Two tables are merged key by key, unless their `kind` differs. In all other cases
+    /// `over` replaces the item.
     pub fn under(&self, over: &Item) -> Item {
         match (&self.node, &over.node) {
-            (Node::Table(below), Node::Table(above)) if kind(below).zip(kind(above)).is_none_or(|(a, b)| a == b) => {
-                Item { line: self.line, node: Node::Table(laid_together(below, above)) }
+            (Node::Table(base), Node::Table(overrides))
+                if kind(base).zip(kind(overrides)).is_none_or(|(a, b)| a == b) =>
+            {
+                Item { line: self.line, node: Node::Table(laid_together(base, overrides)) }
             }
             _ => over.clone(),
         }
     }
 }
 
-/// What the key `kind` of a table says.
+/// Returns a table's `kind`.
 fn kind(entries: &[Entry]) -> Option<&str> {
     entries.iter().find(|entry| entry.key == "kind").and_then(|entry| match &entry.item.node {
         Node::Text(kind) => Some(kind.as_str()),
@@ -144,22 +146,22 @@ fn kind(entries: &[Entry]) -> Option<&str> {
     })
 }
 
-/// The keys of two tables. Those of the upper one come last: of a parameter that is written in two ways, as `"a.b"` and
-/// as `a.b`, the last stands.
-fn laid_together(below: &[Entry], above: &[Entry]) -> Vec<Entry> {
-    let ours: BTreeMap<&str, &Entry> = below.iter().map(|entry| (entry.key.as_str(), entry)).collect();
-    let spellings = above.iter().flat_map(|entry| [Some(entry.key.as_str()), other_name(&entry.key)]);
-    let theirs: BTreeSet<&str> = spellings.flatten().collect();
-    let kept = below.iter().filter(|entry| !theirs.contains(entry.key.as_str())).cloned();
-    let laid = above.iter().map(|entry| match ours.get(entry.key.as_str()) {
-        Some(below) => Entry { item: below.item.under(&entry.item), ..entry.clone() },
+/// Merges the entries of two tables. The overrides come last, so that they win if a parameter is spelled both as
+/// `"a.b"` and as `a.b`.
+fn laid_together(base: &[Entry], overrides: &[Entry]) -> Vec<Entry> {
+    let base_by_key: BTreeMap<&str, &Entry> = base.iter().map(|entry| (entry.key.as_str(), entry)).collect();
+    let spellings = overrides.iter().flat_map(|entry| [Some(entry.key.as_str()), other_name(&entry.key)]);
+    let overridden: BTreeSet<&str> = spellings.flatten().collect();
+    let kept = base.iter().filter(|entry| !overridden.contains(entry.key.as_str())).cloned();
+    let merged = overrides.iter().map(|entry| match base_by_key.get(entry.key.as_str()) {
+        Some(base) => Entry { item: base.item.under(&entry.item), ..entry.clone() },
         None => entry.clone(),
     });
-    kept.chain(laid).collect()
+    kept.chain(merged).collect()
 }
 
 impl Node {
-    /// The value as an error shows it: `"a"`, `3`, `a list`.
+    /// Describes the value for an error: `"a"`, `3`, `a list`.
     pub fn describe(&self) -> String {
         match self {
             Node::Text(text) => quoted(text),
@@ -172,7 +174,7 @@ impl Node {
     }
 }
 
-/// Where the lines of a text begin.
+/// The byte offset at which each line of a text starts.
 struct Lines {
     file: u32,
     starts: Vec<usize>,
@@ -229,7 +231,7 @@ impl Lines {
     }
 }
 
-/// An integer's digits in base ten; what does not fit stays as it was written, and is refused later as out of range.
+/// Converts an integer to decimal. One that overflows is kept as written, and is rejected later as out of range.
 fn decimal(digits: &str, radix: u32) -> String {
     if radix == 10 {
         return digits.strip_prefix('+').unwrap_or(digits).to_owned();

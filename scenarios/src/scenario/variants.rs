@@ -1,5 +1,5 @@
-//! Variants: the same scenario with something of its own in each, to be run side by side. What a variant has is laid over
-//! the scenario's tree, and the whole is resolved as any scenario is.
+//! Variants: modified copies of a scenario that are run side by side. Each is merged into the scenario's tree, and the
+//! result is resolved like any scenario.
 
 use super::fields::{Errors, Fields};
 use super::overlay::{LeftOut, completed, left_out};
@@ -8,27 +8,27 @@ use super::tree::{Item, Line, Node};
 use crate::problem::{InputError, quoted};
 use sim_eks::plan::{Network, Note, NoteKind, Plan, Variant};
 
-/// Most variants of a scenario: more are a sweep, and no reader compares them side by side.
-const MOST: usize = 8;
+/// Maximum number of variants. More are hard to compare side by side, and belong in a sweep.
+const VARIANTS_MAX: usize = 8;
 
-/// A variant as a scenario of its own, not yet checked.
+/// A variant's complete scenario tree, not validated yet.
 pub(crate) struct Written {
     pub name: String,
     pub tree: Item,
-    /// The same with lists that take the place of the scenario's, where those of `tree` are laid over them by name.
+    /// A fallback tree in which the variant's lists replace the scenario's, instead of being merged by name.
     pub alone: Option<Item>,
-    /// Where it is written.
+    /// The variant's source position.
     place: String,
-    /// Its field.
+    /// The variant's field path.
     field: String,
-    /// Whether faults and changes are those of the scenario.
+    /// Whether the variant uses the scenario's faults and changes.
     pub inherits_steps: bool,
-    /// The measures on which it has objectives of its own.
+    /// The metrics on which the variant has its own objectives.
     bounded: Vec<String>,
 }
 
 impl Written {
-    /// Sets keys in it, as far as it has them.
+    /// Applies `--set` overrides, and skips those that do not apply to this variant.
     pub fn set(&mut self, keys: &[Set], line: Line) {
         let trees = std::iter::once(&mut self.tree).chain(&mut self.alone);
         for tree in trees {
@@ -37,7 +37,7 @@ impl Written {
         }
     }
 
-    /// The variant with its resolved plan, whose own objectives bear its name.
+    /// Builds the variant from its resolved plan, and labels its own objectives with its name.
     pub fn resolved(&self, mut plan: Plan) -> Variant {
         for objective in plan.objectives.iter_mut().filter(|objective| self.bounded.contains(&objective.measure)) {
             objective.text = format!("{} in the variant {}", objective.text, quoted(&self.name));
@@ -46,7 +46,7 @@ impl Written {
         Variant { name: self.name.clone(), plan }
     }
 
-    /// Says that what the variant lists cannot be laid over what the scenario lists.
+    /// Returns the warning that the variant's lists could not be merged with the scenario's.
     pub fn stands_alone(&self, error: &InputError) -> Note {
         let text = format!(
             "the lists of the variant {} replace the scenario's lists because merging them fails: {}: {}",
@@ -58,18 +58,18 @@ impl Written {
     }
 }
 
-/// Which of the plans of a scenario is resolved.
+/// The plan that is being resolved: the base scenario or a variant.
 pub(crate) enum Column<'a> {
-    /// The scenario itself, beside its variants.
+    /// The base scenario, with its resolved variants.
     Scenario(&'a [Variant]),
     /// A variant.
     Variant(&'a Written),
 }
 
 impl Column<'_> {
-    /// Whether a fault finds what it takes: in this plan, or, as faults are written once for all, in another one.
-    pub fn finds(&self, own: &Network, has: impl Fn(&Network) -> bool) -> bool {
-        has(own)
+    /// Whether a fault's target exists in this plan's network, or may exist in another plan that shares the fault.
+    pub fn finds(&self, network: &Network, has: impl Fn(&Network) -> bool) -> bool {
+        has(network)
             || match self {
                 Column::Scenario(variants) => variants.iter().any(|variant| has(&variant.plan.cluster.network)),
                 Column::Variant(variant) => variant.inherits_steps,
@@ -77,32 +77,32 @@ impl Column<'_> {
     }
 }
 
-/// The variants of a file, each laid over the scenario. One that is wrong in itself is left out: its errors are noted.
-/// So is one with its own cluster, where the user gives the cluster: `is_given`.
+/// Reads the variants and merges each into the scenario. Invalid variants are skipped, as are those that change the
+/// cluster if the user provides one (`is_user_cluster`).
 pub(crate) fn read(
     file: &Fields,
     tree: &Item,
-    is_given: bool,
+    is_user_cluster: bool,
     notes: &mut Vec<Note>,
     errors: &mut Errors,
 ) -> Vec<Written> {
     let tables = file.tables("variants").map_or(&[][..], Vec::as_slice);
-    if tables.len() > MOST {
+    if tables.len() > VARIANTS_MAX {
         errors.add(
             file.line_of("variants"),
             "variants",
-            format!("expected at most {MOST} variants, found {}", tables.len()),
+            format!("expected at most {VARIANTS_MAX} variants, found {}", tables.len()),
         );
         return Vec::new();
     }
     let scenario = without(tree, &["base", "variants"]);
     let mut taken: Vec<&String> = file.text("base").into_iter().collect();
-    let mut written = Vec::new();
-    for (table, own) in tables.iter().zip(tree.list("variants").unwrap_or_default()) {
+    let mut sources = Vec::new();
+    for (table, overrides) in tables.iter().zip(tree.list("variants").unwrap_or_default()) {
         let Some(name) = table.text("name") else { continue };
-        check(table, own, name, &taken, errors);
+        check(table, overrides, name, &taken, errors);
         taken.push(name);
-        if is_given && table.has("cluster") {
+        if is_user_cluster && table.has("cluster") {
             let place = errors.place(table.line_of("cluster"));
             let text = format!(
                 "the variant {} is skipped because it changes the cluster, and your own cluster is used",
@@ -110,17 +110,17 @@ pub(crate) fn read(
             );
             notes.push(Note { kind: NoteKind::Warning, place, field: table.field("cluster"), text });
         } else if !errors.has_within(&table.path) {
-            let own = without(own, &["name"]);
-            // The scenario's objectives join the variant's own once both are resolved.
+            let overrides = without(overrides, &["name"]);
+            // The scenario's objectives are added to the variant's after both are resolved.
             let scenario = without(&scenario, if table.has("objectives") { &["objectives"] } else { &[] });
-            let completed = completed(&own, &scenario);
+            let completed = completed(&overrides, &scenario);
             let left_out = left_out(&completed, &scenario).into_iter();
             notes.extend(left_out.map(|left_out| note_of(left_out, name, table, errors)));
             let inherits_steps = !table.has("faults") && !table.has("changes");
-            written.push(Written {
+            sources.push(Written {
                 name: name.clone(),
                 tree: scenario.under(&completed),
-                alone: (completed != own).then(|| scenario.under(&own)),
+                alone: (completed != overrides).then(|| scenario.under(&overrides)),
                 place: errors.place(table.line),
                 field: table.path.clone(),
                 inherits_steps,
@@ -128,10 +128,10 @@ pub(crate) fn read(
             });
         }
     }
-    written
+    sources
 }
 
-/// Says what the scenario has and a variant has not.
+/// Returns a note about the scenario's entries that a variant drops.
 fn note_of(left_out: LeftOut, variant: &str, table: &Fields, errors: &Errors) -> Note {
     let (kind, hint) = match left_out.runs {
         true => (NoteKind::Warning, "; list them in the variant to keep them"),
@@ -142,18 +142,19 @@ fn note_of(left_out: LeftOut, variant: &str, table: &Fields, errors: &Errors) ->
     Note { kind, place, field: table.field(&left_out.key), text }
 }
 
-/// Puts the variants beside the plan of the scenario; what only they have to note is noted there.
+/// Attaches the variants to the base plan, and moves their distinct notes to it.
 pub(crate) fn join(plan: &mut Plan, base: &str, mut variants: Vec<Variant>) {
     for Variant { name, plan: variant } in &mut variants {
         variant.objectives.retain(|objective| objective.variant.is_some());
         variant.objectives.splice(..0, plan.objectives.iter().cloned());
-        // What one line of the file leads to need not be warned of for each variant.
-        let is_told = |note: &Note| {
-            let is_same = |told: &Note| (told.kind, &told.place, &told.field) == (note.kind, &note.place, &note.field);
+        // A warning about one source line is not repeated for each variant.
+        let is_reported = |note: &Note| {
+            let is_same =
+                |known: &Note| (known.kind, &known.place, &known.field) == (note.kind, &note.place, &note.field);
             note.kind == NoteKind::Warning && !note.place.is_empty() && plan.notes.iter().any(is_same)
         };
         let notes = std::mem::take(&mut variant.notes).into_iter();
-        let notes = notes.filter(|note| !plan.notes.contains(note) && !is_told(note));
+        let notes = notes.filter(|note| !plan.notes.contains(note) && !is_reported(note));
         let notes = notes.map(|note| Note { text: format!("{} (in the variant {})", note.text, quoted(name)), ..note });
         let notes: Vec<Note> = notes.collect();
         plan.notes.extend(notes);
@@ -164,8 +165,8 @@ pub(crate) fn join(plan: &mut Plan, base: &str, mut variants: Vec<Variant>) {
     plan.variants = variants;
 }
 
-fn check(table: &Fields, own: &Item, name: &String, taken: &[&String], errors: &mut Errors) {
-    if own.entries().len() == 1 {
+fn check(table: &Fields, overrides: &Item, name: &String, taken: &[&String], errors: &mut Errors) {
+    if overrides.entries().len() == 1 {
         let problem = "the variant changes nothing; add a key such as parameters or network";
         errors.add(table.line, table.path.clone(), problem);
     }

@@ -1,4 +1,4 @@
-//! The warm-up must not hide what a run is about: a fault, a change, a spike, a ramp or recorded rates.
+//! Keeps the warm-up from hiding the subject of a run: a fault, change, spike, ramp or recorded rates.
 
 use super::fields::{Errors, Fields};
 use crate::problem::quoted;
@@ -10,15 +10,15 @@ use sim_kernel::{SimDuration, SimTime};
 const KEY: &str = "warm_up";
 const DEFAULT_MAX: SimDuration = SimDuration::from_secs(300);
 
-/// The warm-up of a scenario that gives none, before [`fit`] has seen its steps and traffic.
+/// Returns the default warm-up, before [`fit`] adjusts it to the steps and traffic.
 pub(super) fn default_of(duration: SimDuration) -> (SimDuration, Note) {
     let tenth = (duration / 10).min(DEFAULT_MAX);
     let text = format!("{} (a tenth of the duration, at most 5m)", show_duration(tenth));
     (tenth, Note { kind: NoteKind::Filled, place: String::new(), field: KEY.to_owned(), text })
 }
 
-/// Shortens a default warm-up so that it hides nothing, or warns of the traffic that an explicit one hides. Steps have a
-/// warning of their own.
+/// Shortens a default warm-up so that it hides nothing, or warns about the traffic changes that an explicit one hides.
+/// Steps have their own warning.
 pub(super) fn fit(file: &Fields, plan: &mut Plan, errors: &Errors) {
     let traffic = traffic_changes(file, plan);
     let end = SimTime::ZERO + plan.warm_up;
@@ -26,13 +26,14 @@ pub(super) fn fit(file: &Fields, plan: &mut Plan, errors: &Errors) {
         let jobs = plan.deployments.iter().filter_map(|workload| Some(workload.control.job.as_ref()?.created));
         let steps = plan.steps.iter().map(|step| step.at).chain(jobs.filter(|created| *created > SimTime::ZERO));
         let first = steps.chain(traffic.iter().map(|(at, _)| *at)).min();
-        // Half, so that requests in flight at that moment count, and there is a phase before it to compare with.
+        // Use half, so that requests in flight at that moment count, and there is a baseline before it.
         if let Some(first) = first.filter(|first| *first <= end) {
             shorten(plan, (first - SimTime::ZERO) / 2);
         }
         return;
     }
-    let hidden: Vec<String> = traffic.into_iter().filter(|(at, _)| *at < end).map(|(_, what)| what).collect();
+    let hidden: Vec<String> =
+        traffic.into_iter().filter(|(at, _)| *at < end).map(|(_, description)| description).collect();
     if !hidden.is_empty() {
         let text =
             format!("metrics exclude the first {}, which hides {}", show_duration(plan.warm_up), hidden.join(" and "));
@@ -41,7 +42,7 @@ pub(super) fn fit(file: &Fields, plan: &mut Plan, errors: &Errors) {
     }
 }
 
-/// When each spike, ramp and file of rates begins, and what to call that.
+/// Returns the start time and a description of each spike, ramp and rates file.
 fn traffic_changes(file: &Fields, plan: &Plan) -> Vec<(SimTime, String)> {
     let change = |fields: &Fields| {
         let name = fields.text("name")?;

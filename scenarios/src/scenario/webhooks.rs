@@ -1,4 +1,4 @@
-//! Admission webhooks: what they review, where they run, and what holds when they do not answer.
+//! Reads admission webhooks: their rules, backing Deployment, timeout and failure policy.
 
 use super::fields::{Errors, Fields};
 use super::steps;
@@ -7,20 +7,20 @@ use sim_eks::plan::{Deployment, Webhook, WebhookRules};
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 
-/// Most webhooks of a cluster: more than any cluster has, and few enough for a byte.
-const MOST: usize = 100;
+/// Maximum number of webhooks: more than any cluster has, and few enough to index with a byte.
+const WEBHOOKS_MAX: usize = 100;
 
-/// What Kubernetes allows for the time-out of a webhook. Source: the API's documentation, `timeoutSeconds`.
+/// The range that Kubernetes allows for a webhook's timeout. Source: the API reference of `timeoutSeconds`.
 const TIMEOUTS: (SimDuration, SimDuration) = (SimDuration::from_secs(1), SimDuration::from_secs(30));
 
-/// Reads the webhooks; what is wrong is noted.
+/// Reads the webhooks.
 pub(crate) fn resolve(file: &Fields, deployments: &[Deployment], errors: &mut Errors) -> Vec<Webhook> {
     let tables = file.tables("webhooks").map_or(&[][..], Vec::as_slice);
-    if tables.len() > MOST {
+    if tables.len() > WEBHOOKS_MAX {
         errors.add(
             file.line_of("webhooks"),
             "webhooks",
-            format!("expected at most {MOST} webhooks, found {}", tables.len()),
+            format!("expected at most {WEBHOOKS_MAX} webhooks, found {}", tables.len()),
         );
         return Vec::new();
     }

@@ -1,4 +1,5 @@
-//! What runs on the cluster: the deployments that are listed, or a workload in proportion to the cluster, and CoreDNS.
+//! Reads the workloads and API clients: listed Deployments or a generated workload sized to the cluster, DaemonSets,
+//! and CoreDNS.
 
 pub(super) mod containers;
 
@@ -18,24 +19,24 @@ use sim_eks::quantity::{Resources, counted, show_duration};
 use sim_kernel::{SimDuration, SimTime};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Pods for each node where the file says nothing.
+/// The default number of generated pods per node.
 const PODS_PER_NODE: u64 = 10;
 
-/// Nodes for whose pods there is a workload on a cluster that has none yet, and launches them for its pods.
+/// The node count that sizes the generated workload of a cluster that starts empty and provisions nodes on demand.
 const NODES_FOR_PODS: u64 = 6;
 
-/// Most pods that a load test has deleted and created in a second.
+/// Maximum pod churn of a load test, in pods per second.
 const CHURN_MAX: f64 = 10_000.0;
 
 /// The largest value that a user's PriorityClass may have. Source: Kubernetes documentation, pod priority.
 const PRIORITY_MAX: i32 = 1_000_000_000;
 
-/// What EKS runs in every cluster. Source: the add-on's manifest (two replicas, 100m and 70Mi, of the class
+/// The CoreDNS add-on of every EKS cluster. Source: the add-on's manifest (two replicas, 100m and 70Mi, priority class
 /// `system-cluster-critical`), documented.
 const COREDNS: &str = "coredns";
 const COREDNS_REQUESTS: Resources = Resources { milli_cpu: 100, memory_mib: 70 };
 
-/// Reads or makes the deployments; what is wrong is noted.
+/// Reads or generates the Deployments, and adds CoreDNS if it is missing.
 pub(crate) fn deployments(
     file: &Fields,
     cluster: &Cluster,
@@ -57,7 +58,7 @@ pub(crate) fn deployments(
             errors.add(file.line_of("workload"), "workload", "cannot be set together with deployments");
         }
     } else if let Some(workload) = file.table("workload").filter(|_| !file.is_spoilt("deployments")) {
-        // What a new cluster creates is told by itself; it has no users yet.
+        // A cluster that is created during the run gets no workload for nodes that it might provision.
         let is_new = file.flag("created").is_some_and(|created| *created);
         let may_launch = !is_new && cluster.nodes() == 0;
         deployments.extend(generated(workload, cluster, (has_pods, may_launch), notes).unwrap_or_default());
@@ -100,7 +101,8 @@ fn deployment(fields: &Fields, before: &[Deployment], errors: &mut Errors) -> Op
     Some(Deployment {
         namespace,
         name,
-        // A wrong value is reported already. Dropping the Deployment would add an error for each reference to it.
+        // An invalid value has already been reported. Dropping the Deployment would add an error for each reference to
+        // it.
         replicas: fields.count("replicas").map_or(1, |replicas| *replicas as u32),
         requests: requests(fields).unwrap_or_default(),
         node_selector: text_map(fields, "node_selector"),
@@ -130,11 +132,11 @@ fn deployment(fields: &Fields, before: &[Deployment], errors: &mut Errors) -> Op
     })
 }
 
-/// Reads what memory a pod uses and may use.
+/// Reads a pod's memory usage and limit.
 fn pod_memory(fields: &Fields, errors: &mut Errors) -> PodMemory {
     let (requested, limit_mib) = (containers::pod_request(fields, "memory"), containers::pod_memory_limit(fields));
     let used_mib = fields.count("memory_used").copied();
-    let mut refuse = |key: &str, amount: Option<u64>, consequence: &str| {
+    let mut reject = |key: &str, amount: Option<u64>, consequence: &str| {
         if let (Some(amount), Some(limit)) = (amount, limit_mib)
             && amount > limit
         {
@@ -143,20 +145,20 @@ fn pod_memory(fields: &Fields, errors: &mut Errors) -> PodMemory {
             errors.add(fields.line_of(key), fields.field(key), problem);
         }
     };
-    refuse("memory", requested, "");
-    refuse("memory_used", used_mib, ", so every pod would be OOMKilled");
+    reject("memory", requested, "");
+    reject("memory_used", used_mib, ", so every pod would be OOMKilled");
     PodMemory { used_mib, limit_mib }
 }
 
 /// Reads the taints that pods tolerate.
 pub(super) fn tolerations(fields: &Fields, errors: &mut Errors) -> Vec<Toleration> {
     let texts = fields.texts("tolerations").into_iter().flatten().enumerate();
-    let tolerations = texts.filter_map(|(index, placed)| {
-        let read = toleration(&placed.text);
+    let tolerations = texts.filter_map(|(index, item)| {
+        let read = toleration(&item.text);
         if read.is_none() {
             let problem =
-                format!("expected key, key=value, key:effect, key=value:effect or *, found {}", quoted(&placed.text));
-            errors.add(placed.line, format!("{}[{index}]", fields.field("tolerations")), problem);
+                format!("expected key, key=value, key:effect, key=value:effect or *, found {}", quoted(&item.text));
+            errors.add(item.line, format!("{}[{index}]", fields.field("tolerations")), problem);
         }
         read
     });
@@ -174,7 +176,7 @@ fn volume(fields: &Fields, errors: &mut Errors) -> Option<u64> {
     fields.count("volume").map(|mib| mib.div_ceil(1024))
 }
 
-/// Reads the DaemonSets beside those of EKS; what is wrong is noted.
+/// Adds the scenario's DaemonSets to those of EKS.
 pub(crate) fn daemon_sets(file: &Fields, cluster: &mut Cluster, duration: SimDuration, errors: &mut Errors) {
     for fields in file.tables("daemon_sets").into_iter().flatten() {
         let (Some(name), Some(requests)) = (fields.text("name").cloned(), requests(fields)) else { continue };
@@ -249,7 +251,7 @@ pub(super) fn budget(fields: &Fields, errors: &mut Errors) -> Option<DisruptionB
     min.map(DisruptionBudget::MinAvailable).or(max.map(DisruptionBudget::MaxUnavailable))
 }
 
-/// Reads a number of pods, or a share of a deployment's replicas.
+/// Reads a pod count, or a percentage of the Deployment's replicas.
 fn pods_of(fields: &Fields, key: &str, rounded: fn(f64) -> f64, errors: &mut Errors) -> Option<u32> {
     match amount(fields, key, errors)? {
         Amount::Pods(pods) => Some(pods),
@@ -257,7 +259,7 @@ fn pods_of(fields: &Fields, key: &str, rounded: fn(f64) -> f64, errors: &mut Err
     }
 }
 
-/// Reads a number of pods, or a share of them.
+/// Reads a pod count or a percentage.
 fn amount(fields: &Fields, key: &str, errors: &mut Errors) -> Option<Amount> {
     let text = fields.text(key)?;
     let read = match text.trim().strip_suffix('%') {
@@ -296,16 +298,16 @@ pub(super) fn toleration(text: &str) -> Option<Toleration> {
     (!key.is_empty()).then(|| Toleration { key: Some(key.to_owned()), value, effect })
 }
 
-/// A workload in proportion to the cluster: so many pods for each node that takes them, as far as two thirds of the
-/// node hold them, so that the loss of one zone of three leaves room for all.
+/// Generates a workload sized to the cluster: `pods_per_node` for each schedulable node, up to two thirds of its
+/// capacity, so that all pods still fit after the loss of one of three zones.
 fn generated(
     fields: &Fields,
     cluster: &Cluster,
     (has_pods, may_launch): (bool, bool),
     notes: &mut Vec<Note>,
 ) -> Option<Vec<Deployment>> {
-    let usual = if has_pods { 0 } else { PODS_PER_NODE };
-    let pods_per_node = fields.count("pods_per_node").copied().unwrap_or(usual);
+    let default = if has_pods { 0 } else { PODS_PER_NODE };
+    let pods_per_node = fields.count("pods_per_node").copied().unwrap_or(default);
     let kinds = *fields.count("deployments")?;
     let requests = requests(fields)?;
     let on_nodes: u64 = cluster
@@ -313,16 +315,16 @@ fn generated(
         .iter()
         .map(|group| u64::from(group.desired) * pods_per_node.min(room(group, cluster, requests) * 2 / 3))
         .sum();
-    let brings_nodes = may_launch && launches_for(cluster, requests);
-    let pods = if brings_nodes { NODES_FOR_PODS * pods_per_node } else { on_nodes };
-    let (all, in_all) = (counted(pods as usize, "pod"), counted(kinds as usize, "Deployment"));
+    let provisions_nodes = may_launch && launches_for(cluster, requests);
+    let pods = if provisions_nodes { NODES_FOR_PODS * pods_per_node } else { on_nodes };
+    let (all, deployment_count) = (counted(pods as usize, "pod"), counted(kinds as usize, "Deployment"));
     let text = match pods {
         0 if pods_per_node == 0 => "none".to_owned(),
         0 => "none, because no node accepts pods".to_owned(),
-        _ if brings_nodes => format!(
-            "{all} in {in_all}, sized for {NODES_FOR_PODS} nodes because the cluster starts without nodes and launches them on demand"
+        _ if provisions_nodes => format!(
+            "{all} in {deployment_count}, sized for {NODES_FOR_PODS} nodes because the cluster starts without nodes and launches them on demand"
         ),
-        _ => format!("{all} in {in_all} ({pods_per_node} per node, up to two thirds of its capacity)"),
+        _ => format!("{all} in {deployment_count} ({pods_per_node} per node, up to two thirds of its capacity)"),
     };
     filled(notes, "workload", text);
     let share = |kind: u64| pods / kinds + u64::from(kind < pods % kinds);
@@ -330,7 +332,7 @@ fn generated(
     Some(kinds.map(|kind| service(kind, u32::try_from(share(kind)).unwrap_or(u32::MAX), requests)).collect())
 }
 
-/// One of the Deployments of a workload in proportion to the cluster.
+/// Builds one Deployment of the generated workload.
 pub(super) fn service(kind: u64, replicas: u32, requests: Resources) -> Deployment {
     Deployment {
         namespace: "default".to_owned(),
@@ -344,14 +346,15 @@ pub(super) fn service(kind: u64, replicas: u32, requests: Resources) -> Deployme
     }
 }
 
-/// Whether the cluster launches what a usual pod runs on: nodes of a NodePool, or a micro-VM on Fargate.
+/// Whether the cluster can provision capacity for such a pod, from a NodePool or on Fargate.
 fn launches_for(cluster: &Cluster, requests: Resources) -> bool {
     let pools = cluster.node_groups.iter().filter(|group| group.pool.is_some());
     pools.into_iter().any(|group| room(group, cluster, requests) > 0)
         || cluster.fargate_profile_of(&service(0, 1, requests)).is_some()
 }
 
-/// Pods with these requests that an empty node of a group holds beside its DaemonSets; none if its taints, or Windows, keep them off.
+/// Returns how many pods with these requests fit on an empty node, in addition to its DaemonSets. Tainted and Windows
+/// nodes fit none.
 pub(super) fn room(group: &NodeGroup, cluster: &Cluster, requests: Resources) -> u64 {
     if group.is_windows() || group.taints.iter().any(|taint| taint.effect != TaintEffect::PreferNoSchedule) {
         return 0;
@@ -381,7 +384,7 @@ fn coredns(index: usize) -> Deployment {
             tolerate("node-role.kubernetes.io/control-plane", Some(TaintEffect::NoSchedule)),
         ],
         spread_zones: false,
-        // One of the two may be missing in a rolling update, and while nodes are drained (since v1.9.3-eksbuild.6).
+        // One of the two pods may be unavailable during a rolling update or a drain (since v1.9.3-eksbuild.6).
         control: Control {
             priority: SYSTEM_CLUSTER_CRITICAL,
             placing: Placing { pod_terms: vec![apart], ..Placing::default() },
@@ -392,7 +395,7 @@ fn coredns(index: usize) -> Deployment {
     }
 }
 
-/// Reads how many pods a load test has deleted and created, `20/s` or `60/m`.
+/// Reads a load test's pod churn, such as `20/s` or `60/m`, as pods per second.
 pub(crate) fn churn(workload: &Fields, errors: &mut Errors) -> f64 {
     let Some(text) = workload.text("churn") else { return 0.0 };
     let seconds = [("/s", 1.0), ("/m", 60.0), ("/h", 3600.0)];
@@ -407,14 +410,14 @@ pub(crate) fn churn(workload: &Fields, errors: &mut Errors) -> f64 {
     read.unwrap_or(0.0)
 }
 
-/// Keys of clients that only programs on the nodes have.
+/// The client keys that apply only to agents and operators.
 const OF_WORKLOADS: [&str; 10] =
     ["does", "interval", "workers", "qps", "burst", "back_off", "system", "namespace", "labels", "own_node"];
 
-/// Keys of those that list.
+/// The client keys that apply only to LIST requests.
 const OF_LISTS: [&str; 3] = ["namespace", "labels", "own_node"];
 
-/// Reads the programs on the nodes among the clients.
+/// Reads the in-cluster API clients: agents and operators.
 pub(crate) fn workloads(file: &Fields, errors: &mut Errors) -> Vec<WorkloadClient> {
     let listed = file.tables("clients").into_iter().flatten();
     listed.filter_map(|fields| workload_client(fields, errors)).collect()
@@ -463,7 +466,7 @@ fn workload_client(fields: &Fields, errors: &mut Errors) -> Option<WorkloadClien
     })
 }
 
-/// Whether there is what clients list by: a namespace, and workloads in it whose pods have the labels.
+/// Checks that each client's namespace and labels select at least one workload.
 pub(crate) fn check_lists(file: &Fields, deployments: &[Deployment], errors: &mut Errors) {
     let namespaces = deployments.iter().map(|deployment| deployment.namespace.as_str());
     for fields in file.tables("clients").into_iter().flatten() {
@@ -474,8 +477,9 @@ pub(crate) fn check_lists(file: &Fields, deployments: &[Deployment], errors: &mu
             continue;
         }
         let selection = Selection { namespace, labels, own_node: false };
-        let is_listed =
-            |of: &Deployment| selection.is_in_namespace(&of.namespace) && selection.has_labels(&of.control.labels);
+        let is_listed = |workload: &Deployment| {
+            selection.is_in_namespace(&workload.namespace) && selection.has_labels(&workload.control.labels)
+        };
         if !deployments.iter().any(is_listed) {
             let problem = "no pods have these labels; set labels on a Deployment";
             errors.add(fields.line_of("labels"), fields.field("labels"), problem);
@@ -487,10 +491,11 @@ fn is_on_nodes(class: &str) -> bool {
     matches!(class, "agents" | "operator")
 }
 
-/// Reads the clients outside the cluster; one administrator and one CI system if only measured clients are listed, or none.
+/// Reads the external API clients. Without the key, or with only measured clients, the default is one administrator and
+/// one CI system.
 pub(crate) fn clients(file: &Fields, notes: &mut Vec<Note>, errors: &mut Errors) -> Vec<Client> {
-    let is_own = |fields: &Fields| fields.flag("measured") != Some(&true);
-    let Some(listed) = file.tables("clients").filter(|all| all.is_empty() || all.iter().any(is_own)) else {
+    let is_user_defined = |fields: &Fields| fields.flag("measured") != Some(&true);
+    let Some(listed) = file.tables("clients").filter(|all| all.is_empty() || all.iter().any(is_user_defined)) else {
         if !file.is_spoilt("clients") {
             filled(notes, "clients", "one administrator and one CI system".to_owned());
         }

@@ -1,4 +1,4 @@
-//! The keys for the CPU that pods use, and for the ceilings of instances.
+//! The keys for the CPU usage of pods, and for the CPU credit and bandwidth limits of instances.
 
 use super::Absent::Then;
 use super::Kind::{Count, Cpu, Duration, OneOf};

@@ -1,4 +1,4 @@
-//! The keys of what was measured in the real cluster.
+//! The keys for measurements from the real cluster.
 
 use super::Absent::{Default, Refused, Then};
 use super::Kind::{Count, Cpu, Duration, Memory, OneOf, Tables, Text, Texts};

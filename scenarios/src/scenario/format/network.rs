@@ -1,4 +1,4 @@
-//! The keys of `[network]`: the VPC, and the ways to the API.
+//! The keys of `[network]`: the VPC and the network paths to the API server.
 
 use super::Absent::{Default, Refused, Then};
 use super::Kind::*;

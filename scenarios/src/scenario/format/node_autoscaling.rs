@@ -155,7 +155,7 @@ const AUTOSCALER_KEYS: &[Key] = &[
     ),
 ];
 
-/// The keys of a Deployment that say where the pods of an autoscaler run, and when they leave.
+/// The Deployment keys that control the scheduling and eviction of an autoscaler's pods.
 const POD_KEYS: &[Key] = &[
     of_deployment("labels"),
     of_deployment("toleration_seconds"),
@@ -172,7 +172,7 @@ const POD_KEYS: &[Key] = &[
     of_deployment("observed_pods"),
 ];
 
-/// The key of a Deployment with this name. A wrong name does not compile.
+/// Looks up a Deployment key by name. An unknown name is a compile error.
 const fn of_deployment(name: &str) -> Key {
     let keys = super::workload::DEPLOYMENT.keys;
     let mut index = 0;

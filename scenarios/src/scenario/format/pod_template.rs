@@ -40,7 +40,7 @@ const VOLUME_CLAIMS: Key = key(
     "The names of the volume_claims that every pod mounts. The pods can run only in the zone of these volumes.",
 );
 
-/// The pods that a dump shows.
+/// The pods observed in a cluster dump.
 pub(super) const OBSERVED_PODS: Key = key(
     "observed_pods",
     Table(&OBSERVED),
@@ -48,7 +48,7 @@ pub(super) const OBSERVED_PODS: Key = key(
     "Where the pods run at the start of the run. Discarded if --set or a variant changes their requests or scheduling constraints.",
 );
 
-/// What every kind of workload has.
+/// The keys that all kinds of workload share.
 const TEMPLATE: &[Key] = &[
     key(
         "host_ports",

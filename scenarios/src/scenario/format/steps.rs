@@ -20,10 +20,10 @@ const AT: Key = key(
 );
 const LASTS: Key = key_with_alias(DURATION, Duration, Then("permanent"), "How long the effect lasts.");
 
-/// The keys that most kinds list among their own.
+/// The timing keys, which most kinds include.
 pub(crate) const TIMING: [Key; 2] = [AT, LASTS];
 
-/// The keys that every fault and every change has beside its own.
+/// The keys that every fault and change accepts in addition to those of its kind.
 pub(crate) static STEP: &[Key] = &[
     key("name", Text, Then("none"), "A name that other faults and changes can refer to with `after`."),
     key(

@@ -1,4 +1,4 @@
-//! The keys of what runs on the cluster and of who else talks to its API.
+//! The keys of workloads, API clients and webhooks.
 
 use super::Absent::{Default, Refused, Then};
 use super::Kind::*;

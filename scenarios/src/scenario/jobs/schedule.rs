@@ -4,12 +4,12 @@ use sim_eks::quantity::parse_duration;
 use sim_kernel::SimDuration;
 use std::ops::RangeInclusive;
 
-/// The times of a schedule, in minutes since midnight of Monday, 1 January. Times are local there: a run has no time zone.
+/// A cron schedule. Times are minutes since midnight on Monday, 1 January; a run has no time zone.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Schedule {
-    /// By field, what it names.
+    /// The values that each of the five fields matches.
     fields: [Vec<u32>; 5],
-    /// Whether the days of the month and those of the week are both restricted: then either is enough, as for cron.
+    /// Whether both the day of month and the day of week are restricted. As in cron, either may then match.
     either_day: bool,
     /// The minutes of `@every`, rounded up. The fields are then empty.
     interval: Option<u64>,
@@ -20,7 +20,7 @@ const MONTHS: [&str; 12] = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "au
 const DAYS: [&str; 7] = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
 
 impl Schedule {
-    /// Reads `*/15 * * * *`, `@hourly` or `@every 10m`; `None` if it is no schedule.
+    /// Parses `*/15 * * * *`, `@hourly` or `@every 10m`. Returns `None` if the schedule is invalid.
     pub fn parse(text: &str) -> Option<Schedule> {
         if let Some(interval) = text.trim().strip_prefix("@every ") {
             let minutes =
@@ -47,24 +47,26 @@ impl Schedule {
         Some(Schedule { fields, either_day: is_restricted(day) && is_restricted(week_day), interval: None })
     }
 
-    /// Whether it names a minute of the first 31 days.
+    /// Whether the schedule fires at a minute within the first 31 days.
     fn names(&self, minute: u32) -> bool {
         if let Some(interval) = self.interval {
             return u64::from(minute).is_multiple_of(interval);
         }
         let (day, has) = (minute / 1_440, |field: usize, value: u32| self.fields[field].contains(&value));
-        let (of_month, of_week) = (has(2, day + 1), has(4, (day + 1) % 7) || (day + 1) % 7 == 0 && has(4, 7));
-        let is_day = if self.either_day { of_month || of_week } else { of_month && of_week };
+        let (matches_month_day, matches_week_day) =
+            (has(2, day + 1), has(4, (day + 1) % 7) || (day + 1) % 7 == 0 && has(4, 7));
+        let is_day =
+            if self.either_day { matches_month_day || matches_week_day } else { matches_month_day && matches_week_day };
         is_day && has(3, 1) && has(0, minute % 60) && has(1, minute / 60 % 24)
     }
 
-    /// Its times before the end of a run, in minutes from its start.
+    /// Returns the firing times within the first `minutes` of a run.
     pub fn times(&self, minutes: u32) -> impl Iterator<Item = u32> {
         (0..minutes).filter(|minute| self.names(*minute))
     }
 }
 
-/// What `5`, `1-5`, `*/15`, `10-20/2` or `mon` names.
+/// Expands one part of a field: `5`, `1-5`, `*/15`, `10-20/2` or `mon`.
 fn part_of(part: &str, field: usize) -> Option<impl Iterator<Item = u32> + use<>> {
     let (range, step) = part.split_once('/').map_or((part, None), |(range, step)| (range, Some(step)));
     let step = step.map_or(Some(1), |step| step.parse::<usize>().ok().filter(|step| *step > 0))?;
@@ -72,7 +74,7 @@ fn part_of(part: &str, field: usize) -> Option<impl Iterator<Item = u32> + use<>
     let (first, last) = match range.split_once('-') {
         _ if matches!(range, "*" | "?") => (low, high),
         Some((first, last)) => (number(first, field)?, number(last, field)?),
-        // `5/15` goes on to the end, `5` does not.
+        // `5/15` runs to the end of the range, unlike `5`.
         None if part.contains('/') => (number(range, field)?, high),
         None => (number(range, field)?, number(range, field)?),
     };
@@ -96,7 +98,7 @@ mod tests {
     use super::Schedule;
 
     #[test]
-    fn schedules_name_the_minutes_that_cron_does() {
+    fn schedules_fire_at_the_same_minutes_as_cron() {
         const DAY: u32 = 1_440;
         for (text, minutes, times) in [
             ("*/15 * * * *", 60, vec![0, 15, 30, 45]),

@@ -1,4 +1,4 @@
-//! The subnets and NAT gateways that a scenario lists, in place of those that eksctl would create.
+//! Reads the subnets and NAT gateways that a scenario lists, which replace eksctl's defaults.
 
 use super::super::fields::{Errors, Fields, not_one_of};
 use super::{lists, lists_group, warn};
@@ -11,7 +11,7 @@ use std::net::{IpAddr, Ipv4Addr};
 /// The value of `nat_gateway` for a subnet without a default route.
 pub(crate) const NO_GATEWAY: &str = "none";
 
-/// A subnet with the table that lists it. One that is kept from the cluster's own VPC has none.
+/// A subnet and its table. A subnet that is kept from the original VPC has no table.
 type Listed<'f> = (Subnet, Option<&'f Fields>);
 
 /// Replaces the cluster's subnets by the listed ones, and moves node groups, Fargate profiles and the control plane there.
@@ -29,8 +29,8 @@ pub(super) fn replace(network: &Fields, cluster: &mut Cluster, notes: &mut Vec<N
     let mode = nat_mode(&cluster.network);
     let old = std::mem::take(&mut cluster.network.subnets);
     let vpc = &mut cluster.network;
-    let of_control_plane = |table: &Fields| table.flag("control_plane") == Some(&true);
-    let flagged: Vec<usize> = (0..listed.len()).filter(|at| listed[*at].1.is_some_and(of_control_plane)).collect();
+    let is_control_plane = |table: &Fields| table.flag("control_plane") == Some(&true);
+    let flagged: Vec<usize> = (0..listed.len()).filter(|at| listed[*at].1.is_some_and(is_control_plane)).collect();
     vpc.control_plane_subnets = if flagged.is_empty() { (0..listed.len()).collect() } else { flagged };
     let connected = vpc.connected.iter().enumerate();
     let routes: Vec<Route> = connected
@@ -50,18 +50,19 @@ pub(super) fn replace(network: &Fields, cluster: &mut Cluster, notes: &mut Vec<N
     }
 }
 
-/// Moves a NodePool into the subnets that list it. If its table has the key `private`, only subnets of that kind count.
+/// Moves a NodePool into the subnets that list it. If the pool sets `private`, only matching subnets count.
 pub(super) fn place_pool(file: &Fields, vpc: &Network, pool: &mut NodeGroup) {
     let tables = file.table("network").and_then(|network| network.tables("subnets")).map_or(&[][..], Vec::as_slice);
     let name = &pool.name;
-    let own = file.tables("node_pools").into_iter().flatten().find(|table| table.text("name") == Some(name));
-    let private = own.filter(|table| table.has("private")).and_then(|table| table.flag("private"));
+    let pool_table = file.tables("node_pools").into_iter().flatten().find(|table| table.text("name") == Some(name));
+    let private = pool_table.filter(|table| table.has("private")).and_then(|table| table.flag("private"));
     let is_listed =
         |table: &Fields| lists(table, "node_pools", name) && (private.is_none() || private != table.flag("public"));
     confine(tables, vpc, (&mut pool.zones, &mut pool.subnets), is_listed);
 }
 
-/// Keeps the zones that have a listing subnet, unless that leaves none: nodes cannot launch where they have no subnet.
+/// Restricts a group to the zones of the subnets that list it, unless there are none. Nodes cannot launch in a zone
+/// without a subnet.
 fn confine(
     tables: &[Fields],
     vpc: &Network,
@@ -76,8 +77,8 @@ fn confine(
     }
 }
 
-/// The subnet that takes the place of `old` in its zone. Being public or private counts first, so that the key `private`
-/// of a node group keeps its effect.
+/// Chooses the subnet that replaces `old` in its zone. Matching public or private comes first, so that a node group's
+/// `private` key keeps its effect.
 fn choose(listed: &[Listed<'_>], old: &Subnet, is_listed: impl Fn(&Fields) -> bool) -> usize {
     let in_zone = listed.iter().enumerate().filter(|(_, (subnet, _))| subnet.zone == old.zone);
     let best = in_zone.min_by_key(|(_, (subnet, table))| (subnet.public != old.public, !table.is_some_and(&is_listed)));
@@ -105,9 +106,9 @@ fn read_subnets<'f>(tables: &'f [Fields], cluster: &Cluster, errors: &mut Errors
                 let problem = format!("expected 0 to {size}, found {available}");
                 errors.add(table.line_of("available_addresses"), table.field("available_addresses"), problem);
             }
-            // A run hands out the addresses of the cluster's own nodes again when it starts.
-            let of_nodes = table.count("node_addresses").copied().unwrap_or(0);
-            subnet.free = Some((available + of_nodes).min(size) as u32);
+            // A run allocates the nodes' addresses again at the start, so they count as free.
+            let node_addresses = table.count("node_addresses").copied().unwrap_or(0);
+            subnet.free = Some((available + node_addresses).min(size) as u32);
         }
         listed.push((subnet, Some(table)));
     }
@@ -135,7 +136,7 @@ fn warn_of_unused_zones(
     }
 }
 
-/// The full name of the zone of a table, which may be any zone of the cluster's region.
+/// Returns the full name of a table's zone, which may be any zone of the cluster's Region.
 fn zone_name(table: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<String> {
     let text = table.text("zone")?;
     if let Some(zone) = cluster.zone(text) {
@@ -165,7 +166,7 @@ fn range(table: &Fields, errors: &mut Errors) -> Option<Ipv4Net> {
     cidr.map(|cidr| cidr.trunc())
 }
 
-/// Makes the VPC's range one that holds a listed subnet. Others may be in secondary ranges.
+/// Sets the VPC's CIDR block to one that contains a listed subnet. Other subnets may be in secondary blocks.
 fn set_range(network: &Fields, listed: &[Listed<'_>], vpc: &mut Network, notes: &mut Vec<Note>, errors: &Errors) {
     let Some((first, _)) = listed.first() else { return };
     let holds_one = |cidr: &Ipv4Net| listed.iter().any(|(subnet, _)| cidr.contains(&subnet.cidr));
@@ -250,7 +251,7 @@ fn set_gateways(network: &Fields, listed: &[Listed<'_>], cluster: &mut Cluster, 
     }
 }
 
-/// The names of the listed gateways, and the gateways. A zone that only a gateway is in is added to the cluster's list.
+/// Reads the listed NAT gateways and their names. A gateway's zone is added to the cluster's zones if it is missing.
 fn read_gateways(tables: &[Fields], cluster: &mut Cluster, errors: &mut Errors) -> (Vec<String>, Vec<NatGateway>) {
     /// The simulation numbers gateways with one byte.
     const GATEWAYS_MAX: usize = 200;

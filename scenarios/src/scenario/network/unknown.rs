@@ -1,17 +1,18 @@
-//! The parts of a real cluster's network that no file describes: what is assumed for them, and the warning about it.
+//! Assumptions and warnings for the parts of a real cluster's network that no input file describes.
 
 use super::super::fields::{Errors, Fields, not_one_of};
 use sim_eks::plan::{Cluster, NatMode, Note, NoteKind};
 
-/// The subject of the warning about NAT gateways. An import has it too, and a run replaces it with what still applies.
+/// The subject of the NAT gateway warning. An import also has this warning, and a run replaces it with the one that
+/// still applies.
 pub(crate) const NAT: &str = "network.nat";
 const ACCESS: &str = "network.access";
 
-/// The terminal shows two lines of a warning, so these are short.
+/// The warnings are short, because the terminal shows only two lines of each.
 pub(crate) const NAT_WARNING: &str = "no input file describes the NAT gateways, so one per zone is assumed. With a single gateway, all private nodes lose egress when its zone fails. Try --set network.nat=Single, or run ekssim snapshot";
 const ACCESS_WARNING: &str = "no input file describes the endpoint access, so nodes are assumed to reach the API server through their shared NAT gateway. Try --set network.access=public-and-private, or run ekssim snapshot";
 
-/// What is still unknown: a key that is set counts as known.
+/// The parts that are still unknown. A key that is set counts as known.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Unknown {
     pub nat: bool,
@@ -28,22 +29,22 @@ impl Unknown {
 /// Replaces the import's warning with the one that applies after `--set`. An eksctl file has defaults of its own.
 pub(super) fn settle(
     network: &Fields,
-    is_of_eksctl: bool,
+    is_from_eksctl: bool,
     cluster: &mut Cluster,
     notes: &mut Vec<Note>,
     errors: &mut Errors,
 ) {
     let parts = ["nat", "access"];
-    for placed in network.texts("unknown").into_iter().flatten().filter(|it| !parts.contains(&it.text.as_str())) {
-        errors.add(placed.line, network.field("unknown"), not_one_of(&placed.text, parts.into_iter()));
+    for item in network.texts("unknown").into_iter().flatten().filter(|it| !parts.contains(&it.text.as_str())) {
+        errors.add(item.line, network.field("unknown"), not_one_of(&item.text, parts.into_iter()));
     }
-    if is_of_eksctl {
+    if is_from_eksctl {
         return;
     }
     let unknown = Unknown::of(network);
     let vpc = &cluster.network;
-    let of_groups = cluster.node_groups.iter().flat_map(|group| &group.subnets);
-    let mut used = of_groups.chain(cluster.fargate_profiles.iter().flat_map(|profile| &profile.subnets));
+    let group_subnets = cluster.node_groups.iter().flat_map(|group| &group.subnets);
+    let mut used = group_subnets.chain(cluster.fargate_profiles.iter().flat_map(|profile| &profile.subnets));
     let has_private_nodes = used.any(|subnet| !vpc.subnets[*subnet].public);
     let shares_gateway =
         (1..cluster.zones.iter().filter(|zone| zone.in_cluster).count()).contains(&vpc.nat_gateways.len());

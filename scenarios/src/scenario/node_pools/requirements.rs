@@ -1,10 +1,10 @@
-//! What the requirements of a NodePool mean for its instance types, its zones and its custom labels.
+//! Applies a NodePool's requirements to instance types, zones and custom labels.
 
 use crate::catalogue;
 use sim_eks::objects::{INSTANCE_MEMORY_LABEL, ZONE_LABEL, canonical_label, instance_label, is_instance_label};
 use sim_eks::plan::{NodeRequirement, Offering};
 
-/// What a requirement restricts.
+/// The node property that a requirement restricts.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::scenario) enum Subject {
     /// The instance type or the capacity type.
@@ -13,7 +13,7 @@ pub(in crate::scenario) enum Subject {
     Region,
     /// A well-known label whose values the catalogue lacks.
     Unknown,
-    /// A label of the user's, to which Karpenter gives one of the allowed values.
+    /// A custom label, which Karpenter sets to one of the allowed values.
     Custom,
 }
 
@@ -32,10 +32,10 @@ pub(in crate::scenario) fn subject(requirement: &NodeRequirement) -> Subject {
 
 /// Tests offerings against the requirements on instances.
 pub(super) fn instance_filter(requirements: &[NodeRequirement]) -> impl Fn(&Offering) -> bool {
-    let own = requirements.iter().filter(|requirement| subject(requirement) == Subject::Instance);
-    let own: Vec<_> = own.map(|requirement| (canonical_label(&requirement.key), requirement)).collect();
+    let relevant = requirements.iter().filter(|requirement| subject(requirement) == Subject::Instance);
+    let relevant: Vec<_> = relevant.map(|requirement| (canonical_label(&requirement.key), requirement)).collect();
     move |offering| {
-        own.iter().all(|(key, requirement)| {
+        relevant.iter().all(|(key, requirement)| {
             let value = match key.as_ref() {
                 INSTANCE_MEMORY_LABEL => {
                     catalogue::instance_type(&offering.instance_type).map(|known| known.memory_mib.to_string().into())

@@ -12,7 +12,7 @@ use sim_eks::Model;
 use sim_eks::plan::Amount;
 use std::collections::BTreeSet;
 
-/// Adds them to the model.
+/// Adds the rollouts, budgets, quotas and object-stored faults to the model.
 pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mut Model, errors: &mut Errors) {
     for table in workloads {
         let rollout = rollouts::read(table, errors);
@@ -50,7 +50,7 @@ fn amount(fields: &Fields, key: &str, errors: &mut Errors) -> Option<Amount> {
     amount
 }
 
-/// The tables of a list of namespaced objects, each with its namespace and name. Two with the same of both are refused.
+/// Returns the tables of a list of namespaced objects, each with its namespace and name. Duplicates are errors.
 fn named_tables<'f>(file: &'f Fields, list: &str, errors: &mut Errors) -> Vec<(&'f Fields, &'f str, &'f str)> {
     let mut seen = BTreeSet::new();
     let mut tables = Vec::new();
@@ -65,7 +65,7 @@ fn named_tables<'f>(file: &'f Fields, list: &str, errors: &mut Errors) -> Vec<(&
     tables
 }
 
-/// The first few of some findings, and the number of the others.
+/// Lists the first three findings and counts the rest.
 fn first_few(mut findings: Vec<String>) -> String {
     const SHOWN: usize = 3;
     if findings.len() > SHOWN {

@@ -1,4 +1,5 @@
-//! The CPU that pods use besides their requests, the probes that wait behind a `load`, and the ceilings of instances.
+//! Resolves the background CPU usage of pods, the probes that a `load` can delay, and the CPU credit and bandwidth
+//! limits of instances.
 
 use super::WorkloadTable;
 use crate::scenario::fields::{Errors, Fields};
@@ -28,8 +29,8 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
     }
 }
 
-/// A plan has the CPU limit of a server, but not that of other workloads, and no QoS class. For those, a workload with a
-/// limit needs its container.
+/// Stores the container of a workload that has a CPU limit. A plan holds only the CPU limits of servers, and no QoS
+/// class.
 pub(super) fn keep_cpu_limit(table: &WorkloadTable<'_>, model: &mut Model) {
     let has_limit = |container: &Container| container.milli_cpu_limit.is_some_and(|limit| limit > 0);
     let Some(container) = limited_container(table.fields).filter(has_limit) else { return };

@@ -2,7 +2,7 @@
 
 use sim_eks::plan::{Note, NoteKind};
 
-/// The subjects that a note names before it counts the rest.
+/// Maximum number of subjects that a note lists by name.
 const NAMED_MAX: usize = 3;
 
 /// Findings in the order in which their kinds first occurred, each with its subjects.
@@ -10,7 +10,7 @@ const NAMED_MAX: usize = 3;
 pub(super) struct Findings(Vec<(Note, Vec<String>)>);
 
 impl Findings {
-    /// Adds a subject to the finding with this text. The note has the place of the first subject.
+    /// Adds a subject to the finding with this text. The note keeps the first subject's source position.
     pub fn add(&mut self, kind: NoteKind, field: &str, text: &str, place: &str, subject: String) {
         match self.0.iter_mut().find(|(note, _)| note.text == text) {
             Some((_, subjects)) => subjects.push(subject),

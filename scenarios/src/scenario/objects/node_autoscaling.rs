@@ -14,10 +14,10 @@ use sim_eks::objects::{
 use sim_eks::plan::{Amount, NodeGroup, NodeRequirement, Note, NoteKind, Operator};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most combinations of custom labels in one pool. Each multiplies its offerings.
+/// Maximum number of custom label combinations in one pool. Each one multiplies the pool's offerings.
 const LABEL_CHOICES_MAX: usize = 32;
 
-/// The values of each node label that the scheduling constraints of pods name.
+/// For each node label, the values that pods' scheduling constraints refer to.
 type SelectedLabels = BTreeMap<String, BTreeSet<String>>;
 
 /// The tables of the autoscalers that run as pods.
@@ -38,7 +38,7 @@ pub(super) fn workload_tables<'f>(file: &'f Fields, model: &Model, errors: &Erro
     ["autoscaler", "second_autoscaler"].into_iter().filter_map(table).collect()
 }
 
-/// Adds them to the model.
+/// Adds the autoscaler and NodePool settings to the model.
 pub(super) fn resolve(file: &Fields, _workloads: &[WorkloadTable<'_>], model: &mut Model, errors: &mut Errors) {
     autoscaler::settings(file, model, errors);
     if model.cluster.node_groups.iter().all(|group| group.pool.is_none()) {
@@ -56,7 +56,7 @@ pub(super) fn resolve(file: &Fields, _workloads: &[WorkloadTable<'_>], model: &m
         settings.do_not_disrupt = fields.flag("do_not_disrupt") == Some(&true);
         settings.has_custom_ami = fields.flag("custom_ami") == Some(&true);
         settings.budgets = budgets(name, fields, &mut model.notes, errors);
-        // Reading wrong requirements again would repeat their errors.
+        // Reading invalid requirements again would repeat their errors.
         if errors.are_none() {
             settings.label_choices = label_choices(name, fields, &selected, &mut model.notes, errors);
         }
@@ -79,7 +79,8 @@ pub(super) fn resolve(file: &Fields, _workloads: &[WorkloadTable<'_>], model: &m
     }
 }
 
-/// Karpenter launches a node in each domain of a required spread. The model does that for zones and nodes only.
+/// Warns about required spread constraints on labels other than zone and hostname. Karpenter launches a node in each
+/// domain, but the model does so only for those two.
 fn warn_of_spread_keys(model: &mut Model) {
     let is_ignored = |spread: &&TopologySpread| {
         !spread.schedule_anyway && ![ZONE_LABEL, HOSTNAME_LABEL].contains(&spread.topology_key.as_str())
@@ -94,8 +95,8 @@ fn warn_of_spread_keys(model: &mut Model) {
     model.plan.notes.extend(found);
 }
 
-/// A dump does not say when it was taken, so its nodes start as new ones. That is a warning if, with ages spread evenly
-/// over `expireAfter`, half a node or more would expire during the run.
+/// Notes that observed nodes start at age zero, because a dump has no timestamp. It is a warning if, with ages spread
+/// evenly over `expireAfter`, at least half a node would expire during the run.
 fn note_node_ages(model: &mut Model) {
     let expiries = |group: &NodeGroup| {
         let nodes = model.objects.nodes.iter().filter(|node| node.group == group.name).count();
@@ -131,7 +132,7 @@ fn selected_labels(model: &Model) -> SelectedLabels {
     selected
 }
 
-/// The combinations of custom labels that a new node of a pool can get, as far as any pod can tell them apart.
+/// Returns the custom label combinations that a pool's new nodes can have, as far as they matter to any pod.
 fn label_choices(
     name: &str,
     fields: &Fields,
@@ -166,7 +167,7 @@ fn label_choices(
     choices
 }
 
-/// The values that Karpenter may give to a custom label. One is enough if no pod looks at the label.
+/// Returns the values that Karpenter may assign to a custom label. One is enough if no pod selects on the label.
 fn allowed_values(requirements: &[NodeRequirement], selected: Option<&BTreeSet<String>>) -> Vec<String> {
     let listed = requirements.iter().filter(|each| each.operator == Operator::In).flat_map(|each| &each.values);
     let mut values: BTreeSet<String> = listed.chain(selected.into_iter().flatten()).cloned().collect();
@@ -218,12 +219,12 @@ fn reasons(fields: &Fields, errors: &mut Errors) -> Vec<DisruptionReason> {
         ("Underutilized", DisruptionReason::Underutilized),
     ];
     let mut reasons = Vec::new();
-    for placed in fields.texts("reasons").into_iter().flatten() {
-        match known.iter().find(|(name, _)| *name == placed.text) {
+    for item in fields.texts("reasons").into_iter().flatten() {
+        match known.iter().find(|(name, _)| *name == item.text) {
             Some((_, reason)) => reasons.push(*reason),
             None => {
-                let problem = not_one_of(&placed.text, known.iter().map(|(name, _)| *name));
-                errors.add(placed.line, fields.field("reasons"), problem);
+                let problem = not_one_of(&item.text, known.iter().map(|(name, _)| *name));
+                errors.add(item.line, fields.field("reasons"), problem);
             }
         }
     }

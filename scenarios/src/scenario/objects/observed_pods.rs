@@ -53,7 +53,7 @@ fn pod(node: Option<&str>, ordinal: Option<u32>, is_crash_looping: bool) -> Pod 
     pod
 }
 
-/// The pods of a workload, as far as its replicas go. Unhealthy pods are dropped first, as in a scale-down.
+/// Returns a workload's observed pods, up to its replica count. Unhealthy pods are dropped first, as in a scale-down.
 fn pods_of(fields: &Fields, planned: &Deployment, errors: &mut Errors) -> Vec<Pod> {
     let mut pods = numbered_pods(fields, planned, errors);
     let taken: BTreeSet<u32> = pods.iter().filter_map(|pod| pod.ordinal).collect();

@@ -1,4 +1,5 @@
-//! Resolves HorizontalPodAutoscalers. The plan always holds their bounds; an object exists where that is not all.
+//! Resolves HorizontalPodAutoscalers. The plan always holds their bounds, and an object is added only for further
+//! settings.
 
 use super::WorkloadTable;
 use super::findings::Findings;
@@ -17,7 +18,7 @@ use sim_kernel::SimDuration;
 /// The first minor version in which the feature gate HPAConfigurableTolerance is on by default.
 const TOLERANCE_SINCE: u32 = 35;
 
-/// Adds them to the model.
+/// Adds the HorizontalPodAutoscalers to the model.
 pub(super) fn resolve(_file: &Fields, workloads: &[WorkloadTable<'_>], model: &mut Model, errors: &mut Errors) {
     let mut findings = Findings::default();
     for table in workloads.iter().filter(|table| table.list == "deployments") {
@@ -54,7 +55,7 @@ pub(super) fn resolve(_file: &Fields, workloads: &[WorkloadTable<'_>], model: &m
     findings.add_to(&mut model.notes);
 }
 
-/// Whether the table of a Deployment has an autoscaler with a metric on a resource.
+/// Whether a Deployment's table has an HPA that scales on `resource`.
 pub(in crate::scenario) fn follows(fields: &Fields, resource: MetricResource) -> bool {
     let listed = fields.tables("hpa_metrics");
     let is_listed = listed.into_iter().flatten().any(|metric| {
@@ -151,7 +152,7 @@ fn policy(fields: &Fields, errors: &mut Errors) -> Option<ScalingPolicy> {
     Some(if is_pods { ScalingPolicy::Pods(value, period) } else { ScalingPolicy::Percent(value, period) })
 }
 
-/// An API server without the feature drops the field.
+/// Drops `tolerance` before Kubernetes 1.35, as an API server without the feature gate does.
 fn drop_tolerances(
     autoscaler: &mut HorizontalPodAutoscaler,
     model: &Model,
@@ -203,7 +204,7 @@ fn check_metrics(
     }
 }
 
-/// A run starts in the steady state, in which the controller has applied the bounds long ago.
+/// Clamps the initial replicas to the HPA's bounds, because a run starts in steady state.
 fn start_within_bounds(
     autoscaler: &HorizontalPodAutoscaler,
     model: &mut Model,

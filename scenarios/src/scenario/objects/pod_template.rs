@@ -1,4 +1,4 @@
-//! Resolves pod templates: labels, containers, scheduling constraints, and what protects a pod from node autoscalers.
+//! Resolves pod templates: labels, containers, scheduling constraints and disruption protection.
 
 use super::findings::Findings;
 use super::{WorkloadTable, pod_selector};
@@ -115,7 +115,7 @@ fn node_term(term: &Fields, errors: &mut Errors) -> Vec<NodeRequirement> {
     requirements(term, "requirements", errors)
 }
 
-/// The pods that a term is about. Its own workload is named later, by [`name_own_pods`].
+/// Reads a term's pod selector. The default, the workload's own pods, is filled in later by [`name_own_pods`].
 fn selected_pods(term: &Fields, namespace: &str, errors: &mut Errors) -> PodSelector {
     let has_selector = term.has("selector") || term.has("selector_expressions");
     if has_selector && is_set(term, "selects_nothing") {
@@ -135,8 +135,8 @@ fn selected_pods(term: &Fields, namespace: &str, errors: &mut Errors) -> PodSele
 }
 
 fn name_own_pods(scheduling: &mut Scheduling, full_name: &str) {
-    let of_terms = scheduling.affinity_terms.iter_mut().map(|term| &mut term.selector);
-    for selector in of_terms.chain(scheduling.topology_spread.iter_mut().map(|spread| &mut spread.selector)) {
+    let term_selectors = scheduling.affinity_terms.iter_mut().map(|term| &mut term.selector);
+    for selector in term_selectors.chain(scheduling.topology_spread.iter_mut().map(|spread| &mut spread.selector)) {
         if let PodSelector::Workload(name) = selector {
             full_name.clone_into(name);
         }
@@ -159,8 +159,9 @@ fn topology_spread(fields: &Fields, namespace: &str, errors: &mut Errors) -> Top
     spread.topology_key = fields.text("topology_key").cloned().unwrap_or_default();
     spread.max_skew = fields.count("max_skew").map_or(1, |skew| *skew as u32);
     spread.schedule_anyway = says(fields, "when_unsatisfiable", "ScheduleAnyway");
-    // The API server refuses minDomains on a preference. Ignoring it lets `--set` relax a constraint with one key.
-    spread.min_domains = fields.count("min_domains").filter(|_| !spread.schedule_anyway).map(|least| *least as u32);
+    // The API server rejects `minDomains` with `ScheduleAnyway`. Ignoring it lets `--set` relax a constraint with one
+    // key.
+    spread.min_domains = fields.count("min_domains").filter(|_| !spread.schedule_anyway).map(|min| *min as u32);
     spread.ignores_node_affinity = says(fields, "node_affinity_policy", "Ignore");
     spread.honors_taints = says(fields, "node_taints_policy", "Honor");
     spread.same_revision = is_set(fields, "same_revision");
@@ -169,16 +170,15 @@ fn topology_spread(fields: &Fields, namespace: &str, errors: &mut Errors) -> Top
 
 fn host_ports(fields: &Fields, errors: &mut Errors) -> Vec<String> {
     let mut ports = Vec::new();
-    for (index, placed) in fields.texts("host_ports").into_iter().flatten().enumerate() {
-        let (protocol, number) = placed.text.split_once('/').unwrap_or(("TCP", &placed.text));
+    for (index, item) in fields.texts("host_ports").into_iter().flatten().enumerate() {
+        let (protocol, number) = item.text.split_once('/').unwrap_or(("TCP", &item.text));
         match number.parse::<u16>() {
             Ok(number) if number > 0 && ["TCP", "UDP", "SCTP"].contains(&protocol) => {
                 ports.push(format!("{protocol}/{number}"));
             }
             _ => {
-                let problem =
-                    format!("expected a port such as \"TCP/80\" or \"UDP/53\", found {}", quoted(&placed.text));
-                errors.add(placed.line, format!("{}[{index}]", fields.field("host_ports")), problem);
+                let problem = format!("expected a port such as \"TCP/80\" or \"UDP/53\", found {}", quoted(&item.text));
+                errors.add(item.line, format!("{}[{index}]", fields.field("host_ports")), problem);
             }
         }
     }

@@ -25,17 +25,18 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
         main.startup_probe = shorthand(table.fields, "startup_probe").or(main.startup_probe);
         let Some((probe, kind)) = main.probe_at_start() else { continue };
         let (name, allowed) = (model.workload_full_name(index), probe.start_allowance());
-        let Some(takes) = start_time(table.fields, main.milli_cpu_limit) else {
+        let Some(startup) = start_time(table.fields, main.milli_cpu_limit) else {
             unknown.push((allowed, name, &table.source));
             continue;
         };
-        if takes > allowed {
-            let (takes, allowed) = (show_duration(takes), show_duration(allowed));
-            let subject = format!("{name} (takes {takes}, its {kind} probe allows {allowed})");
+        if startup > allowed {
+            let (startup, allowed) = (show_duration(startup), show_duration(allowed));
+            let subject = format!("{name} (takes {startup}, its {kind} probe allows {allowed})");
             findings.add(NoteKind::Warning, "probes", TOO_SLOW, &errors.place(table.fields.line), subject);
         }
-        // Only a probe that may kill needs an object: without one, a plan says everything.
-        if takes > allowed || may_lack_cpu || ["startup_cpu", "startup_probe"].iter().any(|key| table.fields.has(key)) {
+        // An object is needed only if the probe could kill the container. Otherwise the plan is enough.
+        if startup > allowed || may_lack_cpu || ["startup_cpu", "startup_probe"].iter().any(|key| table.fields.has(key))
+        {
             table.update(model, |workload| {
                 let containers = &mut workload.template.containers;
                 match containers.iter_mut().find(|container| container.is_main) {
@@ -52,7 +53,7 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
     findings.add_to(&mut model.notes);
 }
 
-/// How long a workload's program takes to answer on an idle node, if that is known.
+/// Returns the application's startup time on an idle node, if it is known.
 fn start_time(fields: &Fields, cpu_limit: Option<u64>) -> Option<SimDuration> {
     let work = fields.duration("startup_cpu").map(|work| (*work).min(HOUR));
     let throttled = work.zip(cpu_limit).map(|(work, limit)| work.scaled(1000.0 / limit.max(1) as f64));

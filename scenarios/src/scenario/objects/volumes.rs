@@ -69,18 +69,15 @@ fn warn(claims: &[VolumeClaim], text: &str, model: &mut Model) {
 fn mount(table: &WorkloadTable<'_>, known: &BTreeSet<(String, String)>, model: &mut Model, errors: &mut Errors) {
     let Some(listed) = table.fields.texts("volume_claims") else { return };
     let mut mounted = BTreeSet::new();
-    for (index, placed) in listed.iter().enumerate() {
-        if !known.contains(&(table.namespace.to_owned(), placed.text.clone())) {
+    for (index, item) in listed.iter().enumerate() {
+        if !known.contains(&(table.namespace.to_owned(), item.text.clone())) {
             let in_namespace = known.iter().filter(|(namespace, _)| namespace == table.namespace);
-            let hint = did_you_mean(&placed.text, in_namespace.map(|(_, name)| name.as_str()));
-            let problem = format!(
-                "volume_claims has no claim {} in the namespace {}{hint}",
-                quoted(&placed.text),
-                table.namespace
-            );
-            errors.add(placed.line, format!("{}[{index}]", table.fields.field("volume_claims")), problem);
+            let hint = did_you_mean(&item.text, in_namespace.map(|(_, name)| name.as_str()));
+            let problem =
+                format!("volume_claims has no claim {} in the namespace {}{hint}", quoted(&item.text), table.namespace);
+            errors.add(item.line, format!("{}[{index}]", table.fields.field("volume_claims")), problem);
         }
-        mounted.insert(placed.text.clone());
+        mounted.insert(item.text.clone());
     }
     table.update(model, |workload| workload.template.volume_claims = mounted.iter().cloned().collect());
 }

@@ -1,7 +1,7 @@
-//! Settings that add to a scenario: `faults+=zone.cut_off,zone=b`, `changes+=deployment.scale,name=web,replicas=20` and
-//! `objectives+=workload.downtime<=30s`. The flags `--fault`, `--change` and `--objective` stand for them.
+//! Overrides that add to a scenario: `faults+=zone.cut_off,zone=b`, `changes+=deployment.scale,name=web,replicas=20`
+//! and `objectives+=workload.downtime<=30s`. The flags `--fault`, `--change` and `--objective` are shorthands for them.
 //!
-//! They only build the tables that a scenario file would have. What the kinds and keys mean is left to the format.
+//! They only build the tables that a scenario file would have. Validating the kinds and keys is left to the format.
 
 use super::{Set, child, child_or_new, move_to, put, typed};
 use crate::problem::{quoted, shortened};
@@ -18,19 +18,19 @@ type Kinds = &'static [(&'static str, &'static Shape)];
 const FLAGS: [(&str, &str); 3] = [("faults", "--fault"), ("changes", "--change"), ("objectives", "--objective")];
 const STEP_LISTS: [&str; 2] = ["faults", "changes"];
 
-/// The keys that name what a step acts on. `name` stands for the first one that its kind has.
+/// The keys that name a step's target. `name` is a shorthand for the first one that the step's kind has.
 const TARGETS: [&str; 8] =
     ["deployment", "node_group", "node_pool", "daemon_set", "webhook", "dependency", "client", "group"];
 
-/// The zone of a step that needs one and names none: each in turn.
+/// The default for a required zone: each zone in turn.
 const DEFAULT_ZONE: &str = "every";
-/// The time from the end of the warm-up to a step without a time, which gives a baseline to compare with.
+/// The default delay between the end of the warm-up and a step, which provides a baseline.
 const BASELINE: SimDuration = SimDuration::from_secs(60);
 /// The longest default warm-up.
 const WARM_UP: SimDuration = SimDuration::from_secs(300);
-/// The time that a run leaves after an added step: several times the 5 minutes for which pods tolerate a lost node.
+/// The run time after an added step: several times the 5 minutes for which pods tolerate an unreachable node.
 const RECOVERY: SimDuration = SimDuration::from_secs(20 * 60);
-/// The same after the kinds that replace nodes or API servers one by one.
+/// The run time after a step that replaces nodes or API servers one by one.
 const ROLLING_RECOVERY: SimDuration = SimDuration::from_secs(90 * 60);
 const ROLLING: [&str; 6] = [
     "node_group.update",
@@ -41,12 +41,12 @@ const ROLLING: [&str; 6] = [
     "endpoint.access",
 ];
 
-/// What a setting needs to add a table.
+/// The context that an override needs to add a table.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Addition {
-    /// A place of its own, which its errors name. It also tells whether a variant has inherited the table.
+    /// A unique pseudo-line for errors. It also shows whether a variant has inherited the table.
     pub line: Line,
-    /// When a step begins that does not say so.
+    /// The default start time.
     start: SimDuration,
     /// Whether another step refers to this one's `name` with `after`.
     is_awaited: bool,
@@ -66,7 +66,7 @@ fn kind_of_step(segments: &[String]) -> Option<(&str, usize)> {
     }
 }
 
-/// Gives each setting that may add a table a place among `files`, and its defaults.
+/// Gives each override that may add a table its own entry in `files`, and its defaults.
 pub(crate) fn prepare(sets: &mut Vec<Set>, scenario: &Item, files: &mut Vec<PathBuf>) {
     move_behind_replacements(sets);
     let start = default_start(sets, scenario);
@@ -86,7 +86,8 @@ pub(crate) fn prepare(sets: &mut Vec<Set>, scenario: &Item, files: &mut Vec<Path
     }
 }
 
-/// A setting that replaces a whole list, such as `faults=null`, replaces the scenario's and leaves what flags add.
+/// Moves additions after overrides that replace the whole list, so that `faults=null` removes only the scenario's
+/// faults.
 fn move_behind_replacements(sets: &mut Vec<Set>) {
     for (key, _) in FLAGS {
         let Some(last) = sets.iter().rposition(|set| set.segments == [key]) else { continue };
@@ -96,7 +97,8 @@ fn move_behind_replacements(sets: &mut Vec<Set>) {
     }
 }
 
-/// With the scenario's first step, or else shortly after the warm-up. Either way within a duration that is set.
+/// Returns the default start of an added step: the time of the scenario's first step, or else shortly after the
+/// warm-up. If `--set duration` ends the run before that, it is half the duration.
 fn default_start(sets: &[Set], scenario: &Item) -> SimDuration {
     let set_time = |key: &str| parse_duration(&sets.iter().rfind(|set| set.segments == [key])?.value).ok();
     let first_step = steps_of(scenario).filter_map(|step| time(step, "at")).min();
@@ -105,7 +107,7 @@ fn default_start(sets: &[Set], scenario: &Item) -> SimDuration {
     set_time("duration").filter(|duration| *duration <= start).map_or(start, |duration| duration / 2)
 }
 
-/// Applies a setting that adds a table. `None` if it is about a table that is there.
+/// Applies an override that adds a table. Returns `None` if it refers to an existing table.
 pub(super) fn apply(scenario: &mut Item, set: &Set, addition: Addition) -> Option<Result<(), String>> {
     match (added_to(&set.segments), kind_of_step(&set.segments)) {
         (Some("objectives"), _) => Some(add_objective(scenario, &set.value, addition.line)),
@@ -144,7 +146,7 @@ fn add_step(scenario: &mut Item, list: &str, text: &str, addition: Addition) -> 
     Ok(())
 }
 
-/// The table of a step. An unknown kind or key goes into it as it is, for the format's check to report.
+/// Builds a step's table. Unknown kinds and keys are kept, so that validation reports them.
 fn step(list: &str, text: &str, addition: Addition) -> Result<Item, String> {
     let (kind, mut pairs) = pairs(text);
     let example =
@@ -175,7 +177,7 @@ fn step(list: &str, text: &str, addition: Addition) -> Result<Item, String> {
     Ok(table)
 }
 
-/// Reads `name` as what the step acts on, and adds the time and the zone if they are missing.
+/// Treats `name` as the step's target, and adds a default time and zone.
 fn fill_in(pairs: &mut Vec<(String, String)>, shape: &Shape, addition: Addition) {
     let position = |pairs: &[(String, String)], name: &str| pairs.iter().position(|(key, _)| key == name);
     let is_required = |key: &Key| matches!(key.absent, Absent::Refused);
@@ -212,7 +214,7 @@ fn pairs(text: &str) -> (String, Vec<(String, String)>) {
     (kind, pairs)
 }
 
-/// Gives a step another kind, and removes the keys that only its former kind has.
+/// Changes a step's kind, and removes the keys that only the previous kind accepts.
 pub(super) fn change_kind(step: &mut Item, kinds: Kinds, kind: &str, line: Line) {
     let shape = |kind: &str| kinds.iter().find(|(name, _)| *name == kind).map(|(_, shape)| *shape);
     let shapes = step.text("kind").and_then(shape).zip(shape(kind));
@@ -227,7 +229,7 @@ fn added_steps<'i>(scenario: &'i Item, sets: &'i [Set]) -> impl Iterator<Item = 
     steps_of(scenario).filter(|step| sets.iter().filter_map(|set| set.addition).any(|added| added.line == step.line))
 }
 
-/// Names the added steps in the title, which would otherwise describe another run.
+/// Appends the added steps to the title, so that it still describes the run.
 pub(crate) fn fit_title(scenario: &mut Item, sets: &[Set]) {
     let mut kinds: Vec<&str> = added_steps(scenario, sets).filter_map(|step| step.text("kind")).collect();
     kinds.dedup();
@@ -252,11 +254,11 @@ pub(crate) fn fit_duration(scenario: &mut Item, sets: &[Set]) -> Option<Note> {
     Some(Note { kind: NoteKind::Filled, place: String::new(), field: "duration".to_owned(), text })
 }
 
-/// By when the cluster should have recovered from the last repetition of a step.
+/// Returns the time by which the cluster should have recovered from a step's last repetition.
 fn recovery_end(step: &Item, scenario: &Item) -> SimDuration {
     let length = |step: &Item, key: &str| time(step, key).unwrap_or(SimDuration::ZERO);
     let earlier = |step: &&Item| steps_of(scenario).find(|it| Some(it.text("name")) == step.text("after").map(Some));
-    // The bound ends a circle of `after`, which is reported later.
+    // The limit breaks a cycle of `after` references, which is reported later.
     let chain = std::iter::successors(Some(step), earlier).take(steps_of(scenario).count());
     let start = chain.flat_map(|step| [length(step, "at"), length(step, "wait")]).fold(SimDuration::ZERO, sum);
     let repetitions = match step.get("repeat").map(|item| &item.node) {

@@ -1,9 +1,9 @@
-//! Tables that `--set` adds to a list when it names one that is not written there.
+//! Implicit list entries, which `--set` adds when a path refers to them.
 
 use super::{child, in_toml, is_named, move_to, put};
 use crate::scenario::tree::{Item, Line, Node};
 
-/// The CoreDNS that every cluster has, as a table. A test compares it with the Deployment that is filled in.
+/// The default CoreDNS Deployment as a table. A test checks that it matches the built-in one.
 const COREDNS: &str = concat!(
     r#"{ name = "coredns", namespace = "kube-system", replicas = 2, cpu = "100m", memory = "70Mi", "#,
     r#"priority = "system-cluster-critical", max_unavailable = "1", pdb_max_unavailable = "1", "#,
@@ -12,12 +12,12 @@ const COREDNS: &str = concat!(
 );
 
 /// Adds CoreDNS to the listed Deployments, or a topology spread constraint at the index after the last.
-pub(super) fn add(table: &mut Item, list: &str, wanted: &str, line: Line) {
+pub(super) fn add(table: &mut Item, list: &str, selector: &str, line: Line) {
     let listed = table.list(list);
     let node = match list {
-        "topology_spread" if wanted.parse() == Ok(listed.map_or(0, <[Item]>::len)) => Some(Node::Table(Vec::new())),
-        "deployments" if ["coredns", "kube-system/coredns"].contains(&wanted) => {
-            let is_missing = listed.is_some_and(|items| !items.iter().any(|item| is_named(item, wanted)));
+        "topology_spread" if selector.parse() == Ok(listed.map_or(0, <[Item]>::len)) => Some(Node::Table(Vec::new())),
+        "deployments" if ["coredns", "kube-system/coredns"].contains(&selector) => {
+            let is_missing = listed.is_some_and(|items| !items.iter().any(|item| is_named(item, selector)));
             in_toml(COREDNS).ok().filter(|_| is_missing)
         }
         _ => None,

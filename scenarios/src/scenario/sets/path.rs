@@ -1,7 +1,7 @@
-//! The paths of `--set`: names joined by dots. A name that has a dot of its own stands in quotes, or has a backslash before
-//! the dot, as in helm. Places in a list may be written as `faults[0]` or `faults.0`.
+//! Parses `--set` paths: names joined by dots. As in Helm, a name that contains a dot is quoted or escapes it with a
+//! backslash. A list index is written as `faults[0]` or `faults.0`.
 
-/// The parts of a path; none of a path that is empty.
+/// Splits a path into its segments. An empty path has none.
 pub(crate) fn segments(path: &str) -> Vec<String> {
     let mut parts = vec![String::new()];
     let mut quote = None;
@@ -27,7 +27,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_path_falls_apart_at_its_dots() {
+    fn path_is_split_at_unquoted_dots() {
         for (path, parts) in [
             ("nodes", ["nodes"].as_slice()),
             ("deployments.web.replicas", &["deployments", "web", "replicas"]),

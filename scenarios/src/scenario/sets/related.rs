@@ -6,7 +6,7 @@ use crate::scenario::tree::{Item, Node};
 /// The lists of workloads.
 pub(super) const WORKLOADS: [&str; 3] = ["deployments", "jobs", "daemon_sets"];
 
-/// Keys that decide where a pod can run. Changing one replaces the pods, so their observed nodes no longer hold.
+/// Keys that affect scheduling. Changing one replaces the pods, which invalidates their observed nodes.
 const RESCHEDULING: [&str; 20] = [
     "cpu",
     "memory",
@@ -37,7 +37,7 @@ const AMOUNTS: [&str; 4] = ["cpu", "memory", "cpu_limit", "memory_limit"];
 const PROBES: [&str; 2] = ["readiness_probe", "liveness_probe"];
 const PROBE_KEYS: [&str; 3] = ["period", "timeout", "failures"];
 
-/// Removes the keys of a workload's table that a change at `path` outdates.
+/// Removes the keys of a workload's table that a change at `path` invalidates.
 pub(super) fn remove_outdated(workload: &mut Item, path: &[&str]) {
     let outdated: &[&str] = match path {
         ["containers", _, key] if AMOUNTS.contains(key) => std::slice::from_ref(key),
@@ -49,7 +49,7 @@ pub(super) fn remove_outdated(workload: &mut Item, path: &[&str]) {
     if let Node::Table(entries) = &mut workload.node {
         entries
             .retain(|entry| !(outdated.contains(&entry.key.as_str()) || reschedules && entry.key == "observed_pods"));
-        // A new time applies to all requests, so the operations lose theirs.
+        // A new service time applies to all requests, so the per-operation times are removed.
         let operations = entries.iter_mut().find(|entry| entry.key == "operations").map(|entry| &mut entry.item.node);
         if let (["service_time" | "latency"], Some(Node::List(operations))) = (path, operations) {
             for operation in operations {
@@ -61,7 +61,7 @@ pub(super) fn remove_outdated(workload: &mut Item, path: &[&str]) {
     }
 }
 
-/// A table with the keys of another laid over it, without those that the change outdates.
+/// Merges `change` into `table`, without the keys that the change invalidates.
 pub(in crate::scenario) fn changed_by(table: &Item, change: &Item) -> Item {
     let mut kept = table.clone();
     for entry in change.entries() {
@@ -73,7 +73,7 @@ pub(in crate::scenario) fn changed_by(table: &Item, change: &Item) -> Item {
     kept.under(change)
 }
 
-/// The other path of a workload's table that says the same as `path`, and must get the same value.
+/// Returns the path that duplicates `path` between a workload and its main container, and must get the same value.
 pub(super) fn twin(workload: &Item, path: &[&str], value: &str) -> Option<Vec<String>> {
     let containers = workload.list("containers")?;
     let is_main = |container: &&Item| container.get("main").is_some_and(|main| main.node == Node::Flag(true));

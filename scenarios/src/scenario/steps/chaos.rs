@@ -1,4 +1,4 @@
-//! Faults of the network, CPU, memory, disks and answers of single pods and nodes; errors of DNS and of AWS.
+//! Reads chaos faults: network, CPU, memory, disk and HTTP faults on pods and nodes, and DNS and AWS API errors.
 
 use super::Stage;
 use super::disturbances::{aws_service, nodes, pods};
@@ -10,30 +10,30 @@ use sim_eks::plan::{Change, Disturbance, PodChoice, TaintEffect, Victims};
 use sim_eks::quantity::Resources;
 use sim_kernel::SimDuration;
 
-/// Reads such a fault; what is wrong is noted.
-pub(super) fn read(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<Disturbance> {
+/// Reads a chaos fault.
+pub(super) fn read(fields: &Fields, context: &Stage<'_>, errors: &mut Errors) -> Option<Disturbance> {
     use Disturbance::*;
     match fields.variant {
-        "network.latency" => both(Latency, victims(fields, stage, errors), delay(fields, "latency", errors)),
-        "network.loss" => both(PacketLoss, victims(fields, stage, errors), share_of(fields, "loss", errors)),
-        "network.partition" => victims(fields, stage, errors).map(Partition),
-        "network.port_blackhole" => pods(fields, stage, errors).map(PortBlackhole),
+        "network.latency" => both(Latency, victims(fields, context, errors), delay(fields, "latency", errors)),
+        "network.loss" => both(PacketLoss, victims(fields, context, errors), share_of(fields, "loss", errors)),
+        "network.partition" => victims(fields, context, errors).map(Partition),
+        "network.port_blackhole" => pods(fields, context, errors).map(PortBlackhole),
         "zone.slowdown" => {
-            let zone = zone(fields, stage.cluster, stage.cluster.zones.len(), errors);
+            let zone = zone(fields, context.cluster, context.cluster.zones.len(), errors);
             both(SlowZone, zone, delay(fields, "latency", errors))
         }
-        "pod.stress" => pod_stress(fields, stage, errors),
-        "node.stress" => node_stress(fields, stage, errors),
+        "pod.stress" => pod_stress(fields, context, errors),
+        "node.stress" => node_stress(fields, context, errors),
         "pod.oom" => {
-            let deployment = deployment(fields, stage.deployments, errors)?;
+            let deployment = deployment(fields, context.deployments, errors)?;
             Some(OomUnderLoad { deployment, in_flight: *fields.count("in_flight")? as u32 })
         }
-        "http.fault" => http_fault(fields, stage, errors),
+        "http.fault" => http_fault(fields, context, errors),
         "dns.error" => share(fields, errors).map(if fields.text("answer")? == "silent" { DnsLoss } else { DnsErrors }),
         "dns.slow" => delay(fields, "by", errors).map(SlowDns),
-        "disk.fill" => both(DiskFill, nodes(fields, stage, errors), share_of(fields, "used", errors)),
-        "volume.pause_io" => pods_with_volumes(fields, stage, errors).map(PausedVolumes),
-        "volume.detach" => pods_with_volumes(fields, stage, errors).map(DetachedVolumes),
+        "disk.fill" => both(DiskFill, nodes(fields, context, errors), share_of(fields, "used", errors)),
+        "volume.pause_io" => pods_with_volumes(fields, context, errors).map(PausedVolumes),
+        "volume.detach" => pods_with_volumes(fields, context, errors).map(DetachedVolumes),
         "cloud_api.error" => both(AwsErrors, aws_service(fields), share(fields, errors)),
         "quota.reached" => Some(VcpuQuota { spot: *fields.flag("spot")?, vcpus: *fields.count("vcpus")? }),
         other => unreachable!("the format has the kind {other}, and nothing reads it"),
@@ -42,24 +42,24 @@ pub(super) fn read(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> O
 
 pub(super) fn taint(
     fields: &Fields,
-    stage: &Stage<'_>,
+    context: &Stage<'_>,
     lasts: Option<SimDuration>,
     errors: &mut Errors,
 ) -> Option<Change> {
-    let wanted = "key=value:effect or key:effect with the effect NoSchedule or NoExecute";
+    let expected = "key=value:effect or key:effect with the effect NoSchedule or NoExecute";
     let parse = |text: &str| cluster::taint(text).filter(|taint| taint.effect != TaintEffect::PreferNoSchedule);
-    let (nodes, taint) = (nodes(fields, stage, errors), parsed(fields, "taint", wanted, parse, errors));
+    let (nodes, taint) = (nodes(fields, context, errors), parsed(fields, "taint", expected, parse, errors));
     Some(Change::TaintNodes { nodes: nodes?, taint: taint?, lasts })
 }
 
-/// A fault of two values that have both been read, so that the errors of both are noted.
+/// Builds a fault from two values. Both are read first, so that the errors of both are reported.
 fn both<A, B>(fault: fn(A, B) -> Disturbance, one: Option<A>, other: Option<B>) -> Option<Disturbance> {
     Some(fault(one?, other?))
 }
 
-fn victims(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<Victims> {
+fn victims(fields: &Fields, context: &Stage<'_>, errors: &mut Errors) -> Option<Victims> {
     if !fields.has("deployment") {
-        return nodes(fields, stage, errors).map(Victims::Nodes);
+        return nodes(fields, context, errors).map(Victims::Nodes);
     }
     if fields.has("node_group") {
         refuse(
@@ -69,23 +69,23 @@ fn victims(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<Vi
             errors,
         );
     }
-    pods(fields, stage, errors).map(Victims::Pods)
+    pods(fields, context, errors).map(Victims::Pods)
 }
 
-fn pods_with_volumes(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<PodChoice> {
-    let pods = pods(fields, stage, errors)?;
-    let planned = &stage.deployments[pods.deployment];
-    let is_its_table = |table: &&Fields| {
+fn pods_with_volumes(fields: &Fields, context: &Stage<'_>, errors: &mut Errors) -> Option<PodChoice> {
+    let pods = pods(fields, context, errors)?;
+    let planned = &context.deployments[pods.deployment];
+    let is_workload_table = |table: &&Fields| {
         table.text("name") == Some(&planned.name) && table.text("namespace") == Some(&planned.namespace)
     };
-    let table = stage.file.tables("deployments").into_iter().flatten().find(is_its_table);
+    let table = context.file.tables("deployments").into_iter().flatten().find(is_workload_table);
     if planned.control.volume_gib.is_none() && !table.is_some_and(|table| table.has("volume_claims")) {
         refuse(fields, "deployment", format!("{} has no volume; choose a workload that has one", planned.name), errors);
     }
     Some(pods)
 }
 
-fn pod_stress(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<Disturbance> {
+fn pod_stress(fields: &Fields, context: &Stage<'_>, errors: &mut Errors) -> Option<Disturbance> {
     require_either(fields, ["cpu", "memory"], errors);
     let [milli_cpu, memory_mib] = ["cpu", "memory"].map(|key| {
         if fields.count(key) == Some(&0) {
@@ -93,20 +93,20 @@ fn pod_stress(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option
         }
         fields.count(key).copied().unwrap_or(0)
     });
-    Some(Disturbance::PodStress(pods(fields, stage, errors)?, Resources { milli_cpu, memory_mib }))
+    Some(Disturbance::PodStress(pods(fields, context, errors)?, Resources { milli_cpu, memory_mib }))
 }
 
-fn node_stress(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<Disturbance> {
+fn node_stress(fields: &Fields, context: &Stage<'_>, errors: &mut Errors) -> Option<Disturbance> {
     require_either(fields, ["cpu", "memory"], errors);
     let [cpu, memory] = ["cpu", "memory"].map(|key| share_of(fields, key, errors).unwrap_or(0.0));
-    Some(Disturbance::NodeStress { nodes: nodes(fields, stage, errors)?, cpu, memory })
+    Some(Disturbance::NodeStress { nodes: nodes(fields, context, errors)?, cpu, memory })
 }
 
-fn http_fault(fields: &Fields, stage: &Stage<'_>, errors: &mut Errors) -> Option<Disturbance> {
+fn http_fault(fields: &Fields, context: &Stage<'_>, errors: &mut Errors) -> Option<Disturbance> {
     require_either(fields, ["abort", "delay"], errors);
     let abort = share_of(fields, "abort", errors).unwrap_or(0.0);
     let delay = delay(fields, "delay", errors).unwrap_or_default();
-    Some(Disturbance::HttpFault { pods: pods(fields, stage, errors)?, abort, delay })
+    Some(Disturbance::HttpFault { pods: pods(fields, context, errors)?, abort, delay })
 }
 
 fn require_either(fields: &Fields, [one, other]: [&str; 2], errors: &mut Errors) {

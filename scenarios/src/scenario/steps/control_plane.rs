@@ -1,4 +1,4 @@
-//! Faults of API servers and of etcd.
+//! Reads API server and etcd faults.
 
 use super::targets::zone;
 use crate::problem::quoted;
@@ -8,7 +8,7 @@ use sim_eks::Parameters;
 use sim_eks::plan::{Cluster, MemberChoice, PartitionTarget, StorageChange, ZoneId};
 use sim_kernel::Law;
 
-/// The zone of a control-plane member: `Some(None)` is the leader's.
+/// Reads the zone of a control plane member. `Some(None)` means the leader's zone.
 pub(super) fn member(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Option<ZoneId>> {
     match fields.text("zone").map(String::as_str) {
         None if fields.is_spoilt("zone") => None,
@@ -17,7 +17,7 @@ pub(super) fn member(fields: &Fields, cluster: &Cluster, errors: &mut Errors) ->
     }
 }
 
-/// The members of etcd that are cut off.
+/// Reads which etcd members a partition isolates.
 pub(super) fn cut_off(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<PartitionTarget> {
     let name = match fields.text("target").map(String::as_str) {
         None if fields.is_spoilt("target") => return None,
@@ -38,7 +38,7 @@ pub(super) fn cut_off(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -
     found.map(PartitionTarget::Zone)
 }
 
-/// What happens to the storage of etcd.
+/// Reads an etcd storage fault or repair.
 pub(super) fn storage(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<StorageChange> {
     match fields.variant {
         "etcd.slow_disk" => slow_disk(fields, cluster, errors),
@@ -69,7 +69,7 @@ fn slow_disk(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<
     Some(StorageChange::SlowDisk { member: member?, fsync: fsync?, times })
 }
 
-/// The member whose disk is meant.
+/// Reads the etcd member whose disk is affected.
 fn disk(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<MemberChoice> {
     let name = fields.text("member")?;
     match name.as_str() {
@@ -87,7 +87,7 @@ fn disk(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<Membe
     found.map(MemberChoice::Zone)
 }
 
-/// The law of a slow disk's fsyncs, as one would set that of `etcd.slow_fsync`; `Some(None)` where none is given.
+/// Reads a slow disk's fsync distribution, in the format of `etcd.slow_fsync`. Returns `Some(None)` if it is unset.
 fn law(fields: &Fields, errors: &mut Errors) -> Option<Option<Law>> {
     let Some(text) = fields.text("fsync") else {
         return (!fields.is_spoilt("fsync")).then_some(None);

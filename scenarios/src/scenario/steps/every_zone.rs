@@ -15,15 +15,15 @@ pub(super) fn first_zone(cluster: &Cluster) -> ZoneId {
     ZoneId(cluster.zones.iter().position(|zone| zone.in_cluster).unwrap_or(0) as u8)
 }
 
-/// Refuses steps that would overlap with a step that names its zone, once they are moved there.
+/// Rejects steps that would overlap with a zone-specific step once they are moved to its zone.
 pub(super) fn refuse_overlaps_in_other_zones(steps: &[Written], cluster: &Cluster, errors: &mut Errors) {
-    if !steps.iter().any(|written| written.is_in_every_zone) {
+    if !steps.iter().any(|located| located.is_in_every_zone) {
         return;
     }
     for zone in (0..cluster.zones.len() as u8).map(ZoneId) {
         let mut moved = steps.to_vec();
-        for written in moved.iter_mut().filter(|written| written.is_in_every_zone) {
-            written.step.change = written.step.change.clone().exchanged(first_zone(cluster), zone);
+        for located in moved.iter_mut().filter(|located| located.is_in_every_zone) {
+            located.step.change = located.step.change.clone().exchanged(first_zone(cluster), zone);
         }
         if errors.are_none() {
             refuse_overlaps(&moved, errors);

@@ -9,10 +9,11 @@ use sim_eks::parameters::Value as _;
 use sim_eks::plan::{AwsService, Change, Cluster, NatGateway, Note, NoteKind};
 use sim_kernel::{Law, SimDuration};
 
-/// Beyond this loss TCP's pauses reach the times after which clients give a connection up, which is not modelled.
+/// Maximum packet loss. Above it, TCP's retransmission delays reach the clients' connection timeouts, which is not
+/// modelled.
 const LOSS_MAX: f64 = 0.2;
 
-/// Beyond this latency a ping's round trip comes near the time for which a client waits for its answer.
+/// Maximum mean latency in seconds. Above it, a ping's round trip approaches the client's ping timeout.
 const LATENCY_MAX_S: f64 = 2.0;
 
 pub(super) fn shift_cluster(
@@ -31,27 +32,27 @@ pub(super) fn shift_cluster(
     Some(Change::ShiftCluster { zone: zone(fields, cluster, cluster.zones.len(), errors)?, lasts })
 }
 
-/// What people change in the VPC and in the ways to the API.
+/// Reads a change to endpoint access or a security group, or a cluster deletion.
 pub(super) fn change_of_network(
     fields: &Fields,
-    stage: &Stage<'_>,
+    context: &Stage<'_>,
     notes: &mut Vec<Note>,
     errors: &mut Errors,
 ) -> Option<Change> {
-    let vpc = &stage.cluster.network;
+    let vpc = &context.cluster.network;
     match fields.variant {
         "endpoint.access" => Some(Change::EndpointAccess { access: network::access(fields, vpc, notes, errors)? }),
         "cluster.delete" => {
             let name = fields.text("client")?;
-            let found = stage.clients.iter().position(|client| client.name == *name);
+            let found = context.clients.iter().position(|client| client.name == *name);
             if found.is_none() {
-                let problem = not_one_of(name, stage.clients.iter().map(|client| client.name.as_str()));
+                let problem = not_one_of(name, context.clients.iter().map(|client| client.name.as_str()));
                 errors.add(fields.line_of("client"), fields.field("client"), problem);
             }
             found.map(|client| Change::DeleteCluster { client })
         }
         kind => {
-            let (group, rule) = network::change_of_rule(fields, vpc, stage.clients, errors)?;
+            let (group, rule) = network::change_of_rule(fields, vpc, context.clients, errors)?;
             Some(Change::SecurityRule { group, rule, allow: kind == "security_group.allow" })
         }
     }
@@ -59,24 +60,24 @@ pub(super) fn change_of_network(
 
 pub(super) fn nat_loss(
     fields: &Fields,
-    stage: &Stage<'_>,
+    context: &Stage<'_>,
     lasts: Option<SimDuration>,
     errors: &mut Errors,
 ) -> Option<Change> {
-    let cluster = stage.cluster;
+    let cluster = context.cluster;
     let zone = match fields.text("zone") {
         Some(_) => Some(zone(fields, cluster, cluster.zones.len(), errors)?),
         None if fields.is_spoilt("zone") => return None,
         None => None,
     };
     let gateways = &cluster.network.nat_gateways;
-    let is_meant = |nat: &NatGateway| super::every_zone::is_meant(fields) || zone.is_none_or(|zone| zone == nat.zone);
-    if !stage.column.finds(&cluster.network, |network| network.nat_gateways.iter().any(is_meant)) {
+    let is_target = |nat: &NatGateway| super::every_zone::is_meant(fields) || zone.is_none_or(|zone| zone == nat.zone);
+    if !context.column.finds(&cluster.network, |network| network.nat_gateways.iter().any(is_target)) {
         let names: Vec<&str> = gateways.iter().map(|nat| cluster.zones[nat.zone.index()].name.as_str()).collect();
         let problem = match zone {
             Some(zone) if !names.is_empty() => {
-                let here = &cluster.zones[zone.index()].name;
-                format!("{here} has no NAT gateway; the VPC has one in {}", names.join(", "))
+                let zone_name = &cluster.zones[zone.index()].name;
+                format!("{zone_name} has no NAT gateway; the VPC has one in {}", names.join(", "))
             }
             _ => "the VPC has no NAT gateway".to_owned(),
         };
@@ -96,9 +97,9 @@ pub(super) fn interface_loss(
     let zones = cluster.network.control_plane_zones();
     if !zones.contains(&zone) {
         let names: Vec<&str> = zones.iter().map(|zone| cluster.zones[zone.index()].name.as_str()).collect();
-        let here = &cluster.zones[zone.index()].name;
+        let zone_name = &cluster.zones[zone.index()].name;
         let problem =
-            format!("EKS has no network interface in {here}; the cluster's subnets are in {}", names.join(", "));
+            format!("EKS has no network interface in {zone_name}; the cluster's subnets are in {}", names.join(", "));
         errors.add(fields.line_of("zone"), fields.field("zone"), problem);
         return None;
     }
@@ -107,15 +108,15 @@ pub(super) fn interface_loss(
 
 pub(super) fn service_endpoint_loss(
     fields: &Fields,
-    stage: &Stage<'_>,
+    context: &Stage<'_>,
     lasts: Option<SimDuration>,
     errors: &mut Errors,
 ) -> Option<Change> {
     let name = fields.text("service")?;
-    let known = &stage.cluster.network.vpc_endpoints;
+    let known = &context.cluster.network.vpc_endpoints;
     let found = AwsService::ALL.into_iter().find(|service| service.name() == name);
-    let own = &stage.cluster.network;
-    let is_known = |service| stage.column.finds(own, |network| network.vpc_endpoints.contains(&service));
+    let vpc = &context.cluster.network;
+    let is_known = |service| context.column.finds(vpc, |network| network.vpc_endpoints.contains(&service));
     let problem = match found {
         Some(service) if is_known(service) => return Some(Change::ServiceEndpointLoss { service, lasts }),
         None => not_one_of(name, AwsService::ALL.map(AwsService::name).into_iter()),
@@ -129,26 +130,26 @@ pub(super) fn service_endpoint_loss(
     None
 }
 
-/// The latency that an impaired zone adds, as a law of seconds.
+/// Reads the distribution of the latency that an impaired zone adds, in seconds.
 pub(super) fn latency(fields: &Fields, errors: &mut Errors) -> Option<Law> {
     let text = fields.text("latency")?;
-    let refusal = match Law::parse(text.trim()) {
-        Ok(law) if (0.0..=LATENCY_MAX_S).contains(&law.mean()) => return Some(law),
+    let problem = match Law::parse(text.trim()) {
+        Ok(distribution) if (0.0..=LATENCY_MAX_S).contains(&distribution.mean()) => return Some(distribution),
         Ok(_) => format!("expected a mean of 0s to {LATENCY_MAX_S}s, found {}", quoted(text)),
         Err(error) => error.to_string(),
     };
-    errors.add(fields.line_of("latency"), fields.field("latency"), refusal);
+    errors.add(fields.line_of("latency"), fields.field("latency"), problem);
     None
 }
 
-/// The share of segments that an impaired zone loses.
+/// Reads an impaired zone's packet loss, as a fraction.
 pub(super) fn loss(fields: &Fields, errors: &mut Errors) -> Option<f64> {
     let text = fields.text("loss")?;
     let loss = percent(text).filter(|loss| (0.0..=LOSS_MAX).contains(loss));
     if loss.is_none() {
-        let most = LOSS_MAX * 100.0;
+        let max_percent = LOSS_MAX * 100.0;
         let problem = format!(
-            "expected a percentage from 0% to {most}%, found {}; use zone.cut_off to drop all traffic",
+            "expected a percentage from 0% to {max_percent}%, found {}; use zone.cut_off to drop all traffic",
             quoted(text)
         );
         errors.add(fields.line_of("loss"), fields.field("loss"), problem);

@@ -7,7 +7,7 @@ use sim_eks::Model;
 use sim_eks::objects::{Fault, FaultKind, PodKill};
 use sim_kernel::SimTime;
 
-/// Adds them to the model. Call it only after [`super::resolve`] has found no error.
+/// Adds these faults to the model. Call it only after [`super::resolve`] has found no error.
 pub(crate) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     let tables = tables(file);
     for (fields, at) in tables.iter().zip(times::resolve(&tables, errors)) {

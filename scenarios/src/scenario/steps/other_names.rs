@@ -1,8 +1,8 @@
-//! Names under which people know a fault that has another name here, or is not modelled.
+//! Hints for common fault names that this format spells differently or does not model.
 
 use crate::scenario::format::{CHANGES, FAULTS, Shape};
 
-/// Names, and what to do instead.
+/// Unknown kinds, each with advice on what to use instead.
 const ADVICE: &[(&[&str], &str)] = &[
     (&["node.not_ready"], "use kubelet.stop, or network.partition on nodes"),
     (&["launch.insufficient_capacity"], "use capacity.shortage"),
@@ -48,7 +48,7 @@ const ADVICE: &[(&[&str], &str)] = &[
     (&["recover.zonal_shift"], "use cluster.zonal_shift under [[changes]]"),
 ];
 
-/// What to do about a kind that its list does not have, if the name is known.
+/// Returns advice for an unknown kind, if its name is recognized.
 pub(crate) fn advice(kind: &str) -> Option<&'static str> {
     let is_in = |kinds: &[(&str, &Shape)]| kinds.iter().any(|(name, _)| *name == kind);
     match ADVICE.iter().find(|(names, _)| names.contains(&kind)) {

@@ -5,15 +5,15 @@ use crate::scenario::traffic::values::{MONTH, SECOND, refuse, time};
 use sim_eks::quantity::show_duration;
 use sim_kernel::{SimDuration, SimTime};
 
-/// The most steps that repetitions may bring a plan to: each is compared with each.
+/// Maximum number of steps after expanding repetitions, because steps are compared pairwise.
 const STEPS_MAX: u64 = 10_000;
 
-/// When a step begins, each time, in a plan that has some steps `so_far`; what is wrong is noted.
+/// Returns the start time of each repetition of a step. `step_count` is the number of steps that the plan already has.
 pub(super) fn beginnings(
     fields: &Fields,
     first: Option<SimTime>,
     duration: SimDuration,
-    so_far: usize,
+    step_count: usize,
     errors: &mut Errors,
 ) -> Vec<SimTime> {
     match (fields.has("repeat"), fields.has("every")) {
@@ -35,7 +35,7 @@ pub(super) fn beginnings(
             "the run ends at {}, which leaves time for only {fitting} of the {times} occurrences",
             show_duration(duration)
         )
-    } else if so_far as u64 + times > STEPS_MAX {
+    } else if step_count as u64 + times > STEPS_MAX {
         format!("the scenario would have more than {STEPS_MAX} faults and changes")
     } else {
         return (0..times).map(|time| first + every * time).collect();

@@ -1,4 +1,4 @@
-//! What a step is aimed at: a zone, a node group, a workload, a webhook, or a share of them.
+//! Resolves the target of a step: a zone, node group, workload or webhook, or a fraction of them.
 
 use super::every_zone;
 use crate::problem::quoted;
@@ -6,7 +6,7 @@ use crate::scenario::fields::{Errors, Fields, not_one_of};
 use crate::scenario::settings::zone_names;
 use sim_eks::plan::{Cluster, Deployment, NodeGroup, Webhook, WorkloadClient, ZoneId};
 
-/// The instances of a zone, of a node group, or of both; of all where neither is given.
+/// Reads the optional zone and node group that select a step's instances. Without either, all instances are selected.
 pub(super) fn instances(
     fields: &Fields,
     cluster: &Cluster,
@@ -21,7 +21,7 @@ pub(super) fn instances(
     Some((at.flatten(), group.flatten()))
 }
 
-/// A zone by letter, by name, `first` or `every`, among the first `among` of the plan's zones.
+/// Resolves a zone by letter, name, `first` or `every`, among the plan's first `among` zones.
 pub(super) fn zone(fields: &Fields, cluster: &Cluster, among: usize, errors: &mut Errors) -> Option<ZoneId> {
     let name = fields.text("zone")?;
     if every_zone::is_meant(fields) && among >= cluster.zones.len() {
@@ -37,21 +37,21 @@ pub(super) fn zone(fields: &Fields, cluster: &Cluster, among: usize, errors: &mu
     found
 }
 
-/// The deployment that a change or a webhook means, by its name or its namespace and name.
+/// Resolves the Deployment of a change or webhook, by name or `NAMESPACE/NAME`.
 pub(crate) fn deployment(fields: &Fields, deployments: &[Deployment], errors: &mut Errors) -> Option<usize> {
     let name = fields.text("deployment")?;
     let full = |deployment: &Deployment| format!("{}/{}", deployment.namespace, deployment.name);
-    let meant: Vec<usize> = (0..deployments.len())
+    let matches: Vec<usize> = (0..deployments.len())
         .filter(|&index| deployments[index].name == *name || full(&deployments[index]) == *name)
         .collect();
-    let problem = match meant[..] {
+    let problem = match matches[..] {
         [deployment] if deployments[deployment].control.job.is_some() => {
             "expected a Deployment or StatefulSet, found a Job".to_owned()
         }
         [deployment] => return Some(deployment),
         [] => not_one_of(name, deployments.iter().map(|deployment| deployment.name.as_str())),
         _ => {
-            let names: Vec<String> = meant.iter().map(|&index| full(&deployments[index])).collect();
+            let names: Vec<String> = matches.iter().map(|&index| full(&deployments[index])).collect();
             format!("{} is ambiguous; use one of {}", quoted(name), names.join(", "))
         }
     };
@@ -74,7 +74,7 @@ pub(super) fn webhook(fields: &Fields, webhooks: &[Webhook], errors: &mut Errors
     found
 }
 
-/// The agents or the operator that a step names.
+/// Resolves the agents or operator that a step names.
 pub(super) fn workload(fields: &Fields, workloads: &[WorkloadClient], errors: &mut Errors) -> Option<usize> {
     let name = fields.text("client")?;
     let found = workloads.iter().position(|workload| workload.name == *name);
@@ -89,7 +89,7 @@ pub(super) fn workload(fields: &Fields, workloads: &[WorkloadClient], errors: &m
     found
 }
 
-/// The DaemonSet that a step names: one of the file, or one of those that EKS brings.
+/// Resolves the DaemonSet that a step names: one from the scenario, or a default EKS add-on.
 pub(super) fn daemon_set(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<usize> {
     let name = fields.text("daemon_set")?;
     let found = cluster.daemon_sets.iter().position(|set| set.name == *name);
@@ -100,12 +100,12 @@ pub(super) fn daemon_set(fields: &Fields, cluster: &Cluster, errors: &mut Errors
     found
 }
 
-/// The node group that a change means.
+/// Resolves the node group of a change.
 pub(super) fn node_group(fields: &Fields, cluster: &Cluster, errors: &mut Errors) -> Option<usize> {
     node_group_of(fields, cluster, "node group", |_| true, errors)
 }
 
-/// The node group that a step names, or the first or last of those that it can be about; `kind` is what these are called.
+/// Resolves a node group by name, `first` or `last`, among those that satisfy `fits`. `kind` describes them in errors.
 pub(super) fn node_group_of(
     fields: &Fields,
     cluster: &Cluster,
@@ -138,12 +138,12 @@ pub(super) fn node_group_of(
     None
 }
 
-/// A share in percent, more than none and at most all.
+/// Reads `share` as a fraction in (0, 1]. It defaults to 1.
 pub(super) fn share(fields: &Fields, errors: &mut Errors) -> Option<f64> {
     if fields.has("share") { share_of(fields, "share", errors) } else { Some(1.0) }
 }
 
-/// The same under any key, if it is given.
+/// Reads an optional percentage as a fraction in (0, 1].
 pub(super) fn share_of(fields: &Fields, key: &str, errors: &mut Errors) -> Option<f64> {
     let text = fields.text(key)?;
     let share = percent(text).filter(|share| *share > 0.0 && *share <= 1.0);
@@ -154,7 +154,7 @@ pub(super) fn share_of(fields: &Fields, key: &str, errors: &mut Errors) -> Optio
     share
 }
 
-/// A share written in percent.
+/// Parses a percentage as a fraction.
 pub(super) fn percent(text: &str) -> Option<f64> {
     let number = text.trim().strip_suffix('%')?.trim();
     number.parse::<f64>().ok().map(|percent| percent / 100.0)

@@ -1,4 +1,4 @@
-//! Calls between workloads, and which workloads traffic reaches through them.
+//! Reads the calls between workloads, and finds the workloads that traffic reaches through them.
 
 pub(super) mod guesses;
 mod stages;
@@ -13,10 +13,10 @@ use sim_eks::objects::{Alternative, CallSettings, ClientBalancing};
 use sim_eks::plan::traffic::{Algorithm, Call, Reuse};
 use std::collections::BTreeSet;
 
-/// The most workloads in one chain of calls.
+/// Maximum number of workloads in one call chain.
 const DEPTH_MAX: usize = 64;
 
-/// A call as it is listed; `from` is the index of a Deployment, and `call.to` that of a target.
+/// A call with its table. `from` is the index of a Deployment, and `call.to` that of a target.
 #[derive(Clone)]
 pub(super) struct Listed<'f> {
     pub from: usize,
@@ -25,15 +25,16 @@ pub(super) struct Listed<'f> {
     pub fields: &'f Fields,
 }
 
-/// The calls, those of each caller in the order in which it makes them. One that the user has listed replaces a guessed or
-/// measured one of the same name.
+/// Reads the calls, ordered by stage within each caller. A user-defined call replaces a guessed or measured one of the
+/// same name.
 pub(super) fn read<'f>(file: &'f Fields, directory: &Directory, errors: &mut Errors) -> Vec<Listed<'f>> {
     let mut all: Vec<Listed<'_>> =
         tables(file, "calls").iter().filter_map(|fields| call(file, fields, directory, errors)).collect();
-    let is_own = |listed: &Listed<'_>| !listed.settings.guessed && listed.fields.flag("measured") != Some(&true);
-    let known = all.iter().filter(|listed| is_own(listed));
+    let is_user_defined =
+        |listed: &Listed<'_>| !listed.settings.guessed && listed.fields.flag("measured") != Some(&true);
+    let known = all.iter().filter(|listed| is_user_defined(listed));
     let known: BTreeSet<String> = known.map(|listed| listed.call.name.clone()).collect();
-    all.retain(|listed| is_own(listed) || !known.contains(&listed.call.name));
+    all.retain(|listed| is_user_defined(listed) || !known.contains(&listed.call.name));
     let mut names = BTreeSet::new();
     for Listed { call, fields, .. } in all.iter().filter(|listed| !names.insert(&listed.call.name)) {
         refuse(fields, "name", format!("duplicate call {}; give each call a unique name", quoted(&call.name)), errors);
@@ -68,11 +69,11 @@ fn call<'f>(file: &Fields, fields: &'f Fields, directory: &Directory, errors: &m
 
 fn settings(file: &Fields, fields: &Fields, errors: &mut Errors) -> CallSettings {
     let mut settings = CallSettings::default();
-    if let Some(wanted) = fields.texts("classes") {
-        if wanted.is_empty() {
+    if let Some(class_names) = fields.texts("classes") {
+        if class_names.is_empty() {
             refuse(fields, "classes", "the list is empty; remove the key to include all classes", errors);
         }
-        let sources = classes::of_sources(file).filter(|(_, class)| wanted.iter().any(|one| one.text == *class));
+        let sources = classes::of_sources(file).filter(|(_, class)| class_names.iter().any(|one| one.text == *class));
         settings.sources = Some(sources.map(|(name, _)| name.to_owned()).collect());
     }
     let weight = f64::from(count(fields, "weight").unwrap_or(1));
@@ -102,13 +103,13 @@ fn balancing(fields: &Fields, errors: &mut Errors) -> Option<ClientBalancing> {
     Some(balancing)
 }
 
-/// Puts the settings of these calls into the model, unless they are the defaults.
+/// Stores the non-default settings of these calls in the model.
 pub(super) fn store_settings<'a, 'f: 'a>(calls: impl Iterator<Item = &'a Listed<'f>>, model: &mut Model) {
     let special = calls.filter(|listed| listed.settings != CallSettings::default());
     model.objects.traffic.calls.extend(special.map(|listed| (listed.call.name.clone(), listed.settings.clone())));
 }
 
-/// The targets that requests reach from these, each before those that it calls or selects; `None` after an error.
+/// Returns the targets that are reachable from `entries`, in topological order, or `None` after an error.
 pub(super) fn reached(
     entries: impl DoubleEndedIterator<Item = usize>,
     calls: &[Listed<'_>],
@@ -132,16 +133,16 @@ struct Walk<'a, 'f> {
 }
 
 impl Walk<'_, '_> {
-    fn visit(&mut self, own: usize, errors: &mut Errors) -> Option<()> {
-        if self.done.contains(&own) {
+    fn visit(&mut self, target: usize, errors: &mut Errors) -> Option<()> {
+        if self.done.contains(&target) {
             return Some(());
         }
         let (calls, directory) = (self.calls, self.directory);
-        self.chain.push(own);
-        for &member in directory.members(own).iter().rev() {
+        self.chain.push(target);
+        for &member in directory.members(target).iter().rev() {
             self.visit(member, errors)?;
         }
-        for Listed { call, fields, .. } in calls.iter().rev().filter(|listed| listed.from == own) {
+        for Listed { call, fields, .. } in calls.iter().rev().filter(|listed| listed.from == target) {
             if directory.members(call.to).iter().chain([&call.to]).any(|called| self.chain.contains(called)) {
                 refuse(fields, "to", "the calls form a cycle, so a request would never finish", errors);
                 return None;

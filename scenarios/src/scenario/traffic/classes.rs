@@ -1,4 +1,4 @@
-//! Request classes, and the further settings of sources and servers that call graphs need.
+//! Reads request classes, and the source and server settings that call graphs need.
 
 use super::tables;
 use super::values::{HOUR, MILLISECOND, MONTH, ZERO, law, parsed, refuse, time, word};
@@ -13,7 +13,7 @@ use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The name and the class of each entry of traffic.
+/// Returns the name and class of each traffic source.
 pub(super) fn of_sources(file: &Fields) -> impl Iterator<Item = (&str, &str)> {
     let named = tables(file, "traffic").iter().filter_map(|fields| Some((word(fields, "name")?, fields)));
     named.map(|(name, fields)| (name, word(fields, "class").unwrap_or(name)))
@@ -74,13 +74,13 @@ fn read_server(fields: &Fields, index: usize, model: &mut Model, errors: &mut Er
 }
 
 fn costs(workload: &Fields, server: &Server, model: &Model, errors: &mut Errors) -> BTreeMap<String, ClassCost> {
-    let usual = server.service_time.as_ref().unwrap_or(&model.parameters.server.service_time);
+    let default = server.service_time.as_ref().unwrap_or(&model.parameters.server.service_time);
     let mut costs = BTreeMap::new();
     for fields in tables(workload, "classes") {
         let mut cost = ClassCost::default();
         cost.service_time = law(fields, "service_time", errors);
         cost.cpu_per_request = time(fields, "cpu_per_request", ZERO..=HOUR, errors);
-        let mean = cost.service_time.as_ref().unwrap_or(usual).mean();
+        let mean = cost.service_time.as_ref().unwrap_or(default).mean();
         if let Some(cpu) = cost.cpu_per_request.filter(|cpu| *cpu > SimDuration::from_secs_f64(mean)) {
             let (cpu, mean_ms) = (show_duration(cpu), mean * 1e3);
             let problem =
@@ -96,22 +96,23 @@ fn costs(workload: &Fields, server: &Server, model: &Model, errors: &mut Errors)
     costs
 }
 
-/// A misspelled class would silently remove calls and costs. It is no error, as a variant may leave traffic out.
+/// Warns about unknown classes, because a typo would silently remove calls and costs. It is not an error, because a
+/// variant may drop traffic.
 fn warn_of_unknown_classes(file: &Fields, model: &mut Model, errors: &Errors) {
     let known: BTreeSet<&str> = of_sources(file).map(|(_, class)| class).collect();
-    let of_calls = tables(file, "calls").iter().flat_map(|call| call.texts("classes").into_iter().flatten());
+    let call_classes = tables(file, "calls").iter().flat_map(|call| call.texts("classes").into_iter().flatten());
     let costs = tables(file, "deployments").iter().flat_map(|workload| tables(workload, "classes"));
-    let of_costs = costs.filter_map(|cost| Some((word(cost, "name")?, cost.line_of("name"))));
+    let cost_classes = costs.filter_map(|cost| Some((word(cost, "name")?, cost.line_of("name"))));
     let mut unknown: BTreeMap<&str, Line> = BTreeMap::new();
-    for (class, line) in of_calls.map(|class| (class.text.as_str(), class.line)).chain(of_costs) {
+    for (class, line) in call_classes.map(|class| (class.text.as_str(), class.line)).chain(cost_classes) {
         if !known.contains(class) {
             unknown.entry(class).or_insert(line);
         }
     }
     let Some((first, line)) = unknown.first_key_value() else { return };
     let more = if unknown.len() > 1 { format!(" or {} more", unknown.len() - 1) } else { String::new() };
-    let near = did_you_mean(first, known.iter().copied());
+    let hint = did_you_mean(first, known.iter().copied());
     let text =
-        format!("no traffic has the class {}{more}, so its calls and service times are unused{near}", quoted(first));
+        format!("no traffic has the class {}{more}, so its calls and service times are unused{hint}", quoted(first));
     model.notes.push(Note { kind: NoteKind::Warning, place: errors.place(*line), field: "classes".to_owned(), text });
 }

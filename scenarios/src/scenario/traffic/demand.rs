@@ -1,4 +1,4 @@
-//! When clients send: a rate and its shape, a file of rates, or users in a closed loop.
+//! Reads a source's demand: a rate with a shape, a file of rates, or closed-loop users.
 
 use super::rates_file;
 use super::values::{
@@ -67,7 +67,7 @@ fn closed_loop(fields: &Fields, errors: &mut Errors) -> Option<Demand> {
     })
 }
 
-/// Notes the keys that a shape lacks, and those that it has no use for.
+/// Reports the keys that a shape requires but lacks, and those that do not apply to it.
 fn check_keys(fields: &Fields, shape: &str, errors: &mut Errors) {
     let (needed, unused): (&[&str], &[&str]) = match shape {
         "ramp" => (&["peak", "at"], &["duration", "period"]),
@@ -114,6 +114,6 @@ fn peak(fields: &Fields, base: f64, errors: &mut Errors) -> Option<f64> {
         Some(factor) => Some(factor.trim().parse::<f64>().ok()? * base).filter(is_rate),
         None => parse_rate(text),
     };
-    let wanted = format!("a rate such as 600/s or a multiple such as 3x, up to {}/s", Demand::RATE_MAX);
-    parsed(fields, "peak", &wanted, parse, errors)
+    let expected = format!("a rate such as 600/s or a multiple such as 3x, up to {}/s", Demand::RATE_MAX);
+    parsed(fields, "peak", &expected, parse, errors)
 }

@@ -1,4 +1,4 @@
-//! Faults that only requests notice.
+//! Reads the faults that affect only requests.
 
 use super::values::{parsed, refuse, share};
 use crate::scenario::fields::{Errors, Fields};

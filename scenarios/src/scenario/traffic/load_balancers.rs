@@ -1,4 +1,4 @@
-//! Load balancers, and which settings each type has.
+//! Reads load balancers, and checks the settings of each type.
 
 use super::names::{Directory, Names};
 use super::tables;
@@ -57,19 +57,19 @@ fn load_balancer(fields: &Fields, directory: &Directory, errors: &mut Errors) ->
     })
 }
 
-/// A zonal shift moves all load balancers or none: none, if one that gets traffic has it switched off.
+/// Disables zonal shift for all load balancers if any that receives traffic has it off. The model shifts all or none.
 pub(super) fn apply_zonal_shift(file: &Fields, listed: &[LoadBalancer], plan: &mut Plan) {
     let is_used = |fields: &Fields| {
-        let mut namesakes = listed.iter().filter(|balancer| fields.text("name") == Some(&balancer.name));
-        namesakes.any(|balancer| plan.traffic.load_balancers.contains(balancer))
+        let mut same_name = listed.iter().filter(|balancer| fields.text("name") == Some(&balancer.name));
+        same_name.any(|balancer| plan.traffic.load_balancers.contains(balancer))
     };
-    let stays = |fields: &Fields| fields.flag("zonal_shift") == Some(&false) && is_used(fields);
-    if tables(file, "load_balancers").iter().any(stays) {
+    let opts_out = |fields: &Fields| fields.flag("zonal_shift") == Some(&false) && is_used(fields);
+    if tables(file, "load_balancers").iter().any(opts_out) {
         plan.parameters.elb.zonal_shift = false;
     }
 }
 
-/// The kind of node targets; `None` for pods.
+/// Reads the type of instance targets, or `None` for `ip` targets.
 fn target_type(fields: &Fields, kind: LoadBalancerKind, errors: &mut Errors) -> Option<TargetType> {
     let has_pods = word(fields, "target_type").map_or(!kind.is_in_tree(), |word| word == "ip");
     let is_local = word(fields, "external_traffic_policy") == Some("Local");

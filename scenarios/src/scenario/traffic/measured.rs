@@ -1,40 +1,40 @@
-//! Measured load gives way to the load that a scenario or the command line asks for.
+//! Lets the traffic of a scenario or the command line override measured traffic.
 
 use super::stand_in::deployment_behind;
 use crate::scenario::sets::{Set, is_named};
 use crate::scenario::tree::{Item, Node};
 use std::borrow::Cow;
 
-/// The keys of a traffic entry that say how many requests it sends.
+/// The keys that define a traffic entry's demand.
 const DEMAND_KEYS: [&str; 3] = ["rate", "users", "file"];
 
-/// The tables of `-f` without the measured traffic that other traffic to the same workload replaces, and without measured
-/// API clients if the scenario creates the cluster.
-pub(crate) fn without_replaced<'g>(given: &'g Item, scenario: &Item, sets: &[Set]) -> Cow<'g, Item> {
+/// Returns the `-f` tables without the measured traffic that other traffic to the same workload replaces. Measured API
+/// clients are removed too if the scenario creates the cluster.
+pub(crate) fn without_replaced<'g>(imported: &'g Item, scenario: &Item, sets: &[Set]) -> Cow<'g, Item> {
     // A scenario with a `target` has only an example rate, which the measured one replaces.
-    let own = scenario.list("traffic").filter(|_| scenario.get("target").is_none()).unwrap_or_default().iter();
-    let own = own.filter(|table| DEMAND_KEYS.iter().any(|key| table.get(key).is_some()));
-    let own: Vec<&str> = own.filter_map(|table| table.text("to").or(table.text("name"))).collect();
+    let explicit = scenario.list("traffic").filter(|_| scenario.get("target").is_none()).unwrap_or_default().iter();
+    let explicit = explicit.filter(|table| DEMAND_KEYS.iter().any(|key| table.get(key).is_some()));
+    let explicit: Vec<&str> = explicit.filter_map(|table| table.text("to").or(table.text("name"))).collect();
     let is_replaced = |measured: &Item| {
-        let of_sets = sets.iter().filter_map(|set| match &set.segments[..] {
+        let set_targets = sets.iter().filter_map(|set| match &set.segments[..] {
             // A new rate for the entry itself only changes that key.
             [_, name, key] if key == "rate" && is_named(measured, name) => None,
             [list, name, key] if list == "traffic" && DEMAND_KEYS.contains(&key.as_str()) => Some(name.as_str()),
             _ => None,
         });
-        let workload = measured.text("name").and_then(|name| deployment_behind(given, name));
+        let workload = measured.text("name").and_then(|name| deployment_behind(imported, name));
         let is_same =
-            |name: &str| deployment_behind(given, name).zip(workload).is_some_and(|(a, b)| std::ptr::eq(a, b));
-        own.iter().copied().chain(of_sets).any(is_same)
+            |name: &str| deployment_behind(imported, name).zip(workload).is_some_and(|(a, b)| std::ptr::eq(a, b));
+        explicit.iter().copied().chain(set_targets).any(is_same)
     };
     let is_created = is_set(scenario, "created");
     let is_dropped = |list: &str, table: &Item| {
         is_set(table, "measured") && (list == "traffic" && is_replaced(table) || list == "clients" && is_created)
     };
-    if !given.entries().iter().any(|entry| entry.item.items().iter().any(|table| is_dropped(&entry.key, table))) {
-        return Cow::Borrowed(given);
+    if !imported.entries().iter().any(|entry| entry.item.items().iter().any(|table| is_dropped(&entry.key, table))) {
+        return Cow::Borrowed(imported);
     }
-    let mut kept = given.clone();
+    let mut kept = imported.clone();
     if let Node::Table(entries) = &mut kept.node {
         entries.retain_mut(|entry| {
             let Node::List(tables) = &mut entry.item.node else { return true };

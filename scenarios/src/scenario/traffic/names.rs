@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct Names(BTreeMap<String, BTreeMap<String, usize>>);
 
 impl Names {
-    /// Adds a table under its name, which must be new in its namespace.
+    /// Adds a table under its name, which must be unique in its namespace.
     pub fn add(&mut self, fields: &Fields, index: usize, errors: &mut Errors) {
         let (Some(name), Some(namespace)) = (fields.text("name"), fields.text("namespace")) else { return };
         if self.0.entry(name.clone()).or_default().insert(namespace.clone(), index).is_some() {
@@ -27,12 +27,12 @@ impl Names {
         }
     }
 
-    /// What a name can mean. One in the namespace `near` hides the others.
-    pub fn find(&self, wanted: &str, near: Option<&str>) -> Vec<usize> {
-        match (self.0.get(wanted), wanted.split_once('/')) {
-            (Some(all), _) => {
-                near.and_then(|near| all.get(near)).map_or_else(|| all.values().copied().collect(), |own| vec![*own])
-            }
+    /// Returns the indices that a name matches. A match in the namespace `preferred_namespace` shadows the others.
+    pub fn find(&self, query: &str, preferred_namespace: Option<&str>) -> Vec<usize> {
+        match (self.0.get(query), query.split_once('/')) {
+            (Some(all), _) => preferred_namespace
+                .and_then(|preferred_namespace| all.get(preferred_namespace))
+                .map_or_else(|| all.values().copied().collect(), |index| vec![*index]),
             (None, Some((namespace, name))) => {
                 self.0.get(name).and_then(|all| all.get(namespace)).copied().into_iter().collect()
             }
@@ -41,7 +41,7 @@ impl Names {
     }
 }
 
-/// The names under which Deployments can be reached.
+/// Resolves names to targets.
 #[derive(Default)]
 pub(super) struct Directory {
     deployments: Names,
@@ -49,19 +49,19 @@ pub(super) struct Directory {
     dependencies: Names,
     /// The target of the first dependency.
     first_dependency: usize,
-    /// By target: its namespace and name.
+    /// The namespace and name of each target.
     names: Vec<(String, String)>,
-    /// By target: the traffic distribution of its Service.
+    /// The traffic distribution of each target's Service.
     pub distributions: BTreeMap<usize, Distribution>,
-    /// By target: the Services over several workloads.
+    /// The Services that select several workloads, by target.
     pub shared: BTreeMap<usize, SharedService>,
 }
 
 /// A Service whose selector matches the pods of several workloads.
 pub(super) struct SharedService {
-    /// Their indices, the largest first.
+    /// The workloads' indices, the one with most replicas first.
     pub workloads: Vec<usize>,
-    /// Its object, still without a name.
+    /// The Service object, still without a name.
     pub object: Service,
 }
 
@@ -85,8 +85,9 @@ impl Directory {
             let Some(target) = target else { continue };
             directory.services.add(fields, target, errors);
             if let Some(word) = word(fields, "traffic_distribution") {
-                let near = if word == "PreferSameNode" { Distribution::SameNode } else { Distribution::SameZone };
-                directory.distributions.insert(target, near);
+                let distribution =
+                    if word == "PreferSameNode" { Distribution::SameNode } else { Distribution::SameZone };
+                directory.distributions.insert(target, distribution);
             }
         }
         directory.first_dependency = directory.names.len();
@@ -140,7 +141,7 @@ impl Directory {
         self.shared.get(&target).map_or(&[], |service| &service.workloads)
     }
 
-    /// The workloads whose pods answer for a target.
+    /// Returns the workloads that serve a target.
     pub fn workloads_of(&self, target: usize) -> Vec<usize> {
         match self.members(target) {
             [] => vec![target],
@@ -163,11 +164,13 @@ impl Directory {
         [&self.services, &self.deployments].iter().any(|names| !names.find(name, None).is_empty())
     }
 
-    /// The target of a weighted backend. One in the namespace `near` hides the others.
-    pub fn backend(&self, fields: &Fields, near: Option<&str>, errors: &mut Errors) -> Option<usize> {
+    /// Resolves a weighted backend. A match in the namespace `preferred_namespace` shadows the others.
+    pub fn backend(&self, fields: &Fields, preferred_namespace: Option<&str>, errors: &mut Errors) -> Option<usize> {
         match fields.has("deployment") {
-            true => self.look_up_near(&[&self.deployments], fields, "deployment", near, errors),
-            false => self.look_up_near(&[&self.services, &self.deployments], fields, "service", near, errors),
+            true => self.look_up_near(&[&self.deployments], fields, "deployment", preferred_namespace, errors),
+            false => {
+                self.look_up_near(&[&self.services, &self.deployments], fields, "service", preferred_namespace, errors)
+            }
         }
     }
 
@@ -176,12 +179,12 @@ impl Directory {
         self.look_up(&[&self.services, &self.deployments, &self.dependencies], fields, key, errors)
     }
 
-    /// The index among the dependencies of a target that is one.
+    /// Returns a target's index among the dependencies, if it is one.
     pub fn dependency(&self, target: usize) -> Option<usize> {
         target.checked_sub(self.first_dependency)
     }
 
-    /// A target's name, with its namespace where another of its kind has the same.
+    /// Returns a target's name, qualified by its namespace if it is ambiguous.
     pub fn name(&self, target: usize) -> String {
         let (namespace, name) = &self.names[target];
         let kind = if self.shared.contains_key(&target) { &self.services } else { &self.deployments };
@@ -197,22 +200,22 @@ impl Directory {
         among: &[&Names],
         fields: &Fields,
         key: &str,
-        near: Option<&str>,
+        preferred_namespace: Option<&str>,
         errors: &mut Errors,
     ) -> Option<usize> {
-        let wanted = fields.text(key)?;
-        let mut found = among.iter().map(|names| names.find(wanted, near));
+        let query = fields.text(key)?;
+        let mut found = among.iter().map(|names| names.find(query, preferred_namespace));
         let problem = match found.find(|found| !found.is_empty()).as_deref() {
             Some([only]) => return Some(*only),
             Some(several) => {
                 let names: Vec<String> =
-                    several.iter().map(|index| format!("{}/{wanted}", self.names[*index].0)).collect();
-                format!("{} is ambiguous; use one of {}", quoted(wanted), names.join(", "))
+                    several.iter().map(|index| format!("{}/{query}", self.names[*index].0)).collect();
+                format!("{} is ambiguous; use one of {}", quoted(query), names.join(", "))
             }
             None if errors.are_full() => String::new(),
             None => {
                 let known: BTreeSet<&str> = among.iter().flat_map(|names| names.0.keys()).map(String::as_str).collect();
-                not_one_of(wanted, known.iter().copied())
+                not_one_of(query, known.iter().copied())
             }
         };
         refuse(fields, key, problem, errors);

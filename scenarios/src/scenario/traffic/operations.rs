@@ -28,12 +28,12 @@ impl Operations {
         model: &mut Model,
         errors: &mut Errors,
     ) -> Self {
-        let of_servers = model.traffic.servers.iter().zip(reached).map(|(server, target)| {
+        let server_tables = model.traffic.servers.iter().zip(reached).map(|(server, target)| {
             let mut workloads = tables(file, "deployments").iter();
             let workload = workloads.find(|fields| servers::describes(fields, &model.deployments[server.deployment]));
             workload.filter(|_| !directory.shared.contains_key(target))
         });
-        let owners: Vec<Option<&Fields>> = of_servers.chain(tables(file, "dependencies").iter().map(Some)).collect();
+        let owners: Vec<Option<&Fields>> = server_tables.chain(tables(file, "dependencies").iter().map(Some)).collect();
         let mut all = Self(owners.iter().map(|owner| owner.map_or(Vec::new(), |it| list(it, errors))).collect());
         for (server, owner) in owners.iter().enumerate().take(reached.len()) {
             let steps = owner.iter().flat_map(|it| tables(it, "operations")).flat_map(|it| tables(it, "steps"));
@@ -47,7 +47,7 @@ impl Operations {
         all
     }
 
-    /// Puts them into the model, once the servers have their final names.
+    /// Stores the operations in the model, once the servers have their final names.
     pub fn store(self, model: &mut Model) {
         let names: Vec<String> = model.full_traffic().servers.iter().map(|server| server.name.clone()).collect();
         for (name, operations) in names.into_iter().zip(self.0).filter(|(_, operations)| !operations.is_empty()) {
@@ -55,21 +55,23 @@ impl Operations {
         }
     }
 
-    /// A misspelled name would silently remove calls. It is no error, as a variant may leave calls out.
+    /// Returns a warning if a step names an unknown call or operation, because a typo would silently remove calls. It
+    /// is not an error, because a variant may drop calls.
     fn problem_of(&self, step: &Fields, server: usize, model: &Model) -> Option<String> {
         let (server, name) = (&model.traffic.servers[server], step.text("call")?);
         let Some(call) = server.calls.iter().find(|call| call.name == *name) else {
-            let near = did_you_mean(name, server.calls.iter().map(|call| call.name.as_str()));
-            return Some(format!("{} has no call {}, so its steps are skipped{near}", server.name, quoted(name)));
+            let hint = did_you_mean(name, server.calls.iter().map(|call| call.name.as_str()));
+            return Some(format!("{} has no call {}, so its steps are skipped{hint}", server.name, quoted(name)));
         };
-        let (wanted, known) = (step.text("operation")?, self.0.get(call.to)?);
-        (!known.is_empty() && known.iter().all(|operation| operation.name != *wanted)).then(|| {
-            let near = did_you_mean(wanted, known.iter().map(|operation| operation.name.as_str()));
-            format!("the target of {name} has no operation {}, so a random one is used{near}", quoted(wanted))
+        let (requested, known) = (step.text("operation")?, self.0.get(call.to)?);
+        (!known.is_empty() && known.iter().all(|operation| operation.name != *requested)).then(|| {
+            let hint = did_you_mean(requested, known.iter().map(|operation| operation.name.as_str()));
+            format!("the target of {name} has no operation {}, so a random one is used{hint}", quoted(requested))
         })
     }
 
-    /// Follows the rates of the sources through the servers, of which each comes after its callers.
+    /// Propagates the source rates through the servers, which are in topological order, and sets each call's mean
+    /// count.
     fn set_mean_counts(&mut self, reached: &[usize], directory: &Directory, model: &mut Model) {
         let traffic = &mut model.plan.traffic;
         let mut arrivals = vec![Arrivals::default(); self.0.len()];
@@ -77,12 +79,12 @@ impl Operations {
             arrivals[source.server].unnamed += source.demand.rates(1.0)[1];
         }
         for (index, server) in traffic.servers.iter_mut().enumerate() {
-            let (own, operations) = (std::mem::take(&mut arrivals[index]), &mut self.0[index]);
-            let (total, members) = (own.total(), directory.members(reached[index]));
+            let (inbound, operations) = (std::mem::take(&mut arrivals[index]), &mut self.0[index]);
+            let (total, members) = (inbound.total(), directory.members(reached[index]));
             for member in members.iter().filter_map(|member| reached.iter().position(|target| target == member)) {
                 arrivals[member].unnamed += total / members.len() as f64;
             }
-            let shares = own.shares(operations);
+            let shares = inbound.shares(operations);
             for call in &mut server.calls {
                 let Some(callee) = arrivals.get_mut(call.to) else { continue };
                 count_call(call, operations, &shares, total, callee);
@@ -108,10 +110,10 @@ fn count_call(call: &mut Call, operations: &mut [Operation], shares: &[f64], rat
     }
 }
 
-/// The requests a second to one server.
+/// The requests per second to one server.
 #[derive(Clone, Default)]
 struct Arrivals {
-    /// By the operation that their callers name.
+    /// The rates of the requests that name an operation.
     named: BTreeMap<String, f64>,
     unnamed: f64,
 }
@@ -128,7 +130,7 @@ impl Arrivals {
         self.unnamed + self.named.values().sum::<f64>()
     }
 
-    /// The fraction of the requests that has each operation. Without requests, the weights decide.
+    /// Returns each operation's fraction of the requests. Without requests, the weights are used.
     fn shares(&self, operations: &[Operation]) -> Vec<f64> {
         let total = self.total();
         let named = |operation: &Operation| self.named.get(&operation.name).map_or(0.0, |rate| rate / total);

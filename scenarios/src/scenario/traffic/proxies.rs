@@ -20,16 +20,16 @@ use std::collections::BTreeMap;
 
 const SIDECAR_PRESET: &str = "istio-sidecar";
 
-/// What a scenario lists. Workloads and backends are targets of the [`Directory`].
+/// The proxies, routes and mesh policies of a scenario. Workloads and backends are targets of the [`Directory`].
 #[derive(Default)]
 pub(super) struct Proxies<'f> {
     listed: Vec<ListedProxy<'f>>,
     names: Names,
     routes: Vec<Route<'f>>,
     route_names: Names,
-    /// By target.
+    /// The mesh policy of each target.
     mesh_policies: BTreeMap<usize, MeshPolicy>,
-    /// By workload: the index of its sidecar in `listed`.
+    /// The index in `listed` of each workload's sidecar.
     sidecars: BTreeMap<usize, usize>,
 }
 
@@ -46,7 +46,7 @@ struct Route<'f> {
     proxy: usize,
     /// The workload of that proxy.
     workload: usize,
-    /// The largest first; never empty.
+    /// The backends, by descending weight. Never empty.
     backends: Vec<Backend>,
     keys: PolicyKeys,
     fields: &'f Fields,
@@ -61,7 +61,7 @@ struct MeshPolicy {
 #[derive(Clone, Copy)]
 struct Backend {
     target: usize,
-    /// Its fraction of the requests, above zero.
+    /// The backend's fraction of the requests, above zero.
     share: f64,
 }
 
@@ -119,7 +119,7 @@ impl<'f> Proxies<'f> {
         (!backends.is_empty()).then_some(Route { proxy, workload, backends, keys, fields })
     }
 
-    /// The proxy of a route that names none.
+    /// Returns the default proxy of a route: the only gateway.
     fn only_gateway(&self, route: &Fields, errors: &mut Errors) -> Option<usize> {
         let gateways: Vec<usize> = (0..self.listed.len()).filter(|it| !self.listed[*it].proxy.is_sidecar()).collect();
         if let [only] = gateways[..] {
@@ -134,7 +134,7 @@ impl<'f> Proxies<'f> {
         None
     }
 
-    /// The sidecar that a workload names. The preset's name needs no entry.
+    /// Resolves a workload's sidecar. The preset's name needs no entry in `proxies`.
     fn sidecar(&mut self, fields: &'f Fields, errors: &mut Errors) -> Option<usize> {
         if word(fields, "sidecar")? == SIDECAR_PRESET && self.names.find(SIDECAR_PRESET, None).is_empty() {
             let proxy = ProxyPreset::IstioSidecar.proxy(SIDECAR_PRESET.to_owned());
@@ -151,14 +151,14 @@ impl<'f> Proxies<'f> {
 
     /// The proxy that a key names.
     fn find(&self, fields: &Fields, key: &str, errors: &mut Errors) -> Option<usize> {
-        let wanted = fields.text(key)?;
-        let problem = match self.names.find(wanted, word(fields, "namespace"))[..] {
+        let name = fields.text(key)?;
+        let problem = match self.names.find(name, word(fields, "namespace"))[..] {
             [only] => return Some(only),
             [] if self.listed.is_empty() => {
-                format!("unknown proxy {}; the scenario has no [[proxies]]", quoted(wanted))
+                format!("unknown proxy {}; the scenario has no [[proxies]]", quoted(name))
             }
-            [] => not_one_of(wanted, self.listed.iter().map(|listed| listed.proxy.name.as_str())),
-            _ => format!("{} exists in several namespaces; use NAMESPACE/NAME", quoted(wanted)),
+            [] => not_one_of(name, self.listed.iter().map(|listed| listed.proxy.name.as_str())),
+            _ => format!("{} exists in several namespaces; use NAMESPACE/NAME", quoted(name)),
         };
         refuse(fields, key, problem, errors);
         None
@@ -170,7 +170,7 @@ impl<'f> Proxies<'f> {
     }
 }
 
-/// Whether a table of `deployments` is the workload of a proxy, whose program decides when it ends.
+/// Whether a `deployments` table runs a proxy, whose preset determines its shutdown.
 pub(super) fn runs_in(file: &Fields, workload: &Fields) -> bool {
     let mut references = tables(file, "proxies").iter().filter_map(|it| word(it, "deployment").or(word(it, "name")));
     references.any(|reference| reference.rsplit('/').next() == word(workload, "name"))
@@ -203,9 +203,10 @@ fn proxy<'f>(fields: &'f Fields, directory: &Directory, model: &Model, errors: &
     ListedProxy { proxy, workload, keys: policy::read(fields, errors), fields }
 }
 
-/// The `backends` that get requests, the largest first. Their names are looked up in the namespace of their table.
+/// Reads the `backends` that receive requests, by descending weight. Names are resolved in the parent table's
+/// namespace.
 fn backends(parent: &Fields, directory: &Directory, errors: &mut Errors) -> Vec<Backend> {
-    let (listed, near) = (tables(parent, "backends"), word(parent, "namespace"));
+    let (listed, namespace) = (tables(parent, "backends"), word(parent, "namespace"));
     let weight = |fields: &Fields| fields.count("weight").map_or(1.0, |weight| *weight as f64);
     let total: f64 = listed.iter().map(weight).sum();
     if parent.tables("backends").is_some() && total == 0.0 {
@@ -215,7 +216,7 @@ fn backends(parent: &Fields, directory: &Directory, errors: &mut Errors) -> Vec<
     for fields in listed {
         if fields.has("service") == fields.has("deployment") {
             refuse(fields, "service", "expected exactly one of service and deployment", errors);
-        } else if let Some(target) = directory.backend(fields, near, errors).filter(|_| weight(fields) > 0.0) {
+        } else if let Some(target) = directory.backend(fields, namespace, errors).filter(|_| weight(fields) > 0.0) {
             backends.push(Backend { target, share: weight(fields) / total });
         }
     }

@@ -22,7 +22,7 @@ use std::path::Path;
 use units::Unit;
 
 const MIB_MAX: u64 = 128;
-/// The most rows within a run: they are part of its plan.
+/// Maximum number of rows within a run, because they are stored in the plan.
 const ROWS_MAX: usize = 100_000;
 /// A rate after the end of the run gets a warning if it exceeds the run's peak by this factor.
 const LATER_PEAK: f64 = 1.1;
@@ -55,7 +55,7 @@ pub(super) fn read(
 fn rates(table: &Table<'_>, run_s: f64, remarks: &mut Vec<Remark>) -> Result<Vec<Point>, InputErrors> {
     let columns = Columns::of(table, remarks)?;
     let mut samples = Samples::read(table, &columns, &columns.series, run_s)?;
-    // Other text columns name series only if the rows make no sense without them.
+    // Other text columns are treated as series labels only if the rows are not a valid single series.
     let is_one_series = |series: &Series| series.is_plain(run_s);
     if columns.labels != columns.series && !samples.series.iter().all(is_one_series) {
         samples = Samples::read(table, &columns, &columns.labels, run_s)?;
@@ -96,9 +96,9 @@ struct Samples<'a> {
     /// The columns that name a row's series.
     labels: &'a [usize],
     series: Vec<Series>,
-    /// By the labels of a row: the index of the series of its first value column.
+    /// Maps a row's labels to the series index of its first value column.
     first_series: BTreeMap<String, usize>,
-    /// Times are counted from here, so that a float keeps their fractions of a second.
+    /// The origin of all times, so that an `f64` keeps fractions of a second.
     origin_nanos: Option<u64>,
     /// The lines of empty cells, of totals, and of unreadable rows after the end of the run.
     empty: Vec<usize>,
@@ -182,9 +182,9 @@ impl<'a> Samples<'a> {
                 self.empty.push(row.line);
                 continue;
             }
-            let wanted = || format!("a number from 0 to {} or a rate such as 130 req/s", Demand::RATE_MAX);
+            let expected = || format!("a number from 0 to {} or a rate such as 130 req/s", Demand::RATE_MAX);
             let read = units::read(cell, &columns.numbers).and_then(|(amount, per_s)| series.rate(amount, per_s));
-            let rate = read.ok_or_else(|| table.unexpected(row, series.place, &wanted()))?;
+            let rate = read.ok_or_else(|| table.unexpected(row, series.place, &expected()))?;
             series.points.push(Point { at_s, rate, line: row.line });
         }
         Ok(())
@@ -268,7 +268,8 @@ fn apply_units(table: &Table<'_>, all: &mut [Series], remarks: &mut Vec<Remark>)
     Ok(())
 }
 
-/// Says if the file ends before the run, or the run before the file's peak. `within` points are in the run.
+/// Returns a note if the file ends before the run, or the run ends before the file's peak. The first `within` points
+/// are in the run.
 fn coverage(points: &[Point], within: usize, run_s: f64) -> Option<Remark> {
     let (first, last) = (points.first()?, points.last()?);
     let show_rate = |point: &Point| format!("{}/s", (point.rate * 1000.0).round() / 1000.0);

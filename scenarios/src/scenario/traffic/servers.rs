@@ -1,4 +1,4 @@
-//! How the pods of a Deployment serve requests.
+//! Reads the request-serving settings of Deployments.
 
 use super::names::{Directory, SharedService};
 use super::values::{HOUR, MILLISECOND, MONTH, SECOND, ZERO, count, law, refuse, time, word};
@@ -13,7 +13,7 @@ use sim_eks::quantity::show_duration;
 use sim_eks::{Model, Plan};
 use sim_kernel::SimDuration;
 
-/// Reads what a Deployment says of its server, without its calls.
+/// Reads a Deployment's server settings, without its calls.
 pub(super) fn read(
     file: &Fields,
     deployment: usize,
@@ -54,7 +54,7 @@ pub(super) fn read(
     server
 }
 
-/// The entry of a Service over several workloads. Its object goes into the model.
+/// Builds the server of a Service that selects several workloads, and adds its object to the model.
 pub(super) fn of_shared_service(
     target: usize,
     service: &SharedService,
@@ -76,10 +76,10 @@ pub(super) fn complete_shared_services(plan: &mut Plan) {
         let Some(largest) = traffic.servers[index + 1..].iter().rfind(|later| later.deployment == deployment) else {
             continue;
         };
-        let is_namesake = |(other, server): &(usize, &Server)| *other != index && server.name == name;
-        let namesake = traffic.addressed_servers().find(is_namesake).map(|(other, _)| other);
+        let has_same_name = |(other, server): &(usize, &Server)| *other != index && server.name == name;
+        let duplicate = traffic.addressed_servers().find(has_same_name).map(|(other, _)| other);
         traffic.servers[index] = Server { name, distribution, calls: Vec::new(), ..largest.clone() };
-        if let Some(workload) = namesake {
+        if let Some(workload) = duplicate {
             traffic.servers[workload].name.push_str("-workload");
         }
     }
@@ -117,15 +117,15 @@ fn check_cpu(fields: &Fields, server: &Server, requested: u64, plan: &Plan, erro
     }
 }
 
-/// Derives the CPU time of a request from a workload's `load` and its first rate, and notes what is assumed.
+/// Derives the CPU time per request from a workload's `load` and its initial rate, and notes the applied defaults.
 pub(super) fn complete(plan: &mut Plan, rates: &[f64]) {
-    let usual = &plan.parameters.server;
+    let defaults = &plan.parameters.server;
     for (server, rate) in
         plan.traffic.servers.iter_mut().zip(rates).filter(|(server, _)| server.cpu_per_request.is_none())
     {
         if server.replaces_load_milli > 0 && *rate > 0.0 {
-            let most = server.service_time.as_ref().unwrap_or(&usual.service_time).mean();
-            let cpu = (server.replaces_load_milli as f64 / 1000.0 / rate).min(most);
+            let max_cpu = server.service_time.as_ref().unwrap_or(&defaults.service_time).mean();
+            let cpu = (server.replaces_load_milli as f64 / 1000.0 / rate).min(max_cpu);
             server.cpu_per_request = Some(SimDuration::from_secs_f64(cpu));
             server.replaces_load_milli = (cpu * rate * 1000.0).round() as u64;
             let text =
@@ -150,7 +150,7 @@ pub(super) fn complete(plan: &mut Plan, rates: &[f64]) {
     note("request_bytes", |server| server.bytes.is_none());
 }
 
-/// Checks the Deployments that get no requests, in which two keys need a companion.
+/// Checks the Deployments that receive no requests. There, two keys are valid only together with another one.
 pub(super) fn check_unreached(file: &Fields, plan: &Plan, errors: &mut Errors) {
     let is_reached = |fields: &Fields| {
         plan.traffic.servers.iter().any(|server| describes(fields, &plan.deployments[server.deployment]))

@@ -1,4 +1,4 @@
-//! Which workloads stand behind which Services and gateways. The downtime of services needs this also without traffic.
+//! Maps Services and gateways to their workloads. Service downtime needs this map even without traffic.
 
 use super::names::Directory;
 use super::proxies::Proxies;
@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 /// Stores the map in the model, and checks the objectives that name a service.
 pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
     if !tables(file, "services").is_empty() || !tables(file, "routes").is_empty() {
-        // Services and routes that are wrong are errors only where traffic needs them.
+        // Invalid Services and routes are errors only if traffic uses them.
         let ignored = &mut errors.scratch();
         let directory = Directory::of(file, model, ignored);
         add_services(&directory, model);
@@ -46,8 +46,8 @@ fn check_objectives(file: &Fields, model: &Model, errors: &mut Errors) {
         let services = model.monitored_services();
         let metrics: Vec<String> = services.iter().flat_map(|it| service_measures_of(&it.metric_name)).collect();
         if !metrics.contains(&leaf.path) {
-            let near = did_you_mean(&leaf.path, metrics.iter().map(String::as_str));
-            let problem = format!("unknown Deployment, StatefulSet or multi-workload Service{near}");
+            let hint = did_you_mean(&leaf.path, metrics.iter().map(String::as_str));
+            let problem = format!("unknown Deployment, StatefulSet or multi-workload Service{hint}");
             errors.add(leaf.line, format!("objectives.{}", shortened(&leaf.path)), problem);
         }
     }

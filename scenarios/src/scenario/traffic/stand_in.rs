@@ -1,5 +1,6 @@
-//! Makes `--traffic NAME=RATE` enough for any built-in scenario. One with a `target` is then about the workload that the user
-//! names, or else about the main entry of their files. One that has no traffic, and no such workload, gets a small Deployment of that name.
+//! Makes `--traffic NAME=RATE` work with any built-in scenario. A scenario with a `target` is retargeted to the
+//! workload that the user names, or else to the main entry point of their files. If there is no such workload, a small
+//! placeholder Deployment is added.
 
 use super::{assume, tables};
 use crate::library::OF_THE_CLUSTER;
@@ -15,7 +16,7 @@ use std::cmp::Reverse;
 const REPLICAS: u32 = 3;
 const REQUESTS: Resources = Resources { milli_cpu: 100, memory_mib: 128 };
 
-/// Adds a Deployment for each source of traffic whose name means nothing else.
+/// Adds a placeholder Deployment for each traffic source whose name matches nothing.
 pub(crate) fn add_deployments(file: &Fields, deployments: &mut Vec<Deployment>, notes: &mut Vec<Note>) {
     let unaddressed = tables(file, "traffic").iter().filter(|fields| !fields.has("to"));
     for name in unaddressed.filter_map(|fields| fields.text("name")) {
@@ -42,7 +43,7 @@ const NAMED_AFTER_WORKLOAD: [&str; 3] = ["deployments", "services", "mesh_polici
 /// The keys that refer to a workload.
 const REFERENCES: [&str; 4] = ["deployment", "service", "from", "to"];
 
-/// The names that take the place of a scenario's target.
+/// The names that replace a scenario's target.
 struct Renaming<'a> {
     old: String,
     traffic: &'a str,
@@ -51,24 +52,24 @@ struct Renaming<'a> {
     reference: String,
 }
 
-/// Replaces a scenario's `target`, in its steps and variants too, by the first workload that the user sends traffic to.
-/// If their files have workloads and they send none, it takes [`main_entry`] and warns of that.
-pub(crate) fn retarget(scenario: &mut Item, given: Option<&Item>, sets: &[Set], notes: &mut Vec<Note>) {
+/// Replaces a scenario's `target`, also in its steps and variants, with the first workload that the user sends traffic
+/// to. If their files have workloads but no traffic, it uses [`main_entry`] and warns about that.
+pub(crate) fn retarget(scenario: &mut Item, imported: Option<&Item>, sets: &[Set], notes: &mut Vec<Note>) {
     let Some(old) = scenario.text("target") else { return };
-    let of_files = given.and_then(|given| given.list("traffic")).unwrap_or_default();
-    let of_sets = sets.iter().filter(|set| set.segments.len() > 2 && set.segments[0] == "traffic");
-    let of_sets = of_sets.map(|set| set.segments[1].as_str()).filter(|name| name.parse::<usize>().is_err());
-    let names: Vec<&str> = of_sets.chain(of_files.iter().filter_map(|item| item.text("name"))).collect();
+    let from_files = imported.and_then(|imported| imported.list("traffic")).unwrap_or_default();
+    let from_sets = sets.iter().filter(|set| set.segments.len() > 2 && set.segments[0] == "traffic");
+    let from_sets = from_sets.map(|set| set.segments[1].as_str()).filter(|name| name.parse::<usize>().is_err());
+    let names: Vec<&str> = from_sets.chain(from_files.iter().filter_map(|item| item.text("name"))).collect();
     let named = names.iter().find(|name| **name == old).or(names.first()).map(|name| (*name).to_owned());
     let is_chosen = named.is_none();
-    let Some(traffic) = &named.or_else(|| main_entry(given?, old)) else { return };
+    let Some(traffic) = &named.or_else(|| main_entry(imported?, old)) else { return };
     if is_chosen {
         notes.push(warning_of_choice(scenario, old, traffic));
     }
     let traffic = traffic.as_str();
-    let (deployment, reference) = match given.filter(|given| given.get("deployments").is_some()) {
-        Some(given) => {
-            let Some(found) = deployment_behind(given, traffic) else { return };
+    let (deployment, reference) = match imported.filter(|imported| imported.get("deployments").is_some()) {
+        Some(imported) => {
+            let Some(found) = deployment_behind(imported, traffic) else { return };
             let Some(name) = found.text("name").filter(|name| !name.is_empty()) else { return };
             (name, format!("{}/{name}", found.text("namespace").unwrap_or("default")))
         }
@@ -77,18 +78,21 @@ pub(crate) fn retarget(scenario: &mut Item, given: Option<&Item>, sets: &[Set], 
     };
     let renaming = Renaming { old: old.to_owned(), traffic, deployment, reference };
     rename(scenario, "", &renaming);
-    if given.and_then(|given| given.list("routes")).is_some_and(|all| all.iter().any(|it| is_named(it, traffic))) {
+    if imported
+        .and_then(|imported| imported.list("routes"))
+        .is_some_and(|all| all.iter().any(|it| is_named(it, traffic)))
+    {
         remove_route(scenario, traffic);
     }
 }
 
-/// The name to send traffic to in the user's files: `target` if they have it, or else the largest application behind a route or a
-/// load balancer, behind a Service, or without either, in that order.
-fn main_entry(given: &Item, target: &str) -> Option<String> {
-    if deployment_behind(given, target).is_some() {
+/// Chooses the traffic target in the user's files: `target` if it exists, or else the largest application. Those behind
+/// a route or load balancer are preferred, then those behind a Service.
+fn main_entry(imported: &Item, target: &str) -> Option<String> {
+    if deployment_behind(imported, target).is_some() {
         return Some(target.to_owned());
     }
-    let items = |list: &str| given.list(list).unwrap_or_default().iter();
+    let items = |list: &str| imported.list(list).unwrap_or_default().iter();
     let is_application = |workload: &Item| {
         let mut proxies = items("proxies").filter_map(|proxy| proxy.text("deployment").or(proxy.text("name")));
         !OF_THE_CLUSTER.contains(&workload.text("namespace").unwrap_or("default"))
@@ -98,7 +102,7 @@ fn main_entry(given: &Item, target: &str) -> Option<String> {
     let largest = |lists: &[&str]| {
         let names = lists.iter().flat_map(|list| items(list).filter_map(move |item| unique_name(item, items(list))));
         let ranked = names.filter_map(|name| {
-            let workload = deployment_behind(given, &name).filter(|workload| is_application(workload))?;
+            let workload = deployment_behind(imported, &name).filter(|workload| is_application(workload))?;
             let is_stateful = workload.text("kind") == Some("StatefulSet");
             Some((is_stateful, Reverse(number(workload, "replicas")), name))
         });
@@ -134,7 +138,7 @@ fn remove_route(scenario: &mut Item, name: &str) {
     }
 }
 
-/// Follows a name from traffic through a load balancer or a route, and a Service, to a Deployment: of several, the largest.
+/// Follows a traffic name through a load balancer or route, and a Service, to the largest Deployment behind it.
 pub(super) fn deployment_behind<'i>(tables: &'i Item, name: &str) -> Option<&'i Item> {
     let named = |list: &str, name: &str| tables.list(list)?.iter().find(|item| is_named(item, name));
     let mut name = name;
@@ -155,7 +159,7 @@ pub(super) fn deployment_behind<'i>(tables: &'i Item, name: &str) -> Option<&'i 
     }
 }
 
-/// A count whose default is 1.
+/// Reads a count that defaults to 1.
 fn number(table: &Item, key: &str) -> u64 {
     match table.get(key).map(|item| &item.node) {
         Some(Node::Integer(count)) => count.parse().unwrap_or(1),
@@ -174,7 +178,7 @@ fn largest_selected<'i>(service: &Item, deployments: &'i [Item]) -> Option<&'i I
     deployments.iter().filter(is_selected).min_by_key(|each| (Reverse(number(each, "replicas")), each.text("name")))
 }
 
-/// Renames the target in the tables below a key. Other texts that equal its name, such as labels, stay.
+/// Renames the target in the tables of a list. Other strings that equal its name, such as labels, are kept.
 fn rename(item: &mut Item, list: &str, names: &Renaming<'_>) {
     let entries = match &mut item.node {
         Node::Table(entries) => entries,

@@ -1,26 +1,26 @@
-//! Warns when an objective about tail latency rests on a service time whose spread the user has not given.
+//! Warns when a tail latency objective depends on a service time whose distribution the user has not specified.
 
 use sim_eks::Model;
 use sim_eks::plan::traffic::Source;
 use sim_eks::plan::{Note, NoteKind};
 use std::collections::BTreeSet;
 
-/// A server counts if requests spend at least this share of their own time in it.
+/// A server counts if it accounts for at least this fraction of the requests' processing time.
 const SHARE_OF_TIME: f64 = 0.1;
 
 pub(super) fn warn(model: &mut Model) {
     let (mut constant, mut assumed, mut first) = (BTreeSet::new(), BTreeSet::new(), None);
     for objective in &model.objectives {
-        let Some((whose, percentile)) = objective.measure.rsplit_once(".latency.p") else { continue };
+        let Some((prefix, percentile)) = objective.measure.rsplit_once(".latency.p") else { continue };
         if percentile.starts_with("50") {
             continue;
         }
         for source in &model.traffic.sources {
-            let Some(start) = first_server(model, whose, source) else { continue };
+            let Some(start) = first_server(model, prefix, source) else { continue };
             for server in main_servers(model, source, start) {
                 let server = &model.traffic.servers[server];
                 match model.given_service_time(server, source) {
-                    Some(law) if law.as_constant().is_none() => continue,
+                    Some(distribution) if distribution.as_constant().is_none() => continue,
                     Some(_) => constant.insert(server.name.as_str()),
                     None => assumed.insert(server.name.as_str()),
                 };
@@ -40,11 +40,12 @@ pub(super) fn warn(model: &mut Model) {
     model.notes.push(Note { kind: NoteKind::Warning, place: String::new(), field: "service_time".to_owned(), text });
 }
 
-/// The server at which the metrics that begin with `whose` start to time a source's requests, if they time any.
-fn first_server(model: &Model, whose: &str, source: &Source) -> Option<usize> {
+/// Returns the server at which the metrics that start with `prefix` begin to time a source's requests, if they cover
+/// any.
+fn first_server(model: &Model, prefix: &str, source: &Source) -> Option<usize> {
     let traffic = &model.traffic;
-    let start = match whose.split_once('.') {
-        None if whose == "traffic" => source.server,
+    let start = match prefix.split_once('.') {
+        None if prefix == "traffic" => source.server,
         Some(("traffic", name)) if name == source.name => source.server,
         Some(("service", name)) => traffic.addressed_servers().find(|(_, server)| server.name == name)?.0,
         Some(("call", name)) => traffic.calls().find(|call| call.name == name)?.to,
@@ -53,14 +54,14 @@ fn first_server(model: &Model, whose: &str, source: &Source) -> Option<usize> {
     (model.visits_per_request(source, source.server)[start] > 0.0).then_some(start)
 }
 
-/// The servers that take a notable share of the time of a source's requests, from `start` on.
+/// Returns the servers that account for a significant part of a source's request time, from `start` on.
 fn main_servers(model: &Model, source: &Source, start: usize) -> Vec<usize> {
     let mut times = model.visits_per_request(source, start);
     for (index, (time, server)) in times.iter_mut().zip(&model.traffic.servers).enumerate() {
-        let law = model.given_service_time(server, source).unwrap_or(&model.parameters.server.service_time);
-        *time *= if model.traffic.is_shared_service(index) { 0.0 } else { law.mean() };
+        let distribution = model.given_service_time(server, source).unwrap_or(&model.parameters.server.service_time);
+        *time *= if model.traffic.is_shared_service(index) { 0.0 } else { distribution.mean() };
     }
     // In a long chain no server has a tenth of the time, and the slowest ones count.
-    let least = (times.iter().sum::<f64>() * SHARE_OF_TIME).min(times.iter().copied().fold(0.0, f64::max));
-    (0..times.len()).filter(|server| times[*server] > 0.0 && times[*server] >= least).collect()
+    let threshold = (times.iter().sum::<f64>() * SHARE_OF_TIME).min(times.iter().copied().fold(0.0, f64::max));
+    (0..times.len()).filter(|server| times[*server] > 0.0 && times[*server] >= threshold).collect()
 }

@@ -1,4 +1,5 @@
-//! The values that the tables of traffic share: rates, shares, laws, bounded times, and a client's policy.
+//! Parsers for the values that traffic tables share: rates, fractions, distributions, bounded durations and client
+//! policies.
 
 use crate::problem::quoted;
 use crate::scenario::fields::{Errors, Fields};
@@ -18,23 +19,23 @@ pub(crate) fn refuse(fields: &Fields, key: &str, problem: impl Into<String>, err
     errors.add(fields.line_of(key), fields.field(key), problem);
 }
 
-/// Refuses those of the keys that are given.
+/// Reports an error for each of `keys` that is set.
 pub(super) fn refuse_any(fields: &Fields, keys: &[&str], problem: &str, errors: &mut Errors) {
     keys.iter().filter(|key| fields.has(key)).for_each(|key| refuse(fields, key, problem, errors));
 }
 
-/// Reads a text, if it is given; `wanted` says what it should be.
+/// Parses an optional string. `expected` describes a valid value in errors.
 pub(crate) fn parsed<T>(
     fields: &Fields,
     key: &str,
-    wanted: &str,
+    expected: &str,
     parse: impl Fn(&str) -> Option<T>,
     errors: &mut Errors,
 ) -> Option<T> {
     let text = fields.text(key)?;
     let read = parse(text);
     if read.is_none() {
-        refuse(fields, key, format!("expected {wanted}, found {}", quoted(text)), errors);
+        refuse(fields, key, format!("expected {expected}, found {}", quoted(text)), errors);
     }
     read
 }
@@ -59,7 +60,7 @@ pub(super) fn count(fields: &Fields, key: &str) -> Option<u32> {
     fields.count(key).map(|count| *count as u32)
 }
 
-/// Reads `200/s`, `600/m` or `200 rps` as requests a second; a bare number is a rate a second.
+/// Parses `200/s`, `600/m` or `200 rps` as requests per second. A bare number is per second.
 pub(super) fn parse_rate(text: &str) -> Option<f64> {
     let units = [("/s", 1.0), ("rps", 1.0), ("/m", 60.0), ("/min", 60.0), ("rpm", 60.0), ("/h", 3600.0), ("", 1.0)];
     let (amount, seconds) =
@@ -73,9 +74,9 @@ pub(super) fn is_rate(rate: &f64) -> bool {
     (0.0..=Demand::RATE_MAX).contains(rate)
 }
 
-pub(crate) fn rate(fields: &Fields, key: &str, least: f64, errors: &mut Errors) -> Option<f64> {
-    let wanted = format!("a rate from {least}/s to {}/s such as 200/s or 600/m", Demand::RATE_MAX);
-    parsed(fields, key, &wanted, |text| parse_rate(text).filter(|rate| *rate >= least), errors)
+pub(crate) fn rate(fields: &Fields, key: &str, min: f64, errors: &mut Errors) -> Option<f64> {
+    let expected = format!("a rate from {min}/s to {}/s such as 200/s or 600/m", Demand::RATE_MAX);
+    parsed(fields, key, &expected, |text| parse_rate(text).filter(|rate| *rate >= min), errors)
 }
 
 pub(super) fn share(fields: &Fields, key: &str, errors: &mut Errors) -> Option<f64> {

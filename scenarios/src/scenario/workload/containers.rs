@@ -42,14 +42,14 @@ pub(super) fn pod_request(workload: &Fields, key: &str) -> Option<u64> {
 
 /// The main container's request. It absorbs a difference between the pod's request and that of its containers.
 fn main_request(workload: &Fields, key: &str) -> Option<u64> {
-    let own = main_container(workload)?.count(key).copied();
+    let request = main_container(workload)?.count(key).copied();
     let total = pod_request(workload, key)?;
     if total == derived_request(workload, key) {
-        return own;
+        return request;
     }
-    let others = container_sum(workload, key) - own.unwrap_or(0);
+    let others = container_sum(workload, key) - request.unwrap_or(0);
     let rest = total.saturating_sub(others).saturating_sub(amount(workload.table("overhead"), key));
-    (own.is_some() || rest > 0).then_some(rest)
+    (request.is_some() || rest > 0).then_some(rest)
 }
 
 /// The memory that a pod requests for everything but its main container.
@@ -57,10 +57,11 @@ fn other_memory(workload: &Fields) -> u64 {
     pod_request(workload, "memory").unwrap_or(0).saturating_sub(main_request(workload, "memory").unwrap_or(0))
 }
 
-/// A pod's memory use at which its main container is killed, while the other containers use what they request.
+/// Returns the pod memory usage at which its main container is OOM-killed, assuming that the other containers use their
+/// requests.
 pub(super) fn pod_memory_limit(workload: &Fields) -> Option<u64> {
-    let of_main = || Some(main_container(workload)?.count("memory_limit")?.saturating_add(other_memory(workload)));
-    workload.count("memory_limit").copied().or_else(of_main)
+    let main_limit = || Some(main_container(workload)?.count("memory_limit")?.saturating_add(other_memory(workload)));
+    workload.count("memory_limit").copied().or_else(main_limit)
 }
 
 /// Reads the containers of a workload's table.

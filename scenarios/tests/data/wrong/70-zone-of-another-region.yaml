@@ -1,4 +1,4 @@
-# Wrong: a zone lies in another region.
+# Wrong: a zone is in another Region.
 apiVersion: eksctl.io/v1alpha5
 kind: ClusterConfig
 metadata:

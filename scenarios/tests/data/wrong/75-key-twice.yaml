@@ -1,4 +1,4 @@
-# Wrong: a key stands twice.
+# Wrong: a key is duplicated.
 apiVersion: eksctl.io/v1alpha5
 kind: ClusterConfig
 metadata:

@@ -1,4 +1,4 @@
-//! The list `disruption_budgets`.
+//! Reads `disruption_budgets`.
 
 use super::{amount, first_few, named_tables};
 use crate::scenario::cluster::text_map;
@@ -29,7 +29,8 @@ pub(super) fn resolve(file: &Fields, workloads: &[WorkloadTable<'_>], model: &mu
     }
 }
 
-/// A plan's own budgets have the default eviction policy, so a workload with another one gets an object.
+/// Converts a `pdb_*` shorthand with the `AlwaysAllow` policy to an object, because a plan's budgets have only the
+/// default policy.
 fn expand_shorthand(table: &WorkloadTable<'_>, model: &mut Model) {
     const KEY: &str = "pdb_unhealthy_pod_eviction_policy";
     if table.list != "deployments" || table.fields.text(KEY).is_none_or(|policy| policy != "AlwaysAllow") {
@@ -53,7 +54,7 @@ fn limit(fields: &Fields, errors: &mut Errors) -> Option<DisruptionBudget> {
     min.map(DisruptionBudget::MinAvailable).or(max.map(DisruptionBudget::MaxUnavailable))
 }
 
-/// Warns of the budgets that select no pod.
+/// Warns about budgets that select no pod.
 fn idle_budgets(workloads: &[WorkloadTable<'_>], model: &Model) -> Option<Note> {
     let index = model.label_index();
     let is_idle = |budget: &&PodDisruptionBudget| {
@@ -66,7 +67,7 @@ fn idle_budgets(workloads: &[WorkloadTable<'_>], model: &Model) -> Option<Note> 
     Some(Note { kind: NoteKind::Warning, place, field: LIST.to_owned(), text })
 }
 
-/// Whether a selector matches a Job that is suspended or not due within the run. Its budget is not a mistake.
+/// Whether a selector matches a Job that is suspended or not due within the run. Such a budget needs no warning.
 fn selects_absent_job(selector: &PodSelector, workloads: &[WorkloadTable<'_>]) -> bool {
     let PodSelector::Labels { namespaces, requirements } = selector else { return false };
     workloads.iter().filter(|table| table.full_names.is_empty()).any(|table| {
@@ -76,7 +77,7 @@ fn selects_absent_job(selector: &PodSelector, workloads: &[WorkloadTable<'_>]) -
     })
 }
 
-/// Warns of the workloads that the listed budgets never let go. A workload's own budget is checked with the workload.
+/// Warns about workloads whose pods the listed budgets never allow to be evicted. The lint pass checks `pdb_*` budgets.
 fn blocked_drains(model: &Model) -> Option<Note> {
     let mut blocked = model.never_evictable_workloads();
     blocked.retain(|(index, budgets)| budgets.len() > 1 || model.deployments[*index].control.budget.is_none());

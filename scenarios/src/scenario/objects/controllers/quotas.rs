@@ -1,4 +1,4 @@
-//! The list `resource_quotas`.
+//! Reads `resource_quotas`.
 
 use super::{first_few, named_tables};
 use crate::problem::quoted;
@@ -41,21 +41,21 @@ pub(super) fn resolve(file: &Fields, model: &mut Model, errors: &mut Errors) {
 
 fn priorities(fields: &Fields, key: &str, errors: &mut Errors) -> Option<Vec<i32>> {
     let mut values = Vec::new();
-    for (index, placed) in fields.texts(key)?.iter().enumerate() {
-        match (placed.text.as_str(), placed.text.parse()) {
+    for (index, item) in fields.texts(key)?.iter().enumerate() {
+        match (item.text.as_str(), item.text.parse()) {
             ("system-cluster-critical", _) => values.push(SYSTEM_CLUSTER_CRITICAL),
             ("system-node-critical", _) => values.push(SYSTEM_NODE_CRITICAL),
             (_, Ok(value)) => values.push(value),
             (text, Err(_)) => {
                 let problem = format!("expected the value of a PriorityClass such as \"1000\", found {}", quoted(text));
-                errors.add(placed.line, format!("{}[{index}]", fields.field(key)), problem);
+                errors.add(item.line, format!("{}[{index}]", fields.field(key)), problem);
             }
         }
     }
     Some(values)
 }
 
-/// Warns of the workloads that lack replicas from the start.
+/// Warns about workloads that a quota keeps below their replicas from the start.
 fn missing_replicas(model: &Model) -> Option<Note> {
     let over_quota = model.workloads_over_quota();
     let namespace = model.namespace_of(over_quota.first()?.0);

@@ -23,7 +23,8 @@ pub(super) fn read(table: &WorkloadTable<'_>, errors: &mut Errors) -> Rollout {
         return rollout;
     }
     refuse_misplaced_keys(fields, errors);
-    // The plan holds a number of pods, and invalid values have been refused there. A percentage follows the replicas.
+    // The plan stores absolute pod counts, and has already validated them. Percentages are kept here, because they
+    // scale with the replicas.
     let percentage = |key| parse_amount(fields.text(key)?).filter(|amount| matches!(amount, Amount::Share(_)));
     rollout.max_surge = percentage("max_surge");
     rollout.max_unavailable = percentage("max_unavailable");
@@ -33,7 +34,7 @@ pub(super) fn read(table: &WorkloadTable<'_>, errors: &mut Errors) -> Rollout {
     rollout
 }
 
-/// Refuses the keys that have no meaning for the workload's kind or strategy.
+/// Rejects the keys that do not apply to the workload's kind or strategy.
 fn refuse_misplaced_keys(fields: &Fields, errors: &mut Errors) {
     let (Some(kind), Some(strategy)) = (fields.text("kind"), fields.text("strategy")) else { return };
     let is_stateful = kind == "StatefulSet";
@@ -113,7 +114,7 @@ fn cron_job(fields: &Fields, errors: &mut Errors) -> Option<CronJob> {
     Some(cron_job)
 }
 
-/// Warns of the updates that cannot finish within the run. The results then cover only a part of them, or nothing.
+/// Warns about updates that cannot finish within the run, and that the results therefore cover only in part.
 pub(super) fn unfinished_updates(model: &Model) -> Option<Note> {
     let unfinished = |step: &Step| {
         let Change::UpdateDeployment { deployment } = step.change else { return None };

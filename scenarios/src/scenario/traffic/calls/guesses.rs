@@ -1,8 +1,8 @@
 //! Decides which guessed calls the requests of each source make.
 //!
-//! Requests are followed outwards from their entry, one guess at a time. A guess is made only if it leads to a workload
-//! that they do not reach by fewer guesses, and that the same request cannot reach by another path. So guesses reach each
-//! workload at most once per request and close no cycle. Ties go by name, never by the order of the files.
+//! The search follows requests outwards from their entry point, one guess at a time. A guess is kept only if its target
+//! is not reachable with fewer guesses, and the same request has no other path to it. Guesses therefore reach each
+//! workload at most once per request, and form no cycle. Ties are broken by name, never by file order.
 
 use super::Listed;
 use crate::problem::some_of;
@@ -14,12 +14,12 @@ use sim_eks::plan::traffic::Source;
 use sim_eks::plan::{Note, NoteKind};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most guesses in a row, which leaves room for listed calls in the longest chain allowed.
+/// Maximum number of consecutive guesses. It leaves the rest of the maximum chain length to listed calls.
 const DEPTH_MAX: usize = 32;
-/// The most calls that a note names.
+/// Maximum number of calls that a note lists by name.
 const NAMED_MAX: usize = 3;
 
-/// Removes the guessed calls that no request makes, limits the others to their sources, and says what is guessed.
+/// Removes the guessed calls that no request makes, restricts the others to their sources, and adds notes about both.
 pub(in crate::scenario::traffic) fn settle(
     calls: &mut Vec<Listed<'_>>,
     directory: &Directory,
@@ -59,7 +59,7 @@ fn names<'i>(indices: impl Iterator<Item = &'i usize>, calls: &[Listed<'_>]) -> 
 }
 
 fn keep(calls: &mut Vec<Listed<'_>>, mut made_by: BTreeMap<usize, Vec<String>>, source_count: usize) {
-    // The callers whose present stage has lost its first call.
+    // The callers whose current stage has lost its first call.
     let mut without_first_call = BTreeSet::new();
     for (index, mut listed) in std::mem::take(calls).into_iter().enumerate() {
         if without_first_call.remove(&listed.from) {
@@ -77,17 +77,17 @@ fn keep(calls: &mut Vec<Listed<'_>>, mut made_by: BTreeMap<usize, Vec<String>>, 
     }
 }
 
-/// By workload: the calls that lead to it.
+/// The inbound calls of each workload.
 type Callers = BTreeMap<usize, Vec<usize>>;
 
 struct Search<'a, 'f> {
     calls: &'a [Listed<'f>],
     directory: &'a Directory,
-    /// By workload: its calls.
+    /// The outbound calls of each workload.
     calls_of: BTreeMap<usize, Vec<usize>>,
-    /// The listed calls, and the guesses that any source makes. The plan needs these to be free of cycles together.
+    /// The listed calls and the guesses of all sources, which together must be acyclic.
     all_callers: Callers,
-    /// By guessed call: the sources that make it.
+    /// The sources that make each guessed call.
     made_by: BTreeMap<usize, Vec<String>>,
     skipped: BTreeSet<usize>,
 }
@@ -141,12 +141,12 @@ impl<'a, 'f> Search<'a, 'f> {
     ) -> Vec<usize> {
         let mut guesses = Vec::new();
         while let Some(workload) = open.pop() {
-            let Some(own) = self.calls_of.get(&workload).filter(|_| !reached.contains(&workload)) else {
+            let Some(outbound) = self.calls_of.get(&workload).filter(|_| !reached.contains(&workload)) else {
                 reached.insert(workload);
                 continue;
             };
             reached.insert(workload);
-            for &call in own.iter().filter(|call| self.calls[**call].settings.weight_for(&source.name) > 0.0) {
+            for &call in outbound.iter().filter(|call| self.calls[**call].settings.weight_for(&source.name) > 0.0) {
                 if self.calls[call].settings.guessed {
                     guesses.push(call);
                     continue;
@@ -160,7 +160,8 @@ impl<'a, 'f> Search<'a, 'f> {
         guesses
     }
 
-    /// Whether a guess repeats no listed call of its caller, closes no cycle, and gives no request a second way to its target.
+    /// Whether a guess duplicates no listed call of its caller, forms no cycle, and gives no request a second path to
+    /// its target.
     fn may_add(&self, call: usize, callers: &Callers) -> bool {
         let (from, called) = (self.calls[call].from, self.called_by(call));
         let is_listed = |other: &usize| self.calls[*other].from == from && !self.calls[*other].settings.guessed;
@@ -169,12 +170,12 @@ impl<'a, 'f> Search<'a, 'f> {
         if repeats || above.iter().any(|other| called.contains(&self.calls[*other].from)) {
             return false;
         }
-        let known_ways = self.calls_above(called, callers);
-        let mut new_way = self.calls_above(vec![from], callers).into_iter().chain([call]);
-        !new_way.any(|new| known_ways.iter().any(|known| self.are_both_made(new, *known)))
+        let known_paths = self.calls_above(called, callers);
+        let mut new_path = self.calls_above(vec![from], callers).into_iter().chain([call]);
+        !new_path.any(|new| known_paths.iter().any(|known| self.are_both_made(new, *known)))
     }
 
-    /// The calls on all ways to these workloads.
+    /// Returns the calls on all paths to these workloads.
     fn calls_above(&self, mut open: Vec<usize>, callers: &Callers) -> BTreeSet<usize> {
         let mut above = BTreeSet::new();
         while let Some(workload) = open.pop() {
@@ -184,7 +185,7 @@ impl<'a, 'f> Search<'a, 'f> {
         above
     }
 
-    /// Whether two calls are different ones of one caller, and no alternatives of each other.
+    /// Whether one request can make both calls: they are distinct calls of the same caller, and not alternatives.
     fn are_both_made(&self, one: usize, other: usize) -> bool {
         let group = |call: usize| self.calls[call].settings.alternative.as_ref().map(|alternative| &alternative.group);
         one != other

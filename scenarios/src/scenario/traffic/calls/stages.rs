@@ -1,35 +1,35 @@
-//! Puts calls into the order in which they are made: by stage, with the alternatives of each other side by side.
+//! Sorts calls into execution order: by stage, with alternatives adjacent.
 
 use super::Listed;
 use crate::scenario::fields::Errors;
 use crate::scenario::traffic::values::{count, refuse};
 use std::collections::BTreeMap;
 
-/// A stage and the place after it: 0 for the calls of the stage itself, and the list position for one without a stage.
-type Turn = (u32, usize);
+/// A stage, and the position after it: 0 for the stage's own calls, or the list position of a call without a stage.
+type Slot = (u32, usize);
 
 pub(super) fn arrange<'f>(calls: Vec<Listed<'f>>, errors: &mut Errors) -> Vec<Listed<'f>> {
     let mut last_stages: BTreeMap<usize, u32> = BTreeMap::new();
-    // By caller and `one_of`: the stage, turn and list position of the first alternative.
-    let mut choices: BTreeMap<(usize, String), (Option<u32>, Turn, usize)> = BTreeMap::new();
-    let mut placed = Vec::new();
+    // For each caller and `one_of` group: the stage, slot and list position of the first alternative.
+    let mut choices: BTreeMap<(usize, String), (Option<u32>, Slot, usize)> = BTreeMap::new();
+    let mut ordered = Vec::new();
     for (position, listed) in (1..).zip(calls) {
         let (stage, last_stage) = (count(listed.fields, "stage"), last_stages.entry(listed.from).or_default());
         *last_stage = stage.unwrap_or(*last_stage);
-        let own = (stage, (*last_stage, if stage.is_some() { 0 } else { position }), position);
-        let (first_stage, turn, position) = match &listed.settings.alternative {
-            Some(alternative) => *choices.entry((listed.from, alternative.group.clone())).or_insert(own),
-            None => own,
+        let entry = (stage, (*last_stage, if stage.is_some() { 0 } else { position }), position);
+        let (first_stage, slot, position) = match &listed.settings.alternative {
+            Some(alternative) => *choices.entry((listed.from, alternative.group.clone())).or_insert(entry),
+            None => entry,
         };
         if first_stage != stage {
             refuse(listed.fields, "stage", "must be the same for all calls with the same one_of", errors);
         }
-        placed.push(((listed.from, turn), position, listed));
+        ordered.push(((listed.from, slot), position, listed));
     }
-    placed.sort_by_key(|(turn, position, _)| (*turn, *position));
+    ordered.sort_by_key(|(slot, position, _)| (*slot, *position));
     let mut previous = None;
-    let joined = placed.into_iter().map(|(turn, _, mut listed)| {
-        listed.settings.with_previous = previous.replace(turn) == Some(turn);
+    let joined = ordered.into_iter().map(|(slot, _, mut listed)| {
+        listed.settings.with_previous = previous.replace(slot) == Some(slot);
         listed
     });
     joined.collect()

@@ -6,11 +6,11 @@ use sim_eks::objects::{Alternative, CallSettings, ProxyPolicy};
 use sim_eks::plan::traffic::{Call, ClientPolicy, Reuse};
 use std::collections::BTreeSet;
 
-/// All routes of a proxy are alternatives, of which those of a request's source apply.
+/// The `one_of` group of a proxy's routes. Only the routes of a request's source apply.
 const ROUTES: &str = "routes of the proxy";
 
 impl<'f> Paths<'_, 'f> {
-    /// Hands the calls of workloads to their sidecars.
+    /// Routes the calls of workloads through their sidecars.
     pub(in crate::scenario::traffic) fn add_sidecars(&self, calls: &mut Vec<Listed<'f>>) {
         let mut names: BTreeSet<String> = calls.iter().map(|listed| listed.call.name.clone()).collect();
         for listed in std::mem::take(calls) {
@@ -25,7 +25,7 @@ impl<'f> Paths<'_, 'f> {
         }
     }
 
-    /// Adds a call for each backend of the routes that are taken.
+    /// Adds a call for each backend of the routes in use.
     pub(in crate::scenario::traffic) fn add_routes(&self, calls: &mut Vec<Listed<'f>>) {
         // An address in a proxy's configuration is that of its control plane or of its default backend.
         calls.retain(|listed| !(listed.settings.guessed && self.involves_gateway(listed)));
@@ -55,7 +55,7 @@ impl<'f> Paths<'_, 'f> {
         workloads.any(|workload| self.proxies.gateway_in(workload).is_some())
     }
 
-    /// A call as a sidecar makes it: one alternative for each backend of the called Service's VirtualService.
+    /// Converts a call to go through a sidecar, with one alternative for each backend of the Service's VirtualService.
     fn through_sidecar(
         &self,
         listed: &Listed<'f>,
@@ -70,7 +70,9 @@ impl<'f> Paths<'_, 'f> {
         for &Backend { target, share } in backends {
             let mut policy = self.policy(sidecar, host, listed.call.client.connections == Reuse::Multiplexed);
             mesh.into_iter().for_each(|mesh| mesh.keys.apply(&mut policy));
-            self.mesh_policy(target).into_iter().for_each(|own| own.keys.apply_to_destination(&mut policy));
+            self.mesh_policy(target)
+                .into_iter()
+                .for_each(|mesh_policy| mesh_policy.keys.apply_to_destination(&mut policy));
             let (mut call, mut settings) = (Call { to: target, ..listed.call.clone() }, listed.settings.clone());
             (settings.proxy, settings.balancing) = (Some(policy), None);
             if backends.len() > 1 {
@@ -83,7 +85,7 @@ impl<'f> Paths<'_, 'f> {
         calls
     }
 
-    /// A proxy's own policy for a target. Istio turns a Service's `trafficDistribution` into locality.
+    /// Returns a proxy's policy for a target. Istio maps a Service's `trafficDistribution` to locality load balancing.
     fn policy(&self, listed: &ListedProxy<'_>, target: usize, is_grpc: bool) -> ProxyPolicy {
         let preset = listed.proxy.preset;
         let mut policy = preset.policy(is_grpc);
@@ -102,7 +104,7 @@ impl<'f> Paths<'_, 'f> {
     }
 }
 
-/// A name for a call that no other has.
+/// Returns a unique call name.
 fn unique(name: &str, names: &mut BTreeSet<String>) -> String {
     let (mut free, mut number) = (name.to_owned(), 1);
     while !names.insert(free.clone()) {

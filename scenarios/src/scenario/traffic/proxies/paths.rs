@@ -10,25 +10,25 @@ use sim_eks::plan::traffic::LoadBalancer;
 use sim_eks::plan::{Note, NoteKind};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most backends that a path names.
+/// Maximum number of backends that a path's description lists.
 const NAMED_MAX: usize = 3;
 
-/// Finds the paths of sources, and remembers which routes they take.
+/// Resolves the path of each source, and records the routes in use.
 pub(in crate::scenario::traffic) struct Paths<'a, 'f> {
     file: &'f Fields,
     pub(super) proxies: &'a Proxies<'f>,
     pub(super) directory: &'a Directory,
     balancer_names: &'a Names,
     balancers: &'a [LoadBalancer],
-    /// The targets behind entries that are not modelled.
+    /// The targets behind entry points that are not modelled.
     unknown_entries: Vec<(usize, &'f Fields)>,
-    /// By the workload that forwards and its route: the names of the sources.
+    /// The names of the sources that use each route, by forwarding workload and route.
     pub(super) taken: BTreeMap<(usize, usize), Vec<String>>,
-    /// The kinds of doubt about an entry that have their warning.
+    /// The entry point warnings that have already been given.
     warned: BTreeSet<Doubt>,
 }
 
-/// Why the entry of a path may not be the real one.
+/// The reason why a path's entry point may differ from the real one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Doubt {
     NotModelled,
@@ -36,9 +36,9 @@ enum Doubt {
     Several,
 }
 
-/// A path, which grows from the workload outwards.
+/// A request path, built from the workload outwards.
 struct Path<'a> {
-    /// The target that the requests are for.
+    /// The requests' final target.
     target: usize,
     /// The target that the clients or the load balancer connect to.
     front: usize,
@@ -65,12 +65,12 @@ impl<'a, 'f> Paths<'a, 'f> {
     /// Adds the path of a source. Returns the target that its requests reach first, and its load balancer in the plan.
     pub fn add(&mut self, source: &Fields, model: &mut Model, errors: &mut Errors) -> Option<(usize, Option<usize>)> {
         let key = if source.has("to") { "to" } else { "name" };
-        let (name, wanted, via) = (source.text("name")?, source.text(key)?, word(source, "via")?);
+        let (name, requested, via) = (source.text("name")?, source.text(key)?, word(source, "via")?);
         let mut path = self.direct_path(source, key, errors)?;
-        let route = self.route_to(path.target, Some(wanted), &[]);
+        let route = self.route_to(path.target, Some(requested), &[]);
         match (via, route) {
             ("proxy", None) => {
-                refuse(source, "via", format!("\"proxy\" requires a route to {wanted}, but there is none"), errors)
+                refuse(source, "via", format!("\"proxy\" requires a route to {requested}, but there is none"), errors)
             }
             ("proxy", Some(route)) => self.extend_outwards(&mut path, route),
             ("load-balancer", Some(route)) if path.balancer.is_none() => self.extend_outwards(&mut path, route),
@@ -87,21 +87,21 @@ impl<'a, 'f> Paths<'a, 'f> {
         Some((path.front, Some(index)))
     }
 
-    /// The path without proxies to what a key names: a load balancer, a Service, a Deployment, or else a route.
+    /// Returns the proxy-free path to the load balancer, Service, Deployment or route that a key names, in that order.
     fn direct_path(&self, source: &Fields, key: &str, errors: &mut Errors) -> Option<Path<'a>> {
-        let wanted = source.text(key)?;
-        let (balancers, routes) = (self.balancer_names.find(wanted, None), self.proxies.route_names.find(wanted, None));
+        let name = source.text(key)?;
+        let (balancers, routes) = (self.balancer_names.find(name, None), self.proxies.route_names.find(name, None));
         let (target, named) = match (&balancers[..], &routes[..]) {
             ([index], _) => (self.balancers[*index].server, Some(&self.balancers[*index])),
-            (_, [route]) if !self.directory.has(wanted) => (self.proxies.routes[*route].backends[0].target, None),
+            (_, [route]) if !self.directory.has(name) => (self.proxies.routes[*route].backends[0].target, None),
             _ => (self.directory.service(source, key, errors)?, None),
         };
         let balancer = named.or_else(|| self.balancers.iter().find(|balancer| balancer.server == target));
         Some(Path { target, front: target, balancer, routes: Vec::new() })
     }
 
-    /// A route to a target's pods, from a proxy that is none of `behind`: the one with this name, else one to the
-    /// target itself, else the first.
+    /// Finds a route to a target's pods, from a proxy that is not in `behind`. It prefers the route called `name`, then
+    /// one to the target itself, then the first.
     fn route_to(&self, target: usize, name: Option<&str>, behind: &[usize]) -> Option<usize> {
         let routes = &self.proxies.routes;
         let named = name.map(|name| self.proxies.route_names.find(name, None)).unwrap_or_default();
@@ -114,7 +114,7 @@ impl<'a, 'f> Paths<'a, 'f> {
         (0..routes.len()).filter(leads_there).min_by_key(|index| (!named.contains(index), is_indirect(index)))
     }
 
-    /// Puts a route in front of a path, and further ones until a proxy has a load balancer.
+    /// Prepends a route to a path, and then further routes until it reaches a proxy with a load balancer.
     fn extend_outwards(&self, path: &mut Path<'a>, route: usize) {
         let (mut next, mut behind) = (Some(route), Vec::new());
         while let Some(route) = next {
@@ -128,8 +128,8 @@ impl<'a, 'f> Paths<'a, 'f> {
         }
     }
 
-    /// Registers a source with the routes of its path, and describes the path. A proxy that requests reach without a
-    /// route of their own spreads them evenly over all its routes.
+    /// Registers a source with the routes of its path, and records the path's description. A proxy spreads requests
+    /// without a specific route evenly over all its routes.
     fn take_routes(&mut self, source: &str, path: &Path<'_>, model: &mut Model) {
         let (proxies, directory) = (self.proxies, self.directory);
         let (mut hops, mut seen) = (Vec::new(), BTreeSet::new());
@@ -176,18 +176,19 @@ impl<'a, 'f> Paths<'a, 'f> {
     /// The index of a path's load balancer in the plan. A path without one gets an ALB.
     fn use_load_balancer(&self, path: &Path<'_>, model: &mut Model) -> usize {
         let assumed = LoadBalancer { name: self.directory.name(path.front), server: path.front, ..Default::default() };
-        let (wanted, used) = (path.balancer.unwrap_or(&assumed), &mut model.plan.traffic.load_balancers);
-        used.iter().position(|known| known == wanted).unwrap_or_else(|| {
+        let (name, used) = (path.balancer.unwrap_or(&assumed), &mut model.plan.traffic.load_balancers);
+        used.iter().position(|known| known == name).unwrap_or_else(|| {
             if path.balancer.is_none() {
                 let text = format!("an ALB with ip targets in front of {}, which has no load balancer", assumed.name);
                 assume(&mut model.plan.notes, "load_balancers", text);
             }
-            used.push(wanted.clone());
+            used.push(name.clone());
             used.len() - 1
         })
     }
 
-    /// Warns where the run's entry may not be the real one. `route` leads to the path's target, taken or not.
+    /// Warns if the simulated entry point may differ from the real one. `route` leads to the path's target, whether or
+    /// not it is used.
     fn warn_of_entry(
         &mut self,
         source: &str,

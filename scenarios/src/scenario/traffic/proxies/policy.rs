@@ -6,7 +6,7 @@ use sim_eks::objects::{OutlierDetection, ProxyPolicy, RetryOn};
 use sim_eks::plan::traffic::Algorithm;
 use sim_kernel::SimDuration;
 
-/// The words of `retry_on`.
+/// The values of `retry_on`, each with its retry conditions.
 const CONDITIONS: [(&str, &[RetryOn]); 8] = [
     ("connect-failure", &[RetryOn::Refused, RetryOn::ConnectTimeout]),
     ("reset", &[RetryOn::Reset]),
@@ -18,7 +18,7 @@ const CONDITIONS: [(&str, &[RetryOn]); 8] = [
     ("5xx", &[RetryOn::Http500, RetryOn::Http502, RetryOn::Http503, RetryOn::Http504]),
 ];
 
-/// The keys that one table gives.
+/// The policy overrides of one table.
 #[derive(Default)]
 pub(super) struct PolicyKeys {
     timeout: Option<SimDuration>,
@@ -60,12 +60,12 @@ pub(super) fn read(fields: &Fields, errors: &mut Errors) -> PolicyKeys {
 
 fn retry_on(fields: &Fields, errors: &mut Errors) -> Option<Vec<RetryOn>> {
     let mut all = Vec::new();
-    for given in fields.texts("retry_on")? {
-        match CONDITIONS.iter().find(|(word, _)| *word == given.text) {
+    for value in fields.texts("retry_on")? {
+        match CONDITIONS.iter().find(|(word, _)| *word == value.text) {
             Some((_, conditions)) => all.extend_from_slice(conditions),
             None => {
-                let problem = not_one_of(&given.text, CONDITIONS.iter().map(|(word, _)| *word));
-                errors.add(given.line, fields.field("retry_on"), problem);
+                let problem = not_one_of(&value.text, CONDITIONS.iter().map(|(word, _)| *word));
+                errors.add(value.line, fields.field("retry_on"), problem);
             }
         }
     }
@@ -84,10 +84,10 @@ fn outlier_detection(fields: &Fields, errors: &mut Errors) -> Option<OutlierDete
     Some(detection)
 }
 
-/// Overrides a limit, for which zero means none.
-fn set_limit(limit: &mut Option<SimDuration>, given: Option<SimDuration>) {
-    if let Some(given) = given {
-        *limit = (given > ZERO).then_some(given);
+/// Overrides a limit. Zero means no limit.
+fn set_limit(limit: &mut Option<SimDuration>, value: Option<SimDuration>) {
+    if let Some(value) = value {
+        *limit = (value > ZERO).then_some(value);
     }
 }
 

@@ -1,4 +1,4 @@
-//! What proxies change about the servers that run them.
+//! Applies proxy presets to the servers that run them.
 
 use super::{ListedProxy, Paths};
 use crate::scenario::fields::Errors;
@@ -21,7 +21,7 @@ impl<'f> Paths<'_, 'f> {
         self.proxies.sidecars.get(&workload).map(|index| &self.proxies.listed[*index])
     }
 
-    /// Gives gateways the costs and the shutdown of their program, where their workload does not state its own.
+    /// Applies each gateway preset's request cost and shutdown behavior, unless its workload sets its own.
     pub(in crate::scenario::traffic) fn configure_servers(&self, model: &mut Model) {
         let plan = &mut model.plan;
         for index in (0..plan.traffic.servers.len()).rev() {
@@ -38,12 +38,12 @@ impl<'f> Paths<'_, 'f> {
             } else if let Some(sidecar) = self.sidecar(server.deployment).filter(|it| !it.proxy.native) {
                 // The pod keeps its address until its last container has exited.
                 let after_hook = sidecar.proxy.exits_after().max(stop.pre_stop) - stop.pre_stop;
-                stop.ends_after = stop.ends_after.map(|own| own.max(after_hook));
+                stop.ends_after = stop.ends_after.map(|configured| configured.max(after_hook));
             }
         }
     }
 
-    /// Stores the proxy of each server, once the servers have their final names, and notes what is left out.
+    /// Stores each server's proxy, once the servers have their final names, and notes what is not modelled.
     pub(in crate::scenario::traffic) fn store_proxies(&self, model: &mut Model, errors: &Errors) {
         for index in
             (0..model.traffic.servers.len()).filter(|it| !model.traffic.is_shared_service(*it)).collect::<Vec<_>>()
@@ -79,7 +79,8 @@ fn retries_every_sent_request(model: &Model, gateway: usize) -> bool {
         .any(|policy| policy.retries > 0 && policy.non_idempotent == 0.0 && policy.retry_on.contains(&RetryOn::Reset))
 }
 
-/// The name of an application's call to a gateway, whose routes apply to the requests of sources only.
+/// Returns the name of an application's call to a gateway, if any. A gateway's routes apply only to the requests of
+/// sources.
 fn call_without_route(model: &Model, gateway: usize) -> Option<String> {
     let is_route = |name: &str| model.objects.traffic.calls.get(name).is_some_and(super::calls::is_route);
     model.traffic.calls().find(|call| call.to == gateway && !is_route(&call.name)).map(|call| call.name.clone())

@@ -1,4 +1,4 @@
-//! Which columns of a rates file hold the time, the rates and the names of series.
+//! Identifies the time, rate and series label columns of a rates file.
 
 use super::units::{self, Unit};
 use crate::problem::{InputError, expected, quoted};
@@ -6,9 +6,9 @@ use crate::source::table::{Clock, Numbers, Remark, Row, Table, TimeSurvey, is_da
 use sim_eks::plan::NoteKind;
 use std::borrow::Cow;
 
-/// Of these, the leftmost column is the time.
+/// The preferred names of the time column. The leftmost match is used.
 const TIMES: [&str; 4] = ["time_s", "time", "timestamp", "seconds"];
-/// Otherwise the first of these is. CloudWatch has its times below `Label`.
+/// Fallback names of the time column, in order of preference. CloudWatch puts its times under `Label`.
 const OTHER_TIMES: [&str; 15] = [
     "time_ms",
     "timestamp_ms",
@@ -29,7 +29,7 @@ const OTHER_TIMES: [&str; 15] = [
 const RATES: [&str; 4] = ["requests_per_s", "requests_per_second", "rate", "rps"];
 /// The columns of Grafana's long formats.
 const SERIES: [&str; 2] = ["series", "metric"];
-/// Common Prometheus labels, which also tell series apart.
+/// Common Prometheus labels, which also distinguish series.
 const SERIES_LABELS: [&str; 12] = [
     "pod",
     "service",
@@ -47,7 +47,7 @@ const SERIES_LABELS: [&str; 12] = [
 const VALUE: &str = "value";
 /// Columns whose numbers are not amounts.
 const NUMERIC_LABELS: [&str; 8] = ["code", "status", "status_code", "response_code", "id", "index", "port", "shard"];
-/// The most columns. Grafana shows at most some hundred series in a panel.
+/// Maximum number of columns. A Grafana panel shows at most a few hundred series.
 const COLUMNS_MAX: usize = 2000;
 
 pub(super) fn is_known(key: &str) -> bool {
@@ -62,7 +62,7 @@ pub(super) struct Columns {
     pub values: Vec<(usize, Unit)>,
     /// The columns that may name a series.
     pub labels: Vec<usize>,
-    /// Those of `labels` that certainly do.
+    /// The columns of `labels` that certainly name a series.
     pub series: Vec<usize>,
     /// Columns that are not read although they may hold rates.
     unread_numbers: Vec<usize>,
@@ -70,7 +70,7 @@ pub(super) struct Columns {
     pub clock: Clock,
 }
 
-/// What the cells of a column look like.
+/// The kinds of value found in a column's cells.
 #[derive(Clone, Copy, Default)]
 struct Content {
     has_rate: bool,
@@ -110,7 +110,8 @@ impl Columns {
             survey.observe(row.line, date.unwrap_or(time), &time_of(row, time, date), &numbers);
             true
         });
-        // Reading thousands as decimals would hide nearly all the load. Scripts write points between tabs, though.
+        // Reading a thousands separator as a decimal point would hide nearly all the load. But tab-separated files from
+        // scripts do use decimal points.
         let is_risky = |mark| numbers.is_decimal(mark) && (table.separator, mark) != (b'\t', '.');
         if let Some(cell) = numbers.guess().filter(|cell| is_risky(cell.mark)) {
             return Err(cell.error(table));
@@ -132,10 +133,10 @@ impl Columns {
     /// The notes about unused columns. Unless the header is ekssim's own, a numeric one may be another series.
     pub fn ignored(&self, table: &Table<'_>, labels: &[usize]) -> Vec<Remark> {
         let first = self.values[0].0;
-        let doubtful = if table.keys[first] == RATES[0] { &[][..] } else { &self.unread_numbers[..] };
-        let mut remarks = Vec::from_iter(table.ignored(&[&self.places()[..], labels, doubtful].concat()));
-        if !doubtful.is_empty() {
-            let names: Vec<String> = doubtful.iter().map(|place| table.name(*place)).collect();
+        let possible_series = if table.keys[first] == RATES[0] { &[][..] } else { &self.unread_numbers[..] };
+        let mut remarks = Vec::from_iter(table.ignored(&[&self.places()[..], labels, possible_series].concat()));
+        if !possible_series.is_empty() {
+            let names: Vec<String> = possible_series.iter().map(|place| table.name(*place)).collect();
             let text = format!(
                 "rates are read from {}; these numeric columns are ignored: {}",
                 table.name(first),
@@ -171,7 +172,7 @@ fn time_columns(table: &Table<'_>) -> Result<(usize, Option<usize>), InputError>
                 Some((time, dates().filter(|at| !row.get(*at).contains(':'))))
             }
             Some(time) => Some((time, None)),
-            // Any name will do for a column of dates, unless the supposed header is itself a row.
+            // A date column may have any name, unless the supposed header is itself a data row.
             None => dates().filter(|place| !is_date(&table.names[*place])).map(|time| (time, None)),
         };
         false
@@ -206,7 +207,8 @@ fn content(table: &Table<'_>, places: &[usize]) -> Vec<Content> {
     content
 }
 
-/// The columns of the first kind that the table has: a known name, a name with a unit, any numbers, or anything at all.
+/// Chooses the value columns by the first rule that matches any: a known name, a name with a unit, numeric cells, or
+/// any column.
 fn value_columns(table: &Table<'_>, others: &[usize], content: &[Content]) -> Vec<(usize, Unit)> {
     let unit = |place: usize| Unit::of_name(&table.names[place]);
     let known = others.iter().map(|place| table.keys[*place].as_str()).find(|key| RATES.contains(key));
@@ -218,10 +220,10 @@ fn value_columns(table: &Table<'_>, others: &[usize], content: &[Content]) -> Ve
         &is_numeric,
         &|place| Some(&place) == others.last() && !is_label(table, place),
     ];
-    let of_kind = |kind: &dyn Fn(usize) -> bool| -> Vec<(usize, Unit)> {
+    let matching = |kind: &dyn Fn(usize) -> bool| -> Vec<(usize, Unit)> {
         others.iter().filter(|place| kind(**place)).map(|place| (*place, unit(*place))).collect()
     };
-    kinds.into_iter().map(of_kind).find(|values| !values.is_empty()).unwrap_or_default()
+    kinds.into_iter().map(matching).find(|values| !values.is_empty()).unwrap_or_default()
 }
 
 /// The request metrics of an export from the CloudWatch console, which describes each column above the header.
@@ -247,8 +249,8 @@ fn cloudwatch_columns(
     }
     let values = if rates.is_empty() { counts } else { rates };
     if let (true, Some(&place)) = (values.is_empty(), others.first()) {
-        let wanted = "the metric RequestCount, or a label with a unit such as requests_per_s";
-        return Err(table.error(table.line, place, expected(wanted, quoted(&table.names[place]))));
+        let required = "the metric RequestCount, or a label with a unit such as requests_per_s";
+        return Err(table.error(table.line, place, expected(required, quoted(&table.names[place]))));
     }
     for (place, _) in values.iter().filter(|(place, _)| cell(&statuses, *place) != "Complete") {
         let (name, status) = (table.name(*place), quoted(&cell(&statuses, *place)));

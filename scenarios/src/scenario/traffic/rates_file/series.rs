@@ -8,9 +8,9 @@ use sim_eks::plan::traffic::Demand;
 use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 
-/// An interval is a gap if it is this many times the usual one.
+/// An interval counts as a gap if it is this many times the median interval.
 const GAP: f64 = 2.5;
-/// The most values that a sum may interpolate. Series with different times each need one at the times of all others.
+/// Maximum number of values that a sum may interpolate. Each series needs one at every timestamp of the others.
 const INTERPOLATIONS_MAX: usize = 50_000_000;
 
 #[derive(Clone, Copy)]
@@ -31,7 +31,7 @@ pub(super) struct Series {
     pub points: Vec<Point>,
 }
 
-/// A line, and what is wrong with its time.
+/// The line and message of an invalid time.
 type TimeError = (usize, String);
 
 impl Series {
@@ -87,7 +87,8 @@ impl Series {
         first.filter(|_| points.is_sorted_by(|a, b| a.at_s <= b.at_s)).inspect(|_| self.points = points)
     }
 
-    /// Puts the oldest point first. Rows in neither order are more likely two series or a typing error than shuffled.
+    /// Sorts the points oldest first. Rows that are neither ascending nor descending are an error, because they are
+    /// probably two series or a typo.
     pub fn sort(&mut self, run_s: f64) -> Result<(), TimeError> {
         let first_change = self.points.windows(2).find(|pair| pair[0].at_s != pair[1].at_s);
         let is_descending = first_change.is_some_and(|pair| pair[1].at_s < pair[0].at_s);
@@ -111,13 +112,13 @@ impl Series {
         Ok(())
     }
 
-    /// Two rows with the same time are a step. More, or nothing but pairs, are series without names.
+    /// Checks repeated times. Two rows with the same time are a step; more, or only pairs, indicate unlabelled series.
     pub fn check_repeats(&self, allows_steps: bool, run_s: f64) -> Result<Option<Remark>, TimeError> {
         let within = self.points.partition_point(|point| point.at_s - self.points[0].at_s <= run_s);
         let points = if allows_steps { &self.points[..within] } else { &self.points[..] };
         let times: Vec<&[Point]> = points.chunk_by(|a, b| a.at_s == b.at_s).collect();
-        let most = if allows_steps && times.iter().any(|rows| rows.len() == 1) { 2 } else { 1 };
-        if let Some(rows) = times.iter().find(|rows| rows.len() > most) {
+        let max_repeats = if allows_steps && times.iter().any(|rows| rows.len() == 1) { 2 } else { 1 };
+        if let Some(rows) = times.iter().find(|rows| rows.len() > max_repeats) {
             let problem = format!(
                 "expected one row per time and series, found the time of line {} again; to sum several series, name them in a column called series",
                 rows[0].line
@@ -126,8 +127,8 @@ impl Series {
         }
         // A staircase is level between its steps. Two interleaved series zigzag.
         let zigzag = times.windows(2).find(|pair| matches!(pair, [[_, from], [to, _]] if from.rate != to.rate));
-        let doubtful = times.first().filter(|rows| rows.len() == 2).or(zigzag.map(|pair| &pair[0]));
-        Ok(doubtful.map(|rows| {
+        let suspicious = times.first().filter(|rows| rows.len() == 2).or(zigzag.map(|pair| &pair[0]));
+        Ok(suspicious.map(|rows| {
             let (first, second) = (rows[0].line, rows[1].line);
             let text =
                 format!("lines {first} and {second} have the same time and are read as a step, not as two series");
@@ -137,9 +138,9 @@ impl Series {
 
     /// The warning about the first gap within the run.
     pub fn gap(&self, run_s: f64) -> Option<Remark> {
-        let usual_s = self.usual_interval_s()?;
+        let median_s = self.usual_interval_s()?;
         let mut pairs = self.points.windows(2).take_while(|pair| pair[0].at_s - self.points[0].at_s < run_s);
-        let pair = pairs.find(|pair| pair[1].at_s - pair[0].at_s > GAP * usual_s)?;
+        let pair = pairs.find(|pair| pair[1].at_s - pair[0].at_s > GAP * median_s)?;
         let (length, from, to) = (show_seconds(pair[1].at_s - pair[0].at_s), pair[0].line, pair[1].line);
         Some((
             NoteKind::Warning,
@@ -155,10 +156,10 @@ impl Series {
     }
 }
 
-/// The total at every time of any of the sorted series; `None` if that takes too long.
+/// Sums sorted series at every timestamp of any of them. Returns `None` if that needs too many interpolations.
 ///
-/// A series counts only while it exists, as pods come and go. Series that are sampled at different moments would make
-/// the total dip at both ends of the file, so there a series is extended by less than one interval.
+/// A series counts only within its own time span, because pods start and stop. At the ends of the file, each series is
+/// extended by less than one interval, so that different sampling times do not make the total dip.
 pub(super) fn sum(mut all: Vec<Series>) -> Option<Vec<Point>> {
     if all.len() == 1 {
         return all.pop().map(|only| only.points);
@@ -192,7 +193,7 @@ pub(super) fn sum(mut all: Vec<Series>) -> Option<Vec<Point>> {
     Some(total)
 }
 
-/// A time to the millisecond.
+/// Formats a time with millisecond precision.
 pub(super) fn show_seconds(seconds: f64) -> String {
     show_duration(SimDuration::from_millis((seconds * 1000.0).round() as u64))
 }

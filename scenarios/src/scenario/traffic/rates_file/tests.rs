@@ -80,7 +80,7 @@ fn every_guess_is_a_warning() {
 }
 
 #[test]
-fn what_the_run_misses_of_the_file_is_a_warning() {
+fn rates_outside_the_run_get_a_warning() {
     for (text, warning) in [
         ("time_s,rps\n0,5\n10,7\n", "covers 10s of the 2m run; its last rate, 7/s"),
         ("time_s,rps\n0,5\n120,7\n600,70\n", "the 2m run ends before the file's peak of 70/s at 10m (line 4)"),
@@ -107,7 +107,7 @@ fn series_sampled_at_different_moments_do_not_dip_at_the_ends() {
 }
 
 #[test]
-fn ambiguous_files_are_refused_with_line_and_column() {
+fn ambiguous_files_are_rejected_with_line_and_column() {
     for (text, error) in [
         ("time,rps\n0,100\n0,100\n0,100\n60,100\n", ":3: time: expected one row per time and series"),
         ("time,rps\n0,1\n0,2\n60,1\n60,2\n", ":3: time: expected one row per time and series"),

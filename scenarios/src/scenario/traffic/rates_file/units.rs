@@ -2,7 +2,7 @@
 
 use crate::source::table::{Numbers, key};
 
-/// What a number without a unit means in a series.
+/// The unit of a series' bare numbers.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Unit {
     /// Requests in this many seconds.
@@ -14,7 +14,7 @@ pub(super) enum Unit {
     Unknown,
 }
 
-/// What Grafana's throughput units count.
+/// The nouns in Grafana's throughput units.
 const NOUNS: [&str; 10] = ["", "req", "reqs", "request", "requests", "r", "ops", "c", "calls", "queries"];
 
 impl Unit {
@@ -37,7 +37,7 @@ impl Unit {
     }
 }
 
-/// Reads an amount and, if the cell has a unit, the seconds that it refers to.
+/// Parses a cell's amount and, if it has a unit, the unit's period in seconds.
 pub(super) fn read(cell: &str, numbers: &Numbers) -> Option<(f64, Option<f64>)> {
     let (number, suffix) = numbers.read(cell)?;
     let prefixes = [("Mil", 1e6), ("M", 1e6), ("K", 1e3), ("k", 1e3), ("", 1.0)];

@@ -1,4 +1,4 @@
-# A cluster without a way to the internet, in a VPC that was there before.
+# A cluster without internet access, in an existing VPC.
 apiVersion: eksctl.io/v1alpha5
 kind: ClusterConfig
 metadata: {name: vault, region: eu-central-1, version: 1.30, tags: {team: payments}}

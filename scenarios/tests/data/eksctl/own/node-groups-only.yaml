@@ -1,4 +1,4 @@
-# What one hands to `eksctl create nodegroup`: the cluster is there already.
+# Input for `eksctl create nodegroup` on an existing cluster.
 apiVersion: eksctl.io/v1alpha5
 kind: ClusterConfig
 metadata:
