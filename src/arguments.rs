@@ -1,6 +1,6 @@
-//! What can be typed: subcommands, options, and the help that teaches them.
+//! The command line: subcommands, options and their help texts.
 
-mod asked;
+mod common;
 mod diff;
 mod help;
 mod inputs;
@@ -8,9 +8,9 @@ mod printing;
 mod snapshot;
 mod studies;
 
-pub use asked::{Asked, Format, Merged};
+pub use common::{CommonArgs, Format, Merged};
 pub use diff::Diff;
-pub use inputs::{EXACT, Given, Inputs, Question};
+pub use inputs::{EXACT, Given, Inputs, ScenarioArgs};
 pub use printing::Printing;
 pub use snapshot::{Snapshot, aws_name};
 pub use studies::{Availability, Benchmark, Calibrate, Merge, Size, Sweep};
@@ -146,35 +146,35 @@ pub enum ReferencePage {
 }
 
 impl Command {
-    /// The seed, of a command that draws.
+    /// Returns the random seed, if the command has one.
     pub fn seed(&mut self) -> Option<u64> {
         match self {
             Command::Paths(paths) => Some(paths.seed),
             Command::Create(create) => Some(create.seed),
-            other => other.asked().map(|asked| asked.seed),
+            other => other.common().map(|common| common.seed),
         }
     }
 
-    /// The output options, of a command that prints a result.
+    /// Returns the output options, if the command prints a result.
     pub fn printing(&mut self) -> Option<Printing> {
         match self {
             Command::Report(Report { printing, .. }) | Command::Merge(Merge { printing, .. }) => Some(*printing),
-            other => other.asked().map(|asked| asked.printing),
+            other => other.common().map(|common| common.printing),
         }
     }
 
-    /// The options of a run or a study.
-    pub fn asked(&mut self) -> Option<&mut Asked> {
+    /// Returns the common options, if the command is a run or a study.
+    pub fn common(&mut self) -> Option<&mut CommonArgs> {
         match self {
-            Command::Run(Run { asked, .. })
-            | Command::Advise(Advise { asked, .. })
-            | Command::Compare(Compare { asked, .. })
-            | Command::Size(Size { asked, .. })
-            | Command::Sweep(Sweep { asked, .. })
-            | Command::Benchmark(Benchmark { asked, .. })
-            | Command::Diff(Diff { asked, .. })
-            | Command::Availability(Availability { asked, .. })
-            | Command::Calibrate(Calibrate { asked, .. }) => Some(asked),
+            Command::Run(Run { common, .. })
+            | Command::Advise(Advise { common, .. })
+            | Command::Compare(Compare { common, .. })
+            | Command::Size(Size { common, .. })
+            | Command::Sweep(Sweep { common, .. })
+            | Command::Benchmark(Benchmark { common, .. })
+            | Command::Diff(Diff { common, .. })
+            | Command::Availability(Availability { common, .. })
+            | Command::Calibrate(Calibrate { common, .. }) => Some(common),
             _ => None,
         }
     }
@@ -198,12 +198,12 @@ pub struct Import {
 #[derive(Args, Debug)]
 pub struct Run {
     /// A built-in scenario (see `ekssim scenarios`) or a TOML scenario file
-    #[arg(value_hint = ValueHint::FilePath, value_parser = named())]
+    #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name())]
     pub scenario: String,
 
     /// What it is asked about, and how.
     #[command(flatten)]
-    pub asked: Asked,
+    pub common: CommonArgs,
 
     /// Test whether the verdict depends on an assumed value
     #[arg(long, value_name = "HOW", default_value = "auto")]
@@ -268,7 +268,7 @@ pub enum Timer {
 #[derive(Args, Debug)]
 pub struct Check {
     /// A built-in scenario, a TOML scenario file, or an eksctl file (.yaml, .yml)
-    #[arg(value_hint = ValueHint::FilePath, value_parser = named(), required_unless_present = "filenames")]
+    #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name(), required_unless_present = "filenames")]
     pub input: Option<String>,
 
     /// What is checked, alone or under the scenario.
@@ -306,7 +306,7 @@ pub enum CheckFormat {
 pub struct Show {
     /// The plan.
     #[command(flatten)]
-    pub question: Question,
+    pub scenario_args: ScenarioArgs,
 }
 
 /// `ekssim paths`.
@@ -314,7 +314,7 @@ pub struct Show {
 pub struct Paths {
     /// The plan.
     #[command(flatten)]
-    pub question: Question,
+    pub scenario_args: ScenarioArgs,
 
     /// Time in the run, such as 9m30s or end (repeatable) [default: just before the first fault or change]
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
@@ -448,26 +448,26 @@ pub struct Compare {
 
     /// What the scenarios are asked about.
     #[command(flatten)]
-    pub asked: Asked,
+    pub common: CommonArgs,
 }
 
 /// `ekssim advise`.
 #[derive(Args, Debug)]
 pub struct Advise {
     /// A built-in scenario (see `ekssim scenarios`) or a TOML scenario file
-    #[arg(value_hint = ValueHint::FilePath, value_parser = named())]
+    #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name())]
     pub scenario: String,
 
     /// What the scenario is asked about.
     #[command(flatten)]
-    pub asked: Asked,
+    pub common: CommonArgs,
 
     /// Write the changes to DIR as Kustomize patches and a diff of the eksctl file. Your files are not modified
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     pub patch: Option<PathBuf>,
 }
 
-/// Where `--env` takes the values of variables from.
+/// Returns the environment variable lookup, if `--env` is set.
 pub fn variables(env: bool) -> Option<Variables> {
     env.then_some(|name| std::env::var(name).ok())
 }
@@ -476,18 +476,18 @@ fn seed(text: &str) -> Result<u64, String> {
     text.parse().map_err(|_| format!("expected an integer from 0 to {}", u64::MAX))
 }
 
-/// The name of a scenario, which stands in the reports too: so it has to be a text.
-fn named() -> impl TypedValueParser<Value = String> {
-    let refusal = |_| "the scenario's file name must be valid UTF-8; rename the file or link to it".to_owned();
-    OsStringValueParser::new().try_map(move |name| name.into_string().map_err(refusal))
+/// Parses a scenario name. It appears in reports, so it must be valid UTF-8.
+fn scenario_name() -> impl TypedValueParser<Value = String> {
+    let error = |_| "the scenario's file name must be valid UTF-8; rename the file or link to it".to_owned();
+    OsStringValueParser::new().try_map(move |name| name.into_string().map_err(error))
 }
 
-/// A percentage with its sign or without. One below 1 needs the sign: 0.15 may be meant for 15 %.
+/// Parses a percentage with an optional `%`. A value below 1 needs the sign, because 0.15 could mean 15 %.
 fn percent(text: &str) -> Result<String, String> {
     let signed = text.trim().strip_suffix('%');
     let percent: Option<f64> = signed.unwrap_or(text).trim().parse().ok();
-    let is_clear = |percent: &f64| signed.is_some() || *percent >= 1.0 || *percent == 0.0;
-    let percent = percent.filter(|percent| (0.0..=100.0).contains(percent) && is_clear(percent));
+    let is_unambiguous = |percent: &f64| signed.is_some() || *percent >= 1.0 || *percent == 0.0;
+    let percent = percent.filter(|percent| (0.0..=100.0).contains(percent) && is_unambiguous(percent));
     percent
         .map(|percent| format!("{percent}%"))
         .ok_or_else(|| "expected a percentage from 0 to 100, such as 15%".to_owned())
@@ -499,7 +499,7 @@ mod tests {
     use clap::CommandFactory;
 
     #[test]
-    fn the_command_line_holds_together() {
+    fn clap_definition_is_valid() {
         Arguments::command().debug_assert();
     }
 }

@@ -2,7 +2,6 @@
 
 mod advise;
 mod alternatives;
-mod asker;
 mod availability;
 mod axes;
 mod benchmark;
@@ -14,6 +13,7 @@ mod create;
 mod diff;
 mod explain;
 mod import;
+mod loader;
 mod measured;
 mod merge;
 mod patch;

@@ -11,7 +11,7 @@ use sim_study::StudyError;
 use sim_study::years::Rate;
 use std::sync::Arc;
 
-/// [`crate::study_model`] for a plan.
+/// Runs [`crate::study_model`] for a plan.
 ///
 /// # Errors
 /// As [`crate::study_model`].
@@ -19,17 +19,17 @@ pub fn study(plan: Plan, study: &Study<'_>) -> Result<Document, StudyError> {
     Ok(study_model_without_replays(Model::from(plan), study)?.document)
 }
 
-/// [`remedies_for`] for a plan.
+/// Calls [`remedies_for`] for a plan.
 pub fn remedies(plan: &Plan) -> Vec<Remedy> {
     remedies_for(&Model::from(plan.clone()))
 }
 
-/// [`advice_of`] for a document.
+/// Calls [`advice_of`] for a document.
 pub fn advice(document: &Document, remedies: &[Remedy]) -> Answer {
     advice_of(&Report::from(document.clone()), remedies)
 }
 
-/// [`follow_up_report`] for a document.
+/// Calls [`follow_up_report`] for a document.
 ///
 /// # Errors
 /// As [`crate::study_model`].
@@ -44,16 +44,20 @@ pub fn follow_up(
     Ok(())
 }
 
-/// [`incidents_with_objects`] without the objects.
+/// Calls [`incidents_with_objects`] and discards the objects.
 ///
 /// # Errors
-/// All that is wrong with the cluster.
-pub fn incidents(source: &Source<'_>, nodes: f64, own: &[(String, Rate)]) -> Result<Vec<Incident>, InputErrors> {
-    Ok(incidents_with_objects(source, nodes, own)?.0)
+/// Returns all errors in the cluster's input.
+pub fn incidents(
+    source: &Source<'_>,
+    nodes: f64,
+    custom_rates: &[(String, Rate)],
+) -> Result<Vec<Incident>, InputErrors> {
+    Ok(incidents_with_objects(source, nodes, custom_rates)?.0)
 }
 
 impl Work {
-    /// [`Work::of_models`] for plans.
+    /// Calls [`Work::of_models`] for plans.
     pub fn together(plans: &[Arc<Plan>], study: &Study<'_>) -> Work {
         let models: Vec<_> = plans.iter().map(|plan| Arc::new(Model::from(Plan::clone(plan)))).collect();
         Work::of_models(&models, study)
@@ -61,18 +65,18 @@ impl Work {
 }
 
 impl Source<'_> {
-    /// The plan of [`Source::model`].
+    /// Loads the plan of [`Source::model`].
     ///
     /// # Errors
-    /// All that is wrong with it.
+    /// Returns all errors in the input.
     pub fn plan(&self, scenario: &str, sets: &[String]) -> Result<Plan, InputErrors> {
         self.model(scenario, sets).map(Model::into_plan)
     }
 
-    /// The plan of [`Source::model_variation`].
+    /// Loads the plan of [`Source::model_variation`].
     ///
     /// # Errors
-    /// All that is wrong with it.
+    /// Returns all errors in the input.
     pub fn variation(&self, scenario: &str, sets: &[String]) -> Result<Plan, InputErrors> {
         self.model_variation(scenario, sets).map(Model::into_plan)
     }

@@ -1,35 +1,35 @@
-//! How a command ends, and the exit code that says so.
+//! The outcomes of a command and their exit codes.
 
 use scenarios::{InputError, InputErrors};
 use std::fmt;
 use std::process::ExitCode;
 
-/// A command that did what it was asked.
+/// The outcome of a command that ran to completion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ended {
     /// Exit code 0.
     Fine,
-    /// The run is complete, and an objective was missed: exit code 99, as k6 has it.
+    /// The run is complete, but an objective was missed: exit code 99, as in k6.
     ObjectiveMissed,
 }
 
-/// A command that did not.
+/// The reason why a command failed.
 #[derive(Debug)]
 pub enum Failure {
-    /// The user's files or values are wrong: exit code 2.
+    /// The user's files or values are invalid: exit code 2.
     Input(InputErrors),
-    /// What the user asks for cannot be done, in a sentence: exit code 2.
+    /// The arguments are invalid, with a message: exit code 2.
     Usage(String),
     /// The program or the system failed: exit code 1.
     System(String),
-    /// The simulator contradicts itself, whatever the input was: exit code 70, as sysexits has it for such mistakes.
+    /// An internal error, regardless of the input: exit code 70, which is `EX_SOFTWARE` in sysexits.
     Mistake(String),
-    /// A signal came: exit code 128 plus its number.
+    /// The command was interrupted by a signal: exit code 128 plus its number.
     Interrupted(u8),
 }
 
 impl Ended {
-    /// The process's exit code.
+    /// Returns the process exit code.
     pub fn code(self) -> ExitCode {
         match self {
             Ended::Fine => ExitCode::SUCCESS,
@@ -39,7 +39,7 @@ impl Ended {
 }
 
 impl Failure {
-    /// The process's exit code.
+    /// Returns the process exit code.
     pub fn code(&self) -> ExitCode {
         ExitCode::from(match self {
             Failure::System(_) => 1,
@@ -67,10 +67,10 @@ impl fmt::Display for Failure {
         match self {
             Failure::Input(errors) => errors.fmt(f),
             Failure::Usage(problem) | Failure::System(problem) => f.write_str(problem),
-            Failure::Mistake(what) => {
+            Failure::Mistake(message) => {
                 write!(
                     f,
-                    "internal error: {what}. This is a bug in ekssim, not a problem with your input. Nothing was \
+                    "internal error: {message}. This is a bug in ekssim, not a problem with your input. Nothing was \
                      written"
                 )
             }

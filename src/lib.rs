@@ -41,29 +41,28 @@ use std::sync::atomic::AtomicBool;
 pub use store::{Header, Store, StoreError};
 use trial::{Among, Executor, Rules, Trial, ZoneTrial, Zones};
 
-/// The program, its version and the fingerprint of its source, as records and shards name them:
-/// `ekssim 0.2.0+5f0c2b7e91ad`.
+/// The program name, version and source fingerprint, as recorded in results and shards: `ekssim 0.2.0+5f0c2b7e91ad`.
 pub const PROGRAM: &str = concat!("ekssim ", env!("CARGO_PKG_VERSION"), "+", env!("EKSSIM_FINGERPRINT"));
 
-/// How a plan is run.
+/// The options for running a plan.
 #[derive(Clone, Copy)]
 pub struct Study<'a> {
-    /// The seed of everything that is drawn.
+    /// The seed for all random draws.
     pub seed: u64,
-    /// How often it is run.
+    /// The number of replications.
     pub runs: Runs,
-    /// Threads for the replications; the result does not depend on it. `None`: one for each core.
+    /// The number of threads; `None` for one per core. The result does not depend on it.
     pub threads: Option<usize>,
-    /// Is told how many runs are done, of how many; from any of the threads. There are more to do each time that they do not
-    /// decide the objectives.
+    /// The progress callback, called from any thread with the finished and total numbers of runs. The total grows while
+    /// objectives are inconclusive.
     pub progress: &'a (dyn Fn(u32, u32) + Sync),
-    /// Raise it to end the study within a hundredth of a run.
+    /// The cancellation flag. Setting it stops the study within a hundredth of a run.
     pub stop: &'a AtomicBool,
-    /// Runs that are finished, and a place for new ones; `None` if they are not worth it.
+    /// The store that provides finished runs and receives new ones; `None` to store nothing.
     pub finished: Option<&'a Store>,
 }
 
-/// What nobody raises.
+/// A cancellation flag that is never set.
 static NEVER: AtomicBool = AtomicBool::new(false);
 
 impl Default for Study<'_> {
@@ -74,38 +73,38 @@ impl Default for Study<'_> {
 }
 
 impl Study<'_> {
-    /// The threads that a study of a plan uses.
+    /// Returns the number of threads that a study of `plan` uses.
     pub fn threads_for(&self, plan: &Arc<Plan>) -> usize {
         self.useful_threads(plan)
     }
 
-    /// The threads that the first replications of a plan can keep busy.
+    /// Returns the number of threads that the first batch of replications can keep busy.
     pub(crate) fn useful_threads(&self, plan: &Plan) -> usize {
-        let first = self.runs.looks(plan).iter().next().map_or(1, |look| look.runs);
+        let first = self.runs.looks(plan).iter().next().map_or(1, |analysis| analysis.runs);
         self.cores().min(first as usize)
     }
 
-    /// An empty answer of a kind of study.
+    /// Creates an empty result for a kind of study.
     pub(crate) fn answer(&self, study: &str) -> reports::Answer {
         reports::Answer { program: PROGRAM.to_owned(), study: study.to_owned(), seed: self.seed, ..Default::default() }
     }
 
-    /// The threads that it may use.
+    /// Returns the maximum number of threads.
     pub(crate) fn cores(&self) -> usize {
         self.threads.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, usize::from))
     }
 }
 
-/// Runs the replications of a model and of its variants, all with the same draws, until they decide what it asks
-/// ([`Study::runs`]), and gathers what they tell. Where a fault has `zone = "every"`, the report is that of the worst zone.
+/// Runs the replications of a model and its variants with common random numbers, until [`Study::runs`] is satisfied,
+/// and returns the report. If a fault has `zone = "every"`, the report is that of the worst zone.
 ///
 /// # Errors
-/// [`StudyError::Interrupted`] if `stop` was raised; otherwise what keeps the system or the simulator from running the plan.
+/// [`StudyError::Interrupted`] if `stop` was set, or another [`StudyError`] if the system or the simulator fails.
 pub fn study_model(model: Model, study: &Study<'_>) -> Result<Report, StudyError> {
     run_study(model, study, true)
 }
 
-/// [`study_model`] without [`Report::replays`], for callers that draw no page of the report.
+/// Like [`study_model`], but without [`Report::replays`], for callers that do not render the HTML report.
 ///
 /// # Errors
 /// As [`study_model`].
@@ -114,7 +113,7 @@ pub fn study_model_without_replays(model: Model, study: &Study<'_>) -> Result<Re
 }
 
 fn run_study(model: Model, study: &Study<'_>, has_replays: bool) -> Result<Report, StudyError> {
-    let looks: Vec<_> = study.runs.looks(&model).iter().collect();
+    let analyses: Vec<_> = study.runs.looks(&model).iter().collect();
     let executor = Executor::new(study, study.useful_threads(&model));
     let variants: Vec<Arc<Model>> = model.variant_models().map(Arc::new).collect();
     let model = Arc::new(model);
@@ -124,16 +123,16 @@ fn run_study(model: Model, study: &Study<'_>, has_replays: bool) -> Result<Repor
     let mut sources: Vec<Vec<RunSource<'_>>> = sources.collect();
     let has_replays = has_replays && !model.modes.probes_off;
     if has_replays {
-        replays::prepare(&mut sources, &looks, study);
+        replays::prepare(&mut sources, &analyses, study);
     }
     let rules = Rules { runs: study.runs, among: Among::ALONE, ends_at_miss: false };
-    let mut all: Vec<Zones<'_>> = sources.iter().map(|zones| Zones::new(zones, looks.clone(), rules)).collect();
+    let mut all: Vec<Zones<'_>> = sources.iter().map(|zones| Zones::new(zones, analyses.clone(), rules)).collect();
     let mut before = 0;
-    for look in &looks {
+    for analysis in &analyses {
         let columns = if before == 0 { sources.iter().map(Vec::len).sum() } else { all.len() };
-        executor.expect((look.runs - before).saturating_mul(columns as u32));
+        executor.expect((analysis.runs - before).saturating_mul(columns as u32));
         all.iter_mut().try_for_each(|zones| zones.advance(&executor))?;
-        before = look.runs;
+        before = analysis.runs;
         if all.iter().all(Zones::is_enough) {
             break;
         }
@@ -146,7 +145,8 @@ fn run_study(model: Model, study: &Study<'_>, has_replays: bool) -> Result<Repor
     Ok(report)
 }
 
-/// `trials` holds that of the model, then those of its variants. Each plan gets its faults in its worst zone.
+/// Builds the report. `trials` has the model's trial, then those of its variants. Each plan gets its faults in its
+/// worst zone.
 fn report_of(mut model: Model, mut trials: Vec<Trial>, seed: u64) -> Report {
     let base = trials.remove(0);
     model.plan.steps.clone_from(&base.model.steps);
@@ -155,8 +155,9 @@ fn report_of(mut model: Model, mut trials: Vec<Trial>, seed: u64) -> Report {
     }
     let mut report = Report::new(PROGRAM, seed, model, base.findings, base.records);
     (report.diagnoses, report.blast_radius) = (base.diagnoses, base.blast_radius);
-    let tried = |other: &ZoneTrial| Tried::diagnosed(&other.zone, &other.model, &other.findings, &other.diagnoses);
-    report.document.follow_up.other_zones = base.other_zones.iter().map(tried).collect();
+    let zone_result =
+        |other: &ZoneTrial| Tried::diagnosed(&other.zone, &other.model, &other.findings, &other.diagnoses);
+    report.document.follow_up.other_zones = base.other_zones.iter().map(zone_result).collect();
     for (at, other) in trials.into_iter().enumerate() {
         let name = report.plan.variants[at].name.clone();
         report.add_variant(&name, other.findings, other.records, &other.diagnoses);

@@ -1,29 +1,29 @@
-//! How often a plan is run, and when its verdict is looked at.
+//! The number of replications of a plan, and the interim analyses at which its verdict is evaluated.
 
 use sim_eks::{Plan, Run};
 use sim_study::Looks;
 
-/// How often a plan is run.
+/// The stopping rule for a plan's replications.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Runs {
-    /// Until every objective is met or missed, also by each variant, or a limit is reached. The verdicts depend on the limit:
-    /// a higher one is a new study.
+    /// Runs until every objective of the plan and its variants is met or missed, or the limit is reached. The verdicts
+    /// depend on the limit, so a higher limit is a new study.
     ///
-    /// The first look is after the plan's own number of replications, at least [`Runs::FIRST`] and a whole number of rounds in
-    /// which every placement of the control plane comes equally often; the limit is, by default, [`Runs::TIMES`] times the
-    /// plan's number. A plan without objectives, or of a very large cluster, is run as often as it says.
+    /// The first analysis follows the plan's own number of replications, raised to at least [`Runs::FIRST`] and to
+    /// whole rounds that cover every control plane placement equally. The default limit is [`Runs::TIMES`] times the
+    /// plan's number. A plan without objectives, or with a very large cluster, runs exactly its own number.
     UntilDecided {
-        /// Most replications; `None` for the default.
+        /// The maximum number of replications; `None` for the default.
         limit: Option<u32>,
     },
-    /// Until the 95 % interval of the mean of each measure that has an objective is narrow, or a limit is reached.
+    /// Runs until the 95 % confidence interval of each objective's metric is narrow enough, or the limit is reached.
     UntilPrecise {
-        /// Half the width of the interval, as a share of the mean.
+        /// The half-width of the interval, as a fraction of the mean.
         share: f64,
-        /// Most replications; `None` for 576.
+        /// The maximum number of replications; `None` for 576.
         limit: Option<u32>,
     },
-    /// So often, whatever comes of it.
+    /// Runs exactly this many replications, regardless of the result.
     Exactly(u32),
 }
 
@@ -34,28 +34,30 @@ impl Default for Runs {
 }
 
 impl Runs {
-    /// Fewest replications that decide an objective.
+    /// The minimum number of replications for deciding an objective.
     pub const FIRST: u32 = 18;
-    /// By how much the default limit exceeds the plan's own number of replications.
+    /// The ratio of the default limit to the plan's own number of replications.
     pub const TIMES: u32 = 8;
-    /// Most replications for a precise result, by default.
+    /// The default maximum number of replications for [`Runs::UntilPrecise`].
     const PRECISE: u32 = 576;
-    /// From so many nodes or pods on a run takes seconds to minutes: then nobody waits for eighteen without having asked.
+    /// The node and pod counts from which a run takes seconds to minutes, so that 18 replications must be requested
+    /// explicitly.
     const LARGE: [u32; 2] = [500, 10_000];
-    /// The same of the requests of a run, where closed-loop users are taken to wait so many seconds for an answer.
+    /// The corresponding number of requests per run, and the response time in seconds that is assumed for closed-loop
+    /// users.
     const BUSY: f64 = 1e7;
     const RESPONSE_S: f64 = 0.1;
 
-    /// The same with a study's own default for the limit of a close call.
+    /// Replaces the default limit with a study's own.
     pub(crate) fn or_limit(self, limit: u32) -> Runs {
         if self == Runs::default() { Runs::UntilDecided { limit: Some(limit) } } else { self }
     }
 
-    /// When a study of a plan looks at its verdict.
+    /// Returns the interim analyses of a study of `plan`.
     pub(crate) fn looks(self, plan: &Plan) -> Looks {
         let round = Run::round_of(plan).max(1);
-        let whole = |runs: u32| runs.div_ceil(round).saturating_mul(round);
-        let first = whole(plan.replications.max(Self::FIRST));
+        let round_up = |runs: u32| runs.div_ceil(round).saturating_mul(round);
+        let first = round_up(plan.replications.max(Self::FIRST));
         let up_to = |limit: u32, first: u32| match limit < first {
             true => Looks::once(limit),
             false => Looks::up_to(limit / round * round, first),
@@ -63,7 +65,7 @@ impl Runs {
         match self {
             Runs::Exactly(runs) => Looks::once(runs),
             Runs::UntilPrecise { limit, .. } => {
-                up_to(limit.unwrap_or(Self::PRECISE), whole(first.max(2 * Self::FIRST)))
+                up_to(limit.unwrap_or(Self::PRECISE), round_up(first.max(2 * Self::FIRST)))
             }
             Runs::UntilDecided { .. } if !has_objectives(plan) => Looks::once(plan.replications),
             Runs::UntilDecided { limit: Some(limit) } => up_to(limit, first),
@@ -73,10 +75,10 @@ impl Runs {
     }
 }
 
-/// A scenario that names no number has 1: it stands for that of the first look.
+/// Returns the default limit. A scenario that sets no replications has 1, which is treated as [`Runs::FIRST`].
 fn default_limit(plan: &Plan) -> u32 {
-    let own = if plan.replications > 1 { plan.replications } else { Runs::FIRST };
-    own.saturating_mul(Runs::TIMES)
+    let replications = if plan.replications > 1 { plan.replications } else { Runs::FIRST };
+    replications.saturating_mul(Runs::TIMES)
 }
 
 fn has_objectives(plan: &Plan) -> bool {

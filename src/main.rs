@@ -1,5 +1,5 @@
-//! The command `ekssim`: files in, reports out. Everything between is in the crates of this workspace; here are the
-//! command line, the exit code and the two ends of the arrow.
+//! The `ekssim` command. It parses the command line, dispatches to a subcommand and sets the exit code. The simulation
+//! is in the workspace's other crates.
 
 #![forbid(unsafe_code)]
 
@@ -24,13 +24,13 @@ fn main() -> ExitCode {
     terminal::use_color(arguments.color);
     let checked = arguments.command.printing().map_or(Ok(()), Printing::check);
     match checked.and_then(|()| mistake::caught(|| carry_out(&arguments.command))) {
-        Ok(ended) => ended.code(),
+        Ok(completion) => completion.code(),
         Err(failure) => {
             terminal::complain(&failure);
             if let Failure::Mistake(_) = failure {
-                let about = mistake::to_report(arguments.command.seed());
+                let details = mistake::to_report(arguments.command.seed());
                 terminal::tell(&terminal::harmless(&format!(
-                    "Please report this bug, and include the error above and these details:\n{about}"
+                    "Please report this bug, and include the error above and these details:\n{details}"
                 )));
             }
             failure.code()

@@ -1,33 +1,33 @@
-//! Panics, which are mistakes of the simulator: told as such, with what a report of them needs, and not as Rust does it.
+//! Reports panics as internal errors, with the details that a bug report needs, instead of Rust's default message.
 
 use crate::exit::Failure;
 use crate::shell;
 use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use std::sync::{Mutex, PoisonError};
 
-/// What the first panic since [`caught`] was called said, and where.
+/// The message and location of the first panic since [`caught`] was called.
 static FIRST: Mutex<Option<String>> = Mutex::new(None);
 
-/// Carries out a command. A panic in it, on whatever thread, is a [`Failure::Mistake`] that says where it happened; what
-/// was under way is cleared up as after any failure.
+/// Runs a command, and converts a panic on any thread to a [`Failure::Mistake`] with its location. Cleanup runs as for
+/// any other failure.
 ///
 /// # Errors
-/// Those of the command, and a panic.
+/// The command's own errors, and a panic.
 pub fn caught<T>(command: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
     *first() = None;
-    let usual = panic::take_hook();
-    panic::set_hook(Box::new(move |about| {
-        first().get_or_insert_with(|| told(about));
+    let default_hook = panic::take_hook();
+    panic::set_hook(Box::new(move |info| {
+        first().get_or_insert_with(|| told(info));
         if std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0") {
-            usual(about); // who sets that wants to see it
+            default_hook(info); // the user asked for the backtrace
         }
     }));
-    let ended = panic::catch_unwind(AssertUnwindSafe(command));
+    let result = panic::catch_unwind(AssertUnwindSafe(command));
     drop(panic::take_hook());
-    ended.unwrap_or_else(|_| Err(Failure::Mistake(first().take().unwrap_or_else(|| "unknown panic".to_owned()))))
+    result.unwrap_or_else(|_| Err(Failure::Mistake(first().take().unwrap_or_else(|| "unknown panic".to_owned()))))
 }
 
-/// What a report of a mistake needs beside the mistake itself, in lines.
+/// Returns the lines that a bug report needs in addition to the error.
 pub fn to_report(seed: Option<u64>) -> String {
     let seed = seed.map_or(String::new(), |seed| format!("\n  seed     {seed}"));
     format!("  command  {}\n  version  {}{seed}", shell::typed(), env!("CARGO_PKG_VERSION"))
@@ -37,27 +37,27 @@ fn first() -> std::sync::MutexGuard<'static, Option<String>> {
     FIRST.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn told(about: &PanicHookInfo<'_>) -> String {
-    let said = about.payload();
-    let what = said.downcast_ref::<&str>().copied().or_else(|| said.downcast_ref::<String>().map(String::as_str));
+fn told(info: &PanicHookInfo<'_>) -> String {
+    let payload = info.payload();
+    let what = payload.downcast_ref::<&str>().copied().or_else(|| payload.downcast_ref::<String>().map(String::as_str));
     let what = what.unwrap_or("unknown panic");
-    about.location().map_or_else(|| what.to_owned(), |place| format!("{what} ({place})"))
+    info.location().map_or_else(|| what.to_owned(), |location| format!("{what} ({location})"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn what(ended: Result<(), Failure>) -> String {
-        match ended {
+    fn what(result: Result<(), Failure>) -> String {
+        match result {
             Err(Failure::Mistake(what)) => what,
             other => panic!("{other:?}"),
         }
     }
 
-    /// One test, as there is one hook for the whole process.
+    /// This is a single test because the panic hook is process-wide.
     #[test]
-    fn a_panic_on_any_thread_is_a_mistake_that_says_where() {
+    fn panic_on_any_thread_is_an_internal_error_with_its_location() {
         let here = format!("({}:", file!());
         let told = what(caught(|| panic!("the seats are gone")));
         assert!(told.starts_with("the seats are gone") && told.contains(&here), "{told}");

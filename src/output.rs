@@ -1,4 +1,4 @@
-//! The files of a run, and what is printed when they are in place.
+//! Writes the output files of a run or study, and prints its result.
 
 use crate::arguments::{Format, Printing};
 use crate::exit::{Ended, Failure};
@@ -10,23 +10,24 @@ use std::path::{Path, PathBuf};
 
 const RUN_LOG: &str = "run.log";
 
-/// Refuses an output directory that cannot be one, before anything is run.
+/// Validates the output directory before anything is run.
 ///
 /// # Errors
-/// If something else has its name, or it holds what this program did not write.
+/// If the path is not a directory, or contains files that ekssim did not write.
 pub fn check(out: &Path) -> Result<(), Failure> {
     reports::check_place(out).map_err(failure)
 }
 
-/// Which output stands in a directory, to be compared with what stands there later.
+/// Returns a stamp of the directory's current record, for detecting concurrent writes.
 pub fn standing(out: &Path) -> impl PartialEq + use<> {
     fs::metadata(out.join("record.json")).and_then(|record| record.modified()).ok()
 }
 
-/// Writes all files of a report and returns their paths. `stored` is the text that it was read from, if it was.
+/// Writes all files of a report and returns their paths. `stored` is the original record text, if the report was read
+/// from disk.
 ///
 /// # Errors
-/// If the system fails, or [`Writing::stop`] was raised; what was there before is left as it was.
+/// If I/O fails or [`Writing::stop`] was set. The previous files are then left intact.
 pub fn write(report: &Report, stored: Option<&str>, out: &Path, writing: Writing<'_>) -> Result<Vec<PathBuf>, Failure> {
     let written = match stored {
         Some(record) => report.write_with_record(record, out, writing),
@@ -42,12 +43,12 @@ fn failure(error: WriteError) -> Failure {
     }
 }
 
-/// The log of an earlier run in `out`, if there is one.
+/// Returns the log of an earlier run in `out`, if there is one.
 pub fn earlier_log(out: &Path) -> Option<String> {
     fs::read_to_string(out.join(RUN_LOG)).ok()
 }
 
-/// Prints a report, and where its files are; the verdict is the end of the command.
+/// Prints a report and the paths of its files, and returns the command's outcome from the verdict.
 ///
 /// # Errors
 /// If stdout cannot be written.
@@ -66,10 +67,10 @@ pub fn print(report: &Report, printing: Printing, files: Option<(&PathBuf, &Vec<
     Ok(if missed { Ended::ObjectiveMissed } else { Ended::Fine })
 }
 
-/// Prints the answer of a study, then writes its files into `out`: a full disk does not cost the answer.
+/// Prints a study's result, then writes its files to `out`. In this order, a full disk does not lose the result.
 ///
 /// # Errors
-/// If stdout or the files cannot be written, or a signal came.
+/// If stdout or the files cannot be written, or the command is interrupted.
 pub fn deliver(
     answer: &Answer,
     printing: Printing,
@@ -80,7 +81,7 @@ pub fn deliver(
     deliver_stored(answer, &answer.to_json(), printing, out, quiet, signals)
 }
 
-/// The same with the text of its `result.json`.
+/// Like [`deliver`], with the existing text of `result.json`.
 ///
 /// # Errors
 /// As [`deliver`].
@@ -107,7 +108,7 @@ pub fn deliver_stored(
     Ok(if answer.verdict == Some(Judged::Missed) { Ended::ObjectiveMissed } else { Ended::Fine })
 }
 
-/// The short summary, with the path of the page in the directory `out`.
+/// Formats the short summary, with the path of the HTML report in `out`.
 fn brief(view: &View, out: Option<&Path>) -> String {
     let style = Style { colour: terminal::stdout_has_color(), width: terminal::width() };
     view.to_brief(style, out.map(|out| out.join("report.html")).as_deref())

@@ -1,4 +1,4 @@
-//! Progress of a study, on stderr and only if somebody watches.
+//! The progress bar of a study, shown on stderr if that is a terminal.
 
 use crate::terminal;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -9,11 +9,11 @@ pub struct Progress {
     is_watched: bool,
 }
 
-/// What stands there from the second look at the objectives on.
+/// The message that is shown once the first interim analysis is inconclusive.
 const CLOSE_CALL: &str = ", extended to decide";
 
 impl Progress {
-    /// A bar without an end yet; invisible if `quiet` or if stderr is no terminal.
+    /// Creates a bar without a length. It is hidden if `quiet` is set or stderr is not a terminal.
     pub fn new(quiet: bool) -> Self {
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden());
         let style = ProgressStyle::with_template("{pos}/{len} replications{msg} [{bar:30}] {eta} left");
@@ -21,17 +21,17 @@ impl Progress {
         Progress { bar, is_watched: !quiet && terminal::stderr_is_watched() }
     }
 
-    /// So many replications are done, of so many; these become more while they do not decide the objectives.
-    pub fn done(&self, replications: u32, of: u32) {
-        let (done, of) = (u64::from(replications), u64::from(of));
+    /// Sets the finished and total numbers of replications. The total grows while objectives are inconclusive.
+    pub fn done(&self, replications: u32, total: u32) {
+        let (done, total) = (u64::from(replications), u64::from(total));
         match self.bar.length() {
-            None if of > 1 && self.is_watched => {
-                self.bar.set_length(of);
+            None if total > 1 && self.is_watched => {
+                self.bar.set_length(total);
                 self.bar.set_draw_target(ProgressDrawTarget::stderr());
             }
-            None => self.bar.set_length(of),
-            Some(before) if before < of => {
-                self.bar.set_length(of);
+            None => self.bar.set_length(total),
+            Some(before) if before < total => {
+                self.bar.set_length(total);
                 self.bar.set_message(CLOSE_CALL);
             }
             Some(_) => {}

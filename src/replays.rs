@@ -1,7 +1,7 @@
-//! Chooses the runs of a report that its page can play, and records them.
+//! Selects and records the runs that the HTML report can replay.
 //!
-//! The choice depends on the findings alone. A chosen replication is simulated again with the recorder. Where that would
-//! add much to a study, because it has very few runs, all of them are recorded the first time instead.
+//! The selection depends only on the findings. A selected replication is simulated again with the recorder. If a study
+//! has so few runs that this would add much time, all runs are recorded the first time instead.
 
 mod choice;
 
@@ -19,9 +19,9 @@ use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// The JSON of all replays of a report. The page of the largest cluster stays under 5 MB with it.
+/// The size limit for the JSON of a report's replays. It keeps the HTML report of the largest cluster under 5 MB.
 const BYTES_MAX: usize = 2_500_000;
-/// The first variants get a replay.
+/// The maximum number of variants that get a replay.
 const VARIANTS_MAX: usize = 4;
 /// A plan with at most this many runs in all its zones records each of them the first time.
 const FEW_RUNS: usize = 6;
@@ -32,7 +32,7 @@ const MANY_RUNS: u32 = 18;
 /// Records the replays of one model in one zone.
 pub(crate) struct Recorder<'a> {
     bytes_max: usize,
-    /// The replications below this one are recorded when they first run.
+    /// Replications with a lower index are recorded when they first run.
     recorded_first: u32,
     stop: &'a AtomicBool,
     recorded: Mutex<BTreeMap<u32, Recording>>,
@@ -55,8 +55,8 @@ struct Request<'s> {
 }
 
 impl Recorder<'_> {
-    /// Runs a replication with the recorder, if it is one of the few that are recorded the first time. After an error
-    /// the study runs it again, and reports that error.
+    /// Runs a replication with the recorder if it is one of the few that are recorded the first time. On an error, the
+    /// study runs it again and reports the error.
     pub fn run_first(&self, model: &Arc<Model>, seed: u64, replication: u32) -> Option<DetailedRecord> {
         let recording = (replication < self.recorded_first).then(|| self.run(model, seed, replication))?.ok()?;
         let record = recording.record.clone();
@@ -85,14 +85,17 @@ impl Recorder<'_> {
     }
 }
 
-/// Gives a recorder to the sources that may get a replay. `sources` holds those of the plan, then those of each variant.
-pub(crate) fn prepare<'a>(sources: &mut [Vec<RunSource<'a>>], looks: &[Look], study: &Study<'a>) {
+/// Attaches a recorder to the sources that may get a replay. `sources` has those of the plan, then those of each
+/// variant.
+pub(crate) fn prepare<'a>(sources: &mut [Vec<RunSource<'a>>], analyses: &[Look], study: &Study<'a>) {
     let variants = (sources.len() - 1).min(VARIANTS_MAX);
-    let [first_look, last_look] = [looks.first(), looks.last()].map(|look| look.map_or(0, |look| look.runs));
-    let own_replays = if last_look > 1 { 2 } else { 1 };
-    let bytes_max = BYTES_MAX / (own_replays + variants);
+    let [first_batch, max_runs] =
+        [analyses.first(), analyses.last()].map(|analysis| analysis.map_or(0, |analysis| analysis.runs));
+    let base_replays = if max_runs > 1 { 2 } else { 1 };
+    let bytes_max = BYTES_MAX / (base_replays + variants);
     for zones in &mut sources[..=variants] {
-        let recorded_first = if (first_look as usize).saturating_mul(zones.len()) <= FEW_RUNS { first_look } else { 0 };
+        let recorded_first =
+            if (first_batch as usize).saturating_mul(zones.len()) <= FEW_RUNS { first_batch } else { 0 };
         for source in zones {
             let (recorded, digests) = Default::default();
             source.recorder = Some(Recorder { bytes_max, recorded_first, stop: study.stop, recorded, digests });
@@ -100,7 +103,8 @@ pub(crate) fn prepare<'a>(sources: &mut [Vec<RunSource<'a>>], looks: &[Look], st
     }
 }
 
-/// The representative run, the worst run if it differs, and the variants. `sources` and `trials` are in the same order.
+/// Records the representative run, the worst run if it differs, and the variants. `sources` and `trials` are in the
+/// same order.
 pub(crate) fn record(
     model: &Model,
     sources: &[Vec<RunSource<'_>>],
@@ -136,7 +140,8 @@ pub(crate) fn record(
 fn is_second_replay_affordable(trial: &Trial, source: &RunSource<'_>) -> bool {
     let runs =
         trial.findings.replications + trial.other_zones.iter().map(|zone| zone.findings.replications).sum::<u32>();
-    let is_recorded = source.recorder.as_ref().is_some_and(|own| own.recorded_first >= trial.findings.replications);
+    let is_recorded =
+        source.recorder.as_ref().is_some_and(|recorder| recorder.recorded_first >= trial.findings.replications);
     is_recorded || runs >= MANY_RUNS || trial.records.iter().all(|record| record.details.work <= CHEAP_WORK)
 }
 

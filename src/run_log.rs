@@ -1,25 +1,25 @@
-//! `run.log`: what a run took on this machine. None of it may stand in a record.
+//! `run.log`: the time and memory that a run took on this machine. None of this may appear in a record.
 
 use std::fmt;
 use std::time::{Duration, Instant};
 
-/// A stopwatch that runs from its making.
+/// A wall-clock stopwatch.
 pub struct Stopwatch(Instant);
 
 impl Stopwatch {
-    /// Starts it.
+    /// Starts a stopwatch.
     #[expect(clippy::disallowed_methods, reason = "this is the wall time of run.log")]
     pub fn start() -> Self {
         Stopwatch(Instant::now())
     }
 
-    /// Time since the start.
+    /// Returns the time since the start.
     pub fn elapsed(&self) -> Duration {
         self.0.elapsed()
     }
 }
 
-/// What a run took, and where.
+/// The contents of `run.log`.
 pub struct RunLog {
     /// The command line.
     pub command: String,
@@ -58,7 +58,7 @@ impl fmt::Display for RunLog {
     }
 }
 
-/// The most memory that the process held, where the system tells.
+/// Returns the peak resident memory of the process, if the system reports it.
 fn peak_memory_kib() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;

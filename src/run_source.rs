@@ -1,4 +1,4 @@
-//! Stands between a study and the runs of one model: it finds finished runs, keeps new ones, and diagnoses each.
+//! The source of one model's runs: it looks up finished runs, stores new ones, and diagnoses each.
 
 use crate::Study;
 use crate::replays::Recorder;
@@ -10,13 +10,13 @@ use sim_eks::{Collection, Model};
 use sim_study::Finished;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Sees the record of every replication of one model, on the thread that has it.
+/// Observes the record of every replication of one model, on the thread that produced it.
 pub(crate) struct RunSource<'a> {
     pub model: Arc<Model>,
-    /// The name of the zone that its faults strike, if they strike one.
+    /// The name of the zone that the model's faults affect, if there is one.
     pub zone: Option<String>,
     pub seed: u64,
-    /// `None` where no replay is wanted.
+    /// The replay recorder; `None` if no replay is needed.
     pub recorder: Option<Recorder<'a>>,
     stored: Option<OfPlan<'a>>,
     diagnoses: Mutex<Diagnoses>,
@@ -24,7 +24,7 @@ pub(crate) struct RunSource<'a> {
 }
 
 impl<'a> RunSource<'a> {
-    /// A source for each zone that a model is judged in; at least one.
+    /// Creates a source for each zone that a model is judged in. There is at least one.
     pub fn for_each_zone(model: &Arc<Model>, seed: u64, collection: Collection, study: &Study<'a>) -> Vec<Self> {
         let source = |model: Arc<Model>| RunSource {
             zone: model.struck_zone().and_then(|zone| Some(model.cluster.zones.get(zone.index())?.name.clone())),
@@ -38,12 +38,12 @@ impl<'a> RunSource<'a> {
         zone_models(model, collection).into_iter().map(source).collect()
     }
 
-    /// What the replications so far did to services and dependencies.
+    /// Returns the impact of the replications so far on services and dependencies.
     pub fn impacts(&self) -> Impacts {
         self.impacts.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// The diagnosis of each objective's metric over the replications so far.
+    /// Returns the diagnosis of each objective's metric over the replications so far.
     pub fn diagnoses(&self) -> Vec<Diagnosis> {
         self.diagnoses.lock().unwrap_or_else(PoisonError::into_inner).mean()
     }
@@ -58,14 +58,14 @@ impl<'a> RunSource<'a> {
     }
 }
 
-/// The model in each zone that it is judged in, or else the model itself, with what its runs are to collect.
+/// Returns the model for each zone that it is judged in, or else the model itself, with `collection` applied.
 pub(crate) fn zone_models(model: &Arc<Model>, collection: Collection) -> Vec<Arc<Model>> {
     let moved: Vec<_> = model.in_every_zone().into_iter().map(|(_, model)| Arc::new(model)).collect();
     let models = if moved.is_empty() { vec![Arc::clone(model)] } else { moved };
     models.into_iter().map(|model| collecting(model, collection)).collect()
 }
 
-/// The model, whose runs collect this much.
+/// Returns the model with its collection level set to `collection`.
 pub(crate) fn collecting(mut model: Arc<Model>, collection: Collection) -> Arc<Model> {
     if model.collection != collection {
         Arc::make_mut(&mut model).collection = collection;

@@ -1,4 +1,4 @@
-//! A part of a study, to be run by one of several processes.
+//! Splits a study into shards that separate processes can run.
 
 use crate::run_source::zone_models;
 use crate::studies::Runner;
@@ -14,9 +14,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 /// One of several equal parts of a study.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shard {
-    /// Which one, from 1.
+    /// The shard's index, starting at 1.
     pub number: u32,
-    /// Of how many.
+    /// The total number of shards.
     pub of: u32,
 }
 
@@ -32,26 +32,26 @@ impl FromStr for Shard {
     }
 }
 
-/// The runs of a study that are known before it begins, in an order that depends on its plans alone.
+/// The runs of a study that are known in advance, in an order that depends only on its plans.
 pub struct Work {
     tasks: Vec<Task>,
 }
 
 impl Work {
-    /// The work on a model and its variants. They go on together until all are decided, which no shard can know: so each is run
-    /// up to the limit of the first.
+    /// Returns the work for a model and its variants. They continue together until all are decided, which no shard can
+    /// know, so each is run up to the first model's limit.
     pub fn of_models(models: &[Arc<Model>], study: &Study<'_>) -> Work {
         let runs = models.first().map_or(0, |first| Task::new(first, study).last_look());
         let task = |model: &Arc<Model>| Task { collection: model.collection, ..Task::new(model, study).exactly(runs) };
         Work { tasks: models.iter().map(task).collect() }
     }
 
-    /// The work on plans of which each is decided by itself.
+    /// Returns the work for plans that are decided independently.
     pub(crate) fn apart(tasks: Vec<Task>) -> Work {
         Work { tasks }
     }
 
-    /// What tells it from other work, and from that of another version of the program.
+    /// Returns a hash that identifies this work and the program version.
     pub fn hash(&self) -> String {
         let describe = |task: &Task| {
             format!(" {} {} {:?} {:?}", task.plan.hash(), task.seed, task.runs, task.plan.objects.every_zone)
@@ -60,8 +60,8 @@ impl Work {
         Digest::of_bytes(each.fold(PROGRAM.to_owned(), |all, task| all + &task).as_bytes()).to_string()
     }
 
-    /// Runs the part of one shard into a store. The work is dealt out like cards: single replications where their number is
-    /// fixed, and whole plans where a verdict ends them.
+    /// Runs one shard's part into a store. The work is distributed round-robin: by replication if their number is
+    /// fixed, and by plan if a verdict ends them.
     ///
     /// # Errors
     /// As [`crate::study`].
@@ -75,11 +75,11 @@ impl Work {
             zone_models(&task.plan, task.collection).into_iter().map(|plan| Task { plan, ..task.clone() }).collect()
         };
         let fixed: Vec<Task> = fixed.into_iter().flat_map(in_zones).collect();
-        let kept: Vec<_> = fixed.iter().map(|task| (task, store.of(&task.plan, task.seed))).collect();
-        let runs = shard.part(kept.iter().flat_map(|of| (0..of.0.last_look()).map(move |run| (of, run))));
+        let stored: Vec<_> = fixed.iter().map(|task| (task, store.of(&task.plan, task.seed))).collect();
+        let runs = shard.part(stored.iter().flat_map(|entry| (0..entry.0.last_look()).map(move |run| (entry, run))));
         let done = AtomicU32::new(0);
-        runner.each(&runs, |((task, kept), run)| {
-            recorded::<ModelRun>((&task.plan, task.seed), *run, Some(kept), study.stop)?;
+        runner.each(&runs, |((task, stored), run)| {
+            recorded::<ModelRun>((&task.plan, task.seed), *run, Some(stored), study.stop)?;
             (study.progress)(done.fetch_add(1, Ordering::Relaxed) + 1, runs.len() as u32);
             Ok(())
         })?;
@@ -88,7 +88,7 @@ impl Work {
 }
 
 impl Shard {
-    /// The whole of a study.
+    /// The single shard that covers a whole study.
     pub const WHOLE: Shard = Shard { number: 1, of: 1 };
 
     fn part<T>(self, all: impl Iterator<Item = T>) -> Vec<T> {
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_shard_is_one_of_those_that_there_are() {
+    fn shard_index_must_be_within_the_count() {
         assert_eq!("3/16".parse(), Ok(Shard { number: 3, of: 16 }));
         for text in ["0/4", "5/4", "4", "a/b", "1/0", "-1/4", "1/100001"] {
             assert!(text.parse::<Shard>().is_err(), "{text}");

@@ -1,11 +1,11 @@
-//! Words as a shell reads them, for command lines that people copy.
+//! Shell quoting and argument filtering, for the command lines that reports print.
 
-/// Joins words to a command line that a POSIX shell splits into the same words.
+/// Joins words into a command line that a POSIX shell splits into the same words.
 pub fn line<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
     words.into_iter().map(word).collect::<Vec<_>>().join(" ")
 }
 
-/// The command line of this process, without the options that can hold credentials.
+/// Returns the command line of this process, without the options that can contain credentials.
 pub fn typed() -> String {
     let words: Vec<String> = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
     let mut words = without(&words, &["--prometheus", "--header", "-H"], &[]);
@@ -13,16 +13,16 @@ pub fn typed() -> String {
     line(words.iter().map(String::as_str))
 }
 
-/// Options that say how a study is carried out, where its result goes and how it is printed: they change nothing in it. Each
-/// has a value.
+/// The options with a value that control execution and output but do not affect the result.
 const HOW: [&str; 5] = ["--shard", "--out", "--threads", "--format", "--color"];
-/// Such options without a value.
+/// The flags without a value that do not affect the result.
 const QUIET: [&str; 7] = ["--quiet", "-q", "--verbose", "-v", "-qv", "-vq", "--brief"];
 
 /// Older names of options, each with its current name.
 const RENAMED: [(&str, &str); 3] = [("--still", "--no-jitter"), ("--measure", "--metric"), ("--keep", "--target")];
 
-/// The arguments that decide what a study finds. Options have their current names, so that an alias changes no output.
+/// Returns the arguments that determine a study's result. Options get their current names, so that an alias changes no
+/// output.
 pub fn arguments() -> Vec<String> {
     let typed: Vec<String> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
     without(&typed, &HOW, &QUIET).into_iter().map(with_current_name).collect()
@@ -36,13 +36,13 @@ fn with_current_name(word: String) -> String {
     }
 }
 
-/// The command line that gives the same result again, whatever the place of the program.
+/// Returns the command line that reproduces a result, independent of the program's path.
 pub fn again(arguments: &[String]) -> String {
     line(std::iter::once("ekssim").chain(arguments.iter().map(String::as_str)))
 }
 
-/// Words without some options, `--out DIR` and `--out=DIR` alike.
-fn without(words: &[String], with_value: &[&str], alone: &[&str]) -> Vec<String> {
+/// Removes options from `words`, in both the `--out DIR` and `--out=DIR` forms.
+fn without(words: &[String], with_value: &[&str], flags: &[&str]) -> Vec<String> {
     let (mut kept, mut is_value) = (Vec::new(), false);
     for word in words {
         if std::mem::take(&mut is_value) {
@@ -50,7 +50,7 @@ fn without(words: &[String], with_value: &[&str], alone: &[&str]) -> Vec<String>
         }
         let name = word.split('=').next().unwrap_or(word);
         is_value = with_value.contains(&word.as_str());
-        if !with_value.contains(&name) && !alone.contains(&name) {
+        if !with_value.contains(&name) && !flags.contains(&name) {
             kept.push(word.clone());
         }
     }
@@ -71,13 +71,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_survive_a_shell() {
+    fn line_quotes_special_characters() {
         let words = ["ekssim", "--set", "a.b=uniform(1s, 2s)", "it's", ""];
         assert_eq!(line(words), r"ekssim --set 'a.b=uniform(1s, 2s)' 'it'\''s' ''");
     }
 
     #[test]
-    fn how_a_study_is_carried_out_is_left_out() {
+    fn execution_options_are_removed() {
         let words = ["size", "--out", "a", "b.toml", "--shard=3/4", "-q", "--nodes", "1..3"].map(str::to_owned);
         assert_eq!(without(&words, &HOW, &QUIET), ["size", "b.toml", "--nodes", "1..3"]);
     }

@@ -1,4 +1,4 @@
-//! Ctrl-C and SIGTERM: a flag that ends a study, and the number for the exit code.
+//! Handles SIGINT and SIGTERM with a flag that stops a study, and keeps the signal number for the exit code.
 
 use crate::exit::Failure;
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -6,23 +6,24 @@ use signal_hook::{SigId, flag, low_level};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-/// The signals that came.
+/// The installed signal handlers and their state.
 pub struct Signals {
-    /// Raised by the first signal.
+    /// Set by the first signal.
     pub stop: Arc<AtomicBool>,
     number: Arc<AtomicUsize>,
     shutdowns: Vec<SigId>,
 }
 
 impl Signals {
-    /// Listens from now on. The first signal raises [`Signals::stop`]; the second ends the process where it stands.
+    /// Installs the handlers. The first signal sets [`Signals::stop`], and the second terminates the process
+    /// immediately.
     ///
     /// # Errors
-    /// If the system refuses.
+    /// If a handler cannot be installed.
     pub fn listen() -> Result<Signals, Failure> {
         let mut signals = Signals { stop: Arc::default(), number: Arc::default(), shutdowns: Vec::new() };
         for signal in [SIGINT, SIGTERM] {
-            // In this order: the first signal must not find the flag raised by itself.
+            // The order matters: the shutdown handler must run before the same signal sets the flag.
             flag::register_conditional_shutdown(signal, 128 + signal, Arc::clone(&signals.stop))
                 .map(|shutdown| signals.shutdowns.push(shutdown))
                 .and_then(|()| flag::register_usize(signal, Arc::clone(&signals.number), signal as usize))
@@ -32,15 +33,15 @@ impl Signals {
         Ok(signals)
     }
 
-    /// From now on no signal ends the process where it stands: files are being written, which ends soon after
-    /// [`Signals::stop`] is raised and then leaves nothing behind.
+    /// Disables immediate termination while files are being written. Writing stops soon after [`Signals::stop`] is set,
+    /// and leaves no partial files.
     pub fn hold(&self) {
         for &shutdown in &self.shutdowns {
             low_level::unregister(shutdown);
         }
     }
 
-    /// The failure that a signal means, if one came.
+    /// Returns the failure for a received signal, if there was one.
     pub fn failure(&self) -> Option<Failure> {
         let signal = self.number.load(Ordering::SeqCst);
         (signal > 0).then_some(Failure::Interrupted(signal as u8))

@@ -1,4 +1,4 @@
-//! The shortest way from a scenario and the user's files to a report.
+//! A builder that runs a scenario on the user's files and returns the report.
 
 use crate::studies::{FitCheck, Source};
 use crate::{Report, Runs, Study, study_model};
@@ -19,7 +19,7 @@ pub struct Simulation {
     threads: Option<usize>,
 }
 
-/// Why a [`Simulation`] has no result.
+/// The reason why a [`Simulation`] has no result.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum SimulationError {
@@ -68,7 +68,7 @@ impl Simulation {
     /// Reads and checks the input without running it.
     ///
     /// # Errors
-    /// Everything that is wrong with the input.
+    /// Returns all errors in the input.
     pub fn load(&self) -> Result<Model, InputErrors> {
         self.source(self.import()?.as_ref()).model(&self.scenario, &[])
     }

@@ -1,7 +1,8 @@
-//! Runs that are finished: those of a study that was interrupted, or of the shards of one.
+//! A store of finished runs, for resuming an interrupted study and for merging shards.
 //!
-//! A file of them is a header in JSON on the first line; then, for each run, a line with the hash of its plan, its replication
-//! and a length, and the record with its details as compressed JSON of that length. The last line is a checksum of all runs.
+//! A shard file starts with a line that has the JSON header. Each run follows as a line with its plan hash, replication
+//! and length, and then that many bytes of compressed JSON with the record and its details. The last line is a checksum
+//! of all runs.
 
 mod journal;
 
@@ -22,15 +23,15 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// Runs by their plans and replications.
+/// Finished runs, keyed by plan and replication.
 #[derive(Debug)]
 pub struct Store {
     runs: Mutex<BTreeMap<(String, u32), Kept>>,
     /// Bytes of the runs that were added by this process.
     added: AtomicUsize,
-    /// Beyond so many of them further runs are not kept.
+    /// The limit for `added`, beyond which new runs are not stored.
     bytes_max: AtomicUsize,
-    /// Where new runs are appended.
+    /// The journal to which new runs are appended.
     journal: Mutex<Option<Journal>>,
 }
 
@@ -51,77 +52,77 @@ impl Kept {
 }
 
 impl Default for Store {
-    /// An empty store that keeps every run.
+    /// Creates an empty store without a size limit.
     fn default() -> Store {
         let (added, bytes_max) = (AtomicUsize::new(0), AtomicUsize::new(usize::MAX));
         Store { runs: Mutex::default(), added, bytes_max, journal: Mutex::default() }
     }
 }
 
-/// What runs a file holds.
+/// The header of a shard file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
-    /// The version of this form, [`Header::SCHEMA`].
+    /// The version of the file format, [`Header::SCHEMA`].
     pub schema: u32,
-    /// The program that ran them.
+    /// The program that produced the runs.
     pub program: String,
-    /// The arguments of its command, without what does not matter to the result.
+    /// The command's arguments, without those that do not affect the result.
     pub arguments: Vec<String>,
-    /// Which shard of how many this is, from 1; `[1, 1]` where there is but one.
+    /// The shard's index, starting at 1, and the number of shards. `[1, 1]` for a single shard.
     pub shard: [u32; 2],
-    /// The hash of all that is to be run, by all shards.
+    /// The hash of the work of all shards.
     pub study: String,
 }
 
 impl Header {
-    /// The version of the form that this program writes and reads.
+    /// The file format version that this program writes and reads.
     pub const SCHEMA: u32 = 1;
 }
 
-/// Why a file of runs is none.
+/// An error in reading or writing a shard file.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// The file cannot be read or written.
     #[error("{}: {problem}", path.display())]
     File {
-        /// Where.
+        /// The path of the file.
         path: PathBuf,
-        /// What the system said.
+        /// The I/O error.
         problem: io::Error,
     },
-    /// It holds something else, or is damaged.
+    /// The file is corrupt or is not a shard file.
     #[error("{}: {what}", path.display())]
     Damaged {
-        /// Where.
+        /// The path of the file.
         path: PathBuf,
-        /// What is wrong.
+        /// The description of the problem.
         what: String,
     },
 }
 
-/// Most bytes of a line between two records.
+/// The maximum length of a line between two records, in bytes.
 const LINE_MAX: u64 = 1 << 20;
-/// Most bytes of a record's JSON.
+/// The maximum size of a record's JSON, in bytes.
 const RECORD_MAX: u64 = 1 << 30;
 
 impl Store {
-    /// From now on, new runs are kept only while all new ones together take fewer bytes than this.
+    /// Stops storing new runs once they take `bytes` in total.
     pub fn limit(&self, bytes: usize) {
         self.bytes_max.store(bytes, Ordering::Relaxed);
     }
 
-    /// How many runs there are.
+    /// Returns the number of runs.
     pub fn len(&self) -> usize {
         self.runs().len()
     }
 
-    /// Whether there are none.
+    /// Returns whether the store has no runs.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Adds the runs in the journal files whose paths begin with `stem`, and returns how many are new. From now on each run is
-    /// appended to such a file as it finishes. Runs that finish within `delay` are not kept at all.
+    /// Loads the runs from the journal files whose paths begin with `stem`, and returns how many are new. Later runs
+    /// are appended to such a file as they finish. Runs that finish within `delay` are not stored at all.
     pub fn open_journal(&self, stem: &Path, delay: Duration) -> usize {
         let before = self.len();
         self.runs().extend(journal::read(stem).into_iter().map(|(run, record)| (run, Kept::InMemory(record))));
@@ -129,16 +130,16 @@ impl Store {
         self.len() - before
     }
 
-    /// Stops appending runs. The files stay.
+    /// Stops appending runs. The files are kept.
     ///
     /// # Errors
-    /// Why some runs could not be written.
+    /// Returns the reason if some runs could not be written.
     pub fn close_journal(&self) -> Result<(), String> {
         let journal = self.journal().take();
         journal.as_ref().and_then(Journal::failure).map_or(Ok(()), |problem| Err(problem.to_owned()))
     }
 
-    /// Removes the journal files of `stem` that no running command writes. Returns whether there were any.
+    /// Removes the journal files of `stem` that no running command is writing. Returns whether there were any.
     pub fn remove_journals(stem: &Path) -> bool {
         journal::remove(stem)
     }
@@ -147,11 +148,11 @@ impl Store {
         self.journal.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The runs of one plan.
+    /// Returns the runs of one model and seed.
     pub(crate) fn of(&self, model: &Model, seed: u64) -> OfPlan<'_> {
         let key = match model.collection {
             Collection::Everything => format!("{}-{seed}", model.hash()),
-            less => format!("{}-{seed}-{less:?}", model.hash()),
+            partial => format!("{}-{seed}-{partial:?}", model.hash()),
         };
         OfPlan { store: self, key }
     }
@@ -160,17 +161,17 @@ impl Store {
         self.runs.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Writes all runs into a file: aside first, so that its name stands for a whole one.
+    /// Writes all runs to a file atomically, by renaming a temporary file.
     ///
     /// # Errors
-    /// [`StoreError::File`] if the system fails.
+    /// [`StoreError::File`] if I/O fails.
     pub fn write(&self, header: &Header, path: &Path) -> Result<(), StoreError> {
         let failed = |problem| StoreError::File { path: path.to_owned(), problem };
-        let aside = path.with_extension(format!("part{}", std::process::id()));
-        let written = self.write_to(header, &aside).and_then(|()| fs::rename(&aside, path));
+        let temporary = path.with_extension(format!("part{}", std::process::id()));
+        let written = self.write_to(header, &temporary).and_then(|()| fs::rename(&temporary, path));
         written.map_err(|problem| {
-            // What is left of it is of no use; that it cannot be removed either changes nothing.
-            let _ = fs::remove_file(&aside);
+            // The partial file is useless, and a failure to remove it does not matter.
+            let _ = fs::remove_file(&temporary);
             failed(problem)
         })
     }
@@ -179,8 +180,8 @@ impl Store {
         let mut file = BufWriter::new(File::create(path)?);
         writeln!(file, "{}", serde_json::to_string(header)?)?;
         let mut sum = Checksum::default();
-        for ((plan, replication), kept) in &*self.runs() {
-            let record = &kept.clone().into_bytes()?;
+        for ((plan, replication), stored) in &*self.runs() {
+            let record = &stored.clone().into_bytes()?;
             sum.add(plan, *replication, record);
             writeln!(file, "{plan} {replication} {}", record.len())?;
             file.write_all(record)?;
@@ -189,10 +190,10 @@ impl Store {
         file.into_inner()?.sync_all()
     }
 
-    /// Adds the runs of a file, all or none.
+    /// Loads all runs of a file, or none on an error.
     ///
     /// # Errors
-    /// [`StoreError`] if it cannot be read, or is not a whole file of runs.
+    /// [`StoreError`] if the file cannot be read or is not a complete shard file.
     pub fn read(&self, path: &Path) -> Result<Header, StoreError> {
         let failed = |problem| StoreError::File { path: path.to_owned(), problem };
         let damaged = |what: &str| StoreError::Damaged { path: path.to_owned(), what: what.to_owned() };
@@ -225,7 +226,7 @@ impl Store {
     }
 }
 
-/// What the runs of a file add up to.
+/// The running checksum of a file's runs.
 #[derive(Default)]
 struct Checksum(String);
 
@@ -240,7 +241,7 @@ impl Checksum {
     }
 }
 
-/// The next line, without its end; `None` at the end of the file.
+/// Reads the next line without its newline. Returns `None` at the end of the file.
 fn line(file: &mut BufReader<File>) -> io::Result<Option<String>> {
     let mut bytes = Vec::new();
     file.take(LINE_MAX).read_until(b'\n', &mut bytes)?;
@@ -255,12 +256,12 @@ pub(crate) struct OfPlan<'s> {
 }
 
 impl Finished<DetailedRecord> for OfPlan<'_> {
-    /// A record that cannot be read is run again, which gives the same one.
+    /// Returns `None` for an unreadable record, so that it is run again with the same result.
     fn find(&self, replication: u32) -> Option<DetailedRecord> {
-        let kept = self.store.runs().get(&(self.key.clone(), replication)).cloned()?;
-        let packed = kept.into_bytes().ok()?;
+        let stored = self.store.runs().get(&(self.key.clone(), replication)).cloned()?;
+        let compressed = stored.into_bytes().ok()?;
         let mut json = String::new();
-        GzDecoder::new(&packed[..]).take(RECORD_MAX).read_to_string(&mut json).ok()?;
+        GzDecoder::new(&compressed[..]).take(RECORD_MAX).read_to_string(&mut json).ok()?;
         serde_json::from_str(&json).ok().map(|(record, details)| DetailedRecord::new(record, details))
     }
 
@@ -271,13 +272,13 @@ impl Finished<DetailedRecord> for OfPlan<'_> {
             return;
         }
         let json = serde_json::to_vec(&(&record.record, &record.details)).expect("a record is plain data");
-        let mut packer = GzEncoder::new(Vec::new(), Compression::fast());
-        let mut packed = packer.write_all(&json).and_then(|()| packer.finish()).expect("memory takes it");
-        packed.shrink_to_fit();
-        added.fetch_add(packed.len(), Ordering::Relaxed);
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+        let mut compressed = encoder.write_all(&json).and_then(|()| encoder.finish()).expect("memory takes it");
+        compressed.shrink_to_fit();
+        added.fetch_add(compressed.len(), Ordering::Relaxed);
         let position =
-            self.store.journal().as_mut().and_then(|journal| journal.append(&self.key, replication, &packed));
-        let kept = position.map_or(Kept::InMemory(packed), Kept::InJournal);
-        self.store.runs().insert((self.key.clone(), replication), kept);
+            self.store.journal().as_mut().and_then(|journal| journal.append(&self.key, replication, &compressed));
+        let stored = position.map_or(Kept::InMemory(compressed), Kept::InJournal);
+        self.store.runs().insert((self.key.clone(), replication), stored);
     }
 }

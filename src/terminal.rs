@@ -1,11 +1,11 @@
-//! Writing to the terminal, or to whatever stands in its place: a file, a pipe, a reader that has gone.
+//! Writes to stdout and stderr, which may be a terminal, a file or a closed pipe.
 
 use crate::arguments::Color;
 use crate::exit::Failure;
 use anstream::ColorChoice;
 use std::io::{ErrorKind, IsTerminal, Write};
 
-/// Applies `--color` to all that is printed from now on.
+/// Applies `--color` to all later output.
 pub fn use_color(color: Color) {
     match color {
         Color::Auto => ColorChoice::Auto,
@@ -15,10 +15,10 @@ pub fn use_color(color: Color) {
     .write_global();
 }
 
-/// Prints to stdout. A reader that has seen enough (`| head -1`) is no failure.
+/// Prints to stdout. A closed pipe (`| head -1`) is not an error.
 ///
 /// # Errors
-/// If stdout cannot be written for any other reason: a full disk.
+/// If stdout cannot be written for any other reason, such as a full disk.
 pub fn print(text: &str) -> Result<(), Failure> {
     let mut stdout = anstream::stdout().lock();
     match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
@@ -27,17 +27,17 @@ pub fn print(text: &str) -> Result<(), Failure> {
     }
 }
 
-/// Prints a line to stderr. Whether anybody reads it changes nothing.
+/// Prints a line to stderr, ignoring write errors.
 pub fn tell(line: &str) {
     let _ = writeln!(anstream::stderr(), "{line}");
 }
 
-/// A text of several lines without what steers terminals: for what names things that users wrote.
+/// Removes terminal control characters from multi-line text that contains user-supplied names.
 pub fn harmless(text: &str) -> String {
     text.split('\n').map(reports::harmless).collect::<Vec<_>>().join("\n")
 }
 
-/// Says what went wrong, one line for each error, whatever the names in it hold.
+/// Prints a failure to stderr, one line per error, with control characters removed.
 pub fn complain(failure: &Failure) {
     let lines = match failure {
         Failure::Input(errors) => errors.0.iter().map(ToString::to_string).collect(),
@@ -48,8 +48,7 @@ pub fn complain(failure: &Failure) {
     }
 }
 
-/// A line as it is if anybody can read it; of a longer one its beginning, which says where, and its end, which says what is
-/// allowed.
+/// Shortens a very long line to its beginning, which has the location, and its end, which has the expected value.
 fn legible(line: &str) -> String {
     const ENDS: usize = 600;
     let count = line.chars().count();
@@ -60,29 +59,29 @@ fn legible(line: &str) -> String {
     format!("{} [{} more characters] {}", first.collect::<String>(), count - 2 * ENDS, last.collect::<String>())
 }
 
-/// Whether stdout shows colour.
+/// Returns whether stdout uses color.
 pub fn stdout_has_color() -> bool {
     let choice = anstream::AutoStream::choice(&std::io::stdout());
     choice != ColorChoice::Never
 }
 
-/// Columns of the terminal, within what reads well; 100 where there is none.
+/// Returns the terminal width, capped for readability, or 100 without a terminal.
 pub fn width() -> usize {
     width_up_to(120)
 }
 
-/// Columns of the terminal, up to `most`; 100 where there is none. Each renderer has its own minimum.
-pub fn width_up_to(most: usize) -> usize {
+/// Returns the terminal width up to `max_width`, or 100 without a terminal. Each renderer has its own minimum.
+pub fn width_up_to(max_width: usize) -> usize {
     let found = terminal_size::terminal_size_of(std::io::stdout());
-    found.map_or(100, |(columns, _)| usize::from(columns.0).min(most))
+    found.map_or(100, |(columns, _)| usize::from(columns.0).min(max_width))
 }
 
-/// Whether stdout is a terminal.
+/// Returns whether stdout is a terminal.
 pub fn stdout_is_terminal() -> bool {
     std::io::stdout().is_terminal()
 }
 
-/// Whether stderr is a terminal.
+/// Returns whether stderr is a terminal.
 pub fn stderr_is_watched() -> bool {
     std::io::stderr().is_terminal()
 }

@@ -1,6 +1,6 @@
-//! What can be typed for `ekssim diff`.
+//! The options of `ekssim diff`.
 
-use super::{Asked, help, named};
+use super::{CommonArgs, help, scenario_name};
 use clap::builder::Resettable;
 use clap::{Arg, Args, ValueHint};
 use ekssim::studies::CostLimit;
@@ -27,7 +27,7 @@ pub struct Diff {
     pub after: Vec<PathBuf>,
 
     /// Run this built-in scenario or scenario file instead of the suite (repeatable)
-    #[arg(long = "scenario", value_name = "NAME|FILE", value_hint = ValueHint::FilePath, value_parser = named())]
+    #[arg(long = "scenario", value_name = "NAME|FILE", value_hint = ValueHint::FilePath, value_parser = scenario_name())]
     #[arg(help_heading = help::SCENARIO)]
     pub scenarios: Vec<String>,
 
@@ -46,10 +46,10 @@ pub struct Diff {
 
     /// What both sides share.
     #[command(flatten)]
-    pub asked: Asked,
+    pub common: CommonArgs,
 }
 
-/// Hides what the command refuses, and describes what it takes in its own way.
+/// Hides the common options that `diff` rejects, and rewords those that it treats differently.
 fn adapt_option(option: Arg) -> Arg {
     match option.get_id().as_str() {
         "precision" | "cluster" => option.hide(true),
@@ -61,7 +61,7 @@ fn adapt_option(option: Arg) -> Arg {
     }
 }
 
-/// A percentage as a fraction. One below 1 needs the sign: 0.5 may be meant for 50 %.
+/// Parses a percentage as a fraction. A value below 1 needs the `%` sign, because 0.5 could mean 50 %.
 fn threshold(text: &str) -> Result<f64, &'static str> {
     let signed = text.trim().strip_suffix('%');
     let percent = signed.unwrap_or(text).trim().parse::<f64>().ok();

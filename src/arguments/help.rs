@@ -1,4 +1,4 @@
-//! The texts below the options. A paragraph is one line, which clap wraps to the terminal.
+//! The help texts that follow the options. Each paragraph is one line, which clap wraps to the terminal width.
 
 use clap::builder::styling::{AnsiColor, Styles};
 
@@ -11,7 +11,7 @@ pub const STYLES: Styles = Styles::styled()
     .valid(AnsiColor::Cyan.on_default().bold())
     .invalid(AnsiColor::Yellow.on_default());
 
-/// A heading as clap styles its own; clap takes the colour out where none is wanted.
+/// Styles a heading like clap's own. clap strips the color if it is disabled.
 macro_rules! heading {
     ($text:literal) => {
         concat!("\u{1b}[1m\u{1b}[32m", $text, "\u{1b}[0m\n")

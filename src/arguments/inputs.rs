@@ -1,6 +1,6 @@
-//! The options that say which plan is meant.
+//! The options that select the scenario, the input files and the settings.
 
-use super::{help, named, percent};
+use super::{help, percent, scenario_name};
 use clap::{Args, ValueHint};
 use scenarios::environment::Variables;
 use scenarios::{Filenames, Imported, InputErrors, import};
@@ -11,9 +11,9 @@ use std::path::PathBuf;
 
 /// Which plan is meant: a scenario, a cluster under it, and values that differ.
 #[derive(Args, Clone, Debug, Default)]
-pub struct Question {
+pub struct ScenarioArgs {
     /// A built-in scenario (see `ekssim scenarios`) or a TOML scenario file
-    #[arg(value_hint = ValueHint::FilePath, value_parser = named())]
+    #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name())]
     pub scenario: String,
 
     /// What the scenario is asked about.
@@ -96,16 +96,16 @@ pub struct Inputs {
     pub exact: bool,
 }
 
-/// `--exact`, as `--set` has it.
+/// The `--set` equivalent of `--exact`.
 pub const EXACT: &str = "exact=true";
 
 impl Inputs {
-    /// Everything that the flags set, as `--set` has it.
+    /// Returns the settings of all flags, in `--set` syntax.
     pub fn all_sets(&self) -> Vec<String> {
         [self.sets_of_flags(), self.additions.sets(), self.sets.clone()].concat()
     }
 
-    /// What `--exact` and the flags for prices and traffic set, as `--set` has them.
+    /// Returns the settings of `--exact` and of the price and traffic flags, in `--set` syntax.
     pub fn sets_of_flags(&self) -> Vec<String> {
         let discount = self.price_discount.iter().map(|percent| format!("cost.discount={percent}"));
         let plans =
@@ -135,7 +135,7 @@ pub struct Additions {
 }
 
 impl Additions {
-    /// Each flag with the key of the scenario that it adds to, and its value.
+    /// Returns each flag with the scenario key that it appends to, and its value.
     fn each(&self) -> impl Iterator<Item = (&'static str, &'static str, &str)> {
         let lists = [
             ("--fault", "faults", &self.faults),
@@ -145,12 +145,12 @@ impl Additions {
         lists.into_iter().flat_map(|(flag, key, values)| values.iter().map(move |value| (flag, key, value.as_str())))
     }
 
-    /// The flags as `--set` has them.
+    /// Returns the flags in `--set` syntax.
     pub fn sets(&self) -> Vec<String> {
         self.each().map(|(_, key, value)| format!("{key}+={value}")).collect()
     }
 
-    /// The flags as they are typed.
+    /// Returns the flags as command-line arguments.
     pub fn words(&self) -> impl Iterator<Item = &str> {
         self.each().flat_map(|(flag, _, value)| [flag, value])
     }
@@ -172,12 +172,12 @@ pub struct Given {
 }
 
 impl Given {
-    /// Whether some of it comes from the standard input, which can be read only once.
+    /// Returns whether any input comes from stdin, which can be read only once.
     pub fn reads_stdin(&self) -> bool {
         self.filenames.iter().any(|name| name.as_os_str() == "-")
     }
 
-    /// Reads it, if there is any.
+    /// Imports the files, if there are any.
     ///
     /// # Errors
     /// If a file cannot be read.
@@ -191,7 +191,7 @@ fn savings_plan(text: &str) -> Result<String, String> {
     text.parse::<SavingsPlans>().map(|_| text.to_owned())
 }
 
-/// `web=200/s` as `--set` has it.
+/// Converts `web=200/s` to `--set` syntax.
 pub(super) fn traffic(text: &str) -> Result<String, &'static str> {
     match text.split_once('=').map(|(name, rate)| (name.trim(), rate.trim())) {
         None | Some(("", _) | (_, "")) => Err("expected a Service or Deployment and a rate, such as web=200/s"),

@@ -1,4 +1,4 @@
-//! The options that choose what is printed of a result.
+//! The options that select the output format and level of detail.
 
 use super::{Format, help};
 use crate::exit::Failure;
@@ -24,7 +24,8 @@ pub struct Printing {
 }
 
 impl Printing {
-    /// Refuses options that contradict each other. `--verbose` suits every format, since the others are always complete.
+    /// Rejects conflicting options. `--verbose` is valid for every format, because formats other than text are always
+    /// complete.
     ///
     /// # Errors
     /// If `--brief` is combined with a format that has no short form.
@@ -35,7 +36,7 @@ impl Printing {
         }
     }
 
-    /// Whether the short summary is printed.
+    /// Returns whether the short summary is printed.
     pub fn is_brief(self) -> bool {
         self.format == Format::Text && (self.brief || !self.verbose && crate::terminal::stdout_is_terminal())
     }

@@ -87,7 +87,7 @@ pub struct Prometheus {
 const DAY: i64 = 86_400;
 
 impl Prometheus {
-    /// The window in seconds.
+    /// Returns the window in seconds.
     pub fn window(&self) -> i64 {
         self.window.unwrap_or(7 * DAY)
     }
@@ -108,13 +108,13 @@ fn end(text: &str) -> Result<i64, String> {
     seconds.ok_or_else(|| "expected a time such as 2026-03-01T12:00:00Z, or seconds since 1970".to_owned())
 }
 
-/// Accepts a name or an id of AWS. The AWS CLI would read any other value as an option, a file or a URL.
+/// Validates an AWS name or ID. The AWS CLI could interpret other values as an option, a file or a URL.
 ///
 /// # Errors
-/// If it has other characters.
+/// If the text has other characters.
 pub fn aws_name(text: &str) -> Result<String, String> {
-    let starts_well = text.starts_with(|first: char| first.is_ascii_alphanumeric());
-    match starts_well && text.chars().all(|it| it.is_ascii_alphanumeric() || matches!(it, '-' | '_')) {
+    let has_valid_start = text.starts_with(|first: char| first.is_ascii_alphanumeric());
+    match has_valid_start && text.chars().all(|it| it.is_ascii_alphanumeric() || matches!(it, '-' | '_')) {
         true => Ok(text.to_owned()),
         false => Err("expected letters, digits, hyphens and underscores, starting with a letter or digit".to_owned()),
     }

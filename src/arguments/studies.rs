@@ -1,7 +1,7 @@
-//! What can be typed for studies of several plans.
+//! The options of the study subcommands.
 
-use super::asked::hide_verdict_option;
-use super::{Asked, Printing, help, named};
+use super::common::hide_verdict_option;
+use super::{CommonArgs, Printing, help, scenario_name};
 use clap::{Args, ValueHint};
 use ekssim::studies::INCIDENTS;
 use sim_study::years::Rate;
@@ -11,7 +11,7 @@ use std::path::PathBuf;
 #[derive(Args, Debug)]
 pub struct Size {
     /// A built-in scenario (see `ekssim scenarios`) or a TOML scenario file
-    #[arg(value_hint = ValueHint::FilePath, value_parser = named())]
+    #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name())]
     pub scenario: String,
 
     /// Other settings to choose, each with its allowed values, such as network.nat=Single,HighlyAvailable
@@ -45,10 +45,10 @@ pub struct Size {
 
     /// What the scenario is asked about.
     #[command(flatten)]
-    pub asked: Asked,
+    pub common: CommonArgs,
 }
 
-/// A factor: `4x`, `1.5`.
+/// Parses a factor such as `4x` or `1.5`.
 fn times(text: &str) -> Result<f64, String> {
     let number = text.trim().trim_end_matches(['x', 'X', '×']).trim().parse::<f64>().ok();
     let allowed = "expected a factor from 0.01 to 1000, such as 4x";
@@ -64,7 +64,7 @@ fn load(text: &str) -> Result<(String, f64), String> {
 #[derive(Args, Debug)]
 pub struct Sweep {
     /// A built-in scenario (see `ekssim scenarios`) or a TOML scenario file
-    #[arg(value_hint = ValueHint::FilePath, value_parser = named())]
+    #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name())]
     pub scenario: String,
 
     /// The settings to vary and their values, such as nodes=6..12 or network.nat=Single,HighlyAvailable
@@ -77,7 +77,7 @@ pub struct Sweep {
 
     /// What the scenario is asked about.
     #[command(flatten)]
-    pub asked: Asked,
+    pub common: CommonArgs,
 }
 
 /// `ekssim merge`.
@@ -116,7 +116,7 @@ pub struct Benchmark {
 
     /// What runs on all of them.
     #[command(flatten)]
-    pub asked: Asked,
+    pub common: CommonArgs,
 }
 
 /// `ekssim availability`.
@@ -143,7 +143,7 @@ pub struct Availability {
 
     /// The cluster.
     #[command(flatten)]
-    pub asked: Asked,
+    pub common: CommonArgs,
 }
 
 /// `ekssim calibrate`.
@@ -151,7 +151,7 @@ pub struct Availability {
 #[command(mut_args(hide_verdict_option))]
 pub struct Calibrate {
     /// A built-in scenario or a TOML scenario file that reproduces the drill
-    #[arg(value_hint = ValueHint::FilePath, value_parser = named())]
+    #[arg(value_hint = ValueHint::FilePath, value_parser = scenario_name())]
     pub scenario: String,
 
     /// The measured recovery time, such as 7m30s, or another metric, such as nodes.start.p50=95s
@@ -160,10 +160,10 @@ pub struct Calibrate {
 
     /// What the scenario is asked about.
     #[command(flatten)]
-    pub asked: Asked,
+    pub common: CommonArgs,
 }
 
-/// A percentage from 50 to 100 as a share.
+/// Parses a percentage from 50 to 100 as a fraction.
 fn share(text: &str) -> Result<f64, String> {
     let share = text.trim().trim_end_matches('%').trim().parse::<f64>().ok().map(|percent| percent / 100.0);
     share
@@ -177,20 +177,21 @@ fn rate_a_year(text: &str) -> Result<f64, String> {
         .ok_or_else(|| "expected a number per year from 0 to 1000000".to_owned())
 }
 
-/// `zone-lost=0.1`, or `zone-lost=4/36`: four events in 36 years.
+/// Parses `zone-lost=0.1`, or `zone-lost=4/36` for four events in 36 years.
 fn rate(text: &str) -> Result<(String, Rate), String> {
-    let wanted = "expected a rate per year, such as zone-lost=0.1, or EVENTS/YEARS, such as zone-lost=4/36";
-    let (name, rate) = text.split_once('=').ok_or(wanted)?;
+    let expected = "expected a rate per year, such as zone-lost=0.1, or EVENTS/YEARS, such as zone-lost=4/36";
+    let (name, rate) = text.split_once('=').ok_or(expected)?;
     if !INCIDENTS.contains(&name.trim()) {
         return Err(format!("unknown incident; expected one of {}", INCIDENTS.join(", ")));
     }
     let rate = match rate.split_once('/') {
         Some((events, years)) => {
-            let years = years.trim().parse::<f64>().ok().filter(|years| (0.001..=1e6).contains(years)).ok_or(wanted)?;
-            let events = events.trim().parse::<u32>().ok().filter(|events| *events <= 10_000).ok_or(wanted)?;
+            let years =
+                years.trim().parse::<f64>().ok().filter(|years| (0.001..=1e6).contains(years)).ok_or(expected)?;
+            let events = events.trim().parse::<u32>().ok().filter(|events| *events <= 10_000).ok_or(expected)?;
             Rate::Counted { events, years }
         }
-        None => Rate::known(rate_a_year(rate).map_err(|_| wanted)?),
+        None => Rate::known(rate_a_year(rate).map_err(|_| expected)?),
     };
     Ok((name.trim().to_owned(), rate))
 }

@@ -1,6 +1,6 @@
-//! `ekssim compare SCENARIO --try PATH=VALUE`: a scenario as it is, and with one thing changed in each alternative.
+//! `ekssim compare SCENARIO --try PATH=VALUE`: compares a scenario with alternatives that each change one setting.
 
-use super::asker::Asker;
+use super::loader::ModelLoader;
 use super::studying::carry_out;
 use crate::arguments::Compare;
 use crate::exit::{Ended, Failure};
@@ -11,13 +11,13 @@ use sim_eks::Model;
 use sim_eks::plan::Variant;
 use std::sync::Arc;
 
-/// Alternatives in one comparison, at most.
+/// The maximum number of alternatives in one comparison.
 const ALTERNATIVES_MAX: usize = 50;
 
-/// Runs a scenario, what is tried in it, and other scenarios with the same draws, and shows what each comes to.
+/// Runs a scenario and its alternatives with common random numbers, and prints the comparison.
 ///
 /// # Errors
-/// If the input is wrong, a signal came, or stdout cannot be written.
+/// If the input is invalid, the command is interrupted, or stdout cannot be written.
 pub(super) fn alternatives(arguments: &Compare) -> Result<Ended, Failure> {
     let first = arguments.first.to_string_lossy();
     if arguments.tries.is_empty() && arguments.others.is_empty() {
@@ -30,29 +30,30 @@ pub(super) fn alternatives(arguments: &Compare) -> Result<Ended, Failure> {
             "expected at most {ALTERNATIVES_MAX} alternatives, found {count}. For more, use `ekssim sweep`"
         )));
     }
-    let base = arguments.asked.of(&first);
-    let mut asker = Asker::new(&base)?;
-    let tries = arguments.tries.iter().map(|tried| vec![tried.clone()]);
-    asker.share_duration(&tries.chain([Vec::new()]).collect::<Vec<_>>())?;
-    let mut plan = asker.with(&[])?;
-    let fit = asker.fit_of(&plan)?;
+    let base = arguments.common.of(&first);
+    let mut loader = ModelLoader::new(&base)?;
+    let tries = arguments.tries.iter().map(|setting| vec![setting.clone()]);
+    loader.share_duration(&tries.chain([Vec::new()]).collect::<Vec<_>>())?;
+    let mut plan = loader.load(&[])?;
+    let fit = loader.fit_of(&plan)?;
     let mut others = Vec::new();
-    for tried in &arguments.tries {
-        others.push((tried.clone(), asker.variation(std::slice::from_ref(tried))?));
+    for setting in &arguments.tries {
+        others.push((setting.clone(), loader.variation(std::slice::from_ref(setting))?));
     }
     for other in &arguments.others {
         let name = other.to_string_lossy().into_owned();
-        let is_cluster =
-            other.extension().is_some_and(|ending| ["yaml", "yml"].iter().any(|of| ending.eq_ignore_ascii_case(of)));
+        let is_cluster = other
+            .extension()
+            .is_some_and(|actual| ["yaml", "yml"].iter().any(|extension| actual.eq_ignore_ascii_case(extension)));
         let plan = match is_cluster {
-            true => Source { cluster: Some(other), ..asker.source() }.model(&first, &[])?,
-            false => asker.source().model(&name, &[])?,
+            true => Source { cluster: Some(other), ..loader.source() }.model(&first, &[])?,
+            false => loader.source().model(&name, &[])?,
         };
         others.push((name, plan));
     }
     put_beside(&mut plan, others)?;
     let plans = plans(&plan);
-    carry_out(&arguments.asked, &fit, Runs::default(), &plans, |settings| {
+    carry_out(&arguments.common, &fit, Runs::default(), &plans, |settings| {
         let report = study_model_without_replays(plan, settings)?;
         let mut answer = report.compared();
         answer.details.splice(..0, arguments.pairs.then(|| pairs(&report)));
@@ -60,12 +61,12 @@ pub(super) fn alternatives(arguments: &Compare) -> Result<Ended, Failure> {
     })
 }
 
-/// A plan and its variants, each as it is run.
+/// Returns a model and the models of its variants.
 pub(super) fn plans(model: &Model) -> Vec<Arc<Model>> {
     std::iter::once(model.clone()).chain(model.variant_models()).map(Arc::new).collect()
 }
 
-/// Makes other plans the variants of one.
+/// Replaces the variants of `plan` with `others`.
 pub(super) fn put_beside(plan: &mut Model, mut others: Vec<(String, Model)>) -> Result<(), Failure> {
     scenarios::share_default_warm_up(others.iter_mut().map(|(_, other)| &mut other.plan).chain([&mut plan.plan]));
     plan.base = "as it is".to_owned();

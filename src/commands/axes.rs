@@ -1,46 +1,46 @@
-//! What is varied: `PATH=A..B[:STEP]` or `PATH=a,b,c`, a path of `--set` and the values that it takes in turn.
+//! The axes of a sweep: a `--set` path and its values, written as `PATH=A..B[:STEP]` or `PATH=a,b,c`.
 
 use crate::exit::Failure;
 use ekssim::studies::Combination;
 use sim_eks::quantity::{parse_duration, show_duration};
 use sim_kernel::SimDuration;
 
-/// A path of `--set` and its values.
+/// A `--set` path and its values.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Axis {
     pub path: String,
     pub values: Vec<String>,
 }
 
-/// Values of one path, and combinations of all paths, at most.
+/// The maximum numbers of values per path and of combinations.
 const VALUES_MAX: usize = 200;
 const COMBINATIONS_MAX: usize = 1_000;
 
 impl Axis {
-    /// Reads an argument.
+    /// Parses an argument.
     ///
     /// # Errors
-    /// What is wrong with it, and what is allowed.
+    /// If the argument is malformed. The message states the expected syntax.
     pub fn parse(text: &str) -> Result<Axis, Failure> {
-        let wrong = |why: String| Failure::Usage(format!("{text}: {why}"));
-        let wanted = "expected PATH=A..B, PATH=A..B:STEP or PATH=a,b,c, such as nodes=6..12";
-        let (path, values) = text.split_once('=').ok_or_else(|| wrong(wanted.to_owned()))?;
+        let invalid = |why: String| Failure::Usage(format!("{text}: {why}"));
+        let expected = "expected PATH=A..B, PATH=A..B:STEP or PATH=a,b,c, such as nodes=6..12";
+        let (path, values) = text.split_once('=').ok_or_else(|| invalid(expected.to_owned()))?;
         let (path, values) = (path.trim(), values.trim());
         if path.is_empty() || values.is_empty() {
-            return Err(wrong(wanted.to_owned()));
+            return Err(invalid(expected.to_owned()));
         }
-        let values = values_of(values).map_err(wrong)?;
+        let values = values_of(values).map_err(invalid)?;
         Ok(Axis { path: path.to_owned(), values })
     }
 
-    /// Reads the values of an option that stands for a path.
+    /// Parses the values of an option that is an alias for a path.
     pub fn of_option(option: &str, path: &str, text: &str) -> Result<Axis, Failure> {
         let values = values_of(text).map_err(|why| Failure::Usage(format!("{option} {text}: {why}")))?;
         Ok(Axis { path: path.to_owned(), values })
     }
 }
 
-/// The values that a text stands for: a range, or a list whose commas within brackets and quotes are its own.
+/// Expands a range, or splits a list at the commas outside brackets and quotes.
 fn values_of(text: &str) -> Result<Vec<String>, String> {
     let values = match text.split_once("..") {
         Some((from, rest)) if !text.contains([',', '"', '{', '[', '(']) => range(from, rest)?,
@@ -75,13 +75,13 @@ fn listed(text: &str) -> Vec<String> {
     values.iter().map(|value| value.trim().to_owned()).collect()
 }
 
-/// `6..12`, `10s..60s:10s`, `0.5..2:0.5`: both ends belong to it, as far as the steps reach.
+/// Expands an inclusive range such as `6..12`, `10s..60s:10s` or `0.5..2:0.5`.
 fn range(from: &str, rest: &str) -> Result<Vec<String>, String> {
     let (to, step) = rest.split_once(':').unwrap_or((rest, "1"));
     in_one_unit(from, to, step).or_else(|problem| of_times([from, to, step]).unwrap_or(Err(problem)))
 }
 
-/// `30s..5m:30s`; `None` unless all three are times.
+/// Expands a range of durations such as `30s..5m:30s`. Returns `None` unless all three parts are durations.
 fn of_times(parts: [&str; 3]) -> Option<Result<Vec<String>, String>> {
     let [from, to, step] = parts.map(|part| Some(parse_duration(part.trim()).ok()?.as_nanos().to_string()));
     let shown = |nanos: String| show_duration(SimDuration::from_nanos(nanos.parse().expect("a whole number")));
@@ -115,7 +115,7 @@ fn in_one_unit(from: &str, to: &str, step: &str) -> Result<Vec<String>, String> 
     Ok(values.map(|value| format!("{}{unit}", written(value, decimals))).collect())
 }
 
-/// A number as an integer and the digits of it that stand after the point: no rounding on the way from 0.1 to 0.3.
+/// A fixed-point number, which avoids rounding errors when stepping from 0.1 to 0.3.
 #[derive(Clone, Copy)]
 struct Decimal {
     scaled: i64,
@@ -128,7 +128,7 @@ impl Decimal {
     }
 }
 
-/// A number and its unit.
+/// Parses a number and its unit.
 fn amount(text: &str) -> Option<(Decimal, &str)> {
     let text = text.trim();
     let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
@@ -149,7 +149,7 @@ fn written(value: i64, decimals: u32) -> String {
     if fraction.is_empty() { (value / scale).to_string() } else { format!("{}.{fraction}", value / scale) }
 }
 
-/// Every choice of one value from each axis, the last one changing fastest.
+/// Returns the Cartesian product of the axes. The last axis changes fastest.
 pub(super) fn combinations(axes: &[Axis]) -> Result<Vec<Vec<(String, String)>>, Failure> {
     if let Some(at) = (0..axes.len()).find(|at| axes[..*at].iter().any(|other| other.path == axes[*at].path)) {
         return Err(Failure::Usage(format!("{}: specified more than once", axes[at].path)));
@@ -167,14 +167,15 @@ pub(super) fn combinations(axes: &[Axis]) -> Result<Vec<Vec<(String, String)>>, 
     }))
 }
 
-/// Settings as `--set` takes them.
+/// Formats settings in `--set` syntax.
 pub(super) fn sets(settings: &[(String, String)]) -> Vec<String> {
     settings.iter().map(|(path, value)| format!("{path}={value}")).collect()
 }
 
-/// Refuses combinations that cannot share the columns of a table.
+/// Rejects combinations whose objectives use different metrics, because they cannot share a table.
 pub(super) fn check_objectives<'c>(mut all: impl Iterator<Item = &'c Combination>) -> Result<(), Failure> {
-    let measures = |of: &'c Combination| of.plan.objectives.iter().map(|objective| &objective.measure);
+    let measures =
+        |combination: &'c Combination| combination.plan.objectives.iter().map(|objective| &objective.measure);
     let Some(first) = all.next() else { return Ok(()) };
     match all.find(|other| measures(other).ne(measures(first))) {
         Some(other) => Err(Failure::Usage(format!(
@@ -190,8 +191,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges_and_lists_stand_for_their_values() {
-        for (text, wanted) in [
+    fn ranges_and_lists_expand_to_their_values() {
+        for (text, expected) in [
             ("6..9", &["6", "7", "8", "9"][..]),
             ("10..60s:20", &["10s", "30s", "50s"]),
             ("0.1..0.3:0.1", &["0.1", "0.2", "0.3"]),
@@ -203,7 +204,7 @@ mod tests {
             ("30s..1m30s:30s", &["30s", "1m", "1m30s"]),
             ("100/s..300/s:100", &["100/s", "200/s", "300/s"]),
         ] {
-            assert_eq!(values_of(text).expect(text), wanted, "{text}");
+            assert_eq!(values_of(text).expect(text), expected, "{text}");
         }
         for text in ["9..6", "1..5:0", "a..b", "1,,2", "1,1", "1s..2m", "1..1000000", "..", "1..99999999999999999999"] {
             assert!(values_of(text).is_err(), "{text}: {:?}", values_of(text));
@@ -211,16 +212,16 @@ mod tests {
     }
 
     #[test]
-    fn choices_are_all_combinations() {
+    fn combinations_are_the_cartesian_product() {
         let axis = |text| Axis::parse(text).unwrap_or_else(|_| panic!("{text}"));
         let found = combinations(&[axis("a=1,2"), axis("b=x,y")]).expect("four");
-        let told: Vec<String> =
+        let labels: Vec<String> =
             found.iter().map(|sets| sets.iter().map(|(_, value)| value.as_str()).collect::<String>()).collect();
-        assert_eq!(told, ["1x", "1y", "2x", "2y"]);
+        assert_eq!(labels, ["1x", "1y", "2x", "2y"]);
     }
 
     #[test]
-    fn any_text_is_refused_or_stands_for_a_few_values() {
+    fn random_text_is_rejected_or_expands_within_the_limit() {
         const PARTS: [&str; 16] =
             ["..", "..", ":", ",", "0", "1", "25", ".5", "9223372036854775807", "s", "m", "(", "]", "\"", "é", " "];
         for case in 0..50_000 {

@@ -1,6 +1,6 @@
-//! `ekssim benchmark FILE...`: architectures side by side over a fixed suite of questions.
+//! `ekssim benchmark FILE...`: compares architectures over a fixed suite of scenarios.
 
-use super::asker::Asker;
+use super::loader::ModelLoader;
 use super::studying::inquire;
 use crate::arguments::{Benchmark, Inputs, variables};
 use crate::exit::{Ended, Failure};
@@ -9,37 +9,40 @@ use scenarios::problem::did_you_mean;
 use scenarios::{Filenames, Imported, Suite, import, import_into};
 use std::path::{Path, PathBuf};
 
-/// Columns of a scorecard, at most.
+/// The maximum number of architectures in a scorecard.
 const ARCHITECTURES_MAX: usize = 24;
 
-/// Asks architectures the questions of the suite.
+/// Runs the suite on each architecture and prints the scorecard.
 ///
 /// # Errors
-/// If the input is wrong, a signal came, or the system fails.
+/// If the input is invalid, the command is interrupted, or I/O fails.
 pub fn benchmark(arguments: &Benchmark) -> Result<Ended, Failure> {
-    let question = arguments.asked.of("");
+    let scenario_args = arguments.common.of("");
     let suite = Suite::numbered(arguments.suite)
         .ok_or_else(|| Failure::Usage(format!("--suite: expected 1 or 2, found {}", arguments.suite)))?;
     let columns = match &arguments.architectures[..] {
         [] => suite.architectures.iter().map(|architecture| PathBuf::from(architecture.name)).collect(),
         named => named.to_vec(),
     };
-    check(&columns, &question.inputs)?;
-    let askers = columns.iter().map(|column| Asker::about(&question, Some(architecture(column, &question.inputs)?)));
-    let askers = askers.collect::<Result<Vec<_>, Failure>>()?;
-    let architectures: Vec<_> = names(&columns).into_iter().zip(askers.iter().map(Asker::source)).collect();
+    check(&columns, &scenario_args.inputs)?;
+    let loaders = columns
+        .iter()
+        .map(|column| ModelLoader::with_imported(&scenario_args, Some(architecture(column, &scenario_args.inputs)?)));
+    let loaders = loaders.collect::<Result<Vec<_>, Failure>>()?;
+    let architectures: Vec<_> = names(&columns).into_iter().zip(loaders.iter().map(ModelLoader::source)).collect();
     // The workloads and their measurements are the same on every architecture.
-    let fit = askers.first().map(Asker::fit).unwrap_or_default();
-    inquire(&arguments.asked, &fit, &studies::Benchmark::of_suite(suite, &architectures)?)
+    let fit = loaders.first().map(ModelLoader::fit).unwrap_or_default();
+    inquire(&arguments.common, &fit, &studies::Benchmark::of_suite(suite, &architectures)?)
 }
 
 fn check(columns: &[PathBuf], inputs: &Inputs) -> Result<(), Failure> {
-    let has_cluster = || inputs.given.read(variables(inputs.env)).map(|given| given.is_some_and(|of| of.has_cluster()));
-    let twice = (0..columns.len().min(ARCHITECTURES_MAX)).find(|at| columns[..*at].contains(&columns[*at]));
+    let has_cluster =
+        || inputs.given.read(variables(inputs.env)).map(|given| given.is_some_and(|imported| imported.has_cluster()));
+    let duplicate = (0..columns.len().min(ARCHITECTURES_MAX)).find(|at| columns[..*at].contains(&columns[*at]));
     Err(Failure::Usage(if columns.len() > ARCHITECTURES_MAX {
         format!("expected at most {ARCHITECTURES_MAX} architectures, found {}", columns.len())
-    } else if let Some(twice) = twice {
-        format!("{}: specified more than once", columns[twice].display())
+    } else if let Some(duplicate) = duplicate {
+        format!("{}: specified more than once", columns[duplicate].display())
     } else if inputs.given.reads_stdin() {
         "-f -: the workloads are read again for each architecture. Save standard input to a file first".to_owned()
     } else if inputs.cluster.is_some() || has_cluster()? {
@@ -51,14 +54,15 @@ fn check(columns: &[PathBuf], inputs: &Inputs) -> Result<(), Failure> {
     }))
 }
 
-/// The names of the files without their endings, or their whole paths where those are not distinct.
+/// Returns the file stems, or the full paths where the stems are not unique.
 fn names(columns: &[PathBuf]) -> Vec<String> {
     let stem = |path: &Path| path.file_stem().unwrap_or(path.as_os_str()).to_string_lossy().into_owned();
     let is_distinct = |path: &Path| columns.iter().filter(|other| stem(other) == stem(path)).count() == 1;
     columns.iter().map(|path| if is_distinct(path) { stem(path) } else { path.display().to_string() }).collect()
 }
 
-/// A built-in architecture or a file, with the workloads of `-f`. A folder with a built-in name is meant by `./NAME`.
+/// Imports a built-in architecture or a file, with the workloads of `-f`. A directory with a built-in name must be
+/// written as `./NAME`.
 fn architecture(column: &Path, inputs: &Inputs) -> Result<Imported, Failure> {
     let given = Filenames {
         paths: &inputs.given.filenames,

@@ -1,6 +1,6 @@
-//! `ekssim calibrate SCENARIO [MEASURE=]VALUE`: what a drill has measured, beside what the model says.
+//! `ekssim calibrate SCENARIO [METRIC=]VALUE`: compares a drill's measurement with the simulation.
 
-use super::asker::Asker;
+use super::loader::ModelLoader;
 use super::measured::Measures;
 use super::studying::inquire;
 use crate::arguments::Calibrate;
@@ -8,29 +8,30 @@ use crate::exit::{Ended, Failure};
 use ekssim::studies::Calibration;
 use std::sync::Arc;
 
-/// Says how far the model is off, and what would explain it.
+/// Prints the model's error and the parameters that would explain it.
 ///
 /// # Errors
-/// If the input is wrong, a signal came, or the system fails.
+/// If the input is invalid, the command is interrupted, or I/O fails.
 pub fn calibrate(arguments: &Calibrate) -> Result<Ended, Failure> {
-    let Calibrate { scenario, measured: typed, asked } = arguments;
-    asked.refuse_verdict_options("calibrate")?;
-    let mut question = asked.of(scenario);
-    // A sampling error must not be taken for a wrong parameter.
-    question.inputs.exact = true;
-    let asker = Asker::new(&question)?;
-    let model = asker.variation(&[])?;
-    let (measure, value) = typed.split_once('=').unwrap_or(("workload.recovery", typed));
+    let Calibrate { scenario, measured: argument, common } = arguments;
+    common.refuse_verdict_options("calibrate")?;
+    let mut scenario_args = common.of(scenario);
+    // Sampling error must not be mistaken for a wrong parameter.
+    scenario_args.inputs.exact = true;
+    let loader = ModelLoader::new(&scenario_args)?;
+    let model = loader.variation(&[])?;
+    let (measure, value) = argument.split_once('=').unwrap_or(("workload.recovery", argument));
     let measure = Measures::of(&model)?.named(measure.trim())?.name.clone();
-    // A threshold is read in the unit of its measure.
-    let bounded = asker.with(&["objectives=null".to_owned(), format!("objectives.{measure}=<= {}", value.trim())]);
-    let measured =
-        bounded.ok().and_then(|plan| Some(plan.objectives.iter().find(|of| of.measure == measure)?.threshold));
+    // Parse the value as an objective's threshold, which is read in the metric's unit.
+    let bounded = loader.load(&["objectives=null".to_owned(), format!("objectives.{measure}=<= {}", value.trim())]);
+    let measured = bounded
+        .ok()
+        .and_then(|plan| Some(plan.objectives.iter().find(|objective| objective.measure == measure)?.threshold));
     let expected = "expected a value in the metric's unit, such as 7m30s, 99.5% or 12";
     let measured = measured.ok_or_else(|| Failure::Usage(format!("{measure}: {expected}, found {value:?}")))?;
     inquire(
-        asked,
-        &asker.fit(),
-        &Calibration { source: asker.source(), scenario, plan: Arc::new(model.plan), measure, measured },
+        common,
+        &loader.fit(),
+        &Calibration { source: loader.source(), scenario, plan: Arc::new(model.plan), measure, measured },
     )
 }

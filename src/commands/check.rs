@@ -1,8 +1,8 @@
 //! `ekssim check`: reads the input, runs the lint pass, and prints its findings by importance.
 
-use super::asker::Asker;
+use super::loader::ModelLoader;
 use super::studying::failure;
-use crate::arguments::{Check, CheckFormat, Inputs, Question, variables};
+use crate::arguments::{Check, CheckFormat, Inputs, ScenarioArgs, variables};
 use crate::exit::{Ended, Failure};
 use crate::signals::Signals;
 use crate::terminal;
@@ -18,20 +18,20 @@ use sim_eks::quantity::counted;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// The sections of the output, with the most findings that each lists without `--verbose`.
+/// The sections of the output, each with its maximum number of findings without `--verbose`.
 const SECTIONS: [(NoteKind, &str, usize); 3] = [
     (NoteKind::Warning, "Warnings that can change the result", usize::MAX),
     (NoteKind::Filled, "Defaults applied", 10),
     (NoteKind::NotModelled, "Not modeled, and unlikely to change the result", 6),
 ];
 
-/// The most subjects that an abridged list of what is not modelled names.
+/// The maximum number of subjects in the abridged list of unmodeled features.
 const SUBJECTS_MAX: usize = 20;
 
-/// The workloads that `--fit` lists without `--verbose`.
+/// The number of workloads that `--fit` lists without `--verbose`.
 const FIT_ROWS: usize = 20;
 
-/// What to do if `--fit` has nothing to compare with.
+/// The error message for `--fit` without measurements.
 const NO_MEASUREMENTS: &str = "--fit needs measurements, but the input has none for its workloads. Save them with \
     `ekssim snapshot --prometheus URL -o prod/`, or add traces (OTLP or Jaeger JSON) or the output of \
     `kubectl top pods -A` with -f, or write [[measured]] tables in the scenario";
@@ -39,7 +39,7 @@ const NO_MEASUREMENTS: &str = "--fit needs measurements, but the input has none 
 /// The input after loading.
 struct Checked {
     name: String,
-    /// What was understood, one line each.
+    /// The lines that summarize the input.
     summary: Vec<String>,
     notes: Vec<Note>,
     /// The result of `--fit`.
@@ -69,7 +69,8 @@ pub fn check(arguments: &Check) -> Result<Ended, Failure> {
 }
 
 fn is_eksctl(path: &Path) -> bool {
-    path.extension().is_some_and(|ending| ["yaml", "yml", "json"].iter().any(|it| ending.eq_ignore_ascii_case(it)))
+    path.extension()
+        .is_some_and(|extension| ["yaml", "yml", "json"].iter().any(|it| extension.eq_ignore_ascii_case(it)))
 }
 
 fn eksctl_file(input: &str, inputs: &Inputs) -> Result<Checked, Failure> {
@@ -87,17 +88,17 @@ fn eksctl_file(input: &str, inputs: &Inputs) -> Result<Checked, Failure> {
     Ok(Checked { name: input.to_owned(), summary, notes: read.notes.into_iter().chain(support).collect(), fit: None })
 }
 
-/// Loads a scenario, or without one the imported files at rest.
+/// Loads a scenario or, without one, the imported files in steady state.
 fn model(
     scenario: Option<&str>,
     imported: Option<Imported>,
     inputs: &Inputs,
     wants_fit: bool,
 ) -> Result<Checked, Failure> {
-    let question = Question { scenario: scenario.unwrap_or_default().to_owned(), inputs: inputs.clone() };
-    let asker = Asker::about(&question, imported)?;
-    let Source { cluster, extras, sets, still, .. } = asker.source();
-    let (request, imported) = (Request { scenario: &question.scenario, cluster, sets, still }, extras.imported);
+    let scenario_args = ScenarioArgs { scenario: scenario.unwrap_or_default().to_owned(), inputs: inputs.clone() };
+    let loader = ModelLoader::with_imported(&scenario_args, imported)?;
+    let Source { cluster, extras, sets, still, .. } = loader.source();
+    let (request, imported) = (Request { scenario: &scenario_args.scenario, cluster, sets, still }, extras.imported);
     let load = |request: &Request<'_>| match scenario {
         Some(_) => scenarios::check_scenario(request, extras),
         None => scenarios::check_at_rest(request, extras),
@@ -124,14 +125,14 @@ fn model(
     Ok(Checked { name, summary, notes: model.plan.notes, fit })
 }
 
-/// Runs the healthy cluster at the measured load. `None` without measurements.
+/// Runs the healthy cluster at the measured load. Returns `None` without measurements.
 fn compare_with_measurements(model: &Model, check: &FitCheck) -> Result<Option<Fit>, Failure> {
     if model.creation.is_some() {
         let problem =
             "--fit: the scenario creates its cluster, so nothing runs at the measured load. Use another scenario";
         return Err(Failure::Usage(problem.to_owned()));
     }
-    // Measurements of other workloads than those of the input are the likeliest reason for having none.
+    // The most likely reason for having no measurements is that they belong to other workloads.
     let unused = model.notes.iter().find(|note| note.kind == NoteKind::Warning && note.field.starts_with("measured["));
     if let Some(note) = unused.filter(|_| model.objects.measured.workloads.is_empty()) {
         return Err(Failure::Usage(format!("--fit: {}: {}", note.place, note.text)));
@@ -150,7 +151,8 @@ fn file_names(imported: &Imported) -> String {
     }
 }
 
-/// Two lines about a cluster. `pool_nodes` are the observed nodes of its NodePools, which have no desired size.
+/// Returns two lines that describe a cluster. `pool_nodes` are the observed nodes of its NodePools, which have no
+/// desired size.
 fn cluster_summary(cluster: &Cluster, pool_nodes: usize) -> Vec<String> {
     let zones: Vec<&str> = cluster.zones.iter().filter(|zone| zone.in_cluster).map(|zone| zone.name.as_str()).collect();
     let first = format!(
@@ -165,7 +167,7 @@ fn cluster_summary(cluster: &Cluster, pool_nodes: usize) -> Vec<String> {
     vec![first, network_line(cluster)]
 }
 
-/// The whole output. Text from the input is sanitised line by line, before any styling is added.
+/// Formats the text output. Text from the input is sanitized line by line, before any styling is added.
 fn report(checked: &Checked, is_verbose: bool) -> String {
     let mut text = match checked.notes.iter().filter(|note| note.kind == NoteKind::Warning).count() {
         0 => format!("{}: fine\n", harmless(&checked.name)),
@@ -181,14 +183,14 @@ fn report(checked: &Checked, is_verbose: bool) -> String {
     }
     let findings = findings(&checked.notes);
     let mut is_abridged = false;
-    for (kind, heading, most) in SECTIONS {
+    for (kind, heading, limit) in SECTIONS {
         let section: Vec<&Finding<'_>> = findings.iter().filter(|finding| finding.notes[0].kind == kind).collect();
         if section.is_empty() {
             continue;
         }
         text += &format!("\n\u{1b}[1m{heading}\u{1b}[0m\n");
         let count: usize = section.iter().map(|finding| finding.notes.len()).sum();
-        if is_verbose || count <= most {
+        if is_verbose || count <= limit {
             text.extend(section.iter().flat_map(|finding| &finding.notes).map(|note| line(&checked.name, note)));
             continue;
         }
@@ -197,9 +199,9 @@ fn report(checked: &Checked, is_verbose: bool) -> String {
             text += &subjects(&section);
             continue;
         }
-        text.extend(section.iter().take(most).map(|finding| line(&checked.name, &finding.summary(1))));
-        if section.len() > most {
-            text += &format!("  and {} more\n", section.len() - most);
+        text.extend(section.iter().take(limit).map(|finding| line(&checked.name, &finding.summary(1))));
+        if section.len() > limit {
+            text += &format!("  and {} more\n", section.len() - limit);
         }
     }
     if is_abridged {
@@ -208,7 +210,7 @@ fn report(checked: &Checked, is_verbose: bool) -> String {
     text
 }
 
-/// The same for programs, with every note.
+/// Formats the JSON output, with every note.
 fn to_json(Checked { name, summary, notes, fit }: &Checked) -> String {
     let mut all = json!({ "schema": 1, "input": name, "summary": summary });
     for (key, kind) in
@@ -223,7 +225,7 @@ fn to_json(Checked { name, summary, notes, fit }: &Checked) -> String {
     format!("{all:#}\n")
 }
 
-/// Only what the findings are about, on one line.
+/// Lists only the subjects of the findings, on one line.
 fn subjects(findings: &[&Finding<'_>]) -> String {
     let names: BTreeSet<&str> = findings.iter().flat_map(|finding| &finding.notes).map(|note| &*note.field).collect();
     let listed: Vec<&str> = names.iter().copied().take(SUBJECTS_MAX).collect();

@@ -1,5 +1,5 @@
-//! `ekssim compare DIR DIR...`: stored results side by side, the first one as the base. Scenarios are run first
-//! (`alternatives`).
+//! `ekssim compare DIR DIR...`: compares stored results, with the first as the baseline. For scenarios, see
+//! `alternatives`.
 
 use super::alternatives::alternatives;
 use super::report::{read, read_result, result_file};
@@ -12,10 +12,10 @@ use sim_eks::Plan;
 use sim_eks::plan::Variant;
 use std::path::Path;
 
-/// Shows what several stored results have in another way than the first, and what differs surely.
+/// Prints how stored results differ from the first, and which differences are significant.
 ///
 /// # Errors
-/// If one of them is no record that this program reads, or stdout cannot be written.
+/// If a record is not readable by this version, or stdout cannot be written.
 pub fn compare(arguments: &Compare) -> Result<Ended, Failure> {
     if !arguments.tries.is_empty() || is_scenario(&arguments.first) {
         return alternatives(arguments);
@@ -27,30 +27,30 @@ pub fn compare(arguments: &Compare) -> Result<Ended, Failure> {
     if result_file(&arguments.first).is_some() {
         return deliver(of_studies(arguments)?, arguments);
     }
-    let places: Vec<&Path> =
+    let paths: Vec<&Path> =
         std::iter::once(&arguments.first).chain(&arguments.others).map(|path| path.as_path()).collect();
-    let names = names(&places);
+    let names = names(&paths);
     let mut base = read(&arguments.first)?.report;
     let model = base.model();
     base.document.variants.clear();
     base.document.plan.variants.clear();
     base.document.plan.base.clone_from(&names[0]);
     let mut differences: Vec<Vec<String>> = Vec::new();
-    let mut is_judged_alike = true;
-    for (name, other) in names.iter().zip(&places).skip(1) {
+    let mut have_same_objectives = true;
+    for (name, other) in names.iter().zip(&paths).skip(1) {
         let report = read(other)?.report;
-        is_judged_alike &= objectives(&base) == objectives(&report);
+        have_same_objectives &= objectives(&base) == objectives(&report);
         differences.push(around(&base, &report).chain(model.differences(&report.model())).collect());
         let plan = Plan { variants: Vec::new(), ..report.plan.clone() };
         base.document.plan.variants.push(Variant { name: name.clone(), plan });
         base.add_variant(name, report.findings.clone(), report.detailed_records(), &report.diagnoses_of_objectives());
         report.fit.iter().for_each(|fit| base.add_fit_of_variant(name, fit));
     }
-    if !is_judged_alike {
-        base.document.plan.objectives.clear(); // a result is not judged by the objectives of another
+    if !have_same_objectives {
+        base.document.plan.objectives.clear(); // a result must not be judged by another's objectives
     }
-    let printing = arguments.asked.printing;
-    if printing.format != Format::Text || printing.is_brief() || arguments.asked.out.is_some() || arguments.pairs {
+    let printing = arguments.common.printing;
+    if printing.format != Format::Text || printing.is_brief() || arguments.common.out.is_some() || arguments.pairs {
         let mut answer = base.compared();
         answer.details.splice(..0, arguments.pairs.then(|| reports::pairs(&base)));
         answer
@@ -64,7 +64,7 @@ pub fn compare(arguments: &Compare) -> Result<Ended, Failure> {
     Ok(Ended::Fine)
 }
 
-/// What changed between the stored results of two studies, such as two benchmarks.
+/// Compares the stored results of two studies, such as two benchmarks.
 fn of_studies(arguments: &Compare) -> Result<Answer, Failure> {
     let (first, [second]) = (&arguments.first, &arguments.others[..]) else {
         return Err(Failure::Usage("study results can only be compared two at a time".to_owned()));
@@ -75,27 +75,28 @@ fn of_studies(arguments: &Compare) -> Result<Answer, Failure> {
     })
 }
 
-/// Stored results are compared in a moment, so files are written only where `--out` asks for them.
-fn deliver(answer: Answer, Compare { asked, .. }: &Compare) -> Result<Ended, Failure> {
+/// Prints the result. Comparing is fast, so files are only written if `--out` is given.
+fn deliver(answer: Answer, Compare { common, .. }: &Compare) -> Result<Ended, Failure> {
     let answer = Answer { program: ekssim::PROGRAM.to_owned(), command: shell::again(&shell::arguments()), ..answer };
-    output::deliver(&answer, asked.printing, asked.out.as_deref(), asked.quiet, &Signals::listen()?)
+    output::deliver(&answer, common.printing, common.out.as_deref(), common.quiet, &Signals::listen()?)
 }
 
-/// Whether this is a scenario to be run, and not a stored result.
+/// Returns whether the argument is a scenario to run instead of a stored result.
 fn is_scenario(first: &Path) -> bool {
     let is_built_in = || scenarios::library().iter().any(|built_in| first == Path::new(built_in.name));
-    !first.is_dir() && (is_built_in() || first.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("toml")))
+    !first.is_dir()
+        && (is_built_in() || first.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml")))
 }
 
-/// What differs around the plans: the program, the seed, the number of runs, what they had to reach.
-fn around(here: &Document, there: &Document) -> impl Iterator<Item = String> {
-    let told = |document: &Document| {
+/// Lists the differences in run metadata: the program version, seed, number of runs and objectives.
+fn around(base: &Document, other: &Document) -> impl Iterator<Item = String> {
+    let metadata = |document: &Document| {
         let runs = document.findings.replications.to_string();
         [document.program.clone(), document.seed.to_string(), runs, objectives(document)]
     };
     let names = ["program", "seed", "replications", "objectives"];
-    let pairs = names.into_iter().zip(told(here).into_iter().zip(told(there)));
-    pairs.filter(|(_, (here, there))| here != there).map(|(name, (here, there))| format!("{name}: {here} -> {there}"))
+    let pairs = names.into_iter().zip(metadata(base).into_iter().zip(metadata(other)));
+    pairs.filter(|(_, (base, other))| base != other).map(|(name, (base, other))| format!("{name}: {base} -> {other}"))
 }
 
 fn objectives(document: &Document) -> String {
@@ -105,13 +106,13 @@ fn objectives(document: &Document) -> String {
     if all.is_empty() { "none".to_owned() } else { all }
 }
 
-/// What the results are called: their directories, or all of their paths where two directories have one name.
-fn names(places: &[&Path]) -> Vec<String> {
+/// Names the results by their directories, or by their full paths if the directory names are not unique.
+fn names(paths: &[&Path]) -> Vec<String> {
     let directory = |path: &Path| {
         let directory = if path.ends_with("record.json") { path.parent().unwrap_or(path) } else { path };
         directory.file_name().unwrap_or(directory.as_os_str()).to_string_lossy().into_owned()
     };
-    let short: Vec<String> = places.iter().map(|path| directory(path)).collect();
-    let is_clear = short.iter().enumerate().all(|(at, name)| !short[..at].contains(name));
-    if is_clear { short } else { places.iter().map(|path| path.to_string_lossy().into_owned()).collect() }
+    let short: Vec<String> = paths.iter().map(|path| directory(path)).collect();
+    let are_unique = short.iter().enumerate().all(|(at, name)| !short[..at].contains(name));
+    if are_unique { short } else { paths.iter().map(|path| path.to_string_lossy().into_owned()).collect() }
 }

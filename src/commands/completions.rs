@@ -6,7 +6,7 @@ use crate::terminal;
 use clap::CommandFactory;
 use clap_complete::Shell;
 
-/// Prints the completions of a shell.
+/// Prints the completion script for a shell.
 ///
 /// # Errors
 /// If stdout cannot be written.

@@ -1,4 +1,4 @@
-//! `ekssim create --cluster FILE`: plan, one run for each replication until eksctl ends, timeline.
+//! `ekssim create --cluster FILE`: simulates `eksctl create cluster` and prints its timeline.
 
 use crate::arguments::{Create, EXACT, PathsFormat, variables};
 use crate::exit::{Ended, Failure};
@@ -11,14 +11,14 @@ use sim_kernel::SimTime;
 use sim_study::Subject;
 use std::sync::Arc;
 
-/// Parts of the longest creation after which it is looked whether eksctl has ended.
+/// The number of time slices of a run. After each, the run stops if eksctl has finished.
 const LOOKS: u64 = 120;
 
-/// Creates the cluster of a file as eksctl does, and says what took how long and what stands then.
+/// Simulates the creation of a cluster, and prints the duration of each task and the resulting resources.
 ///
 /// # Errors
-/// If the input is wrong, a signal came, or stdout cannot be written. A creation that fails is an answer, not an error: its exit
-/// code is that of a missed objective.
+/// If the input is invalid, the command is interrupted, or stdout cannot be written. A failed creation is a result, not
+/// an error, and has the exit code of a missed objective.
 pub fn create(arguments: &Create) -> Result<Ended, Failure> {
     let signals = Signals::listen()?;
     let variables = variables(arguments.env);
@@ -49,15 +49,15 @@ pub fn create(arguments: &Create) -> Result<Ended, Failure> {
     Ok(if created.iter().all(is_ready) { Ended::Fine } else { Ended::ObjectiveMissed })
 }
 
-/// One creation, run until eksctl ends.
+/// Simulates one creation until eksctl finishes.
 fn one(plan: &Arc<Model>, seed: u64, replication: u32) -> Result<Created, Failure> {
     let mut run = Run::of_model(plan, seed, replication);
     let mut record = run.creation();
-    for look in 1..=LOOKS {
+    for slice in 1..=LOOKS {
         if record.as_ref().is_some_and(|record| record.ended.is_some()) {
             break;
         }
-        let until = SimTime::from_nanos(plan.duration.as_nanos() / LOOKS * look);
+        let until = SimTime::from_nanos(plan.duration.as_nanos() / LOOKS * slice);
         run.run_until(until).map_err(|stuck| Failure::Mistake(stuck.to_string()))?;
         record = run.creation();
     }

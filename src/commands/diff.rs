@@ -1,6 +1,6 @@
-//! `ekssim diff`: what a change does to the cost and to the outcome of incidents.
+//! `ekssim diff`: the effect of a change on the cost and on the outcome of incidents.
 
-use super::asker::Asker;
+use super::loader::ModelLoader;
 use super::studying::inquire;
 use crate::arguments::{Diff, variables};
 use crate::exit::{Ended, Failure};
@@ -8,22 +8,25 @@ use ekssim::studies::{self, DiffScenarios, FitCheck, Limits};
 use scenarios::{Comparison, Filenames, Suite};
 use std::path::{Path, PathBuf};
 
-/// The suite that judges the requests of users.
+/// The default suite, which measures user requests.
 const SUITE: u32 = 2;
-/// Scenarios in one diff, at most.
+/// The maximum number of scenarios in one diff.
 const SCENARIOS_MAX: usize = 100;
 
 /// Runs the cluster before and after a change, and reports the differences.
 ///
 /// # Errors
-/// If the input is wrong, a signal came, or the system fails.
+/// If the input is invalid, the command is interrupted, or I/O fails.
 pub fn diff(arguments: &Diff) -> Result<Ended, Failure> {
     check(arguments)?;
     let scenarios = scenarios(arguments)?;
-    let question = arguments.asked.of("");
-    let given = &question.inputs.given;
-    let shared =
-        Filenames { paths: &given.filenames, recursive: given.recursive, variables: variables(question.inputs.env) };
+    let scenario_args = arguments.common.of("");
+    let given = &scenario_args.inputs.given;
+    let shared = Filenames {
+        paths: &given.filenames,
+        recursive: given.recursive,
+        variables: variables(scenario_args.inputs.env),
+    };
     let comparison = match &arguments.sides[..] {
         [plan] => Comparison::of_plan(plan, &shared)?,
         [before, after] => Comparison::of_inputs(std::slice::from_ref(before), std::slice::from_ref(after), &shared)?,
@@ -31,35 +34,35 @@ pub fn diff(arguments: &Diff) -> Result<Ended, Failure> {
     };
     let mut limits = Limits::default();
     (limits.threshold, limits.cost) = (arguments.threshold.unwrap_or(limits.threshold), arguments.max_cost_increase);
-    // Measurements are those of the cluster as it is.
-    let asker = Asker::about(&question, comparison.before().cloned())?;
-    let diff = studies::Diff::new(&comparison, asker.source(), &scenarios, limits)?;
-    let fit = if diff.needs_runs() { asker.fit() } else { FitCheck::default() };
-    inquire(&arguments.asked, &fit, &diff)
+    // The measurements describe the cluster before the change.
+    let loader = ModelLoader::with_imported(&scenario_args, comparison.before().cloned())?;
+    let diff = studies::Diff::new(&comparison, loader.source(), &scenarios, limits)?;
+    let fit = if diff.needs_runs() { loader.fit() } else { FitCheck::default() };
+    inquire(&arguments.common, &fit, &diff)
 }
 
-fn check(Diff { sides, before, after, scenarios, asked, .. }: &Diff) -> Result<(), Failure> {
-    let files = sides.iter().chain(before).chain(after).chain(&asked.inputs.given.filenames);
+fn check(Diff { sides, before, after, scenarios, common, .. }: &Diff) -> Result<(), Failure> {
+    let files = sides.iter().chain(before).chain(after).chain(&common.inputs.given.filenames);
     let from_stdin = files.filter(|path| is_stdin(path)).count();
-    let twice = (0..scenarios.len().min(SCENARIOS_MAX)).find(|at| scenarios[..*at].contains(&scenarios[*at]));
-    Err(Failure::Usage(if asked.inputs.cluster.is_some() {
+    let duplicate = (0..scenarios.len().min(SCENARIOS_MAX)).find(|at| scenarios[..*at].contains(&scenarios[*at]));
+    Err(Failure::Usage(if common.inputs.cluster.is_some() {
         "--cluster would replace the cluster on both sides. Pass the file with -f, or as OLD or NEW".to_owned()
-    } else if asked.precision.is_some() {
+    } else if common.precision.is_some() {
         "diff does not support --precision; use --replications or --max-replications".to_owned()
     } else if from_stdin > 1 {
         "-: standard input can be read only once. Save all but one of the inputs to files".to_owned()
-    } else if from_stdin > 0 && asked.shard.is_some() {
+    } else if from_stdin > 0 && common.shard.is_some() {
         "--shard: each shard and the merge read the input again. Save standard input to a file first".to_owned()
     } else if scenarios.len() > SCENARIOS_MAX {
         format!("expected at most {SCENARIOS_MAX} scenarios, found {}", scenarios.len())
-    } else if let Some(twice) = twice {
-        format!("{}: specified more than once", scenarios[twice])
+    } else if let Some(duplicate) = duplicate {
+        format!("{}: specified more than once", scenarios[duplicate])
     } else {
         return Ok(());
     }))
 }
 
-/// Whether a path is `-`, or `-#ADDRESS` for one of several clusters.
+/// Returns whether a path is `-`, or `-#ADDRESS` for one of several clusters.
 fn is_stdin(path: &Path) -> bool {
     path.to_string_lossy().split('#').next() == Some("-")
 }
@@ -73,7 +76,7 @@ fn scenarios(arguments: &Diff) -> Result<DiffScenarios, Failure> {
     scenarios.suite = arguments.suite.or(is_default.then_some(SUITE)).map(suite).transpose()?;
     scenarios.named.clone_from(&arguments.scenarios);
     let scenario_file = |path: &PathBuf| {
-        let is_toml = path.extension().is_some_and(|ending| ending == "toml") && path.is_file();
+        let is_toml = path.extension().is_some_and(|extension| extension == "toml") && path.is_file();
         is_toml.then(|| path.to_string_lossy().into_owned())
     };
     if let ([before, after], true) = (&arguments.sides[..], is_default) {

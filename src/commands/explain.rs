@@ -6,10 +6,10 @@ use crate::terminal;
 use sim_eks::measures::{self, Declared, Unit};
 use sim_study::Better;
 
-/// Explains a parameter or a measure, or lists the parameters of a group, or the groups.
+/// Explains a parameter or a metric, or lists the parameters of a group, or lists the groups.
 ///
 /// # Errors
-/// If there is none of that name, or stdout cannot be written.
+/// If the name is unknown, or stdout cannot be written.
 pub fn explain(arguments: &Explain) -> Result<Ended, Failure> {
     let name = arguments.name.as_deref().unwrap_or_default();
     let text = match (scenarios::explain(name, None), measures::find(name.trim())) {
@@ -21,13 +21,13 @@ pub fn explain(arguments: &Explain) -> Result<Ended, Failure> {
     Ok(Ended::Fine)
 }
 
-fn told(name: &str, measure: &Declared) -> String {
-    let better = match measure.better {
+fn told(name: &str, metric: &Declared) -> String {
+    let better = match metric.better {
         Better::Up => ", higher is better",
         Better::Down => ", lower is better",
         Better::Neither => "",
     };
-    let (unit, value) = match (measure.unit, measure.better) {
+    let (unit, value) = match (metric.unit, metric.better) {
         (Unit::Share, Better::Down) => ("a percentage", "0.1%"),
         (Unit::Share, _) => ("a percentage", "99.9%"),
         (Unit::Seconds, _) => ("a duration", "10m"),
@@ -35,9 +35,8 @@ fn told(name: &str, measure: &Declared) -> String {
         (Unit::PerSecond, _) => ("a rate per second", "5"),
         (Unit::Usd, _) => ("US dollars", "600 USD"),
     };
-    let is_wanted_high =
-        measure.better == Better::Up || measure.better == Better::Neither && measure.unit == Unit::Share;
-    let sign = if is_wanted_high { ">=" } else { "<=" };
-    let definition = measure.definition;
+    let has_lower_bound = metric.better == Better::Up || metric.better == Better::Neither && metric.unit == Unit::Share;
+    let sign = if has_lower_bound { ">=" } else { "<=" };
+    let definition = metric.definition;
     format!("{name}\n  {definition}\n  Metric: {unit}{better}. Example objective: \"{name}\" = \"{sign} {value}\"\n")
 }

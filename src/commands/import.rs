@@ -1,4 +1,4 @@
-//! `ekssim import -f FILE`: what people have, as a scenario's file.
+//! `ekssim import -f FILE`: converts the user's files into a scenario file.
 
 use crate::arguments::{Import, variables};
 use crate::exit::{Ended, Failure};
@@ -7,10 +7,10 @@ use scenarios::Imported;
 use sim_eks::plan::{Note, NoteKind};
 use sim_eks::quantity::counted;
 
-/// Notes of a kind that are told; the file has all of them.
+/// The maximum number of notes of each kind that are printed. The scenario file has all of them.
 const TOLD: usize = 12;
 
-/// Prints the scenario that stands for what people have; says on stderr what was read, assumed and left out.
+/// Prints the imported scenario, and reports on stderr what was read, assumed and ignored.
 ///
 /// # Errors
 /// If a file cannot be read, or stdout cannot be written.
@@ -22,7 +22,7 @@ pub fn import(arguments: &Import) -> Result<Ended, Failure> {
     Ok(Ended::Fine)
 }
 
-/// What was read, and what is to be known of it.
+/// Summarizes the import and its notes.
 fn report(imported: &Imported) -> String {
     let mut lines = vec![imported.summary()];
     for (kind, word) in

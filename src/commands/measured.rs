@@ -1,4 +1,4 @@
-//! Measures that a user names on the command line, checked against those that a plan has.
+//! Validates metric names from the command line against the metrics that a model produces.
 
 use crate::exit::Failure;
 use scenarios::problem::did_you_mean;
@@ -7,11 +7,11 @@ use sim_kernel::SimDuration;
 use sim_study::{Measure, Subject};
 use std::sync::Arc;
 
-/// The measures of a plan, with their values soon after its warm-up.
+/// The metrics of a model, with their values shortly after the warm-up.
 pub(super) struct Measures(Vec<Measure>);
 
 impl Measures {
-    /// Runs the first minutes of a plan.
+    /// Runs the first minutes of a model to collect its metrics.
     pub fn of(model: &Model) -> Result<Measures, Failure> {
         let duration = model.duration.min(model.warm_up + SimDuration::from_secs(120));
         let plan = Arc::new(model.with_plan(Plan { duration, ..model.plan.clone() }));
@@ -20,7 +20,7 @@ impl Measures {
         Ok(Measures(run.finish().measures))
     }
 
-    /// The measure of this name, or a message with the nearest one.
+    /// Returns the metric with this name, or an error that suggests the closest match.
     pub fn named(&self, name: &str) -> Result<&Measure, Failure> {
         self.0.iter().find(|measure| measure.name == name).ok_or_else(|| {
             let hint = did_you_mean(name, self.0.iter().map(|measure| &*measure.name));

@@ -1,4 +1,4 @@
-//! `ekssim merge`: the result of a study from the runs of its shards, as one process would have given it.
+//! `ekssim merge`: combines the runs of a study's shards into the result that a single process would produce.
 
 use crate::arguments::{Arguments, Merge, Merged};
 use crate::exit::{Ended, Failure};
@@ -8,13 +8,13 @@ use ekssim::{Header, PROGRAM, Store};
 use std::fs;
 use std::path::PathBuf;
 
-/// Missing shards that are named.
+/// The maximum number of missing shards that are listed.
 const NAMED: usize = 100;
 
-/// Checks that all shards of one study are there, and carries out its command with their runs.
+/// Checks that all shards of one study are present, and executes its command with their runs.
 ///
 /// # Errors
-/// If a shard is missing, damaged or of another study, or the command's own input has changed.
+/// If a shard is missing, corrupt or from another study, or the command's input has changed.
 pub fn merge(arguments: &Merge) -> Result<Ended, Failure> {
     let store = Store::default();
     let mut found: Vec<(PathBuf, Header)> = Vec::new();
@@ -26,16 +26,16 @@ pub fn merge(arguments: &Merge) -> Result<Ended, Failure> {
     let no_study = || Failure::Usage(format!("{}: the recorded command is not a study", found[0].0.display()));
     let words = std::iter::once("ekssim").chain(header.arguments.iter().map(String::as_str));
     let mut command = Arguments::try_parse_from(words).map_err(|_| no_study())?.command;
-    let asked = command.asked().ok_or_else(no_study)?;
-    (asked.out, asked.printing, asked.quiet) = (arguments.out.clone(), arguments.printing, arguments.quiet);
-    (asked.shard, asked.merged) = (None, Some(Merged { header, store }));
+    let common = command.common().ok_or_else(no_study)?;
+    (common.out, common.printing, common.quiet) = (arguments.out.clone(), arguments.printing, arguments.quiet);
+    (common.shard, common.merged) = (None, Some(Merged { header, store }));
     carry_out(&command)
 }
 
-/// The files that are named, and those of named directories.
-fn files(named: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
+/// Returns the given files, and the shard files in the given directories.
+fn files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
     let mut files = Vec::new();
-    for path in named {
+    for path in paths {
         if !path.is_dir() {
             files.push(path.clone());
             continue;
@@ -44,7 +44,7 @@ fn files(named: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
         let mut inside = Vec::new();
         for entry in fs::read_dir(path).map_err(failed)? {
             let file = entry.map_err(failed)?.path();
-            inside.extend(Some(file).filter(|file| file.extension().is_some_and(|ending| ending == "runs")));
+            inside.extend(Some(file).filter(|file| file.extension().is_some_and(|extension| extension == "runs")));
         }
         if inside.is_empty() {
             return Err(Failure::Usage(format!("{}: contains no shard files (*.runs)", path.display())));
@@ -55,17 +55,22 @@ fn files(named: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
     Ok(files)
 }
 
-/// The header of the study whose shards these are, if each of them is there once.
+/// Returns the study's header if all shards belong to it and each is present exactly once.
 fn one_study(found: &[(PathBuf, Header)]) -> Result<&Header, String> {
-    let Some((first, wanted)) = found.first() else { return Err("no shards were specified".to_owned()) };
-    let all = wanted.shard[1];
-    let told = |header: &Header| format!("`{}` in {} shards", shell::again(&header.arguments), header.shard[1]);
+    let Some((first, expected)) = found.first() else { return Err("no shards were specified".to_owned()) };
+    let all = expected.shard[1];
+    let describe = |header: &Header| format!("`{}` in {} shards", shell::again(&header.arguments), header.shard[1]);
     for (path, header) in found {
         let problem = if header.program != PROGRAM {
             format!("was written by {}, but this is {PROGRAM}", header.program)
-        } else if told(header) != told(wanted) {
-            format!("belongs to a different study than {}: {}, not {}", first.display(), told(header), told(wanted))
-        } else if header.study != wanted.study {
+        } else if describe(header) != describe(expected) {
+            format!(
+                "belongs to a different study than {}: {}, not {}",
+                first.display(),
+                describe(header),
+                describe(expected)
+            )
+        } else if header.study != expected.study {
             format!(
                 "belongs to a different study than {}: the command is the same, but its input differs",
                 first.display()
@@ -79,14 +84,14 @@ fn one_study(found: &[(PathBuf, Header)]) -> Result<&Header, String> {
     }
     let mut numbers: Vec<u32> = found.iter().map(|(_, header)| header.shard[0]).collect();
     numbers.sort_unstable();
-    if let Some(twice) = numbers.windows(2).find(|pair| pair[0] == pair[1]) {
-        return Err(format!("shard {} was specified twice", twice[0]));
+    if let Some(duplicate) = numbers.windows(2).find(|pair| pair[0] == pair[1]) {
+        return Err(format!("shard {} was specified twice", duplicate[0]));
     }
     let missing = (1..=all).filter(|number| numbers.binary_search(number).is_err());
-    let named = missing.take(NAMED).map(|number| number.to_string()).collect::<Vec<_>>().join(",");
+    let listed = missing.take(NAMED).map(|number| number.to_string()).collect::<Vec<_>>().join(",");
     match all as usize - numbers.len() {
-        0 => Ok(wanted),
-        1 => Err(format!("1 of {all} shards is missing: {named}")),
-        more => Err(format!("{more} of {all} shards are missing: {named}{}", if more > NAMED { ",..." } else { "" })),
+        0 => Ok(expected),
+        1 => Err(format!("1 of {all} shards is missing: {listed}")),
+        more => Err(format!("{more} of {all} shards are missing: {listed}{}", if more > NAMED { ",..." } else { "" })),
     }
 }

@@ -1,11 +1,11 @@
-//! `ekssim advise --patch DIR`: the recommended changes as files, and how to use them.
+//! `ekssim advise --patch DIR`: writes the recommended changes as files, with instructions.
 
 mod folder;
 mod guide;
 
-use super::asker::Asker;
+use super::loader::ModelLoader;
 use super::run::command_about;
-use crate::arguments::{Asked, Format, Given, Inputs, Question, variables};
+use crate::arguments::{CommonArgs, Format, Given, Inputs, ScenarioArgs, variables};
 use crate::exit::Failure;
 use crate::terminal;
 use ekssim::studies::Advice;
@@ -14,30 +14,38 @@ use scenarios::patch::{COPY, Manifests, Patches};
 use scenarios::{Filenames, Imported, Request};
 use std::path::{Path, PathBuf};
 
-/// Where the patches go, and the manifests that they are for.
+/// The patch directory and the manifests to patch.
 pub(super) struct Patcher<'a> {
     folder: &'a Path,
-    question: &'a Question,
+    scenario_args: &'a ScenarioArgs,
     manifests: Manifests,
 }
 
 impl<'a> Patcher<'a> {
-    /// Checks the folder and reads the inputs, which the standard input allows only once.
-    pub fn open(folder: &'a Path, question: &'a Question, asked: &Asked) -> Result<(Self, Asker<'a>), Failure> {
-        folder::check_place(folder, question, asked.out.as_deref())?;
+    /// Checks the directory and reads the inputs. They are read only once, because they may come from stdin.
+    pub fn open(
+        folder: &'a Path,
+        scenario_args: &'a ScenarioArgs,
+        common: &CommonArgs,
+    ) -> Result<(Self, ModelLoader<'a>), Failure> {
+        folder::check_place(folder, scenario_args, common.out.as_deref())?;
         folder::earlier_files(folder)?;
-        let Given { filenames, recursive } = &question.inputs.given;
-        let files = Filenames { paths: filenames, recursive: *recursive, variables: variables(question.inputs.env) };
+        let Given { filenames, recursive } = &scenario_args.inputs.given;
+        let files =
+            Filenames { paths: filenames, recursive: *recursive, variables: variables(scenario_args.inputs.env) };
         let (imported, manifests) =
             (!filenames.is_empty()).then(|| scenarios::import_with_manifests(&files)).transpose()?.unzip();
         // An input folder may hold links to files elsewhere.
         folder::check_inputs(folder, imported.as_ref().map_or(&[][..], Imported::files))?;
-        Ok((Patcher { folder, question, manifests: manifests.unwrap_or_default() }, Asker::about(question, imported)?))
+        Ok((
+            Patcher { folder, scenario_args, manifests: manifests.unwrap_or_default() },
+            ModelLoader::with_imported(scenario_args, imported)?,
+        ))
     }
 
-    /// Writes the files, and prints how to use them: after a text on stdout, and otherwise on stderr.
-    pub fn write(&self, asker: &Asker<'_>, advice: &Advice, asked: &Asked) -> Result<(), Failure> {
-        let (source, scenario) = (asker.source(), &self.question.scenario);
+    /// Writes the files and prints the instructions: to stdout after text output, and to stderr otherwise.
+    pub fn write(&self, loader: &ModelLoader<'_>, advice: &Advice, common: &CommonArgs) -> Result<(), Failure> {
+        let (source, scenario) = (loader.source(), &self.scenario_args.scenario);
         let request = Request { scenario, cluster: source.cluster, sets: &[], still: false };
         let changes: Vec<(&str, &[String])> =
             advice.changes.iter().map(|it| (it.name.as_str(), &it.sets[..])).collect();
@@ -51,21 +59,21 @@ impl<'a> Patcher<'a> {
             );
         }
         let inputs = self.patched_inputs(source.extras.imported, &patches, &changes);
-        let run = format!("{} --seed {}", command_about(scenario, &inputs), asked.seed.wrapping_add(1));
+        let run = format!("{} --seed {}", command_about(scenario, &inputs), common.seed.wrapping_add(1));
         let guide = Guide { folder: self.folder, patches: &patches, changes: &changes, run };
         folder::write(self.folder, &[&patches.files[..], &[("README.md".to_owned(), guide.to_markdown())]].concat())?;
-        match asked.printing.format {
-            // The short summary has used up the screen, and the folder's README has the whole guide.
-            _ if asked.printing.is_brief() => terminal::tell(&guide.to_line()),
+        match common.printing.format {
+            // The short summary fills the screen, and the directory's README has the full guide.
+            _ if common.printing.is_brief() => terminal::tell(&guide.to_line()),
             Format::Text => terminal::print(&guide.to_text())?,
             _ => terminal::tell(guide.to_text().trim()),
         }
         Ok(())
     }
 
-    /// The inputs of a run on the patched files, with `--set` for the manual steps.
+    /// Returns the inputs for a run on the patched files, with `--set` for the manual steps.
     fn patched_inputs(&self, imported: Option<&Imported>, patches: &Patches, changes: &[(&str, &[String])]) -> Inputs {
-        let mut inputs = self.question.inputs.clone();
+        let mut inputs = self.scenario_args.inputs.clone();
         let mut filenames = Vec::new();
         for (index, file) in imported.map_or(&[][..], Imported::files).iter().enumerate() {
             if !self.manifests.are_in_file(index) {
@@ -79,7 +87,7 @@ impl<'a> Patcher<'a> {
         inputs.given = Given { filenames, recursive: false };
         let sets = || changes.iter().flat_map(|(_, sets)| sets.iter());
         let path = |set: &str| set.split('=').next().unwrap_or_default().trim().to_owned();
-        inputs.sets.retain(|own| sets().all(|set| path(set) != path(own)));
+        inputs.sets.retain(|existing| sets().all(|set| path(set) != path(existing)));
         let is_manual = |set: &&String| patches.manual_steps.iter().any(|step| step.sets.contains(set));
         inputs.sets.splice(..0, patches.kept_assumptions.clone());
         inputs.sets.extend(sets().filter(is_manual).cloned());

@@ -1,4 +1,4 @@
-//! `ekssim paths SCENARIO`: plan, one run to each moment, flows, table.
+//! `ekssim paths SCENARIO`: prints the network paths of a cluster at given times.
 
 use super::show::load;
 use crate::arguments::{Paths, PathsFormat};
@@ -12,33 +12,34 @@ use sim_kernel::SimTime;
 use sim_study::Subject;
 use std::sync::Arc;
 
-/// Runs the first replication to each moment, and says who reaches whom then.
+/// Runs the first replication to each requested time, and prints the reachability of each flow.
 ///
 /// # Errors
-/// If the input is wrong, a moment lies beyond the end, nobody has the name of `--from`, or stdout cannot be written.
+/// If the input is invalid, a time is after the end of the run, no source matches `--from`, or stdout cannot be
+/// written.
 pub fn paths(arguments: &Paths) -> Result<Ended, Failure> {
-    let plan = Arc::new(variant(load(&arguments.question)?, arguments.variant.as_deref())?);
+    let plan = Arc::new(variant(load(&arguments.scenario_args)?, arguments.variant.as_deref())?);
     let moments = moments(&plan, &arguments.at)?;
     let mut run = Run::of_model(&plan, arguments.seed, 0);
-    let mut told = Vec::new();
+    let mut snapshots = Vec::new();
     for at in moments {
         run.run_until(at).map_err(|stuck| Failure::Mistake(stuck.to_string()))?;
         let paths = run.paths();
         if let Some(name) = &arguments.from {
             knows(&plan, &paths, name)?;
         }
-        let wanted = |path: &Path| {
+        let is_selected = |path: &Path| {
             (!arguments.closed || !path.open) && arguments.from.as_ref().is_none_or(|name| is_from(path, name))
         };
-        let paths = paths.into_iter().filter(wanted).collect();
-        told.push(PathsAt { at, access: run.network().access.clone(), paths });
+        let paths = paths.into_iter().filter(is_selected).collect();
+        snapshots.push(PathsAt { at, access: run.network().access.clone(), paths });
     }
     let case = run.case().label.clone();
     let text = match arguments.format {
-        PathsFormat::Json => paths_json(&plan, arguments.seed, &case, &told),
+        PathsFormat::Json => paths_json(&plan, arguments.seed, &case, &snapshots),
         PathsFormat::Table => {
             let style = Style { colour: terminal::stdout_has_color(), width: terminal::width_up_to(140) };
-            paths_table(&plan, arguments.seed, &case, &told, style)
+            paths_table(&plan, arguments.seed, &case, &snapshots, style)
         }
     };
     terminal::print(&text)?;
@@ -54,14 +55,14 @@ fn variant(plan: Model, name: Option<&str>) -> Result<Model, Failure> {
     })
 }
 
-/// The moments in their order, none twice.
+/// Returns the requested times, sorted and deduplicated.
 fn moments(plan: &Plan, at: &[String]) -> Result<Vec<SimTime>, Failure> {
     let before_the_first_step = || {
         let first = plan.steps.first().map_or(plan.end(), |step| step.at);
         SimTime::from_nanos(first.as_nanos().saturating_sub(1))
     };
     if at.is_empty() && plan.creation.is_some() {
-        return Ok(vec![plan.end()]); // before, there is no cluster
+        return Ok(vec![plan.end()]); // the cluster does not exist earlier
     }
     if at.is_empty() {
         return Ok(vec![before_the_first_step()]);
@@ -76,10 +77,10 @@ fn moment(plan: &Plan, text: &str) -> Result<SimTime, Failure> {
     if text == "end" {
         return Ok(plan.end());
     }
-    let wrong = |why: String| Failure::Usage(format!("--at {text}: {why}"));
-    let after = parse_duration(text).map_err(|expected| wrong(format!("expected {expected}, or end")))?;
+    let invalid = |why: String| Failure::Usage(format!("--at {text}: {why}"));
+    let after = parse_duration(text).map_err(|expected| invalid(format!("expected {expected}, or end")))?;
     if after > plan.duration {
-        return Err(wrong(format!("the run ends at {}", show_duration(plan.duration))));
+        return Err(invalid(format!("the run ends at {}", show_duration(plan.duration))));
     }
     Ok(SimTime::ZERO + after)
 }
@@ -88,7 +89,7 @@ fn is_from(path: &Path, name: &str) -> bool {
     path.from.to_lowercase().contains(&name.to_lowercase())
 }
 
-/// Refuses a name that nobody has.
+/// Rejects a `--from` name that matches no source.
 fn knows(plan: &Plan, paths: &[Path], name: &str) -> Result<(), Failure> {
     if paths.iter().any(|path| is_from(path, name)) {
         return Ok(());

@@ -13,19 +13,19 @@ use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-/// Largest file that is read although it does not begin as ours do, in MiB.
+/// The maximum size of a file that does not start like an ekssim record, in MiB.
 const FOREIGN_MIB_MAX: u64 = 32;
 const RESULT: &str = "result.json";
 
-/// Renders the report of a stored record again. The record itself stays as it is.
+/// Renders the report of a stored record again, without changing the record.
 ///
 /// # Errors
-/// If the file is no record that this program reads, or the system fails.
+/// If the file is not a record that this version reads, or I/O fails.
 pub fn report(arguments: &Report) -> Result<Ended, Failure> {
     let signals = Signals::listen()?;
     if let Some(file) = result_file(&arguments.record) {
         let (answer, text) = read_result_and_text(&file)?;
-        // The result of a run is a part of its record, and must not replace that.
+        // A run's result.json is only a part of its record, so it must not replace the run's files.
         let out = arguments
             .out
             .as_deref()
@@ -33,11 +33,11 @@ pub fn report(arguments: &Report) -> Result<Ended, Failure> {
         return output::deliver_stored(&answer, &text, arguments.printing, out, false, &signals);
     }
     let Stored { file, text, report } = read(&arguments.record)?;
-    let beside = folder_of(&file);
-    let out = arguments.out.clone().unwrap_or_else(|| beside.to_owned());
+    let record_dir = folder_of(&file);
+    let out = arguments.out.clone().unwrap_or_else(|| record_dir.to_owned());
     output::check(&out)?;
     signals.hold();
-    let log = output::earlier_log(beside);
+    let log = output::earlier_log(record_dir);
     let log = log.map(|log| move || log.clone());
     let log = log.as_ref().map(|log| log as &dyn Fn() -> String);
     let files = output::write(&report, Some(&text), &out, Writing { log, stop: Some(&signals.stop) });
@@ -52,43 +52,44 @@ pub(super) struct Stored {
     pub report: reports::Report,
 }
 
-/// Reads the stored record of a run, by its directory or itself.
+/// Reads the stored record of a run, given its directory or file.
 ///
 /// # Errors
-/// If it is no record that this program reads.
-pub(super) fn read(named: &Path) -> Result<Stored, Failure> {
-    let file = record_file(named);
-    let wrong = |problem: Unreadable| InputError::new(&file, problem.line, "", problem.why);
-    let text = source::read(&file, mib_max(&file), "the record.json of a run").map_err(wrong)?;
+/// If it is not a record that this version reads.
+pub(super) fn read(path: &Path) -> Result<Stored, Failure> {
+    let file = record_file(path);
+    let to_error = |problem: Unreadable| InputError::new(&file, problem.line, "", problem.why);
+    let text = source::read(&file, mib_max(&file), "the record.json of a run").map_err(to_error)?;
     let report =
         reports::Report::from_json(&text).map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?;
     Ok(Stored { file, text, report })
 }
 
-/// The `result.json` that is meant, if no record is: that of a directory without one, or a file that names its study.
-pub(super) fn result_file(named: &Path) -> Option<PathBuf> {
-    if named.is_dir() {
-        return Some(named.join(RESULT)).filter(|file| file.exists() && !record_file(named).exists());
+/// Returns the study result that `path` refers to: the `result.json` of a directory without a record, or a file with a
+/// `study` key.
+pub(super) fn result_file(path: &Path) -> Option<PathBuf> {
+    if path.is_dir() {
+        return Some(path.join(RESULT)).filter(|file| file.exists() && !record_file(path).exists());
     }
-    let text = named.is_file().then(|| source::read(named, mib_max(named), RESULT).ok())??;
+    let text = path.is_file().then(|| source::read(path, mib_max(path), RESULT).ok())??;
     let keys: BTreeMap<String, IgnoredAny> = serde_json::from_str(&text).ok()?;
-    keys.contains_key("study").then(|| named.to_owned())
+    keys.contains_key("study").then(|| path.to_owned())
 }
 
-/// Reads the stored result of a study, by its directory or itself.
-pub(super) fn read_result(named: &Path) -> Result<Answer, Failure> {
-    read_result_and_text(named).map(|(answer, _)| answer)
+/// Reads the stored result of a study, given its directory or file.
+pub(super) fn read_result(path: &Path) -> Result<Answer, Failure> {
+    read_result_and_text(path).map(|(answer, _)| answer)
 }
 
-fn read_result_and_text(named: &Path) -> Result<(Answer, String), Failure> {
-    let file = if named.is_dir() { named.join(RESULT) } else { named.to_owned() };
-    let wrong = |problem: Unreadable| InputError::new(&file, problem.line, "", problem.why);
-    let text = source::read(&file, mib_max(&file), "the result.json of a study").map_err(wrong)?;
+fn read_result_and_text(path: &Path) -> Result<(Answer, String), Failure> {
+    let file = if path.is_dir() { path.join(RESULT) } else { path.to_owned() };
+    let to_error = |problem: Unreadable| InputError::new(&file, problem.line, "", problem.why);
+    let text = source::read(&file, mib_max(&file), "the result.json of a study").map_err(to_error)?;
     let answer = Answer::from_json(&text).map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?;
     Ok((answer, text))
 }
 
-/// Whatever this program can write is read. A large file of another kind is refused unread.
+/// Returns the size limit for a file. Anything that ekssim can write is accepted, but other large files are not read.
 fn mib_max(file: &Path) -> u64 {
     let mut start = Vec::new();
     let is_read = file.is_file() && File::open(file).and_then(|file| file.take(256).read_to_end(&mut start)).is_ok();
@@ -100,6 +101,6 @@ fn folder_of(file: &Path) -> &Path {
     file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
-fn record_file(named: &Path) -> PathBuf {
-    if named.is_dir() { named.join("record.json") } else { named.to_owned() }
+fn record_file(path: &Path) -> PathBuf {
+    if path.is_dir() { path.join("record.json") } else { path.to_owned() }
 }

@@ -1,8 +1,8 @@
-//! `ekssim run SCENARIO`: plan, study, report, files, summary.
+//! `ekssim run SCENARIO`: loads and runs a scenario, writes the report and prints the summary.
 
 use super::advise::follow_up;
 use super::alternatives::plans;
-use super::asker::Asker;
+use super::loader::ModelLoader;
 use super::studying::Execution;
 use crate::arguments::{Checking, Inputs, Run, Sensitivity, Switch, Timer};
 use crate::exit::{Ended, Failure};
@@ -20,36 +20,36 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A run that is interrupted so soon leaves nothing behind.
+/// A run that is interrupted within this time leaves no journal.
 const BRIEF: Duration = Duration::from_millis(500);
 
 /// Runs a scenario, writes the files and prints the summary.
 ///
 /// # Errors
-/// If the input is wrong, a signal came, or the system fails. Nothing is written then.
+/// If the input is invalid, the command is interrupted, or I/O fails. Nothing is written in these cases.
 pub fn run(arguments: &Run) -> Result<Ended, Failure> {
     let total = Stopwatch::start();
     let signals = Signals::listen()?;
-    let (asked, question) = (&arguments.asked, arguments.asked.of(&arguments.scenario));
-    let asker = Asker::new(&question)?;
-    let mut plan = asker.with(&[])?;
-    let fit = asker.fit_of(&plan)?;
+    let (common, scenario_args) = (&arguments.common, arguments.common.of(&arguments.scenario));
+    let loader = ModelLoader::new(&scenario_args)?;
+    let mut plan = loader.load(&[])?;
+    let fit = loader.fit_of(&plan)?;
     plan.modes = modes(&arguments.checking);
-    if asked.precision.is_some() && plan.objectives.is_empty() {
+    if common.precision.is_some() && plan.objectives.is_empty() {
         return Err(Failure::Usage(
             "--precision applies to the metrics of objectives, but the scenario has no objective".to_owned(),
         ));
     }
     let depth = depth(arguments.sensitivity, &plan)?;
-    let is_as_written = asked.replications.is_none_or(|count| count == plan.replications)
-        && asked.max_replications.is_none()
-        && asked.precision.is_none();
-    plan.replications = asked.replications.unwrap_or(plan.replications);
-    let execution = Execution::new(asked, &signals, Runs::default(), |study| Work::of_models(&plans(&plan), study))?;
-    if let Some(shard) = asked.shard {
+    let is_as_written = common.replications.is_none_or(|count| count == plan.replications)
+        && common.max_replications.is_none()
+        && common.precision.is_none();
+    plan.replications = common.replications.unwrap_or(plan.replications);
+    let execution = Execution::new(common, &signals, Runs::default(), |study| Work::of_models(&plans(&plan), study))?;
+    if let Some(shard) = common.shard {
         return execution.shard(shard);
     }
-    let out = asked.out.clone().unwrap_or_else(|| default_out(&plan, arguments, is_as_written));
+    let out = common.out.clone().unwrap_or_else(|| default_out(&plan, arguments, is_as_written));
     output::check(&out)?;
     let before = output::standing(&out);
 
@@ -58,9 +58,9 @@ pub fn run(arguments: &Run) -> Result<Ended, Failure> {
     let mut report = execution.whole(BRIEF, |settings| {
         let mut report = study_model(plan, settings)?;
         report.fit = fit.run(settings)?;
-        follow_up(&asker, &mut report, settings)?;
+        follow_up(&loader, &mut report, settings)?;
         if let Some(depth) = depth {
-            AssumptionCheck::new(asker.source(), &arguments.scenario, &[]).add_to(&mut report, depth, settings)?;
+            AssumptionCheck::new(loader.source(), &arguments.scenario, &[]).add_to(&mut report, depth, settings)?;
         }
         Ok(report)
     })?;
@@ -73,7 +73,7 @@ pub fn run(arguments: &Run) -> Result<Ended, Failure> {
     let log = || RunLog {
         command: shell::typed(),
         plan: report.plan_hash.clone(),
-        seed: asked.seed,
+        seed: common.seed,
         replications,
         threads,
         simulated_in,
@@ -92,7 +92,7 @@ pub fn run(arguments: &Run) -> Result<Ended, Failure> {
     if arguments.checking.stats {
         terminal::tell(&stats(&report, &log())?);
     }
-    output::print(&report, asked.printing, (!asked.quiet).then_some((&out, &files)))
+    output::print(&report, common.printing, (!common.quiet).then_some((&out, &files)))
 }
 
 fn depth(sensitivity: Sensitivity, model: &Model) -> Result<Option<Depth>, Failure> {
@@ -107,35 +107,36 @@ fn depth(sensitivity: Sensitivity, model: &Model) -> Result<Option<Depth>, Failu
     }
 }
 
-fn modes(checking: &Checking) -> Modes {
+fn modes(debug: &Checking) -> Modes {
     Modes {
-        probes_off: checking.probes == Switch::Off,
-        shuffle_ties: checking.shuffle_ties,
-        explicit_heartbeats: checking.explicit.contains(&Timer::Heartbeats),
-        explicit_read_idle: checking.explicit.contains(&Timer::ReadIdle),
+        probes_off: debug.probes == Switch::Off,
+        shuffle_ties: debug.shuffle_ties,
+        explicit_heartbeats: debug.explicit.contains(&Timer::Heartbeats),
+        explicit_read_idle: debug.explicit.contains(&Timer::ReadIdle),
     }
 }
 
-/// A place of its own for each plan: one that is not the scenario's as it is has a part of its hash in the name.
+/// Returns the default output directory. If the scenario is customized, the name includes a prefix of the model's hash.
 fn default_out(plan: &Model, arguments: &Run, is_as_written: bool) -> PathBuf {
-    let (asked, inputs) = (&arguments.asked, &arguments.asked.inputs);
-    let is_own = inputs.prices.is_some()
+    let (common, inputs) = (&arguments.common, &arguments.common.inputs);
+    let is_customized = inputs.prices.is_some()
         || inputs.cluster.is_some()
         || !inputs.given.filenames.is_empty()
         || inputs.pods.is_some()
         || !inputs.all_sets().is_empty()
         || inputs.still;
-    let hash = if is_own || !is_as_written { format!("-{}", &plan.hash().to_string()[..6]) } else { String::new() };
-    PathBuf::from("ekssim-out").join(format!("{}-{}{hash}", plan.scenario.replace('/', "-"), asked.seed))
+    let hash =
+        if is_customized || !is_as_written { format!("-{}", &plan.hash().to_string()[..6]) } else { String::new() };
+    PathBuf::from("ekssim-out").join(format!("{}-{}{hash}", plan.scenario.replace('/', "-"), common.seed))
 }
 
-/// The command that gives the same record again, without what does not matter to it.
+/// Returns the command that reproduces the record, without the options that do not affect it.
 fn command_of(arguments: &Run) -> String {
-    let asked = &arguments.asked;
-    let seed = asked.seed.to_string();
-    let counts = [("--replications", asked.replications), ("--max-replications", asked.max_replications)];
+    let common = &arguments.common;
+    let seed = common.seed.to_string();
+    let counts = [("--replications", common.replications), ("--max-replications", common.max_replications)];
     let counts = counts.map(|(flag, count)| Some((flag, count?.to_string())));
-    let precision = asked.precision.map(|share| format!("{}%", share * 100.0));
+    let precision = common.precision.map(|share| format!("{}%", share * 100.0));
     let mut words = vec!["--seed", &seed];
     words.extend(counts.iter().flatten().flat_map(|(flag, count)| [*flag, count]));
     words.extend(precision.iter().flat_map(|precision| ["--precision", precision]));
@@ -144,10 +145,10 @@ fn command_of(arguments: &Run) -> String {
         Sensitivity::Full => words.extend(["--sensitivity", "full"]),
         Sensitivity::Off => words.extend(["--sensitivity", "off"]),
     }
-    format!("{} {}", command_about(&arguments.scenario, &asked.inputs), shell::line(words))
+    format!("{} {}", command_about(&arguments.scenario, &common.inputs), shell::line(words))
 }
 
-/// The command that runs a scenario on these inputs.
+/// Returns the command that runs a scenario on these inputs.
 pub(super) fn command_about(scenario: &str, inputs: &Inputs) -> String {
     let cluster = inputs.cluster.as_ref().map(|path| path.to_string_lossy());
     let mut words = vec!["ekssim", "run", scenario];
@@ -181,8 +182,7 @@ pub(super) fn command_about(scenario: &str, inputs: &Inputs) -> String {
     shell::line(words)
 }
 
-/// What those want to know who check the simulator: the log, the digests, and what the first replication costs when it
-/// runs alone.
+/// Formats the `--stats` output: the log, the digests, and the cost of the first replication when it runs alone.
 fn stats(report: &Report, log: &RunLog) -> Result<String, Failure> {
     let plan = Arc::new(report.model());
     let alone = Stopwatch::start();

@@ -6,10 +6,10 @@ use crate::terminal;
 use ::scenarios::problem::did_you_mean;
 use ::scenarios::{BuiltIn, library};
 
-/// Lists the built-in scenarios with their questions, or prints the file of one.
+/// Lists the built-in scenarios with their descriptions, or prints the file of one.
 ///
 /// # Errors
-/// If there is none of that name, or stdout cannot be written.
+/// If the name is unknown, or stdout cannot be written.
 pub fn scenarios(arguments: &Scenarios) -> Result<Ended, Failure> {
     let text = match &arguments.name {
         None => list(),
@@ -37,7 +37,7 @@ fn find(name: &str) -> Result<&'static BuiltIn, Failure> {
     })
 }
 
-/// Lines of at most `width` characters, broken between words.
+/// Wraps text at word boundaries into lines of at most `width` characters.
 fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split_whitespace() {

@@ -1,7 +1,7 @@
 //! `ekssim show SCENARIO`.
 
-use super::asker::Asker;
-use crate::arguments::{Question, Show};
+use super::loader::ModelLoader;
+use crate::arguments::{ScenarioArgs, Show};
 use crate::exit::{Ended, Failure};
 use crate::terminal;
 use sim_eks::Model;
@@ -9,14 +9,14 @@ use sim_eks::Model;
 /// Prints the resolved plan.
 ///
 /// # Errors
-/// If the input is wrong, or stdout cannot be written.
+/// If the input is invalid, or stdout cannot be written.
 pub fn show(arguments: &Show) -> Result<Ended, Failure> {
-    let model = load(&arguments.question)?;
+    let model = load(&arguments.scenario_args)?;
     terminal::print(&terminal::harmless(&scenarios::show_model(&model)))?;
     Ok(Ended::Fine)
 }
 
-/// The model of a question.
-pub(super) fn load(question: &Question) -> Result<Model, Failure> {
-    Asker::new(question)?.with(&[])
+/// Loads the model that the arguments describe.
+pub(super) fn load(scenario_args: &ScenarioArgs) -> Result<Model, Failure> {
+    ModelLoader::new(scenario_args)?.load(&[])
 }

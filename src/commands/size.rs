@@ -1,28 +1,28 @@
-//! `ekssim size SCENARIO`: the cheapest size of a cluster that meets every objective.
+//! `ekssim size SCENARIO`: finds the cheapest cluster size that meets every objective.
 
-use super::asker::Asker;
 use super::axes::{Axis, combinations};
+use super::loader::ModelLoader;
 use super::studying::inquire;
 use crate::arguments::Size;
 use crate::exit::{Ended, Failure};
 use ekssim::studies::{Growth, Sizing, SizingError, SizingOptions};
 
-/// The most nodes that `--nodes` may name.
+/// The maximum value for `--nodes`.
 const NODES_MAX: u32 = 100_000;
 
-/// Looks for the cheapest size of a cluster that will do.
+/// Searches for the cheapest sufficient cluster size and prints it.
 ///
 /// # Errors
-/// If the input is wrong, a signal came, or the system fails.
+/// If the input is invalid, the command is interrupted, or I/O fails.
 pub fn size(arguments: &Size) -> Result<Ended, Failure> {
     let options = options(arguments)?;
-    let question = arguments.asked.of(&arguments.scenario);
-    let asker = Asker::new(&question)?;
-    let sizing = Sizing::new(asker.source(), &arguments.scenario, &options).map_err(|error| match error {
+    let scenario_args = arguments.common.of(&arguments.scenario);
+    let loader = ModelLoader::new(&scenario_args)?;
+    let sizing = Sizing::new(loader.source(), &arguments.scenario, &options).map_err(|error| match error {
         SizingError::Input(errors) => errors.into(),
         other => Failure::Usage(other.to_string()),
     })?;
-    inquire(&arguments.asked, sizing.fit(), &sizing)
+    inquire(&arguments.common, sizing.fit(), &sizing)
 }
 
 fn options(arguments: &Size) -> Result<SizingOptions, Failure> {
@@ -33,13 +33,13 @@ fn options(arguments: &Size) -> Result<SizingOptions, Failure> {
     let nodes = axis("--nodes", "nodes", arguments.nodes.clone())?;
     let types = axis("--types", "instance_type", (!arguments.types.is_empty()).then(|| arguments.types.join(",")))?;
     let others = arguments.paths.iter().map(|path| Axis::parse(path)).collect::<Result<Vec<_>, _>>()?;
-    // This refuses a path that is varied twice, and too many candidates.
+    // This rejects duplicate paths and too many candidates.
     let at_least_one = |axis: &Axis| Axis { values: vec![String::new(); axis.values.len().max(1)], ..axis.clone() };
     combinations(&[&nodes, &types].into_iter().chain(&others).map(at_least_one).collect::<Vec<_>>())?;
 
     let number = |text: &String| {
-        let wrong = || format!("--nodes: expected node counts up to {NODES_MAX}, such as 6..12, found {text}");
-        text.parse().ok().filter(|nodes| *nodes <= NODES_MAX).ok_or_else(|| Failure::Usage(wrong()))
+        let message = || format!("--nodes: expected node counts up to {NODES_MAX}, such as 6..12, found {text}");
+        text.parse().ok().filter(|nodes| *nodes <= NODES_MAX).ok_or_else(|| Failure::Usage(message()))
     };
     let mut options = SizingOptions::default();
     options.groups.clone_from(&arguments.groups);

@@ -65,7 +65,7 @@ pub fn snapshot(arguments: &Snapshot) -> Result<Ended, Failure> {
     Ok(Ended::Fine)
 }
 
-/// Every command, with capitals for what an earlier one would return.
+/// Returns all commands, with uppercase placeholders for values that an earlier command would return.
 fn commands(arguments: &Snapshot) -> String {
     let calls = [target::call(arguments)].into_iter().chain(kubernetes::calls(arguments));
     calls.chain(aws::calls(&Target::of_options(arguments))).map(|call| format!("{call}\n")).collect()
@@ -75,14 +75,14 @@ fn commands(arguments: &Snapshot) -> String {
 struct Collector {
     folder: Folder,
     timeout: Duration,
-    /// What was written, for the summary: `12 pods`.
+    /// The collected resources, for the summary: `12 pods`.
     collected: Vec<String>,
     missing: Vec<Missing>,
     /// Custom resource types that the cluster does not have.
     not_installed: Vec<&'static str>,
 }
 
-/// Something that could not be collected.
+/// A resource that could not be collected.
 #[derive(Debug, serde::Serialize)]
 struct Missing {
     what: String,
@@ -102,7 +102,7 @@ impl Collector {
         self.missing.push(Missing { what: what.to_owned(), reason });
     }
 
-    /// Records something that was not requested.
+    /// Records a resource that was not requested.
     fn skip(&mut self, what: &str, reason: &str) {
         note(&format!("skipped {what}: {reason}"));
         self.missing.push(Missing { what: what.to_owned(), reason: reason.to_owned() });

@@ -1,6 +1,6 @@
-//! How every study is carried out: whole, as one shard, or from the runs of all shards; and resumed after an interruption.
+//! Executes a study as a whole, as one shard, or from merged shards, and resumes it after an interruption.
 
-use crate::arguments::Asked;
+use crate::arguments::CommonArgs;
 use crate::exit::{Ended, Failure};
 use crate::progress::Progress;
 use crate::signals::Signals;
@@ -16,52 +16,52 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// Where runs are kept until their study has written its result, and where shards go without `--out`.
+/// The directories for the runs of unfinished studies, and for shards without `--out`.
 const UNFINISHED: &str = "ekssim-out/unfinished";
 const SHARDS: &str = "ekssim-out/shards";
-/// Space for finished runs, on disk or else in memory: some 50,000 runs of a small cluster.
+/// The size limit for finished runs, on disk or in memory: about 50,000 runs of a small cluster.
 const KEPT_BYTES: usize = 1 << 30;
 
-/// Carries out a study, writes its files and prints its answer, with a warning if `fit` finds a poor one.
-pub(super) fn inquire(asked: &Asked, fit: &FitCheck, inquiry: &impl Inquiry) -> Result<Ended, Failure> {
-    report(asked, fit, Runs::default(), |study| inquiry.work(study), |study| inquiry.answer(study))
+/// Executes a study, writes its files and prints its result, with a warning if the model fits its measurements poorly.
+pub(super) fn inquire(common: &CommonArgs, fit: &FitCheck, inquiry: &impl Inquiry) -> Result<Ended, Failure> {
+    report(common, fit, Runs::default(), |study| inquiry.work(study), |study| inquiry.answer(study))
 }
 
-/// The same for a plan and its variants, run so often unless the user says otherwise.
+/// Executes a study of a model and its variants. `runs` is the default if the user specifies none.
 pub(super) fn carry_out(
-    asked: &Asked,
+    common: &CommonArgs,
     fit: &FitCheck,
     runs: Runs,
     plans: &[Arc<Model>],
     answer: impl FnOnce(&Study<'_>) -> Result<Answer, StudyError>,
 ) -> Result<Ended, Failure> {
-    report(asked, fit, runs, |study| Work::of_models(plans, study), answer)
+    report(common, fit, runs, |study| Work::of_models(plans, study), answer)
 }
 
-/// The same for any runs, and any way to get an answer from them.
+/// Executes a study that is given as closures for its work and its result.
 pub(super) fn report(
-    asked: &Asked,
+    common: &CommonArgs,
     fit: &FitCheck,
     runs: Runs,
     work: impl FnOnce(&Study<'_>) -> Work,
     answer: impl FnOnce(&Study<'_>) -> Result<Answer, StudyError>,
 ) -> Result<Ended, Failure> {
     let signals = Signals::listen()?;
-    let execution = Execution::new(asked, &signals, runs, work)?;
-    if let Some(shard) = asked.shard {
+    let execution = Execution::new(common, &signals, runs, work)?;
+    if let Some(shard) = common.shard {
         return execution.shard(shard);
     }
-    asked.out.as_deref().map(output::check).transpose()?;
+    common.out.as_deref().map(output::check).transpose()?;
     let answer = execution.whole(Duration::ZERO, |study| fit.add_to(answer(study)?, study))?;
     let answer = Answer { command: shell::again(&execution.arguments()), ..answer };
-    let sign = sim_kernel::Digest::of_bytes(format!("{} {}", execution.hash, answer.command).as_bytes()).to_string();
-    let out = asked.out.clone().unwrap_or_else(|| format!("ekssim-out/{}-{}", answer.study, &sign[..6]).into());
-    output::deliver(&answer, asked.printing, Some(&out), asked.quiet, &signals)
+    let digest = sim_kernel::Digest::of_bytes(format!("{} {}", execution.hash, answer.command).as_bytes()).to_string();
+    let out = common.out.clone().unwrap_or_else(|| format!("ekssim-out/{}-{}", answer.study, &digest[..6]).into());
+    output::deliver(&answer, common.printing, Some(&out), common.quiet, &signals)
 }
 
-/// The runs of a study, and how the user wants them carried out.
+/// The runs of a study, and the user's options for executing them.
 pub(super) struct Execution<'a> {
-    asked: &'a Asked,
+    common: &'a CommonArgs,
     signals: &'a Signals,
     pub study: Study<'a>,
     work: Work,
@@ -71,78 +71,78 @@ pub(super) struct Execution<'a> {
 }
 
 impl<'a> Execution<'a> {
-    /// Fails if the shards that are being merged ran something else.
+    /// Prepares the execution. Fails if the shards being merged belong to other work.
     pub fn new(
-        asked: &'a Asked,
+        common: &'a CommonArgs,
         signals: &'a Signals,
         runs: Runs,
         work: impl FnOnce(&Study<'_>) -> Work,
     ) -> Result<Self, Failure> {
-        let runs = asked.runs().unwrap_or(runs);
-        let study = Study { seed: asked.seed, runs, threads: asked.threads, stop: &signals.stop, ..Study::default() };
+        let runs = common.runs().unwrap_or(runs);
+        let study = Study { seed: common.seed, runs, threads: common.threads, stop: &signals.stop, ..Study::default() };
         let work = work(&study);
         let hash = work.hash();
-        if let Some(merged) = asked.merged.as_ref().filter(|merged| merged.header.study != hash) {
+        if let Some(merged) = common.merged.as_ref().filter(|merged| merged.header.study != hash) {
             let command = shell::again(&merged.header.arguments);
             return Err(Failure::Usage(format!("the input of `{command}` has changed since its shards were run")));
         }
-        Ok(Execution { asked, signals, study, work, hash, is_complete: AtomicBool::new(false) })
+        Ok(Execution { common, signals, study, work, hash, is_complete: AtomicBool::new(false) })
     }
 
-    /// Carries out the whole study. Runs that end within `brief` of its start are not worth keeping.
+    /// Executes the whole study. Runs that finish within `journal_delay` of its start are not journaled.
     pub fn whole<T>(
         &self,
-        brief: Duration,
+        journal_delay: Duration,
         run: impl FnOnce(&Study<'_>) -> Result<T, StudyError>,
     ) -> Result<T, Failure> {
-        let own = Store::default();
-        let store = self.asked.merged.as_ref().map_or(&own, |merged| &merged.store);
+        let local_store = Store::default();
+        let store = self.common.merged.as_ref().map_or(&local_store, |merged| &merged.store);
         store.limit(KEPT_BYTES);
-        self.resumable(store, brief, run)
+        self.resumable(store, journal_delay, run)
     }
 
     /// Runs one shard, and writes its runs into a directory that all shards may share.
     pub fn shard(&self, shard: Shard) -> Result<Ended, Failure> {
-        if self.asked.inputs.given.reads_stdin() {
+        if self.common.inputs.given.reads_stdin() {
             return Err(Failure::Usage(
                 "--shard: each shard and the merge read the input again. Save standard input to a file first"
                     .to_owned(),
             ));
         }
-        let out = self.asked.out.clone().unwrap_or_else(|| PathBuf::from(SHARDS));
-        let (place, header) = (out.join(numbered("shard", shard) + ".runs"), self.header(shard));
+        let out = self.common.out.clone().unwrap_or_else(|| PathBuf::from(SHARDS));
+        let (path, header) = (out.join(numbered("shard", shard) + ".runs"), self.header(shard));
         fs::create_dir_all(&out).map_err(|error| Failure::System(format!("{}: {error}", out.display())))?;
-        let done = match Store::default().read(&place) {
+        let done = match Store::default().read(&path) {
             Ok(found) if found == header => "already exists".to_owned(),
             Ok(_) => {
                 let problem = "belongs to a different study. Remove it, or choose another directory with --out";
-                return Err(Failure::Usage(format!("{} {problem}", place.display())));
+                return Err(Failure::Usage(format!("{} {problem}", path.display())));
             }
             Err(_) => {
                 let store = Store::default();
                 self.resumable(&store, Duration::ZERO, |study| self.work.run(shard, &store, study))?;
                 self.signals.hold();
-                store.write(&header, &place).map_err(|error| Failure::System(error.to_string()))?;
+                store.write(&header, &path).map_err(|error| Failure::System(error.to_string()))?;
                 format!("contains {}", counted(store.len(), "run"))
             }
         };
-        self.note(&format!("{} {done}", place.display()));
+        self.note(&format!("{} {done}", path.display()));
         Ok(Ended::Fine)
     }
 
-    /// Resumes from the journals of earlier attempts, and appends to one of its own.
+    /// Resumes from the journals of earlier attempts, and appends to a new journal.
     fn resumable<T>(
         &self,
         store: &Store,
-        brief: Duration,
+        journal_delay: Duration,
         run: impl FnOnce(&Study<'_>) -> Result<T, StudyError>,
     ) -> Result<T, Failure> {
-        let resumed = store.open_journal(&self.journal(), brief);
+        let resumed = store.open_journal(&self.journal(), journal_delay);
         if resumed > 0 {
             self.note(&format!("resuming with {} from {UNFINISHED}", counted(resumed, "finished run")));
         }
-        let bar = Progress::new(self.asked.quiet);
-        let progress = |done, of| bar.done(done, of);
+        let bar = Progress::new(self.common.quiet);
+        let progress = |done, total| bar.done(done, total);
         let found = run(&Study { progress: &progress, finished: Some(store), ..self.study });
         drop(bar);
         let closed = store.close_journal();
@@ -157,14 +157,14 @@ impl<'a> Execution<'a> {
         found.map_err(|error| failure(&error, self.signals))
     }
 
-    /// What the paths of this study's journal files begin with.
+    /// Returns the path prefix of this study's journal files.
     fn journal(&self) -> PathBuf {
-        Path::new(UNFINISHED).join(numbered(&self.hash, self.asked.shard.unwrap_or(Shard::WHOLE)))
+        Path::new(UNFINISHED).join(numbered(&self.hash, self.common.shard.unwrap_or(Shard::WHOLE)))
     }
 
-    /// The arguments that decide what the study finds.
+    /// Returns the arguments that determine the study's result.
     fn arguments(&self) -> Vec<String> {
-        self.asked.merged.as_ref().map_or_else(shell::arguments, |merged| merged.header.arguments.clone())
+        self.common.merged.as_ref().map_or_else(shell::arguments, |merged| merged.header.arguments.clone())
     }
 
     fn header(&self, Shard { number, of }: Shard) -> Header {
@@ -173,18 +173,18 @@ impl<'a> Execution<'a> {
     }
 
     fn note(&self, text: &str) {
-        if !self.asked.quiet {
+        if !self.common.quiet {
             terminal::tell(&terminal::harmless(text));
         }
     }
 }
 
 impl Drop for Execution<'_> {
-    /// Removes the journals only now, so that a signal while the result is being written costs no run.
+    /// Removes the journals only on drop, so that a signal while the result is being written loses no runs.
     fn drop(&mut self) {
         let is_done = *self.is_complete.get_mut() && self.signals.failure().is_none();
         if is_done && Store::remove_journals(&self.journal()) {
-            // A folder that holds anything else stays.
+            // A directory that still contains anything is kept.
             let _ = Path::new(UNFINISHED).ancestors().try_for_each(fs::remove_dir);
         }
     }
@@ -194,7 +194,7 @@ fn numbered(stem: &str, Shard { number, of }: Shard) -> String {
     format!("{stem}-{number:0width$}-of-{of}", width = of.to_string().len())
 }
 
-/// How the program ends after a study that did not.
+/// Converts a study error to the command's failure.
 pub(super) fn failure(error: &StudyError, signals: &Signals) -> Failure {
     match error {
         StudyError::Interrupted => signals.failure().unwrap_or(Failure::System(error.to_string())),

@@ -1,7 +1,7 @@
-//! `ekssim sweep SCENARIO PATH=VALUES...`: how a cluster responds as something changes.
+//! `ekssim sweep SCENARIO PATH=VALUES...`: runs a scenario over ranges of settings.
 
-use super::asker::Asker;
 use super::axes::{Axis, check_objectives, combinations, sets};
+use super::loader::ModelLoader;
 use super::measured::Measures;
 use super::studying::inquire;
 use crate::arguments::Sweep;
@@ -10,19 +10,19 @@ use ekssim::studies::{self, Combination};
 use sim_eks::{Model, Plan};
 use std::sync::Arc;
 
-/// Runs a scenario with each combination of some values.
+/// Runs a scenario with each combination of the given values.
 ///
 /// # Errors
-/// If the input is wrong, a signal came, or the system fails.
+/// If the input is invalid, the command is interrupted, or I/O fails.
 pub fn sweep(arguments: &Sweep) -> Result<Ended, Failure> {
     let axes = arguments.paths.iter().map(|path| Axis::parse(path)).collect::<Result<Vec<_>, _>>()?;
-    let question = arguments.asked.of(&arguments.scenario);
-    let mut asker = Asker::new(&question)?;
-    asker.share_duration(&combinations(&axes)?.iter().map(|settings| sets(settings)).collect::<Vec<_>>())?;
+    let scenario_args = arguments.common.of(&arguments.scenario);
+    let mut loader = ModelLoader::new(&scenario_args)?;
+    loader.share_duration(&combinations(&axes)?.iter().map(|settings| sets(settings)).collect::<Vec<_>>())?;
     let (mut all, mut objects) = (Vec::new(), Vec::new());
     for settings in combinations(&axes)? {
         let sets = sets(&settings);
-        let model = asker.variation(&sets)?;
+        let model = loader.variation(&sets)?;
         all.push(Combination { name: sets.join(" "), settings, plan: Arc::new(model.plan) });
         objects.push(model.objects);
     }
@@ -34,5 +34,5 @@ pub fn sweep(arguments: &Sweep) -> Result<Ended, Failure> {
     }
     let title = last.plan.title.clone();
     let sweep = studies::Sweep { title, measures: arguments.measures.clone(), combinations: all };
-    inquire(&arguments.asked, &asker.fit(), &sweep.with_objects(objects))
+    inquire(&arguments.common, &loader.fit(), &sweep.with_objects(objects))
 }

@@ -1,4 +1,4 @@
-//! Which replications stand for a plan's runs.
+//! Selects the replications that represent a plan's runs.
 
 use crate::trial::Trial;
 use reports::{Verdict, judge_all};
@@ -12,7 +12,7 @@ const MATERIAL: f64 = 0.1;
 pub(super) struct Choice {
     /// The metric that ranks the runs.
     pub metric: Option<String>,
-    /// The replication with the median value; of two, the worse one.
+    /// The replication with the median value, or the worse of the two middle ones.
     pub representative: u32,
     /// The replication with the worst value, if that differs materially.
     pub worst: Option<u32>,
@@ -36,7 +36,7 @@ impl Choice {
         candidates.find_map(by).unwrap_or(Choice { metric: None, representative: 0, worst: None })
     }
 
-    /// `None` if no replication has a value of the metric.
+    /// Ranks the replications by one metric. Returns `None` if none has a value.
     fn by(metric: &str, objective: Option<&Objective>, findings: &Findings) -> Option<Choice> {
         let column = findings.total.iter().position(|estimate| estimate.name == metric)?;
         let estimate = &findings.total[column];
@@ -57,7 +57,8 @@ impl Choice {
     }
 }
 
-/// Success rates are compared by what fails: 99 % is ten times as bad as 99.9 %.
+/// Returns whether two values differ materially. Success rates are compared by their failures: 99 % is ten times as bad
+/// as 99.9 %.
 fn is_material(estimate: &Estimate, median: f64, worst: f64) -> bool {
     let is_success_rate = estimate.unit == Unit::Share && estimate.better == Better::Up;
     let [median, worst] = [median, worst].map(|value| if is_success_rate { 1.0 - value } else { value });

@@ -1,8 +1,9 @@
-//! Runs on disk as soon as they finish, so that they outlive a process that is killed.
+//! Writes runs to disk as soon as they finish, so that they survive a killed process.
 //!
-//! Each process appends to a file of its own, `STEM.N.journal`, and locks it while it lives. An entry is a line with the plan, the
-//! replication, a length and a checksum, followed by the compressed record. Nothing is synced: the kernel keeps what a killed
-//! process has written, and an entry that a power loss has damaged fails its checksum and is run again.
+//! Each process appends to its own file, `STEM.N.journal`, and locks it while it runs. An entry is a line with the
+//! plan, the replication, a length and a checksum, followed by the compressed record. Nothing is synced: the kernel
+//! keeps what a killed process has written, and an entry that a power loss has damaged fails its checksum and is run
+//! again.
 
 use super::line;
 use sim_kernel::Digest;
@@ -13,7 +14,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 const EXTENSION: &str = "journal";
-/// The most files of one study. Each interruption and each concurrent command adds one.
+/// The maximum number of files per study. Each interruption and each concurrent command adds one.
 const FILES_MAX: u32 = 10_000;
 
 /// A plan, a replication and its compressed record.
@@ -23,7 +24,7 @@ pub(super) type Entry = ((String, u32), Vec<u8>);
 #[derive(Debug)]
 pub(super) struct Journal {
     stem: PathBuf,
-    /// Runs that finish earlier are not worth keeping.
+    /// Runs that finish before this time are not stored.
     begins: Instant,
     state: State,
 }
@@ -34,7 +35,7 @@ enum State {
     Unopened,
     Open {
         file: File,
-        /// The same file without the lock, which must end with the journal.
+        /// A second handle without the lock, because the lock must be released with the journal.
         reader: Arc<Mutex<File>>,
         length: u64,
     },
@@ -42,7 +43,7 @@ enum State {
     Failed(String),
 }
 
-/// Where a journal has the compressed record of a run.
+/// The position of a run's compressed record in a journal.
 #[derive(Clone, Debug)]
 pub(super) struct Position {
     reader: Arc<Mutex<File>>,
@@ -74,12 +75,12 @@ impl Journal {
         now() >= self.begins
     }
 
-    /// Why runs could not be written, if they could not.
+    /// Returns the reason if runs could not be written.
     pub fn failure(&self) -> Option<&str> {
         if let State::Failed(problem) = &self.state { Some(problem) } else { None }
     }
 
-    /// Appends a run, and returns where. A failure does not end the study.
+    /// Appends a run and returns its position. A failure does not end the study.
     pub fn append(&mut self, plan: &str, replication: u32, record: &[u8]) -> Option<Position> {
         let failed = |error: io::Error| State::Failed(format!("{}: {error}", folder_of(&self.stem).display()));
         if let State::Unopened = self.state {
@@ -113,7 +114,8 @@ fn create(stem: &Path) -> io::Result<State> {
         path.push(format!(".{number}.{EXTENSION}"));
         match File::create_new(&path).and_then(|file| Ok((file, File::open(&path)?))) {
             Ok((file, reader)) => {
-                // Without locks, a concurrent command that succeeds removes the file. Its runs are then no longer needed.
+                // If locking is unsupported, a concurrent command that succeeds removes the file. Its runs are then no
+                // longer needed.
                 let _ = file.lock();
                 return Ok(State::Open { file, reader: Arc::new(Mutex::new(reader)), length: 0 });
             }
@@ -125,17 +127,17 @@ fn create(stem: &Path) -> io::Result<State> {
     Err(io::Error::other("contains too many journal files. Remove it"))
 }
 
-/// The journal files of a study.
+/// Returns the journal files of a study.
 fn files(stem: &Path) -> Vec<PathBuf> {
-    let is_own = |path: &PathBuf| {
+    let is_journal = |path: &PathBuf| {
         path.extension().is_some_and(|extension| extension == EXTENSION)
             && path.file_stem().and_then(|numbered| Path::new(numbered).file_stem()) == stem.file_name()
             && path.is_file()
     };
-    fs::read_dir(folder_of(stem)).into_iter().flatten().flatten().map(|entry| entry.path()).filter(is_own).collect()
+    fs::read_dir(folder_of(stem)).into_iter().flatten().flatten().map(|entry| entry.path()).filter(is_journal).collect()
 }
 
-/// The runs in all journals of a study. Each file is read up to its first torn or damaged entry.
+/// Reads the runs in all journals of a study. Each file is read up to its first torn or damaged entry.
 pub(super) fn read(stem: &Path) -> Vec<Entry> {
     let opened = files(stem).into_iter().filter_map(|path| File::open(path).ok()).map(BufReader::new);
     opened.flat_map(|mut file| std::iter::from_fn(move || next_entry(&mut file))).collect()

@@ -1,4 +1,4 @@
-//! The runs of one model in one zone, and what they say of each objective.
+//! The runs of one model in one zone, and their decision on each objective.
 
 use super::{Among, ZoneTrial};
 use crate::run_source::RunSource;
@@ -8,13 +8,13 @@ use sim_study::{Decision, Findings, Judged, Look, Objective, Replicated, Replica
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
-/// A peak CPU utilization that is taken to rule out a rare saturation, as it is for steady traffic. Assumed.
+/// A peak CPU utilization below which a rare saturation is ruled out, as it is for steady traffic. Assumed.
 const FAR_FROM_SATURATION: f64 = 0.75;
 
-/// Where runs are carried out, and who hears of them.
+/// The thread count for runs, and their progress reporting.
 pub(crate) struct Executor<'a> {
     study: &'a Study<'a>,
-    /// 0 for those of the caller's pool.
+    /// The number of threads, or 0 for the caller's pool.
     threads: usize,
     done: AtomicU32,
     expected: AtomicU32,
@@ -25,7 +25,7 @@ impl<'a> Executor<'a> {
         Executor { study, threads, done: AtomicU32::new(0), expected: AtomicU32::new(0) }
     }
 
-    /// Announces at least so many more runs.
+    /// Raises the expected total to include at least `runs` more runs.
     pub fn expect(&self, runs: u32) {
         self.expected.fetch_max(self.done.load(Relaxed).saturating_add(runs), Relaxed);
     }
@@ -39,9 +39,9 @@ pub(super) struct Column<'a> {
     pub source: &'a RunSource<'a>,
     runs: Replicated<'a, ModelRun>,
     pub findings: Findings,
-    /// One for each objective; empty before the first look.
+    /// The decision for each objective; empty before the first interim analysis.
     pub decisions: Vec<Decision>,
-    /// The number of looks that it has had.
+    /// The number of completed interim analyses.
     pub looks: usize,
 }
 
@@ -51,7 +51,7 @@ impl<'a> Column<'a> {
         Column { source, findings: runs.findings(), runs, decisions: Vec::new(), looks: 0 }
     }
 
-    /// Brings it to at least a number of runs.
+    /// Runs replications until there are at least `count`.
     pub fn run_to(&mut self, count: u32, executor: &Executor<'_>) -> Result<(), StudyError> {
         if count > self.findings.replications {
             executor.expect(count - self.findings.replications);
@@ -62,12 +62,13 @@ impl<'a> Column<'a> {
         Ok(())
     }
 
-    /// Judges the objectives, those that are decided already too: they get the newest figures.
-    pub fn judge(&mut self, look: Look, among: Among) {
+    /// Judges all objectives. Those that are already decided get the latest values.
+    pub fn judge(&mut self, analysis: Look, multiplicity: Among) {
         let objectives = self.source.model.objectives.iter();
         let now = objectives.map(|objective| {
-            let look = Look { is_last: look.is_last || is_far_from_saturation(objective, &self.findings), ..look };
-            Decision::among(look, objective, &self.findings, among.met_for(objective), among.missed)
+            let analysis =
+                Look { is_last: analysis.is_last || is_far_from_saturation(objective, &self.findings), ..analysis };
+            Decision::among(analysis, objective, &self.findings, multiplicity.met_for(objective), multiplicity.missed)
         });
         self.decisions = match std::mem::take(&mut self.decisions) {
             none if none.is_empty() => now.collect(),
@@ -76,7 +77,7 @@ impl<'a> Column<'a> {
         self.looks += 1;
     }
 
-    /// Whether no more runs are needed.
+    /// Returns whether no more runs are needed.
     pub fn is_enough(&self, runs: Runs) -> bool {
         self.decisions.iter().all(|decision| match runs {
             Runs::UntilPrecise { share, .. } => self.findings.is_precise(&decision.objective.measure, share),
@@ -84,7 +85,7 @@ impl<'a> Column<'a> {
         })
     }
 
-    /// The verdict on one objective, by its index. It is open before the first look.
+    /// Returns the verdict on the objective with this index. It is inconclusive before the first interim analysis.
     pub fn outcome_of(&self, objective: usize) -> Judged {
         self.decisions.get(objective).map_or(Judged::Open, |decision| decision.outcome)
     }
@@ -93,7 +94,7 @@ impl<'a> Column<'a> {
         self.decisions.iter().any(|decision| decision.outcome == Judged::Missed)
     }
 
-    /// Whether the few runs so far miss an objective by far; the others then stay open.
+    /// Returns whether the few runs so far clearly miss an objective. The other objectives then stay inconclusive.
     pub fn reject(&mut self, error: f64) -> bool {
         let objectives = self.source.model.objectives.iter();
         let missed: Vec<bool> = objectives.map(|objective| misses_by_far(objective, &self.findings, error)).collect();
@@ -105,10 +106,10 @@ impl<'a> Column<'a> {
         self.is_missed()
     }
 
-    /// Gives the figures of runs that have had no look.
+    /// Records inconclusive decisions with the current values, for runs that had no interim analysis.
     pub fn leave_open(&mut self) {
-        let look = Look { runs: self.findings.replications, of: 1, is_last: false };
-        let open = |objective| match Decision::at(look, objective, &self.findings) {
+        let analysis = Look { runs: self.findings.replications, of: 1, is_last: false };
+        let open = |objective| match Decision::at(analysis, objective, &self.findings) {
             unknown @ Decision { outcome: Judged::Unknown, .. } => unknown,
             other => Decision { outcome: Judged::Open, ..other },
         };
@@ -128,7 +129,7 @@ impl<'a> Column<'a> {
     }
 }
 
-/// Whether an objective allows some saturation of nodes, and no node came close to it in any run.
+/// Returns whether an objective allows some node saturation, and no node came close to it in any run.
 ///
 /// Runs that all give zero do not show how rare an exception is, so they are usually continued. Here the peak utilization
 /// shows it.
@@ -141,7 +142,7 @@ fn is_far_from_saturation(objective: &Objective, findings: &Findings) -> bool {
         && highest("cpu.node.peak").is_some_and(|peak| peak <= FAR_FROM_SATURATION)
 }
 
-/// What became of all objectives together; `None` without any.
+/// Returns the verdict on all objectives together, or `None` without any.
 pub(super) fn outcome(decisions: &[Decision]) -> Option<Judged> {
     let ranked = [Judged::Missed, Judged::Unknown, Judged::Open, Judged::Met];
     ranked.into_iter().find(|outcome| decisions.iter().any(|decision| decision.outcome == *outcome))

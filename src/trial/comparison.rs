@@ -4,15 +4,15 @@ use sim_study::{Estimate, Findings, Objective, Unit};
 
 /// Differences below this fraction of the larger loss, or of what the objective allows, do not count.
 const NEGLIGIBLE: f64 = 0.01;
-/// The same after a single run, whose noise is unknown.
+/// The negligible fraction after a single run, whose noise is unknown.
 const NEGLIGIBLE_IN_ONE_RUN: f64 = 0.25;
-/// An objective is about a rare event if at most one run in so many breaks its bound.
+/// An objective is about a rare event if at most one run in this many violates its bound.
 const RARE: usize = 4;
-/// What ranks the zones of a model without objectives.
+/// The metrics that rank the zones of a model without objectives.
 const WITHOUT_OBJECTIVES: [&str; 2] = ["workload.downtime", "workload.recovery"];
 
-/// Whether a zone does worse than another beyond the noise of their runs. If either breaks an objective on average,
-/// only such objectives count.
+/// Returns whether a zone does worse than another beyond the noise of their runs. If either violates an objective on
+/// average, only such objectives count.
 pub(super) fn is_worse(objectives: &[Objective], zone: &Findings, other: &Findings) -> bool {
     if objectives.is_empty() {
         return WITHOUT_OBJECTIVES.iter().map(|metric| excess(metric, true, 0.0, zone, other)).sum::<f64>() > 0.0;
@@ -26,28 +26,29 @@ pub(super) fn is_worse(objectives: &[Objective], zone: &Findings, other: &Findin
     relevant.into_iter().map(|objective| excess_of(objective, zone, other)).sum::<f64>() > 0.0
 }
 
-/// Whether the verdict of `reference` on an objective can stand for a zone that has not decided it: the zone keeps the
-/// bound with its plain 95 % interval and in nearly all runs, and does no worse than `reference`. More runs there would only
-/// look for the same rare events again. A share of runs is never taken from another zone, since few runs say little about it.
+/// Returns whether the verdict of `reference` on an objective can be used for an undecided zone. The zone must meet the
+/// bound with its uncorrected 95 % interval and in nearly all runs, and do no worse than `reference`. More runs there
+/// would only search for the same rare events again. An objective on a fraction of runs is never taken from another
+/// zone, because few runs say little about it.
 pub(super) fn is_covered(objective: &Objective, zone: &Findings, reference: &Findings) -> bool {
     let Some(column) = zone.total.iter().position(|estimate| estimate.name == objective.measure) else { return true };
-    let of_runs = if objective.share_of_runs.is_none() { zone.column_for_mean(column) } else { column };
-    let values: Vec<f64> = zone.runs.iter().filter_map(|run| run.values.get(of_runs).copied()?).collect();
+    let value_column = if objective.share_of_runs.is_none() { zone.column_for_mean(column) } else { column };
+    let values: Vec<f64> = zone.runs.iter().filter_map(|run| run.values.get(value_column).copied()?).collect();
     let broken = values.iter().filter(|value| !objective.keeps(**value)).count();
     let is_rare = match objective.share_of_runs {
         None => broken * RARE <= values.len(),
         Some(share) => share >= 1.0 && broken == 0,
     };
-    let own = &zone.total[column];
-    let is_comparable = |there: &Estimate| there.mean.is_some() && is_no_worse(objective, own, there);
+    let zone_estimate = &zone.total[column];
+    let is_comparable = |there: &Estimate| there.mean.is_some() && is_no_worse(objective, zone_estimate, there);
     values.is_empty()
         || is_rare
             && keeps_mean(objective, zone) == Some(true)
-            && keeps_interval(objective, own)
+            && keeps_interval(objective, zone_estimate)
             && estimate(&objective.measure, reference).is_some_and(is_comparable)
 }
 
-/// Whether the plain 95 % interval keeps a bound on the mean.
+/// Returns whether the uncorrected 95 % interval of the mean is within the bound.
 fn keeps_interval(objective: &Objective, estimate: &Estimate) -> bool {
     let (None, Some(mean), Some(half)) = (objective.share_of_runs, estimate.mean, estimate.half_width) else {
         return true;
@@ -55,16 +56,18 @@ fn keeps_interval(objective: &Objective, estimate: &Estimate) -> bool {
     objective.keeps(mean - half) && objective.keeps(mean + half)
 }
 
-/// Whether the scatter of the reference's runs explains a zone's mean. The zone's own scatter is no excuse: a rare loss
-/// that only this zone has would widen its interval enough to hide itself.
+/// Returns whether the variance of the reference's runs explains a zone's mean. The zone's own variance is capped,
+/// because a rare loss in only this zone would widen its interval enough to hide itself.
 fn is_no_worse(objective: &Objective, zone: &Estimate, reference: &Estimate) -> bool {
-    let if_alike = reference.half_width.map(|half| half * (f64::from(reference.n) / f64::from(zone.n)).sqrt());
-    let half_width = zone.half_width.map(|own| own.min(if_alike.unwrap_or(own)));
+    let scaled_half_width = reference.half_width.map(|half| half * (f64::from(reference.n) / f64::from(zone.n)).sqrt());
+    let half_width =
+        zone.half_width.map(|zone_half_width| zone_half_width.min(scaled_half_width.unwrap_or(zone_half_width)));
     let zone = Estimate { half_width, ..zone.clone() };
     excess_between(&zone, reference, objective.is_upper(), objective.threshold) <= 0.0
 }
 
-/// Whether the mean keeps the bound; `None` without a value. A wait that was not over keeps no upper bound.
+/// Returns whether the mean is within the bound, or `None` without a value. An unfinished duration violates any upper
+/// bound.
 fn keeps_mean(objective: &Objective, findings: &Findings) -> Option<bool> {
     let estimate = estimate(&objective.measure, findings)?;
     Some(objective.keeps(estimate.mean?) && !(objective.is_upper() && estimate.unfinished > 0))
@@ -74,17 +77,18 @@ fn excess_of(objective: &Objective, zone: &Findings, other: &Findings) -> f64 {
     excess(&objective.measure, objective.is_upper(), objective.threshold, zone, other)
 }
 
-/// By how much a zone's mean is worse than another's, from -1 to 1; 0 within the 95 % interval of the difference.
+/// Returns how much worse a zone's mean is than another's, from -1 to 1. It is 0 within the 95 % interval of the
+/// difference.
 fn excess(metric: &str, is_less_better: bool, threshold: f64, zone: &Findings, other: &Findings) -> f64 {
     let (Some(here), Some(there)) = (estimate(metric, zone), estimate(metric, other)) else { return 0.0 };
     excess_between(here, there, is_less_better, threshold)
 }
 
 fn excess_between(here: &Estimate, there: &Estimate, is_less_better: bool, threshold: f64) -> f64 {
-    let (Some(own), Some(others)) = (here.mean, there.mean) else { return 0.0 };
+    let (Some(mean), Some(other_mean)) = (here.mean, there.mean) else { return 0.0 };
     let best = if !is_less_better && here.unit == Unit::Share { 1.0 } else { 0.0 };
-    let scale = [own, others, threshold].map(|value| (value - best).abs()).into_iter().fold(0.0, f64::max);
-    let difference = if is_less_better { own - others } else { others - own };
+    let scale = [mean, other_mean, threshold].map(|value| (value - best).abs()).into_iter().fold(0.0, f64::max);
+    let difference = if is_less_better { mean - other_mean } else { other_mean - mean };
     let [first, second] = [here, there].map(|estimate| estimate.half_width.unwrap_or(NEGLIGIBLE_IN_ONE_RUN * scale));
     let noise = (first * first + second * second).sqrt().max(NEGLIGIBLE * scale);
     if difference.abs() > noise { difference / scale } else { 0.0 }

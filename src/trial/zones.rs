@@ -1,7 +1,8 @@
 //! Judges one model in every zone, with the same random numbers, and finds the worst zone.
 //!
-//! One zone *leads*: it has every look. That is the first zone until another one does worse beyond the noise, so that luck
-//! picks no zone. The others get the first look, and more only while they can still change the verdict.
+//! The *lead* zone gets every interim analysis. It is the first zone until another does significantly worse, so that
+//! chance does not pick the zone. The other zones get the first analysis, and more only while they can still change the
+//! verdict.
 //!
 //! MET needs every zone, so each may use the whole error; MISSED needs one, so they share it (Berger 1982, intersection-union
 //! tests).
@@ -15,19 +16,20 @@ use reports::blast_radius::{BlastRadius, ZoneRuns};
 use sim_study::{Decision, Findings, Judged, Look, Objective, StudyError};
 use std::collections::BTreeMap;
 
-/// Runs that show whether a zone does worse than one that has missed already.
+/// The number of runs that show whether a zone does worse than one that has already missed.
 const PREVIEW: u32 = 6;
 
-/// How a model is judged.
+/// The rules for judging a model.
 #[derive(Clone, Copy)]
 pub(crate) struct Rules {
     pub runs: Runs,
     pub among: Among,
-    /// Whether one missed objective ends the question.
+    /// Whether one missed objective ends the runs.
     pub ends_at_miss: bool,
 }
 
-/// The runs of one model in each zone that it is judged in; a single column if it names its zone, or has none.
+/// The runs of one model in each zone that it is judged in. There is a single entry if the model names its zone or has
+/// none.
 pub(crate) struct Zones<'a> {
     columns: Vec<Column<'a>>,
     objectives: &'a [Objective],
@@ -37,19 +39,19 @@ pub(crate) struct Zones<'a> {
 }
 
 impl<'a> Zones<'a> {
-    /// `sources` is not empty.
-    pub fn new(sources: &'a [RunSource<'a>], looks: Vec<Look>, mut rules: Rules) -> Self {
+    /// Creates the samplers. `sources` must not be empty.
+    pub fn new(sources: &'a [RunSource<'a>], analyses: Vec<Look>, mut rules: Rules) -> Self {
         rules.among.missed = rules.among.missed.saturating_mul(sources.len() as u32);
         let objectives = &sources[0].model.objectives;
-        Zones { columns: sources.iter().map(Column::new).collect(), objectives, lead: 0, looks, rules }
+        Zones { columns: sources.iter().map(Column::new).collect(), objectives, lead: 0, looks: analyses, rules }
     }
 
-    /// Whether any zone misses an objective by far after a few runs. `error` is that of all zones together.
+    /// Returns whether any zone clearly misses an objective after `runs` runs. `error` is shared by all zones.
     pub fn reject(&mut self, runs: u32, error: f64, executor: &Executor<'_>) -> Result<bool, StudyError> {
         let error = error / self.columns.len() as f64;
-        for (index, column) in self.columns.iter_mut().enumerate() {
-            column.run_to(runs, executor)?;
-            if column.reject(error) {
+        for (index, sampler) in self.columns.iter_mut().enumerate() {
+            sampler.run_to(runs, executor)?;
+            if sampler.reject(error) {
                 self.lead = index;
                 return Ok(true);
             }
@@ -57,12 +59,12 @@ impl<'a> Zones<'a> {
         Ok(false)
     }
 
-    /// Takes the next look of the leading zone, and those of the others that need them.
+    /// Runs the next interim analysis of the lead zone, and those of the other zones that need them.
     pub fn advance(&mut self, executor: &Executor<'_>) -> Result<(), StudyError> {
         self.look_at(self.lead, executor)?;
         let preview = PREVIEW.min(self.columns[self.lead].findings.replications);
-        for column in &mut self.columns {
-            column.run_to(preview, executor)?;
+        for sampler in &mut self.columns {
+            sampler.run_to(preview, executor)?;
         }
         while let Some(next) = self.next_to_run() {
             self.look_at(next, executor)?;
@@ -73,17 +75,17 @@ impl<'a> Zones<'a> {
         Ok(())
     }
 
-    /// Whether no more runs are needed.
+    /// Returns whether no more runs are needed.
     pub fn is_enough(&self) -> bool {
         let is_settled = |index| !self.is_unsettled(index);
         self.is_lost() || self.columns[self.lead].is_enough(self.rules.runs) && self.others().all(is_settled)
     }
 
     fn look_at(&mut self, index: usize, executor: &Executor<'_>) -> Result<(), StudyError> {
-        let column = &mut self.columns[index];
-        let look = self.looks[column.looks];
-        column.run_to(look.runs, executor)?;
-        column.judge(look, self.rules.among);
+        let sampler = &mut self.columns[index];
+        let analysis = self.looks[sampler.looks];
+        sampler.run_to(analysis.runs, executor)?;
+        sampler.judge(analysis, self.rules.among);
         Ok(())
     }
 
@@ -107,20 +109,21 @@ impl<'a> Zones<'a> {
         }
     }
 
-    /// A zone that needs its next look, those that do worse than the leading one first.
+    /// Returns a zone that needs its next interim analysis, preferring those that do worse than the lead zone.
     fn next_to_run(&self) -> Option<usize> {
         let lead = &self.columns[self.lead];
         let behind = || self.others().filter(|index| self.columns[*index].looks < lead.looks);
-        // After a miss the verdict stands. A preview then ranks a zone, unless the user has asked for a number of runs.
+        // After a miss the verdict is final. A preview is then enough to rank a zone, unless the user has requested a
+        // number of runs.
         let are_previews_enough = !matches!(self.rules.runs, Runs::Exactly(_)) && lead.is_missed() && lead.looks == 1;
-        let needs_look = |index: &usize| {
-            let lacks_first_look = self.columns[*index].looks == 0 && !are_previews_enough;
-            !self.is_lost() && (lacks_first_look || self.is_unsettled(*index))
+        let needs_analysis = |index: &usize| {
+            let lacks_first_analysis = self.columns[*index].looks == 0 && !are_previews_enough;
+            !self.is_lost() && (lacks_first_analysis || self.is_unsettled(*index))
         };
-        behind().find(|index| self.is_worse_than_lead(*index)).or_else(|| behind().find(needs_look))
+        behind().find(|index| self.is_worse_than_lead(*index)).or_else(|| behind().find(needs_analysis))
     }
 
-    /// Whether a zone leaves an objective open that the leading zone does not answer for.
+    /// Returns whether a zone has an inconclusive objective that the lead zone's verdict does not cover.
     fn is_unsettled(&self, index: usize) -> bool {
         let (zone, lead) = (&self.columns[index], &self.columns[self.lead]);
         self.objectives.iter().enumerate().any(|(at, objective)| {
@@ -130,7 +133,7 @@ impl<'a> Zones<'a> {
         })
     }
 
-    /// Closes what a zone has left open although the zones together decide it.
+    /// Resolves the objectives that are inconclusive in one zone but decided by all zones together.
     fn settle(&mut self) {
         for (at, objective) in self.objectives.iter().enumerate() {
             let has_met = |index: &usize| self.columns[*index].outcome_of(at) == Judged::Met;
@@ -142,8 +145,9 @@ impl<'a> Zones<'a> {
                 }
                 let follows_lead = met.contains(&self.lead)
                     && is_covered(objective, &zone.findings, &self.columns[self.lead].findings);
-                // Three close calls must not stay open more often than one. So the last look of a zone is not corrected
-                // for the earlier ones, if another zone has met. A wrong MET then has at most 5 % in all.
+                // Three borderline zones must not be inconclusive more often than one. So a zone's last analysis is not
+                // corrected for the earlier ones if another zone has met the objective. A false MET then has a
+                // probability of at most 5 % in total.
                 let last = Look { runs: zone.findings.replications, of: 1, is_last: true };
                 let uncorrected =
                     Decision::among(last, objective, &zone.findings, self.rules.among.met_for(objective), 1);
@@ -157,12 +161,12 @@ impl<'a> Zones<'a> {
         }
     }
 
-    /// The results of the worst zone, with those of the others.
+    /// Returns the results of the worst zone, with those of the others.
     pub fn into_trial(mut self) -> Trial {
-        self.columns.iter_mut().filter(|column| column.decisions.is_empty()).for_each(Column::leave_open);
+        self.columns.iter_mut().filter(|sampler| sampler.decisions.is_empty()).for_each(Column::leave_open);
         self.settle();
-        let is_met = |column: &Column<'_>| column.decisions.iter().all(|decision| decision.outcome == Judged::Met);
-        let is_open = |column: &Column<'_>| column.decisions.iter().any(|decision| decision.outcome == Judged::Open);
+        let is_met = |sampler: &Column<'_>| sampler.decisions.iter().all(|decision| decision.outcome == Judged::Met);
+        let is_open = |sampler: &Column<'_>| sampler.decisions.iter().any(|decision| decision.outcome == Judged::Open);
         let missed = self.others().find(|index| self.columns[*index].is_missed());
         let open = self.others().find(|index| is_open(&self.columns[*index]));
         let worst = match &self.columns[self.lead] {
@@ -171,7 +175,7 @@ impl<'a> Zones<'a> {
             _ => missed.unwrap_or(self.lead),
         };
         let first = self.columns.remove(worst);
-        self.columns.retain(|column| column.findings.replications > 0);
+        self.columns.retain(|sampler| sampler.findings.replications > 0);
         let impacts: Vec<_> = std::iter::once(&first).chain(&self.columns).map(|it| it.source.impacts()).collect();
         let zones: Vec<ZoneTrial> = std::iter::once(first).chain(self.columns).map(Column::finish).collect();
         let runs =

@@ -1,20 +1,20 @@
-//! The folder of `--patch`. It holds nothing but patches, so that writing them can never change a file of the user's.
+//! The `--patch` directory. It may hold only patches, so that writing them never changes a user's file.
 
-use crate::arguments::Question;
+use crate::arguments::ScenarioArgs;
 use crate::exit::Failure;
 use scenarios::patch::{COMPONENT, SIGNATURE};
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Component, Path, PathBuf};
 
-/// Where results and unfinished runs go by default.
+/// The default directory for results and unfinished runs.
 const DEFAULT_OUT: &str = "ekssim-out";
 
 fn refusal(folder: &Path, problem: &str) -> Failure {
     Failure::Usage(format!("--patch {}: {problem}. Use a new or empty directory", folder.display()))
 }
 
-/// An absolute path without links, whether or not it exists yet.
+/// Returns an absolute path with symlinks resolved, even if it does not exist yet.
 fn resolved(path: &Path) -> PathBuf {
     let mut resolved = PathBuf::new();
     for part in std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).components() {
@@ -28,28 +28,28 @@ fn resolved(path: &Path) -> PathBuf {
     resolved
 }
 
-/// Refuses a folder that overlaps the inputs or the results.
-pub(super) fn check_place(folder: &Path, question: &Question, out: Option<&Path>) -> Result<(), Failure> {
-    let (place, inputs) = (resolved(folder), &question.inputs);
+/// Rejects a directory that overlaps the inputs or the results.
+pub(super) fn check_place(folder: &Path, scenario_args: &ScenarioArgs, out: Option<&Path>) -> Result<(), Failure> {
+    let (location, inputs) = (resolved(folder), &scenario_args.inputs);
     let others = [&inputs.cluster, &inputs.pods, &inputs.prices].into_iter().flatten().cloned();
-    let named: Vec<PathBuf> =
-        others.chain(inputs.given.filenames.clone()).chain([question.scenario.clone().into()]).collect();
-    check_inputs(folder, &named)?;
+    let input_paths: Vec<PathBuf> =
+        others.chain(inputs.given.filenames.clone()).chain([scenario_args.scenario.clone().into()]).collect();
+    check_inputs(folder, &input_paths)?;
     let mut read = inputs.given.filenames.iter().filter(|_| inputs.given.recursive);
-    if let Some(input) = read.find(|input| place.starts_with(resolved(input))) {
+    if let Some(input) = read.find(|input| location.starts_with(resolved(input))) {
         return Err(refusal(folder, &format!("the directory is inside {}, which -R reads as input", input.display())));
     }
-    let overlaps_out = out.map(resolved).is_some_and(|out| out.starts_with(&place) || place.starts_with(&out));
-    if overlaps_out || resolved(Path::new(DEFAULT_OUT)).starts_with(&place) {
+    let overlaps_out = out.map(resolved).is_some_and(|out| out.starts_with(&location) || location.starts_with(&out));
+    if overlaps_out || resolved(Path::new(DEFAULT_OUT)).starts_with(&location) {
         return Err(refusal(folder, "the directory is also used for the results"));
     }
     Ok(())
 }
 
-/// Refuses a folder that is or holds one of these paths.
+/// Rejects a directory that is or contains one of `inputs`.
 pub(super) fn check_inputs(folder: &Path, inputs: &[PathBuf]) -> Result<(), Failure> {
-    let place = resolved(folder);
-    match inputs.iter().find(|input| input.exists() && resolved(input).starts_with(&place)) {
+    let location = resolved(folder);
+    match inputs.iter().find(|input| input.exists() && resolved(input).starts_with(&location)) {
         Some(input) => Err(refusal(
             folder,
             &format!("the directory contains the input {}, which is never changed", input.display()),
@@ -58,7 +58,7 @@ pub(super) fn check_inputs(folder: &Path, inputs: &[PathBuf]) -> Result<(), Fail
     }
 }
 
-/// The files that an earlier `--patch` has written into a folder. Fails if it holds anything else.
+/// Returns the files that an earlier `--patch` wrote into the directory. Fails if it contains anything else.
 pub(super) fn earlier_files(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
     let (mut files, mut folders) = (Vec::new(), vec![folder.to_owned()]);
     while let Some(next) = folders.pop() {
@@ -97,12 +97,12 @@ fn failure(path: &Path, error: &io::Error) -> Failure {
     Failure::System(format!("cannot write {}: {error}", path.display()))
 }
 
-/// Writes files, each a path in the folder and a text, in place of the earlier ones.
+/// Replaces the earlier files with `files`, given as relative paths and contents.
 pub(super) fn write(folder: &Path, files: &[(String, String)]) -> Result<(), Failure> {
     for path in earlier_files(folder)? {
         fs::remove_file(&path).map_err(|error| failure(&path, &error))?;
     }
-    // It may not exist.
+    // The directory may not exist.
     let _ = fs::remove_dir(folder.join(COMPONENT));
     for (name, text) in files {
         let path = folder.join(name);
@@ -110,7 +110,7 @@ pub(super) fn write(folder: &Path, files: &[(String, String)]) -> Result<(), Fai
             .and_then(|()| File::create_new(&path))
             .map_err(|error| failure(&path, &error))?;
         file.write_all(text.as_bytes()).map_err(|error| {
-            // Half a file would be in the way of the next attempt.
+            // A partial file would block the next attempt.
             let _ = fs::remove_file(&path);
             failure(&path, &error)
         })?;

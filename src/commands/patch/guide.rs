@@ -1,4 +1,4 @@
-//! How to use the patches: a short text for the terminal, and the folder's README.
+//! The instructions for the patches: a short text for the terminal, and the directory's README.
 
 use crate::shell;
 use reports::harmless;
@@ -6,7 +6,7 @@ use scenarios::patch::{COMPONENT, COPY, EKSCTL_DIFF, ManualStep, ObjectPatch, Pa
 use sim_eks::quantity::counted;
 use std::path::Path;
 
-/// The patches, and where they are.
+/// The patches and their location.
 pub(super) struct Guide<'a> {
     pub folder: &'a Path,
     pub patches: &'a Patches,
@@ -34,7 +34,7 @@ impl Guide<'_> {
         text
     }
 
-    /// What was written, and where the instructions are.
+    /// Returns a one-line summary with the path of the instructions.
     pub fn to_line(&self) -> String {
         harmless(&format!("{} Next steps: {}", self.summary(), self.folder.join("README.md").display()))
     }
@@ -73,7 +73,7 @@ impl Guide<'_> {
         }
     }
 
-    /// `is_full` adds the commands for a running cluster, of which there are many.
+    /// Returns the sections. `is_full` adds the many commands for a running cluster.
     fn sections(&self, is_full: bool) -> Vec<Section> {
         let patches = self.patches;
         let steps = |steps: &[ManualStep]| steps.iter().map(|step| step_item(step, is_full)).collect::<Vec<Item>>();
@@ -155,13 +155,13 @@ fn step_item(step: &ManualStep, names_change: bool) -> Item {
     (text, command.into_iter().collect())
 }
 
-/// A path that no program takes for an option.
+/// Formats a path so that no program mistakes it for an option.
 fn argument(path: &Path) -> String {
     let path = path.to_string_lossy();
     if path.starts_with('-') { format!("./{path}") } else { path.into_owned() }
 }
 
-/// A text that Markdown shows as it is.
+/// Escapes Markdown syntax.
 fn escaped(text: &str) -> String {
     let escape = |letter: char| "\\`*_[]<>&|".contains(letter).then_some('\\').into_iter().chain([letter]);
     harmless(text).chars().flat_map(escape).collect()

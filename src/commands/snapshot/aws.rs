@@ -1,4 +1,4 @@
-//! Collects the EKS cluster, its VPC, and the databases and caches of its region. The AWS CLI follows page tokens by itself.
+//! Collects the EKS cluster, its VPC, and the databases and caches of its region. The AWS CLI handles pagination.
 
 use super::redact::Redactor;
 use super::target::{Target, eks_host};
@@ -16,7 +16,7 @@ struct Listed {
     key: &'static str,
     describe: &'static str,
     option: &'static str,
-    /// The only name that is described, if not all are.
+    /// The only name to describe; `None` for all.
     only: Option<&'static str>,
 }
 
@@ -37,7 +37,7 @@ const LISTED: [Listed; 3] = [
         option: "--fargate-profile-name",
         only: None,
     },
-    // The settings of other add-ons show in their workloads, and their configuration can hold secrets.
+    // The settings of other add-ons are visible in their workloads, and their configuration can contain secrets.
     Listed {
         what: "add-ons",
         list: "list-addons",
@@ -76,7 +76,7 @@ pub struct Aws<'t> {
     cluster: &'t str,
 }
 
-/// Every call, with capitals for what an earlier one returns.
+/// Returns all calls, with uppercase placeholders for values that an earlier call returns.
 pub fn calls(target: &Target) -> Vec<Call> {
     let aws = Aws { target, cluster: target.cluster.as_deref().unwrap_or("CLUSTER") };
     let mut calls = vec![aws.describe_cluster()];
@@ -171,7 +171,7 @@ impl Aws<'_> {
         outputs
     }
 
-    /// The VPC of a subnet, for when the cluster's description is missing or lacks it.
+    /// Looks up the VPC of a subnet, as a fallback if the cluster's description is missing or lacks it.
     fn vpc_of(&self, subnet: &str, collector: &Collector) -> Option<String> {
         let output = self.call(&["ec2", "describe-subnets", "--subnet-ids", subnet]).run(collector.timeout).ok()?;
         aws_name(output["Subnets"][0]["VpcId"].as_str()?).ok()
@@ -182,7 +182,7 @@ impl Aws<'_> {
             let call = self.of_vpc(subcommand, option, vpc);
             match run(&call, key, collector) {
                 Ok(output) => {
-                    // An empty list is written too: it says that the VPC has none.
+                    // An empty list is written too, because it shows that the VPC has none.
                     let count = output[key].as_array().map_or(0, Vec::len);
                     write(what, vec![output], count, collector)?;
                 }
@@ -193,13 +193,13 @@ impl Aws<'_> {
     }
 }
 
-/// The output of a call, which must have this key.
+/// Runs a call and returns its output, which must contain `key`.
 fn run(call: &Call, key: &str, collector: &Collector) -> Result<Value, Problem> {
     let output = call.run(collector.timeout)?;
     if output.get(key).is_some() { Ok(output) } else { Err(Problem::NotJson) }
 }
 
-/// The names or ids in a list that are safe to pass on.
+/// Returns the names or IDs in a list that are safe to pass to another call.
 fn names(list: &Value) -> Vec<String> {
     list.as_array().into_iter().flatten().filter_map(|name| aws_name(name.as_str()?).ok()).collect()
 }

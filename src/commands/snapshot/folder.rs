@@ -1,6 +1,5 @@
-//! The folder of a snapshot. Files are written under temporary names and renamed at the end, so a snapshot that fails or
-//! is interrupted leaves the earlier one as it was. The index says which files belong to the snapshot; no other file is
-//! replaced or deleted.
+//! The snapshot directory. Files are written under temporary names and renamed at the end, so a failed or interrupted
+//! snapshot leaves the earlier one intact. The index lists the snapshot's files; no other file is replaced or deleted.
 
 use super::Missing;
 use crate::exit::Failure;
@@ -16,9 +15,9 @@ const API_VERSION: &str = "ekssim/v1";
 /// A folder that a snapshot is being written to.
 pub struct Folder {
     path: PathBuf,
-    /// Whether this snapshot created it.
+    /// Whether this snapshot created the directory.
     is_new: bool,
-    /// Every file that a snapshot can have, besides the index.
+    /// The names of all files that a snapshot can have, except the index.
     names: BTreeSet<String>,
     earlier: BTreeSet<String>,
     written: BTreeSet<String>,
@@ -27,7 +26,7 @@ pub struct Folder {
 /// A Kubernetes `List` that is written object by object.
 pub struct List {
     name: String,
-    /// After an error, the error.
+    /// The open file, or the first write error.
     file: io::Result<BufWriter<File>>,
     count: usize,
 }
@@ -53,7 +52,7 @@ impl Folder {
         Ok(Folder { path: path.to_owned(), is_new, names, earlier, written: BTreeSet::new() })
     }
 
-    /// Starts a list, which becomes part of the snapshot by [`Folder::keep`].
+    /// Starts a list. [`Folder::keep`] adds it to the snapshot.
     pub fn list(&self, name: &str) -> Result<List, Failure> {
         let mut file = self.create(name).map_err(|error| failure(&self.path.join(name), &error))?;
         let started = file.write_all(b"{\"apiVersion\": \"v1\", \"kind\": \"List\", \"items\": [\n");
@@ -74,9 +73,9 @@ impl Folder {
         Ok(())
     }
 
-    /// Puts the new files in place of the earlier snapshot.
+    /// Replaces the earlier snapshot with the new files.
     pub fn commit(self, missing: &[Missing], not_installed: &[&str]) -> Result<(), Failure> {
-        // Until the end, the index owns the files of both snapshots and makes runs warn.
+        // Until the commit ends, the index lists the files of both snapshots and makes runs show a warning.
         let interrupted = Missing { what: "some files".to_owned(), reason: "the snapshot was interrupted".to_owned() };
         self.write_index(&self.earlier.union(&self.written).cloned().collect(), &[interrupted], &[])?;
         for name in &self.written {
@@ -132,7 +131,7 @@ impl Drop for Folder {
             _ = remove(&self.temporary(name));
         }
         if self.is_new {
-            // This succeeds only if it is empty.
+            // This only succeeds if the directory is empty.
             _ = fs::remove_dir(&self.path);
         }
     }
@@ -155,7 +154,7 @@ impl List {
     }
 }
 
-/// A file that is replaced on its own, and is not in the index. Its `kind` shows that a snapshot wrote it.
+/// A file that is replaced independently and is not in the index. Its `kind` shows that a snapshot wrote it.
 pub struct OwnFile {
     folder: PathBuf,
     name: &'static str,
@@ -188,7 +187,7 @@ impl OwnFile {
     }
 }
 
-/// Whether a folder has anything besides the file `name`.
+/// Returns whether a directory contains anything other than the file `name`.
 pub fn has_other_files(folder: &Path, name: &str) -> bool {
     fs::read_dir(folder).into_iter().flatten().flatten().any(|entry| entry.file_name() != name)
 }
@@ -207,7 +206,7 @@ fn not_overwritten(file: &Path) -> Failure {
     ))
 }
 
-/// A name whose ending `-f` does not read.
+/// Returns a temporary path with an extension that `-f` ignores.
 fn temporary(folder: &Path, name: &str) -> PathBuf {
     folder.join(format!(".{name}.ekssim-partial"))
 }

@@ -1,5 +1,5 @@
-//! Collects the Kubernetes objects, with one `kubectl get` for each resource type: a type that is forbidden or not
-//! installed then costs only itself.
+//! Collects the Kubernetes objects with one `kubectl get` per resource type, so that a forbidden or missing type does
+//! not affect the others.
 
 use super::redact::{Redactor, reduced_config_map};
 use super::tool::{Call, Problem};
@@ -37,7 +37,7 @@ const BUILT_IN: [&str; 25] = [
     "validatingwebhookconfigurations.admissionregistration.k8s.io",
 ];
 
-/// The same for types that need a CustomResourceDefinition.
+/// The types that the importer uses and that need a CustomResourceDefinition.
 const CUSTOM: [&str; 23] = [
     "nodepools.karpenter.sh",
     "ec2nodeclasses.karpenter.k8s.aws",
@@ -71,7 +71,7 @@ fn resources() -> impl Iterator<Item = &'static str> {
 /// The file of the ConfigMaps of ingress-nginx and Istio.
 const PROXY_CONFIG_MAPS: &str = "k8s-proxy-configmaps.json";
 
-/// A resource type without its API group, unless an earlier type has the same name.
+/// Returns a resource type without its API group, unless an earlier type has the same name.
 fn short(resource: &str) -> &str {
     let name = resource.split('.').next().unwrap_or(resource);
     let first = resources().find(|other| other.split('.').next() == Some(name));
@@ -86,28 +86,29 @@ pub fn file_names() -> impl Iterator<Item = String> {
     resources().map(file_name).chain([PROXY_CONFIG_MAPS, pod_metrics::FILE].map(str::to_owned))
 }
 
-/// A call with the user's context.
+/// Builds a kubectl call with the user's context.
 pub fn kubectl(arguments: &Snapshot, words: &[&str]) -> Call {
     let call = Call::new("kubectl", words);
     call.option("--context", arguments.context.as_ref()).option("--kubeconfig", arguments.kubeconfig.as_ref())
 }
 
-/// kubectl asks the API server for one page after another.
+/// Builds a call that lists a resource type. kubectl handles pagination.
 fn get(arguments: &Snapshot, resource: &str) -> Call {
     kubectl(arguments, &["get", resource, "--all-namespaces", "--chunk-size=500", "-o", "json"])
 }
 
-/// Asks for one ConfigMap. RBAC can limit such a list to a name, and a ConfigMap that does not exist is no error.
+/// Builds a call that lists one ConfigMap. RBAC can limit such a list to a name, and a missing ConfigMap is not an
+/// error.
 fn get_config_map(arguments: &Snapshot, namespace: &str, name: &str) -> Call {
     let selector = format!("--field-selector=metadata.name={name}");
     kubectl(arguments, &["get", "configmaps", "--namespace", namespace, &selector, "-o", "json"])
 }
 
 pub fn calls(arguments: &Snapshot) -> impl Iterator<Item = Call> {
-    let of_proxies = get_config_map(arguments, "PROXY_NAMESPACE", "PROXY_CONFIG_MAP");
+    let proxy_config_map = get_config_map(arguments, "PROXY_NAMESPACE", "PROXY_CONFIG_MAP");
     let config_maps = arguments.config_maps.then(|| get(arguments, "configmaps"));
     let lists = resources().map(|resource| get(arguments, resource));
-    config_maps.into_iter().chain(lists).chain([of_proxies, pod_metrics::call(arguments)])
+    config_maps.into_iter().chain(lists).chain([proxy_config_map, pod_metrics::call(arguments)])
 }
 
 pub fn collect(arguments: &Snapshot, collector: &mut Collector) -> Result<(), Failure> {

@@ -13,7 +13,7 @@ pub fn call(arguments: &Snapshot) -> Call {
     kubectl(arguments, &["get", "--raw", "/apis/metrics.k8s.io/v1beta1/pods"])
 }
 
-/// A failure is only a note, because the cluster is fully described without its load.
+/// Collects the pod metrics. A failure only prints a note, because the snapshot is complete without them.
 pub fn collect(arguments: &Snapshot, collector: &mut Collector) -> Result<(), Failure> {
     let call = call(arguments);
     let mut list = collector.folder.list(FILE)?;

@@ -67,7 +67,7 @@ pub fn snapshot(url: &str, arguments: &Snapshot) -> Result<Ended, Failure> {
     Ok(Ended::Fine)
 }
 
-/// The end of the last whole minute but one, since the latest samples may not have arrived yet.
+/// Returns the end of the second-to-last whole minute, because the latest samples may not have arrived yet.
 #[expect(clippy::disallowed_types, reason = "this is the time of the measurement, not of a run")]
 fn last_minute() -> i64 {
     let now = std::time::SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
@@ -78,7 +78,7 @@ fn duration(seconds: i64) -> String {
     show_duration(SimDuration::from_nanos(seconds as u64 * 1_000_000_000))
 }
 
-/// The main queries, for a server that has every source under its usual names.
+/// Returns the main queries, assuming a server that has every source under its usual names.
 fn queries(selector: &Selector, window: i64) -> String {
     let range = span::step_of(window);
     let workloads = Workloads { selector, has_owners: true, range, interval: 30 };

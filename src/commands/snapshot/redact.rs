@@ -1,7 +1,7 @@
 //! Reduces an object to what the importer uses, without the free-form values that can hold secrets.
 //!
-//! [`scenarios::trim_object`] drops every field that the importer does not look at. But the importer does look through
-//! all environment variables, arguments and annotations for the few that it understands. Only those few are kept here.
+//! [`scenarios::trim_object`] drops every field that the importer does not read. But the importer does search all
+//! environment variables, arguments and annotations for the few that it understands. Only those few are kept here.
 
 mod annotations;
 mod container;
@@ -12,7 +12,7 @@ use scenarios::AddressFinder;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
-/// Stands for a value of which only its presence matters.
+/// The placeholder for a value of which only the presence matters.
 const REDACTED: &str = "redacted";
 
 /// Maps whose keys are chosen by users and may look like fields. They hold labels or quantities.
@@ -35,12 +35,12 @@ const TAGS: [&str; 5] =
 /// Reduces the objects of one cluster.
 #[derive(Debug, Default)]
 pub struct Redactor {
-    /// Knows the Services and ConfigMaps so far.
+    /// The address finder, which knows the Services and ConfigMaps seen so far.
     finder: AddressFinder,
     entries: entry::Entries,
 }
 
-/// The object that a value is in.
+/// The object that contains the value being redacted.
 struct Owner<'r> {
     name: String,
     namespace: String,
@@ -69,7 +69,7 @@ impl Redactor {
         self.finder.note(config_map);
     }
 
-    /// The namespace and name of each ConfigMap that configures ingress-nginx or Istio, as far as the objects have shown.
+    /// Returns the namespace and name of each known ConfigMap that configures ingress-nginx or Istio.
     pub fn proxy_config_maps(&self) -> &BTreeSet<(String, String)> {
         &self.entries.config_maps
     }
@@ -113,7 +113,7 @@ fn redact_field(key: &str, value: &mut Value, owner: &Owner<'_>) -> bool {
     true
 }
 
-/// The metadata of a KEDA trigger holds connection strings, unless the trigger is CPU or memory.
+/// Redacts the metadata of a KEDA trigger, which holds connection strings unless the trigger is CPU or memory.
 fn redact_trigger(trigger: &mut Map<String, Value>) {
     let is_resource = trigger.get("type").is_some_and(|kind| kind == "cpu" || kind == "memory");
     if let Some(Value::Object(metadata)) = trigger.get_mut("metadata") {
@@ -121,7 +121,7 @@ fn redact_trigger(trigger: &mut Map<String, Value>) {
     }
 }
 
-/// The known variables in an add-on's configuration, which is JSON or YAML in a string.
+/// Extracts the known variables from an add-on's configuration, which is JSON or YAML in a string.
 fn vpc_cni_settings(configuration: &Value) -> String {
     let separators = |it: char| it.is_whitespace() || "\"':,{}".contains(it);
     let lines = configuration.as_str().unwrap_or_default().lines().filter(|line| !line.trim_start().starts_with('#'));
@@ -130,14 +130,14 @@ fn vpc_cni_settings(configuration: &Value) -> String {
     json!({"env": known.map(|pair| (pair[0].to_owned(), pair[1].into())).collect::<Map<String, Value>>()}).to_string()
 }
 
-/// Whether a text is a Boolean, a number, a duration or a range such as `0:100`.
+/// Returns whether a text is a Boolean, a number, a duration or a range such as `0:100`.
 fn is_plain(text: &str) -> bool {
     let is_numeric = text.len() <= 16 && text.chars().all(|it| it.is_ascii_digit() || ".:-hmsun".contains(it));
     ["true", "false"].iter().any(|word| word.eq_ignore_ascii_case(text))
         || is_numeric && text.starts_with(|first: char| first.is_ascii_digit() || first == '-')
 }
 
-/// The objects in a list.
+/// Returns the objects in a list.
 fn objects(list: &mut Value) -> impl Iterator<Item = &mut Map<String, Value>> {
     list.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut)
 }

@@ -1,4 +1,4 @@
-//! Which EKS cluster a kubectl context stands for.
+//! Finds the EKS cluster behind a kubectl context.
 
 use super::kubernetes::kubectl;
 use super::tool::Call;
@@ -6,17 +6,17 @@ use crate::arguments::{Snapshot, aws_name};
 use serde_json::Value;
 use std::time::Duration;
 
-/// What the AWS CLI needs to know of the cluster.
+/// The cluster's identity for the AWS CLI.
 #[derive(Debug, Default, PartialEq)]
 pub struct Target {
     pub cluster: Option<String>,
     pub region: Option<String>,
     pub profile: Option<String>,
-    /// The host name of the context's API server, if it is an endpoint of EKS.
+    /// The host name of the context's API server, if it is an EKS endpoint.
     pub endpoint: Option<String>,
 }
 
-/// The call that prints the context. Without `--raw`, kubectl leaves out tokens and keys.
+/// Builds the call that prints the context. Without `--raw`, kubectl omits tokens and keys.
 pub fn call(arguments: &Snapshot) -> Call {
     kubectl(arguments, &["config", "view", "--minify", "-o", "json"])
 }
@@ -27,7 +27,7 @@ impl Target {
         Target { cluster: cluster.clone(), region: region.clone(), profile: profile.clone(), endpoint: None }
     }
 
-    /// The options, and the context for what they leave open.
+    /// Resolves the target from the options, falling back to the kubectl context.
     pub fn find(arguments: &Snapshot, timeout: Duration) -> Target {
         let given = Target::of_options(arguments);
         let found = call(arguments).run(timeout).map(|config| Target::of_config(&config)).unwrap_or_default();
@@ -43,12 +43,12 @@ impl Target {
     fn of_config(config: &Value) -> Target {
         let entry = config["clusters"][0]["name"].as_str().unwrap_or_default();
         // arn:aws:eks:eu-west-1:111122223333:cluster/shop
-        let of_arn = || {
+        let parse_arn = || {
             let (front, name) = entry.strip_prefix("arn:")?.split_once(":cluster/")?;
             Some((name, front.split(':').nth(2)?))
         };
         // shop.eu-west-1.eksctl.io
-        let (name, region) = of_arn().or_else(|| entry.strip_suffix(".eksctl.io")?.rsplit_once('.')).unzip();
+        let (name, region) = parse_arn().or_else(|| entry.strip_suffix(".eksctl.io")?.rsplit_once('.')).unzip();
         let exec = &config["users"][0]["user"]["exec"];
         let words: Vec<&str> = exec["args"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
         let option = |name: &str| {
@@ -58,11 +58,11 @@ impl Target {
         let variable = |name: &str| exec["env"].as_array()?.iter().find(|it| it["name"] == name)?["value"].as_str();
         // 0123abcd.gr7.eu-west-1.eks.amazonaws.com
         let endpoint = config["clusters"][0]["cluster"]["server"].as_str().and_then(eks_host);
-        let of_endpoint = endpoint.as_deref().and_then(|host| host.split_once(".eks.")?.0.rsplit('.').next());
+        let endpoint_region = endpoint.as_deref().and_then(|host| host.split_once(".eks.")?.0.rsplit('.').next());
         let valid = |text: Option<&str>| aws_name(text?).ok();
         Target {
             cluster: valid(name.or(option("--cluster-name")).or(option("--cluster-id")).or(option("-i"))),
-            region: valid(region.or(of_endpoint).or(option("--region"))),
+            region: valid(region.or(endpoint_region).or(option("--region"))),
             profile: option("--profile")
                 .or(variable("AWS_PROFILE"))
                 .filter(|it| !it.starts_with('-'))
@@ -72,7 +72,7 @@ impl Target {
     }
 }
 
-/// The host of a URL in lower case, if it is an endpoint of EKS.
+/// Returns the lowercase host of a URL, if it is an EKS endpoint.
 pub fn eks_host(url: &str) -> Option<String> {
     let host = url.strip_prefix("https://")?.split(['/', ':']).next()?.to_ascii_lowercase();
     (host.contains(".eks.amazonaws.com") || host.ends_with(".api.aws")).then_some(host)
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn contexts_of_the_usual_tools_name_the_cluster() {
+    fn cluster_is_found_in_contexts_of_common_tools() {
         let all = ["shop", "eu-west-1", "prod"].map(|text| Some(text.to_owned()));
         let profile = json!({"env": [{"name": "AWS_PROFILE", "value": "prod"}]});
         assert_eq!(found("arn:aws:eks:eu-west-1:111122223333:cluster/shop", profile.clone()), all);
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_the_aws_cli_would_expand_is_not_used() {
+    fn name_that_the_aws_cli_would_expand_is_ignored() {
         assert_eq!(found("alias", json!({"args": ["--cluster-name", "file://name.txt"]}))[0], None);
     }
 }

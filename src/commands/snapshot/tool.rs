@@ -18,7 +18,7 @@ pub struct Call {
     arguments: Vec<String>,
 }
 
-/// Why a call has no result.
+/// The reason why a call has no result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Problem {
     NoProgram,
@@ -81,7 +81,7 @@ impl Problem {
         found.map_or(Problem::Other, |(problem, _)| *problem)
     }
 
-    /// The problem in words.
+    /// Describes the problem.
     pub fn reason(self, program: &str) -> String {
         match self {
             Problem::NoProgram => format!("{program} is not installed or cannot be started"),
@@ -96,14 +96,14 @@ impl Problem {
         }
     }
 
-    /// Whether every call to the program would fail in this way, if the first one does.
+    /// Returns whether all calls to the program would fail in this way if the first one does.
     pub fn is_general(self) -> bool {
         use Problem::{NoConfiguration, NoCredentials, NoProgram, TimedOut, Unreachable};
         matches!(self, NoProgram | NoConfiguration | NoCredentials | Unreachable | TimedOut)
     }
 }
 
-/// What the thread that reads the output sends.
+/// A message from the thread that reads the output.
 enum Output {
     /// An element of the top-level list `items`.
     Item(Value),
@@ -127,8 +127,8 @@ impl Call {
         self.stream(timeout, &mut drop)
     }
 
-    /// Runs the call and hands over the elements of `items` one by one, so that a large list is never in memory. Returns
-    /// the rest of the output. The time that `take` needs does not count towards the timeout.
+    /// Runs the call and passes the elements of `items` to `take` one by one, so that a large list is never in memory.
+    /// Returns the rest of the output. The time spent in `take` does not count toward the timeout.
     pub fn stream(&self, timeout: Duration, take: &mut dyn FnMut(Value)) -> Result<Value, Problem> {
         let mut child = Command::new(self.program)
             .args(&self.arguments)
@@ -142,7 +142,7 @@ impl Call {
                 _ => Problem::Other,
             })?;
         let result = follow(&mut child, timeout, take);
-        // Both fail only if it has ended already.
+        // Both only fail if the child has already exited.
         _ = child.kill();
         _ = child.wait();
         result
@@ -200,7 +200,7 @@ fn parse(stdout: impl Read, sender: &SyncSender<Output>) {
     let mut reader = BufReader::with_capacity(1 << 16, stdout);
     let mut json = serde_json::Deserializer::from_reader(&mut reader);
     let rest = json.deserialize_map(TopLevel(sender)).and_then(|rest| json.end().map(|()| rest)).ok();
-    // The child must be able to finish, so that its exit status says what went wrong.
+    // Drain the pipe so that the child can exit, because its exit status shows what went wrong.
     _ = io::copy(&mut reader, &mut io::sink());
     _ = sender.send(Output::End(rest));
 }

@@ -1,4 +1,4 @@
-//! Sends queries to a Prometheus server, retries when it is busy, and says what a failure means.
+//! Sends queries to a Prometheus server, retries when it is busy, and explains failures.
 //!
 //! Redirects are never followed, so headers reach only the host that the user named.
 
@@ -21,9 +21,9 @@ const WARNINGS_MAX: usize = 5;
 /// Parts of the messages of Prometheus, Mimir, Thanos and VictoriaMetrics when a query exceeds a limit.
 const LIMITS: [&str; 4] = ["too many", "exceed", "limit", "cannot select more"];
 
-/// Why a query has no result.
+/// The reason why a query has no result.
 pub enum Problem {
-    /// It exceeds a limit, and might succeed for a shorter time range.
+    /// The query exceeds a limit, and might succeed for a shorter time range.
     TooLarge(String),
     TimedOut,
     /// The server refuses this query, but may accept others.
@@ -35,7 +35,7 @@ pub enum Problem {
 /// The result of one HTTP request.
 enum Attempt {
     Done(Result<Vec<Series>, Problem>),
-    /// Worth repeating: what to say if it was the last one, and the seconds that the server asks to wait.
+    /// A retryable failure: the message for the last attempt, and the server's `Retry-After` in seconds.
     Again(String, Option<u64>),
 }
 
@@ -67,8 +67,8 @@ impl Client {
         Ok(Client { agent: config.build().into(), endpoint, uses_get: false, warnings: BTreeSet::new() })
     }
 
-    /// Checks that the server answers queries. Some proxies allow only GET, such as that of the API server without the
-    /// permission to `create`.
+    /// Checks that the server responds to queries. Some proxies allow only GET, such as the API server's proxy without
+    /// the `create` permission.
     pub fn connect(&mut self) -> Result<(), Failure> {
         let form = [("query", "vector(1)".to_owned())];
         let response = self.send("query", &form);
@@ -80,7 +80,7 @@ impl Client {
         result.map(drop).map_err(|problem| self.failure(problem))
     }
 
-    /// The error that ends the command.
+    /// Converts a problem to the error that ends the command.
     pub fn failure(&self, problem: Problem) -> Failure {
         let reason = match problem {
             Problem::TimedOut => {
@@ -135,7 +135,7 @@ impl Client {
         let status = response.status().as_u16();
         let reply = serde_json::from_slice::<Reply>(&bytes).ok();
         let text = |name| response.headers().get(name).and_then(|value| value.to_str().ok());
-        let again = |reason: String| Attempt::Again(reason, text(header::RETRY_AFTER).and_then(|it| it.parse().ok()));
+        let retry = |reason: String| Attempt::Again(reason, text(header::RETRY_AFTER).and_then(|it| it.parse().ok()));
         let problem = match (status, reply) {
             (200, Some(Reply { status, data: Some(data), warnings, .. })) if status == "success" => {
                 self.note(warnings.unwrap_or_default());
@@ -144,10 +144,10 @@ impl Client {
             (300..=399, _) => Problem::Fatal(self.redirected(status, text(header::LOCATION))),
             (401 | 403, _) => Problem::Fatal(self.denied(status)),
             (404, _) => Problem::Fatal(format!("found no Prometheus API (HTTP 404). {PREFIX_HINT}")),
-            (429, _) => return again("the server limits the rate of queries (HTTP 429)".to_owned()),
+            (429, _) => return retry("the server limits the rate of queries (HTTP 429)".to_owned()),
             (_, Some(reply)) if reply.error_type.as_deref() == Some("timeout") => Problem::TimedOut,
             (408 | 504, _) => Problem::TimedOut,
-            (502 | 503, _) => return again(format!("the server is unavailable (HTTP {status})")),
+            (502 | 503, _) => return retry(format!("the server is unavailable (HTTP {status})")),
             (_, Some(Reply { error: Some(error), .. })) => self.refused(status, &error),
             (413, _) => Problem::TooLarge("the reply is too large (HTTP 413)".to_owned()),
             _ => not_api(status, &bytes),
@@ -223,7 +223,7 @@ const CLOSED: [ErrorKind; 4] =
     [ErrorKind::ConnectionReset, ErrorKind::ConnectionAborted, ErrorKind::UnexpectedEof, ErrorKind::BrokenPipe];
 const PREFIX_HINT: &str = "The URL must end where /api/v1/query begins, such as https://host/prometheus";
 
-/// A reply that is not from the API. Its text is never shown, since a proxy's page can repeat the request.
+/// Describes a reply that is not from the API. Its text is never shown, because a proxy's page can echo the request.
 fn not_api(status: u16, bytes: &[u8]) -> Problem {
     let found = match bytes.trim_ascii_start() {
         [b'<', ..] => "an HTML page, perhaps from a proxy or a login",

@@ -1,4 +1,4 @@
-//! Runs the queries in three passes: surveys, series at every step, and then summaries of the time that has data.
+//! Runs the queries in three passes: surveys, series at every step, and then summaries of the period that has data.
 
 use super::client::{Client, Problem};
 use super::fetch;
@@ -21,12 +21,12 @@ const SCRAPES_PER_RANGE: i64 = 4;
 pub struct Collection<'a> {
     client: &'a mut Client,
     selector: &'a Selector,
-    /// The window, after one more point that tells whether the data began before it.
+    /// The window, preceded by one extra point that shows whether the data began earlier.
     grid: Grid,
     has_checked_clusters: bool,
     /// The series that have data.
     tables: Vec<(Query, Table)>,
-    /// The queries that wait for the span of the data.
+    /// The summary queries, which run once the span of the data is known.
     summaries: Vec<Query>,
     /// The streams that have requests, with the ranges of their rates.
     streams: Vec<(Stream, i64)>,
@@ -50,7 +50,7 @@ impl<'a> Collection<'a> {
         }
     }
 
-    /// Collects everything. `None` if the window has no data.
+    /// Collects everything. Returns `None` if the window has no data.
     pub fn run(mut self) -> Result<Option<Document>, Failure> {
         self.workloads()?;
         for source in requests::sources(self.span_metrics()?) {
@@ -89,12 +89,16 @@ impl<'a> Collection<'a> {
         let containers = self.selector.series(workloads::CPU, workloads::CONTAINERS);
         let interval = self.scrape_interval("cadvisor", "CPU use", containers)?;
         let title = "the owners of pods, so workloads are inferred from pod names";
-        let of_owners =
+        let owner_interval =
             self.scrape_interval("kube-state-metrics", title, self.selector.series(workloads::OWNER, ""))?;
-        let Some(scraped) = interval.or(of_owners) else { return Ok(()) };
-        let range = self.range(scraped).max(of_owners.map_or(0, |interval| 2 * interval));
-        let builder =
-            Workloads { selector: self.selector, has_owners: of_owners.is_some(), range, interval: scraped.max(30) };
+        let Some(scraped) = interval.or(owner_interval) else { return Ok(()) };
+        let range = self.range(scraped).max(owner_interval.map_or(0, |interval| 2 * interval));
+        let builder = Workloads {
+            selector: self.selector,
+            has_owners: owner_interval.is_some(),
+            range,
+            interval: scraped.max(30),
+        };
         for query in interval.map(|_| builder.resources()).into_iter().flatten().chain(builder.states()) {
             match query.shape {
                 Shape::Series => _ = self.keep_series(query)?,
@@ -104,7 +108,7 @@ impl<'a> Collection<'a> {
         Ok(())
     }
 
-    /// The span metrics that cover most of the window, since their names change with an upgrade.
+    /// Finds the span metrics that cover most of the window, because their names change with upgrades.
     fn span_metrics(&mut self) -> Result<Option<Stream>, Failure> {
         let query = survey::query("span-metrics", "span metrics", requests::span_metric_names(self.selector));
         // An instant selector looks back five minutes.
@@ -137,7 +141,7 @@ impl<'a> Collection<'a> {
         Ok(())
     }
 
-    /// The scrape interval of a metric. `None` if it has no data.
+    /// Returns the scrape interval of a metric, or `None` if it has no data.
     fn scrape_interval(&mut self, source: &str, title: &str, series: String) -> Result<Option<i64>, Failure> {
         let points = ((self.grid.seconds() - self.grid.step) as u64).div_ceil(survey::STEP as u64) as usize;
         let grid = Grid { end: self.grid.end, step: survey::STEP, points };
@@ -153,7 +157,7 @@ impl<'a> Collection<'a> {
         self.grid.step.max(SCRAPES_PER_RANGE * scrape_interval)
     }
 
-    /// Whether the query has data.
+    /// Fetches and stores a series. Returns whether it has data.
     fn keep_series(&mut self, query: Query) -> Result<bool, Failure> {
         if terminal::stderr_is_watched() {
             terminal::tell(&format!("Querying {}", query.title));
@@ -197,7 +201,7 @@ impl<'a> Collection<'a> {
         Ok(())
     }
 
-    /// The result of a query. `None` if the server refuses it, which is recorded.
+    /// Unwraps the result of a query. If the server rejects the query, records that and returns `None`.
     fn accept<T>(&mut self, query: &Query, result: Result<T, Problem>) -> Result<Option<T>, Failure> {
         let reason = match result {
             Ok(value) => return Ok(Some(value)),

@@ -7,7 +7,7 @@ use crate::exit::Failure;
 use std::path::Path;
 use ureq::http::{HeaderName, HeaderValue, Uri, header};
 
-/// The environment variable with further headers, one on each line.
+/// The environment variable with additional headers, one per line.
 pub const HEADERS_VARIABLE: &str = "EKSSIM_PROMETHEUS_HEADERS";
 /// Paths of the API and of the web interface, which users paste together with the base URL.
 const PASTED: [&str; 5] = ["/api/v1/query_range", "/api/v1/query", "/api/v1", "/graph", "/query"];
@@ -59,7 +59,7 @@ impl Endpoint {
         let scheme = Some(scheme.to_ascii_lowercase()).filter(|scheme| scheme == "http" || scheme == "https")?;
         let (authority, rest) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
         let (user, address) = authority.rsplit_once('@').unwrap_or(("", authority));
-        // With a slash or a hash in a password, the rest of it and the real host would pass for a path.
+        // If a password contains a slash or a hash, its remainder and the real host would be parsed as a path.
         if user.is_empty() && rest.split('?').next().is_some_and(|path| path.contains('@')) {
             return None;
         }
@@ -111,19 +111,19 @@ impl Endpoint {
         Some(())
     }
 
-    /// The URL of `query` or `query_range`.
+    /// Returns the URL of `query` or `query_range`.
     pub fn url(&self, method: &str) -> String {
         format!("{}{}/api/v1/{method}{}", self.origin, self.prefix, self.parameters)
     }
 
-    /// Whether credentials would cross a network without encryption.
+    /// Returns whether credentials would cross a network without encryption.
     pub fn exposes_credentials(&self) -> bool {
         let has_credentials =
             self.headers.iter().any(|(name, _)| name == header::AUTHORIZATION || name == header::COOKIE);
         has_credentials && !self.is_loopback && self.origin.starts_with("http:")
     }
 
-    /// One short line of a text from the server or the network, which may repeat what it was sent.
+    /// Shortens a server or network message to one line and masks any secrets that it echoes.
     pub fn without_secrets(&self, text: &str) -> String {
         const CHARACTERS_MAX: usize = 300;
         let mut secrets: Vec<&String> = self.secrets.iter().filter(|secret| !secret.is_empty()).collect();
@@ -144,7 +144,7 @@ fn invalid_header(place: &str) -> Failure {
     ))
 }
 
-/// The scheme, host and port of an absolute URL.
+/// Returns the scheme, host and port of an absolute URL.
 pub fn origin_of(url: &str) -> Option<String> {
     Endpoint::of_url(url.split(['?', '#']).next()?).map(|endpoint| endpoint.origin)
 }
@@ -161,7 +161,7 @@ fn percent_decoded(text: &str) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// RFC 4648, with padding.
+/// Encodes bytes as Base64 with padding (RFC 4648).
 fn base64(bytes: &[u8]) -> String {
     const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     let encode = |group: &[u8]| {

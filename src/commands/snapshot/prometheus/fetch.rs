@@ -9,7 +9,7 @@ use std::ops::Range;
 
 /// A request covers at most one day. With steps of a minute or more, that is far below the limit of 11,000 points.
 const PART_SECONDS_MAX: i64 = 86_400;
-/// The most values of one query that are held in memory.
+/// The maximum number of values of one query that are held in memory.
 const VALUES_MAX: usize = 64_000_000;
 
 /// One series over a whole window.
@@ -17,9 +17,10 @@ const VALUES_MAX: usize = 64_000_000;
 pub struct Summary {
     /// The mean, or the sum of a native histogram.
     pub mean: f64,
-    /// The cumulative rates of a classic histogram, by the bits of their bounds, which sort as the bounds do.
+    /// The cumulative rates of a classic histogram, keyed by the bit patterns of their bounds, which sort like the
+    /// bounds.
     pub cumulative: BTreeMap<u64, f64>,
-    /// The rates of the single buckets of a native histogram, whose bounds can change over time.
+    /// The per-bucket rates of a native histogram, whose bounds can change over time.
     pub native: BTreeMap<u64, f64>,
     pub samples: Vec<f64>,
 }
@@ -88,7 +89,7 @@ impl Summary {
         if let Some((_, histogram)) = &series.histogram {
             self.mean += weighted(histogram.sum);
             for &(_, lower, upper, count) in &histogram.buckets {
-                // Empty buckets are left out, so the lower bound is kept as one.
+                // Empty buckets are omitted, so the lower bound is recorded as an empty bucket.
                 self.native.entry(bits(lower.0).unwrap_or(0)).or_default();
                 *self.native.entry(bits(upper.0).unwrap_or(0)).or_default() += weighted(count);
             }

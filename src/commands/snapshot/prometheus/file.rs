@@ -12,12 +12,12 @@ const VERSION: u32 = 1;
 #[derive(Debug)]
 pub struct Document {
     pub window: Window,
-    /// What runs show beside their verdict.
+    /// The warnings that runs show with their verdict.
     pub warnings: Vec<String>,
     pub queries: Vec<Record>,
 }
 
-/// In seconds.
+/// The measured period. All values are in seconds.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Window {

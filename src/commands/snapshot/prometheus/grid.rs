@@ -4,7 +4,7 @@ use super::reply::Labels;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// Each point is the end of a step. Times are in seconds since 1970.
+/// Evenly spaced times in Unix seconds. Each point is the end of a step.
 #[derive(Clone, Copy, Debug)]
 pub struct Grid {
     pub end: i64,
@@ -25,13 +25,13 @@ impl Grid {
         self.points as i64 * self.step
     }
 
-    /// The point of a time in a reply. A caching frontend may move the times back to multiples of the step.
+    /// Returns the point for a time in a reply. A caching frontend may round times down to multiples of the step.
     pub fn point(self, time: f64) -> Option<usize> {
         let steps_back = ((self.end as f64 - time) / self.step as f64 + 1e-6).floor();
         (steps_back >= 0.0).then(|| (self.points - 1).checked_sub(steps_back as usize))?
     }
 
-    /// Some of its points, of which there is at least one.
+    /// Returns the subgrid for a non-empty range of points.
     pub fn part(self, points: &Range<usize>) -> Grid {
         Grid { end: self.time(points.end - 1), step: self.step, points: points.len() }
     }
@@ -44,7 +44,7 @@ pub struct Table {
 }
 
 impl Table {
-    /// The sum of all series at each point.
+    /// Returns the sum of all series at each point.
     pub fn totals(&self, points: usize) -> Vec<Option<f64>> {
         let mut totals = vec![None; points];
         for row in self.rows.values() {

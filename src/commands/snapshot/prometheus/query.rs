@@ -2,15 +2,15 @@
 
 use super::reply::Labels;
 
-/// Stands for the length of the part of the window that one request covers, in seconds.
+/// The placeholder for the length of the period that one request covers, in seconds.
 pub const SECONDS: &str = "$seconds";
-/// The same as a PromQL duration.
+/// The placeholder for that length as a PromQL duration.
 pub const RANGE: &str = "$range";
 
 /// The fields that identify a row. Each takes the first of its labels that has a value.
 pub type Fields = &'static [(&'static str, &'static [&'static str])];
 
-/// How a query is evaluated.
+/// The evaluation mode of a query.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shape {
     /// At every step of the window.
@@ -23,29 +23,30 @@ pub enum Shape {
 
 #[derive(Clone, Debug)]
 pub struct Query {
-    /// The names of the source and the measure in the saved file.
+    /// The names of the source and the metric in the saved file.
     pub source: String,
     pub measure: String,
-    /// What it measures, for messages: `CPU use`.
+    /// The description for messages, such as `CPU use`.
     pub title: String,
-    /// The series selector that it depends on, for messages.
+    /// The underlying series selector, for messages.
     pub subject: String,
     pub text: String,
     pub shape: Shape,
     pub fields: Fields,
     /// The shortest range in which `rate` finds enough samples, in seconds.
     pub range: i64,
-    /// The unit of its durations.
+    /// The unit of the query's durations, in seconds.
     pub seconds_per_unit: Option<f64>,
 }
 
 impl Query {
-    /// The text for a request that covers `seconds`.
+    /// Returns the query text for a request that covers `seconds`.
     pub fn over(&self, seconds: i64) -> String {
         self.text.replace(RANGE, &format!("{}s", seconds.max(self.range))).replace(SECONDS, &seconds.to_string())
     }
 
-    /// The fields of a series, or its own labels if the query has no fields. `None` if it lacks a name.
+    /// Returns the fields of a series, or its labels if the query has no fields. Returns `None` if the series has no
+    /// name.
     pub fn key(&self, labels: &Labels) -> Option<Labels> {
         if self.fields.is_empty() {
             return Some(labels.clone());

@@ -7,7 +7,7 @@ use super::span::Span;
 use serde::Serialize;
 use std::ops::Range;
 
-/// The most startup times of a workload.
+/// The maximum number of startup times per workload.
 const SAMPLES_MAX: usize = 200;
 
 /// One series in the saved file. Lists of numbers are strings, so that they stay on one line in any editor.
@@ -30,15 +30,15 @@ pub struct Row {
 }
 
 impl Row {
-    /// The mean over the whole window, with gaps counted as zero.
+    /// Returns the mean over the whole window, with gaps counted as zero.
     pub fn total(&self) -> f64 {
         self.mean * self.coverage.unwrap_or(1.0)
     }
 }
 
-/// The rows of a query whose rates span `range` seconds.
+/// Returns the rows of a query whose rates span `range` seconds.
 pub fn series_rows(table: &Table, span: &Span, range: i64) -> Vec<Row> {
-    // Next to a time without any data, a rate has seen only a part of its range, and is too low.
+    // Next to a gap in the data, a rate covers only part of its range and is too low.
     let totals = table.totals(span.grid.points);
     let margin = (range as u64).div_ceil(span.grid.step as u64) as usize;
     let around = |point: usize| &totals[point.saturating_sub(margin)..totals.len().min(point + margin + 1)];
@@ -77,7 +77,7 @@ pub fn summary_rows(summaries: Summaries) -> Vec<Row> {
     rows.collect()
 }
 
-/// `0.1:5 0.25:9.5 +Inf:10`, without the bounds inside a stretch of empty buckets.
+/// Formats buckets as `0.1:5 0.25:9.5 +Inf:10`, omitting the bounds inside a run of empty buckets.
 fn buckets(summary: &Summary) -> String {
     let mut total = 0.0f64;
     let mut all = Vec::new();
@@ -106,7 +106,7 @@ fn buckets(summary: &Summary) -> String {
     (0..all.len()).filter(|index| is_needed(*index)).map(|index| word(all[index])).collect::<Vec<_>>().join(" ")
 }
 
-/// The samples in ascending order, or evenly spaced ones from the smallest to the largest.
+/// Formats the samples in ascending order, thinned to evenly spaced quantiles if there are too many.
 fn quantiles(samples: &mut [f64]) -> String {
     samples.sort_by(f64::total_cmp);
     let count = samples.len().min(SAMPLES_MAX);
@@ -119,12 +119,12 @@ fn mean(values: impl Iterator<Item = f64>) -> Option<f64> {
     (count > 0).then(|| sum / f64::from(count))
 }
 
-/// A number with six significant digits.
+/// Rounds to six significant digits.
 fn rounded(number: f64) -> f64 {
     format!("{number:.5e}").parse().unwrap_or(number)
 }
 
-/// The shorter of the plain and the scientific form of a number with some significant digits.
+/// Formats a number with `digits` significant digits, in plain or scientific notation, whichever is shorter.
 fn shown(number: f64, digits: usize) -> String {
     let number: f64 = format!("{number:.*e}", digits - 1).parse().unwrap_or(number);
     std::cmp::min_by_key(number.to_string(), format!("{number:e}"), String::len)

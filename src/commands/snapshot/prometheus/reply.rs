@@ -55,7 +55,8 @@ impl TryFrom<String> for Number {
 }
 
 impl Number {
-    /// The number if it can be a measurement. `NaN` and infinities come from a division by zero, and are gaps.
+    /// Returns the number if it is a valid measurement. `NaN` and infinities come from a division by zero and count as
+    /// gaps.
     pub fn measured(self) -> Option<f64> {
         // The absolute value turns -0 into 0.
         (0.0..1e15).contains(&self.0).then(|| self.0.abs())
@@ -63,7 +64,7 @@ impl Number {
 }
 
 impl Series {
-    /// The times and values of its measurements.
+    /// Returns the times and values of the valid samples.
     pub fn samples(&self) -> impl Iterator<Item = (f64, f64)> {
         self.value.iter().chain(&self.values).filter_map(|(time, value)| Some((*time, value.measured()?)))
     }

@@ -4,7 +4,7 @@ use super::query::{Fields, Query, RANGE, Shape, copied, relabeled};
 use super::reply::Labels;
 use super::selector::Selector;
 
-/// The labels that tell two scrapes of one process apart: those of a scrape job, and those of replicas of Prometheus.
+/// The labels that distinguish two scrapes of one process: those of scrape jobs and of Prometheus replicas.
 const SCRAPERS: &str = "job, service, endpoint, container, prometheus, prometheus_replica, replica, __replica__, \
      receive_replica";
 const MILLISECOND: f64 = 1e-3;
@@ -12,14 +12,14 @@ const MILLISECOND: f64 = 1e-3;
 /// A counter of requests with its histogram.
 #[derive(Clone, Debug)]
 pub struct Stream {
-    /// Its name in the saved file.
+    /// The name in the saved file.
     pub id: String,
     pub title: String,
     pub counter: String,
     pub filter: String,
-    /// The counters of failed requests, each with a further filter.
+    /// The counters of failed requests, each with an additional filter.
     failures: Vec<(String, &'static str)>,
-    /// Without `_bucket`. Its unit in seconds.
+    /// The histogram's name without `_bucket`, and its unit in seconds.
     histogram: Option<(String, f64)>,
     /// Labels to derive first, each from another label.
     copies: &'static [(&'static str, &'static str)],
@@ -48,14 +48,14 @@ impl Stream {
         Stream { histogram: Some((histogram.to_owned(), seconds_per_unit)), ..self }
     }
 
-    /// The same metrics, by caller.
+    /// Returns the same metrics, grouped by caller.
     fn edges(&self, filter: &str, fields: Fields) -> Stream {
         let (id, title) = (format!("{}-edges", self.id), format!("{} call edges", self.title));
         Stream { id, title, filter: filter.to_owned(), fields, ..self.clone() }
     }
 }
 
-/// The sources in the order in which the reader prefers them.
+/// Returns the sources in the order in which the importer prefers them.
 pub fn sources(span_metrics: Option<Stream>) -> Vec<Source> {
     let spans = span_metrics.map(|services| Source { services, edges: None });
     let sidecars = istio("istio", "Istio", "destination", "source");
@@ -63,7 +63,7 @@ pub fn sources(span_metrics: Option<Stream>) -> Vec<Source> {
     [sidecars, waypoints, linkerd()].into_iter().chain(spans).chain([service_graph(), ingress_nginx()]).collect()
 }
 
-/// Both ends of a call report it, so each query takes one reporter.
+/// Returns an Istio source. Both ends of a call report it, so each query selects one reporter.
 fn istio(id: &str, title: &str, receiver: &str, sender: &str) -> Source {
     const SERVICE: Fields = &[("namespace", &["destination_workload_namespace"]), ("name", &["destination_workload"])];
     const EDGE: Fields = &[
@@ -89,7 +89,7 @@ fn linkerd() -> Source {
         ("namespace", &["dst_namespace"]),
         ("name", &["dst_deployment", "dst_statefulset", "dst_daemonset", "dst_service"]),
     ];
-    // Without scrapes of the proxy, and without the kubelet's probes.
+    // Excludes scrapes of the proxy and the kubelet's probes.
     let inbound = r#"direction="inbound",target_port!="4191",authz_name!="probe",route_name!="probe""#;
     let services = Stream::new("linkerd", "Linkerd", "response_total", inbound, SERVICE)
         .failing(r#"classification="failure""#)
@@ -132,7 +132,8 @@ pub fn api_server() -> Stream {
 pub const API_SERVER: &str = "api-server";
 const SERVER_SPANS: &str = r#"span_kind="SPAN_KIND_SERVER""#;
 
-/// The query for the names of span metrics, whose prefix and unit are configurable. Tempo has no `service_name`.
+/// Returns the query for the names of span metrics, whose prefix and unit are configurable. Tempo has no
+/// `service_name`.
 pub fn span_metric_names(selector: &Selector) -> (String, String) {
     let names = r#"__name__=~"(.+_)?(calls(_total)?|(duration|latency)(_milliseconds|_seconds)?(_count)?)""#;
     let series = selector.series("", &format!("{names},{SERVER_SPANS}"));
@@ -140,8 +141,8 @@ pub fn span_metric_names(selector: &Selector) -> (String, String) {
     (format!("count by (__name__, collector) ({marked})"), series)
 }
 
-/// The span metrics among the results of [`span_metric_names`], which are in order of preference. Without any, those of the
-/// current connector.
+/// Picks the span metrics from the results of [`span_metric_names`], which are in order of preference. Without any,
+/// uses the names of the current connector.
 pub fn span_metrics(found: &[&Labels]) -> Stream {
     const SERVICE: Fields = &[("namespace", &["k8s_namespace_name"]), ("name", &["traced_service"])];
     const PROBES: &str =
@@ -194,7 +195,7 @@ impl Requests<'_> {
         Some(self.query("errors", "failed requests", Shape::Mean, text, series.into_iter().next()?))
     }
 
-    /// The queries of a classic histogram. They need no deduplication, since only their ratios are used.
+    /// Returns the queries of a classic histogram. They need no deduplication, because only their ratios are used.
     pub fn classic_latency(&self) -> Vec<Query> {
         let parts = [("Count", "_count"), ("Sum", "_sum"), ("Buckets", "_bucket")];
         // The API server has hundreds of thousands of buckets, and only its mean is used.
@@ -229,8 +230,8 @@ impl Requests<'_> {
         }
     }
 
-    /// Adds up the series of one scrape of a host, takes the highest scrape, and adds up the hosts. That keeps every label
-    /// that a user has added to the metric, and works when Prometheus is sharded.
+    /// Deduplicates rates: sums the series of each scrape of a host, takes the highest scrape, and sums the hosts. This
+    /// tolerates any labels that a user has added, and works with a sharded Prometheus.
     fn counted_once(&self, rates: &str) -> String {
         let (labels, hosts) =
             (self.labels(), relabeled(&self.with_copies(rates), "scraped", "instance", "(.*?)(:[0-9]+)?"));

@@ -41,10 +41,10 @@ impl Selector {
         }
     }
 
-    /// `metric{filter,matchers}`.
+    /// Formats a series selector as `metric{filter,matchers}`.
     pub fn series(&self, metric: &str, filter: &str) -> String {
-        let own = self.matchers.iter().map(|(_, matcher)| matcher.as_str());
-        let all: Vec<&str> = [filter].into_iter().filter(|filter| !filter.is_empty()).chain(own).collect();
+        let matchers = self.matchers.iter().map(|(_, matcher)| matcher.as_str());
+        let all: Vec<&str> = [filter].into_iter().filter(|filter| !filter.is_empty()).chain(matchers).collect();
         if all.is_empty() { metric.to_owned() } else { format!("{metric}{{{}}}", all.join(",")) }
     }
 
@@ -53,7 +53,7 @@ impl Selector {
     }
 }
 
-/// The value at the start of a text as a PromQL string, and the rest of the text.
+/// Splits off the value at the start of `text` as a PromQL string, and returns it with the remainder.
 fn quoted_value(text: &str) -> Option<(String, &str)> {
     let Some(quote) = text.chars().next().filter(|first| ['"', '\'', '`'].contains(first)) else {
         let (value, rest) = text.split_at(text.find(',').unwrap_or(text.len()));

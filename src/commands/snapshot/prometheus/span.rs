@@ -8,12 +8,12 @@ use std::ops::Range;
 
 /// The longest step, over which a peak is averaged.
 const STEP_MAX: i64 = 300;
-/// The most intervals of a saved series: one for each hour of a week.
+/// The maximum number of intervals in a saved series: one per hour of a week.
 const INTERVALS_MAX: usize = 168;
 /// Data that covers less of the window than this gets a warning.
 const COVERAGE_MIN: f64 = 0.9;
 
-/// The step for a window, in seconds. A short window has 12 steps if each can be a whole minute.
+/// Returns the step for a window, in seconds. A short window has 12 steps if each can be a whole minute.
 pub fn step_of(window: i64) -> i64 {
     (window / 12 / 60 * 60).clamp(60, STEP_MAX)
 }
@@ -21,7 +21,7 @@ pub fn step_of(window: i64) -> i64 {
 /// The points from the first to the last one with data.
 #[derive(Debug)]
 pub struct Span {
-    /// The window, after one more point that tells whether the data began before it.
+    /// The window, preceded by one extra point that shows whether the data began earlier.
     pub grid: Grid,
     pub points: Range<usize>,
     pub peak: Option<usize>,
@@ -50,14 +50,14 @@ impl Load<'_> {
 }
 
 impl Span {
-    /// `None` if the window has no data.
+    /// Finds the span and its peak. Returns `None` if the window has no data.
     pub fn of(tables: &[(Query, Table)], grid: Grid) -> Option<Span> {
         let totals: Vec<_> = tables.iter().map(|(_, table)| table.totals(grid.points)).collect();
         let mut with_data = (1..grid.points).filter(|point| totals.iter().any(|totals| totals[*point].is_some()));
         let first = with_data.next()?;
         let points = first..with_data.next_back().unwrap_or(first) + 1;
         let mut span = Span { grid, points, peak: None, resolution: grid.step };
-        // A newly installed source may have missed the peak, and one that sees few requests may have another.
+        // A newly installed source may have missed the peak, and one that sees few requests may peak at another time.
         let rank = |load: &Load<'_>| (load.is_complete(), load.query.measure == "requests");
         let loads = span.loads(tables).into_iter().filter(|load| load.query.source != API_SERVER && load.sum() > 0.0);
         if let Some(load) = loads.max_by(|a, b| rank(a).cmp(&rank(b)).then(a.sum().total_cmp(&b.sum()))) {
@@ -68,19 +68,20 @@ impl Span {
         Some(span)
     }
 
-    /// The points in each saved interval. Intervals are counted from the end, so the first may have fewer.
+    /// Returns the points per saved interval. Intervals are counted from the end, so the first may have fewer.
     pub fn interval(&self) -> usize {
         self.points.len().div_ceil(INTERVALS_MAX)
     }
 
-    /// What could hide the real peak.
+    /// Returns warnings about gaps that could hide the real peak.
     pub fn warnings(&self, tables: &[(Query, Table)]) -> Vec<String> {
         let length = |points: usize| duration(points as i64 * self.grid.step);
-        let (asked, found) = (length(self.grid.points - 1), length(self.points.len()));
+        let (requested, found) = (length(self.grid.points - 1), length(self.points.len()));
         let mut warnings = Vec::new();
         if (self.points.len() as f64) < COVERAGE_MIN * (self.grid.points - 1) as f64 {
-            warnings
-                .push(format!("Prometheus has data for only {found} of the {asked} window, so the peak may be higher"));
+            warnings.push(format!(
+                "Prometheus has data for only {found} of the {requested} window, so the peak may be higher"
+            ));
         }
         for load in self.loads(tables) {
             let Query { title, range, .. } = load.query;
@@ -96,7 +97,7 @@ impl Span {
         warnings
     }
 
-    /// The CPU use, and the requests of each source.
+    /// Returns the CPU usage and the request rate of each source.
     fn loads<'t>(&self, tables: &'t [(Query, Table)]) -> Vec<Load<'t>> {
         let is_load =
             |query: &Query| matches!(query.measure.as_str(), "cpu" | "requests") && !query.source.ends_with("-edges");

@@ -1,5 +1,5 @@
-//! What one pass over a metric tells before it is used: whether it has data, how often it is scraped, and from how many
-//! clusters it comes.
+//! A preliminary pass over a metric, which finds whether it has data, its scrape interval, and how many clusters report
+//! it.
 
 use super::grid::Table;
 use super::query::{Query, Shape};
@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 /// The step of a survey, in seconds.
 pub const STEP: i64 = 600;
-/// The labels by which stores commonly tell clusters apart.
+/// The labels that metric stores commonly use to distinguish clusters.
 const CLUSTER_LABELS: [&str; 8] = [
     "cluster",
     "cluster_name",
@@ -23,13 +23,13 @@ const CLUSTER_LABELS: [&str; 8] = [
 ];
 const CLUSTERS_SHOWN: usize = 10;
 
-/// A query for the most samples that a series has in each step.
+/// Builds a query for the highest sample count of any series in each step.
 pub fn samples(source: &str, title: &str, series: String) -> Query {
     let text = format!("max by ({}) (count_over_time({series}[{STEP}s]))", CLUSTER_LABELS.join(", "));
     query(source, title, (text, series))
 }
 
-/// A query whose reply is not saved.
+/// Builds a query whose reply is not saved.
 pub fn query(source: &str, title: &str, (text, subject): (String, String)) -> Query {
     Query {
         source: source.to_owned(),
@@ -44,14 +44,14 @@ pub fn query(source: &str, title: &str, (text, subject): (String, String)) -> Qu
     }
 }
 
-/// The scrape interval in seconds, from the median count of [`samples`]. `None` without data.
+/// Returns the scrape interval in seconds, from the median count of [`samples`], or `None` without data.
 pub fn scrape_interval(table: &Table) -> Option<i64> {
     let mut counts: Vec<f32> = table.rows.values().flatten().copied().filter(|count| *count >= 1.0).collect();
     counts.sort_by(f32::total_cmp);
     counts.get(counts.len() / 2).map(|count| (STEP as f32 / count).ceil() as i64)
 }
 
-/// Refuses a metric that several clusters report at the same time, unless the selector names their label.
+/// Rejects a metric that several clusters report at the same time, unless the selector names their label.
 pub fn check_one_cluster(table: &Table, points: usize, selector: &Selector) -> Result<(), Failure> {
     let points_with_data = table.totals(points).iter().flatten().count();
     for label in CLUSTER_LABELS.into_iter().filter(|label| !selector.has_label(label)) {

@@ -33,7 +33,7 @@ pub struct Workloads<'s> {
 }
 
 impl Workloads<'_> {
-    /// The queries of cAdvisor's metrics.
+    /// Returns the queries for cAdvisor metrics.
     pub fn resources(&self) -> Vec<Query> {
         let cores = |by: &str| format!("sum by (namespace, workload{by}) ({})", self.owned(&self.rate(CPU)));
         let seen = format!("count_over_time({}[{}s])", self.selector.series(CPU, CONTAINERS), 2 * self.interval);
@@ -59,7 +59,7 @@ impl Workloads<'_> {
         ]
     }
 
-    /// The queries of kube-state-metrics.
+    /// Returns the queries for kube-state-metrics.
     pub fn states(&self) -> Vec<Query> {
         let ready = "kube_pod_status_ready_time";
         // A pod that fails its readiness probe later gets a later time, and a StatefulSet reuses names.
@@ -88,7 +88,7 @@ impl Workloads<'_> {
         }
     }
 
-    /// The rate of a counter for each container. cAdvisor can report each core separately.
+    /// Returns the rate of a counter for each container. cAdvisor can report each core separately.
     fn rate(&self, metric: &str) -> String {
         let series = self.selector.series(metric, CONTAINERS);
         per_pod("max", ", container", &format!("sum without (cpu) (rate({series}[{RANGE}]))"))
@@ -105,8 +105,8 @@ impl Workloads<'_> {
         format!("{pods} * on (namespace, pod) group_left (workload) {owners} or on (namespace, pod) {by_name}")
     }
 
-    /// One series with the value 1 for each pod, with its `workload` and `kind`. A pod that ended within the range still has
-    /// a rate, so it keeps its owner for that long.
+    /// Returns one series with the value 1 for each pod, with its `workload` and `kind`. A pod that ended within the
+    /// range still has a rate, so it keeps its owner for that long.
     fn owners(&self) -> String {
         let present = |metric, filter: &str| {
             let filter = format!(r#"{filter},owner_is_controller!="false""#);
@@ -116,7 +116,7 @@ impl Workloads<'_> {
         let named = |inner: &str| copied(&copied(inner, "workload", "owner_name"), "kind", "owner_kind");
         let sets = present("kube_replicaset_owner", r#"owner_kind!~"<none>|""#);
         let sets = copied(&named(&copied(&sets, "namespace", "exported_namespace")), "owner_name", "replicaset");
-        let of_sets = format!(
+        let replica_set_pods = format!(
             "{} * on (namespace, owner_name) group_left (workload, kind) topk by (namespace, owner_name) (1, {sets})",
             pods(r#"owner_kind="ReplicaSet""#)
         );
@@ -125,13 +125,13 @@ impl Workloads<'_> {
         let others =
             relabeled(&named(&pods(r#"owner_kind!~"ReplicaSet|Node|<none>|""#)), "workload", "owner_name", jobs);
         let others = format!(r#"label_replace({others}, "kind", "CronJob", "owner_name", "{jobs}")"#);
-        format!("topk by (namespace, pod) (1, {of_sets} or {others})")
+        format!("topk by (namespace, pod) (1, {replica_set_pods} or {others})")
     }
 }
 
-/// One series for each pod and each value of further labels. Without `honor_labels`, Prometheus renames `namespace` and `pod`
-/// with the prefix `exported_`, and gives the plain names to the exporter's own pod.
-fn per_pod(aggregation: &str, further: &str, inner: &str) -> String {
+/// Aggregates to one series per pod and value of the `extra_labels` labels. Without `honor_labels`, Prometheus prefixes
+/// `namespace` and `pod` with `exported_`, and gives the plain names to the exporter's own pod.
+fn per_pod(aggregation: &str, extra_labels: &str, inner: &str) -> String {
     let restored = copied(&copied(inner, "namespace", "exported_namespace"), "pod", "exported_pod");
-    format!("{aggregation} by (namespace, pod{further}) ({restored})")
+    format!("{aggregation} by (namespace, pod{extra_labels}) ({restored})")
 }

@@ -38,7 +38,7 @@ const KEPT: [&str; 28] = [
 /// Annotations that are kept with their values, while others with the same prefix can hold secrets.
 const KEPT_EXACTLY: [&str; 1] = ["vault.hashicorp.com/agent-inject"];
 
-/// Annotations of which only their presence matters.
+/// Annotations of which only the presence matters.
 const PRESENT: [&str; 4] = [
     "autoscaling.alpha.kubernetes.io/metrics",
     "eks.amazonaws.com/role-arn",
@@ -101,9 +101,10 @@ pub fn redact(annotations: &mut Value) {
     });
 }
 
-/// A list such as `idle_timeout.timeout_seconds=30,access_logs.s3.bucket=logs`, with the values of known settings only.
+/// Redacts a list such as `idle_timeout.timeout_seconds=30,access_logs.s3.bucket=logs`, keeping only the values of
+/// known settings.
 fn attributes(list: &str) -> String {
-    // A piece of a value with commas and equals signs must not pass for the name of an attribute.
+    // A fragment of a value with commas and equals signs must not be mistaken for an attribute name.
     let is_name = |key: &str| key.contains('.') && key.chars().all(|it| it.is_ascii_lowercase() || "._23".contains(it));
     let pairs = list.split(',').filter_map(|pair| pair.split_once('=')).filter(|(key, _)| is_name(key.trim()));
     let kept =

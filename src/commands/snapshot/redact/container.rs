@@ -1,4 +1,4 @@
-//! What a snapshot keeps of a container's environment, command line, hooks and probes.
+//! Redacts a container's environment, command line, hooks and probes.
 
 use super::entry::{self, Controller};
 use super::{Owner, REDACTED, VPC_CNI, is_plain, objects, retain};
@@ -73,7 +73,7 @@ fn redact_variable(variable: &mut Value, program: Program) -> bool {
     let value = match program {
         Program::Karpenter if KARPENTER.contains(&name) && is_reference => Some("(from a reference)".to_owned()),
         Program::Karpenter if KARPENTER.contains(&name) => value.map(str::to_owned),
-        // Of its other settings, the importer asks only whether they are set.
+        // For its other settings, the importer only checks whether they are set.
         Program::Karpenter => (is_reference || value.is_some_and(|it| !it.is_empty())).then(|| REDACTED.to_owned()),
         Program::VpcCni if VPC_CNI.contains(&name) => value.map(str::to_owned),
         Program::Entry(Controller::Istiod) if name == "ENABLE_NATIVE_SIDECARS" => value.map(str::to_owned),
@@ -84,7 +84,8 @@ fn redact_variable(variable: &mut Value, program: Program) -> bool {
     true
 }
 
-/// Keeps of `envFrom` the names of the ConfigMaps that were not searched for addresses, so that runs can warn of them.
+/// Reduces `envFrom` to the names of the ConfigMaps that were not searched for addresses, so that runs can warn about
+/// them.
 fn redact_source(source: &mut Value, owner: &Owner<'_>) -> bool {
     let name = source["configMapRef"]["name"].as_str().map(str::to_owned);
     let Some(name) = name.filter(|name| !owner.finder.has_config_map(&owner.namespace, name)) else { return false };
@@ -92,8 +93,8 @@ fn redact_source(source: &mut Value, owner: &Owner<'_>) -> bool {
     true
 }
 
-/// Gives the first of a pod's redacted containers one variable for each address that its configuration had. The importer
-/// guesses calls from them. The variables of the programs that it knows are settings, and stay as they are.
+/// Adds a variable to a pod's first redacted container for each address in its original configuration. The importer
+/// infers calls from them. Containers of known programs are skipped, because their variables are settings.
 pub fn add_addresses(containers: &mut Value, addresses: Vec<String>, owner: &Owner<'_>) {
     let first = objects(containers).find(|container| Program::of(container, owner) == Program::Other);
     let Some(container) = first.filter(|_| !addresses.is_empty()) else { return };
@@ -103,7 +104,7 @@ pub fn add_addresses(containers: &mut Value, addresses: Vec<String>, owner: &Own
     container.insert("env".to_owned(), variables.into());
 }
 
-/// The words of a list, split where a shell would split a script.
+/// Splits the items of a list into words, as a shell would split a script.
 fn words(list: &Value) -> Vec<&str> {
     let items = list.as_array().into_iter().flatten().filter_map(Value::as_str);
     items
@@ -112,7 +113,7 @@ fn words(list: &Value) -> Vec<&str> {
         .collect()
 }
 
-/// The flags of a controller, each as `--name` or `--name=value`.
+/// Returns the flags of a controller, each as `--name` or `--name=value`.
 fn flags(list: &Value) -> Vec<String> {
     let is_flag = |word: &str| word.starts_with("--");
     let words = words(list);
@@ -138,7 +139,7 @@ fn flags(list: &Value) -> Vec<String> {
     flags
 }
 
-/// The known flags of a controller of load balancers or of a proxy, after the name of ingress-nginx's program.
+/// Returns the known flags of a load balancer controller or proxy, preceded by the name of ingress-nginx's binary.
 fn entry_flags(list: &Value) -> Vec<String> {
     let program = words(list)
         .first()

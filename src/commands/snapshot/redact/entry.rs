@@ -1,4 +1,4 @@
-//! What a snapshot keeps of the controllers and proxies through which requests enter.
+//! Redacts the configuration of ingress controllers and proxies.
 
 use super::REDACTED;
 use serde_json::{Map, Value, json};
@@ -41,7 +41,7 @@ const NGINX_SETTINGS: [&str; 13] = [
     "worker-shutdown-timeout",
 ];
 
-/// Those of which only their use matters.
+/// The ingress-nginx settings of which only the presence matters.
 const NGINX_FEATURES: [&str; 11] = [
     "affinity",
     "auth-url",
@@ -69,10 +69,10 @@ impl Controller {
         let first_word = |key: &str| container.get(key).and_then(|list| list[0].as_str()).unwrap_or_default();
         let image = container.get("image").and_then(Value::as_str).unwrap_or_default();
         let name = image.rsplit('/').next().and_then(|name| name.split([':', '@']).next()).unwrap_or_default();
-        let of_nginx = ["ingress-nginx/controller", "ingress-nginx-controller", "nginx-ingress-controller"];
+        let nginx_images = ["ingress-nginx/controller", "ingress-nginx-controller", "nginx-ingress-controller"];
         if name.contains("aws-load-balancer-controller") || name == "aws-alb-ingress-controller" {
             Some(Controller::LoadBalancer)
-        } else if of_nginx.iter().any(|known| image.contains(known))
+        } else if nginx_images.iter().any(|known| image.contains(known))
             || ["command", "args"].into_iter().any(|key| first_word(key).ends_with(NGINX_PROGRAM))
         {
             Some(Controller::IngressNginx)
@@ -82,7 +82,7 @@ impl Controller {
     }
 }
 
-/// What the objects so far have shown of entries.
+/// The ingress configuration found in the objects so far.
 #[derive(Debug, Default)]
 pub struct Entries {
     /// The namespace and name of each ConfigMap that configures ingress-nginx or Istio.
@@ -92,10 +92,11 @@ pub struct Entries {
 }
 
 impl Entries {
-    /// Notes the ConfigMap of a workload that has been reduced.
+    /// Records the ConfigMap of a reduced workload.
     pub fn find_config_map(&mut self, workload: &Value) {
-        let (template, own_namespace) = (&workload["spec"]["template"], workload["metadata"]["namespace"].as_str());
-        let own_namespace = own_namespace.unwrap_or("default");
+        let (template, workload_namespace) =
+            (&workload["spec"]["template"], workload["metadata"]["namespace"].as_str());
+        let workload_namespace = workload_namespace.unwrap_or("default");
         for container in template["spec"]["containers"].as_array().into_iter().flatten() {
             let found = match container.as_object().and_then(Controller::of) {
                 Some(Controller::IngressNginx) => {
@@ -103,12 +104,12 @@ impl Entries {
                     let flag = words.filter_map(|word| word.as_str()?.strip_prefix("--configmap=")).next_back();
                     flag.map(|flag| match flag.split_once('/') {
                         Some((namespace, name)) if !namespace.starts_with("$(") => (namespace, name.to_owned()),
-                        other => (own_namespace, other.map_or(flag, |(_, name)| name).to_owned()),
+                        other => (workload_namespace, other.map_or(flag, |(_, name)| name).to_owned()),
                     })
                 }
                 Some(Controller::Istiod) => match template["metadata"]["labels"]["istio.io/rev"].as_str() {
-                    None | Some("default") => Some((own_namespace, "istio".to_owned())),
-                    Some(revision) => Some((own_namespace, format!("istio-{revision}"))),
+                    None | Some("default") => Some((workload_namespace, "istio".to_owned())),
+                    Some(revision) => Some((workload_namespace, format!("istio-{revision}"))),
                 },
                 _ => None,
             };
@@ -137,7 +138,7 @@ impl Entries {
     }
 }
 
-/// The ConfigMap of ingress-nginx or of Istio, with only the settings that the importer reads.
+/// Reduces the ConfigMap of ingress-nginx or Istio to the settings that the importer reads.
 pub fn reduced_config_map(object: &Value) -> Value {
     let mut data = object["data"].as_object().cloned().unwrap_or_default();
     data.retain(|key, value| match key.as_str() {
@@ -173,7 +174,8 @@ fn redact_istio_config(value: &mut Value) -> bool {
     true
 }
 
-/// The Services and weights of an ALB's `actions.` annotation. The rest can hold headers and response bodies.
+/// Reduces an ALB's `actions.` annotation to its Services and weights. The rest can contain headers and response
+/// bodies.
 pub fn forward_action(action: &str) -> String {
     fn field<'v>(value: &'v Value, name: &str) -> &'v Value {
         let mut fields = value.as_object().into_iter().flatten();

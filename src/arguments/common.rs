@@ -1,6 +1,6 @@
-//! The options that a run and every study share: how often, where, and in which format.
+//! The options that `run` and every study share: replications, output directory and format.
 
-use super::{Inputs, Printing, Question, help, percent, seed};
+use super::{Inputs, Printing, ScenarioArgs, help, percent, seed};
 use crate::exit::Failure;
 use clap::{Arg, Args, ValueEnum, ValueHint};
 use ekssim::{Header, Runs, Shard, Store};
@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 /// What a scenario is asked about, and how.
 #[derive(Args, Debug)]
-pub struct Asked {
+pub struct CommonArgs {
     /// What the scenario is asked about.
     #[command(flatten)]
     pub inputs: Inputs,
@@ -63,12 +63,12 @@ pub struct Asked {
     pub merged: Option<Merged>,
 }
 
-/// All shards of one study.
+/// The merged shards of one study.
 #[derive(Debug)]
 pub struct Merged {
-    /// What they ran.
+    /// The header that identifies the study.
     pub header: Header,
-    /// Their runs.
+    /// The runs of all shards.
     pub store: Store,
 }
 
@@ -88,13 +88,13 @@ pub enum Format {
     Junit,
 }
 
-impl Asked {
-    /// The question with a scenario.
-    pub fn of(&self, scenario: &str) -> Question {
-        Question { scenario: scenario.to_owned(), inputs: self.inputs.clone() }
+impl CommonArgs {
+    /// Combines the inputs with a scenario.
+    pub fn of(&self, scenario: &str) -> ScenarioArgs {
+        ScenarioArgs { scenario: scenario.to_owned(), inputs: self.inputs.clone() }
     }
 
-    /// How often each plan is run, if the user says.
+    /// Returns the number of replications, if the user specified it.
     pub fn runs(&self) -> Option<Runs> {
         let limit = self.max_replications;
         match (self.replications, self.precision) {
@@ -104,7 +104,7 @@ impl Asked {
         }
     }
 
-    /// For a study without objectives.
+    /// Rejects the options that need objectives, for a study that has none.
     ///
     /// # Errors
     /// If an option asks to run until objectives are decided or precise.
@@ -121,7 +121,7 @@ impl Asked {
     }
 }
 
-/// Hides the options that [`Asked::refuse_verdict_options`] refuses from the help of a command.
+/// Hides the options that [`CommonArgs::refuse_verdict_options`] rejects from a command's help.
 pub(super) fn hide_verdict_option(option: Arg) -> Arg {
     match option.get_id().as_str() {
         "objectives" | "precision" | "max_replications" => option.hide(true),
@@ -129,7 +129,7 @@ pub(super) fn hide_verdict_option(option: Arg) -> Arg {
     }
 }
 
-/// A percentage as a share.
+/// Parses a percentage as a fraction.
 fn precision(text: &str) -> Result<f64, String> {
     let share = percent(text)?.trim_end_matches('%').trim().parse::<f64>().map(|percent| percent / 100.0);
     share.ok().filter(|share| *share > 0.0).ok_or_else(|| "expected a percentage above 0, such as 2%".to_owned())

@@ -1,6 +1,6 @@
-//! A question that is asked again and again with other settings; the user's files are read once.
+//! Loads a scenario repeatedly with different settings, reading the user's files only once.
 
-use crate::arguments::{Inputs, Question, variables};
+use crate::arguments::{Inputs, ScenarioArgs, variables};
 use crate::exit::Failure;
 use ekssim::studies::{FitCheck, Source};
 use scenarios::price_file::{self, OwnPrices};
@@ -10,39 +10,39 @@ use sim_eks::quantity::show_duration;
 use sim_kernel::SimDuration;
 use std::collections::BTreeSet;
 
-/// The scenario in which nothing happens.
+/// The scenario without any fault or change.
 pub(super) const NO_INCIDENT: &str = "incidents/none";
 
-/// A question, and what its files hold.
-pub(super) struct Asker<'q> {
-    question: &'q Question,
+/// The scenario arguments and the contents of their files.
+pub(super) struct ModelLoader<'q> {
+    scenario_args: &'q ScenarioArgs,
     imported: Option<Imported>,
     prices: OwnPrices,
     sets: Vec<String>,
 }
 
-impl<'q> Asker<'q> {
-    /// Reads what the question names.
-    pub fn new(question: &'q Question) -> Result<Self, Failure> {
-        Asker::about(question, question.inputs.given.read(variables(question.inputs.env))?)
+impl<'q> ModelLoader<'q> {
+    /// Reads the files that the arguments name.
+    pub fn new(scenario_args: &'q ScenarioArgs) -> Result<Self, Failure> {
+        ModelLoader::with_imported(scenario_args, scenario_args.inputs.given.read(variables(scenario_args.inputs.env))?)
     }
 
-    /// The question about something that was read in the place of its `-f`.
-    pub fn about(question: &'q Question, imported: Option<Imported>) -> Result<Self, Failure> {
-        let inputs = &question.inputs;
+    /// Creates a loader that uses `imported` instead of reading the `-f` files.
+    pub fn with_imported(scenario_args: &'q ScenarioArgs, imported: Option<Imported>) -> Result<Self, Failure> {
+        let inputs = &scenario_args.inputs;
         let prices = inputs.prices.as_deref().map(price_file::read).transpose()?.unwrap_or_default();
-        Ok(Asker { question, imported, prices, sets: inputs.all_sets() })
+        Ok(ModelLoader { scenario_args, imported, prices, sets: inputs.all_sets() })
     }
 
-    /// What plans of any scenario are made of.
+    /// Returns the source from which any scenario can be loaded.
     pub fn source(&self) -> Source<'_> {
-        let Inputs { cluster, env, pods, pods_from, pods_for, still, .. } = &self.question.inputs;
+        let Inputs { cluster, env, pods, pods_from, pods_for, still, .. } = &self.scenario_args.inputs;
         let pods = TraceRequest { file: pods.as_deref(), from: *pods_from, length: *pods_for };
         let extras = Extras { pods, variables: variables(*env), imported: self.imported.as_ref() };
         Source { cluster: cluster.as_deref(), extras, sets: &self.sets, prices: Some(&self.prices), still: *still }
     }
 
-    /// Gives all variations the same duration, where added faults or changes would extend each by its own amount.
+    /// Gives all variations the same duration if added faults or changes would extend each by a different amount.
     pub fn share_duration(&mut self, variations: &[Vec<String>]) -> Result<(), Failure> {
         let paths = || self.sets.iter().chain(variations.iter().flatten()).filter_map(|set| set.split('=').next());
         let adds_step = |path: &str| ["faults+", "changes+"].contains(&path) || path.ends_with(".kind");
@@ -56,30 +56,31 @@ impl<'q> Asker<'q> {
         Ok(())
     }
 
-    /// The model with further settings, as `--set` has them.
-    pub fn with(&self, sets: &[String]) -> Result<Model, Failure> {
-        Ok(self.source().model(&self.question.scenario, sets)?)
+    /// Loads the model with additional settings in `--set` syntax.
+    pub fn load(&self, sets: &[String]) -> Result<Model, Failure> {
+        Ok(self.source().model(&self.scenario_args.scenario, sets)?)
     }
 
-    /// The comparison of a loaded model with its measurements. `model` is that of the question, without further settings.
+    /// Returns the fit check of `model`, which must be loaded without additional settings.
     pub fn fit_of(&self, model: &Model) -> Result<FitCheck, Failure> {
-        Ok(FitCheck::new(self.source(), &self.question.scenario, model)?)
+        Ok(FitCheck::new(self.source(), &self.scenario_args.scenario, model)?)
     }
 
-    /// The same for a study that loads its models itself, and reports their errors. Without a scenario, or if that is
-    /// valid only with the study's settings, the input files are compared alone.
+    /// Returns the fit check for a study that loads its own models and reports their errors. If there is no scenario,
+    /// or it is only valid with the study's settings, the check uses the input files alone.
     pub fn fit(&self) -> FitCheck {
         let check = |source: Source<'_>, scenario: &str| FitCheck::new(source, scenario, &source.model(scenario, &[])?);
-        // Settings that are meant for other scenarios, such as a short duration, may not suit that without an incident.
+        // Settings meant for other scenarios, such as a short duration, may be invalid for the scenario without an
+        // incident.
         let without_sets = Source { sets: &[], ..self.source() };
-        check(self.source(), &self.question.scenario)
+        check(self.source(), &self.scenario_args.scenario)
             .or_else(|_| check(self.source(), NO_INCIDENT))
             .or_else(|_| check(without_sets, NO_INCIDENT))
             .unwrap_or_default()
     }
 
-    /// The model with further settings as an alternative to the plan: see [`Source::model_variation`].
+    /// Loads the model as an alternative with additional settings. See [`Source::model_variation`].
     pub fn variation(&self, sets: &[String]) -> Result<Model, Failure> {
-        Ok(self.source().model_variation(&self.question.scenario, sets)?)
+        Ok(self.source().model_variation(&self.scenario_args.scenario, sets)?)
     }
 }
